@@ -14,7 +14,14 @@ struct scarce {
     struct __user_cap_data_struct sets[2];
 };
 
-/* Until scarce_end. What was locked before keeps its memory. */
+/* What was locked before keeps its memory. */
+static inline void scarce_limit(const struct scarce *scarce, rlim_t bytes)
+{
+    struct rlimit limit = {bytes < scarce->before.rlim_max ? bytes : scarce->before.rlim_max, scarce->before.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_MEMLOCK, &limit), 0);
+}
+
+/* Until scarce_end. The kernel holds the limit against what all processes of the user have locked together. */
 static inline void scarce_begin(struct scarce *scarce, rlim_t bytes)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -23,9 +30,8 @@ static inline void scarce_begin(struct scarce *scarce, rlim_t bytes)
     assert_int_equal(syscall(SYS_capget, &header, scarce->sets), 0);
     memcpy(sets, scarce->sets, sizeof(sets));
     sets[0].effective &= ~(1u << CAP_IPC_LOCK);
-    struct rlimit limit = {bytes < scarce->before.rlim_max ? bytes : scarce->before.rlim_max, scarce->before.rlim_max};
     assert_int_equal(syscall(SYS_capset, &header, sets), 0);
-    assert_int_equal(setrlimit(RLIMIT_MEMLOCK, &limit), 0);
+    scarce_limit(scarce, bytes);
 }
 
 static inline void scarce_end(const struct scarce *scarce)

@@ -82,8 +82,10 @@ static struct scarce scarce;
 
 static int setup_scarce(void **state)
 {
-    scarce_begin(&scarce, 65536); /* the default of many systems; a buffer of zero copy has 256 KiB */
-    return setup_with(state, MACHINE_ZERO_COPY);
+    scarce_begin(&scarce, RLIM_INFINITY); /* the ring first: the user's other processes may have locked more */
+    int failed = setup_with(state, MACHINE_ZERO_COPY);
+    scarce_limit(&scarce, 65536); /* the default of many systems; a buffer of zero copy has 256 KiB */
+    return failed;
 }
 
 static int teardown(void **state)
