@@ -46,6 +46,7 @@ void raft_handle_end_epoch(struct raft *raft, const struct raft_end_epoch *end, 
     if (error == KAFKA_ERROR_NONE && raft->state == RAFT_FOLLOWER && raft->election.leader == end->leader) {
         raft->_fetch_ms = raft->now_ms + succession_delay(raft, end);
         raft->_has_fetched = false; /* the leader is known to go: his successor may have a pre-vote */
+        raft->_leader_has_resigned = true;
     }
     raft_answer_call(raft, call, error);
 }
@@ -139,8 +140,10 @@ static enum raft_verdict piece_answered(struct raft *raft, const struct raft_rep
 /* The leader has answered, in this epoch. */
 static enum raft_verdict leader_answered(struct raft *raft, const struct raft_reply *reply)
 {
-    raft->_fetch_ms = raft_fetch_end(raft);
-    raft->_has_fetched = true;
+    if (!raft->_leader_has_resigned) { /* else it was on its way when he did */
+        raft->_fetch_ms = raft_fetch_end(raft);
+        raft->_has_fetched = true;
+    }
     if (raft->_loads_snapshot)
         return piece_answered(raft, reply);
     if (reply->is_diverging)

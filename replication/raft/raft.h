@@ -214,6 +214,7 @@ struct raft {
     int64_t _fetch_ms;         /* FOLLOWER: patience with the leader; -1: an observer has no end of it */
     bool _has_fetched;         /* FOLLOWER: from this leader */
     bool _leader_is_reachable; /* FOLLOWER */
+    bool _leader_has_resigned; /* FOLLOWER: and has said so */
     bool _ask_others;          /* FOLLOWER: the leader did not answer: the next question goes to some server */
     uint64_t _fetch_ticket;    /* of Fetch or FetchSnapshot; 0: none on its way */
     int64_t _fetch_ready_ms, _fetch_sent_ms;

@@ -39,7 +39,7 @@ static void enter_state(struct raft *raft, enum raft_state state)
     raft->_election_ms = raft->_quorum_ms = raft->_fetch_ms = -1;
     raft->_fetch_ticket = 0;
     raft->_fetch_ready_ms = raft->now_ms;
-    raft->_loads_snapshot = raft->_ask_others = false;
+    raft->_loads_snapshot = raft->_ask_others = raft->_leader_has_resigned = false;
     raft_forget_leader(raft, state != RAFT_PROSPECTIVE);
     raft_reset_peers(raft);
 }

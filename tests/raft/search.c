@@ -194,7 +194,8 @@ static void fold_core(uint64_t *hash, const struct raft *raft)
     fold(hash, raft->_changed - raft->_stored);
     fold(hash, (uint64_t)raft->todo.store_election | raft->_has_begun << 1 | raft->_has_fetched << 2 |
                    raft->_leader_is_reachable << 3 | raft->_ask_others << 4 | raft->_appending << 5 |
-                   (raft->_fetch_ticket != 0) << 6 | raft->_asks_early << 7 | (raft->_asked_ms >= 0) << 8);
+                   (raft->_fetch_ticket != 0) << 6 | raft->_asks_early << 7 | (raft->_asked_ms >= 0) << 8 |
+                   raft->_leader_has_resigned << 9);
     fold(hash, (uint64_t)raft->_silence << 1 | (raft->_ping_ticket != 0));
     fold(hash, raft->_helps_until_ms > raft->now_ms ? (uint64_t)raft->_helps.id + 1 : 0);
     fold(hash, (uint64_t)raft->_leader_watermark);

@@ -403,6 +403,25 @@ static void successors_try_in_the_order_of_their_logs(void **state)
     assert_int_equal(raft.state, RAFT_PROSPECTIVE);
 }
 
+/* Fetches have a connection of their own: the leader's last answer may arrive behind his farewell. */
+static void a_late_answer_of_who_has_resigned_does_not_put_off_his_successor(void **state)
+{
+    struct raft_key preferred[] = {key(3), key(1), key(4)};
+    struct raft_end_epoch end = {2, 4, preferred, 3, true};
+    struct raft_reply reply = {.epoch = 4, .leader = 2, .leader_is_reachable = true};
+    struct raft_call call = {0}, *answer;
+    struct raft_message fetch;
+    begin(4, &(struct raft_election){4, 2, {.id = RAFT_NONE}});
+    assert_true(raft_next_message(&raft, &fetch));
+    raft_handle_end_epoch(&raft, &end, &call);
+    assert_true(raft_next_answer(&raft, &answer));
+    assert_int_equal(raft_answered(&raft, fetch.ticket, &reply), RAFT_APPEND);
+    raft_log_appended(&raft);
+    assert_true(ask(3, 4, true, (struct raft_point){0, 0}).granted);
+    pass(250);
+    assert_int_equal(raft.state, RAFT_PROSPECTIVE);
+}
+
 static void a_vote_meant_for_another_raises_the_epoch_all_the_same(void **state)
 {
     struct raft_key other = key(3);
@@ -516,6 +535,7 @@ int main(void)
         cmocka_unit_test_setup(committed_records_are_never_cut_off, set_up),
         cmocka_unit_test_setup(a_second_leader_of_an_epoch_is_refused, set_up),
         cmocka_unit_test_setup(successors_try_in_the_order_of_their_logs, set_up),
+        cmocka_unit_test_setup(a_late_answer_of_who_has_resigned_does_not_put_off_his_successor, set_up),
         cmocka_unit_test_setup(a_vote_meant_for_another_raises_the_epoch_all_the_same, set_up),
         cmocka_unit_test_setup(requests_that_cannot_be_are_refused, set_up),
         cmocka_unit_test_setup(voters_change_one_at_a_time, set_up),
