@@ -40,6 +40,7 @@ struct sim_network {
     int64_t delay_min_ns, delay_max_ns; /* of one segment */
     uint32_t break_ppm;                 /* chance that a segment breaks its connection at any of its bytes */
     uint32_t dribble_ppm;               /* chance that a segment is only a few bytes long */
+    uint32_t whole_ppm;                 /* chance that a receiver gets all that has arrived at once, not any part */
     size_t window_bytes;                /* sent and not yet taken by the receiver */
 };
 
@@ -103,6 +104,7 @@ void sim_node_crash(struct sim_node *node, enum sim_crash how); /* between event
 
 struct sim_disk *sim_node_disk(struct sim_node *node);
 void sim_node_set_disk(struct sim_node *node, struct sim_disk *disk); /* while off; the old one is freed */
+void sim_node_empty_disk(struct sim_node *node);                      /* while off: a new one */
 void sim_node_jump_clock(struct sim_node *node, int64_t by_ms);       /* the wall clock */
 void sim_node_stall(struct sim_node *node, int64_t duration_ns);      /* no turn and no job of it before then */
 /* Counted over all shards from 1 on, from now; 0: none. again: every one after it fails as well. */
@@ -119,6 +121,9 @@ int sim_node_open_sockets(const struct sim_node *node);
 
 /* Segments from one node to the other wait until the way is open again. */
 void sim_block(struct sim *sim, struct sim_node *from, struct sim_node *to, bool blocked);
+/* The same for the connections that were made to one port alone, whichever of the two listens there. */
+enum { SIM_NO_PORT = 0, SIM_EVERY_PORT = -1 };
+void sim_block_port(struct sim *sim, struct sim_node *from, struct sim_node *to, int port);
 
 /* ---- disks ---------------------------------------------------------------------------------------------------- */
 
@@ -128,6 +133,7 @@ struct sim_disk_faults {                              /* chances per million cal
     uint32_t full_ppm;                                /* a write stops short with ERR_NO_SPACE */
     uint32_t slow_ppm;                                /* an operation through the ring, or a job, takes slow_ns */
     int64_t slow_ns;
+    int64_t hangs_until_ns; /* none of them that begins before this time ends before it */
     uint32_t writeback_ppm; /* a write sends some unsynced sectors of its file to the device */
     /* Shortages: nothing has failed, and all goes on when they are over. */
     bool no_inodes;      /* nothing new gets a name: ERR_NO_SPACE */

@@ -421,9 +421,9 @@ static void keep_sector(struct sim_inode *inode, int64_t sector)
 
 void sim_disk_keep(struct sim_inode *inode)
 {
-    for (int64_t sector = 0; sector * SECTOR < inode->capacity; sector++)
-        if (is_dirty(inode, sector))
-            keep_sector(inode, sector);
+    for (int64_t eight = 0; eight < inode->capacity / SECTOR / 8; eight++)
+        while (inode->dirty[eight] != 0)
+            keep_sector(inode, eight * 8 + __builtin_ctz(inode->dirty[eight]));
     inode->stored_size = inode->least_size = inode->size;
 }
 
@@ -441,7 +441,9 @@ void sim_disk_keep_some(struct sim_inode *inode, struct prng *prng)
 {
     uint32_t share = (uint32_t)prng_below(prng, 1000001);
     for (int64_t sector = 0; sector * SECTOR < inode->size; sector++)
-        if (is_dirty(inode, sector) && prng_chance(prng, share)) {
+        if (inode->dirty[sector / 8] == 0) {
+            sector |= 7;
+        } else if (is_dirty(inode, sector) && prng_chance(prng, share)) {
             keep_sector(inode, sector);
             int64_t end = size_min((size_t)(sector + 1) * SECTOR, (size_t)inode->size);
             if (inode->least_size == inode->stored_size && end > inode->stored_size)

@@ -113,6 +113,8 @@ bool sim_disk_is_cold(struct sim_disk *disk)
 int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim)
 {
     int64_t slow_ns = by_chance(disk, disk->faults.slow_ppm) ? disk->faults.slow_ns : 0;
+    if (disk->faults.hangs_until_ns > sim->now_ns)
+        slow_ns += disk->faults.hangs_until_ns - sim->now_ns;
     return sim_delay(sim, OPERATION_MIN_NS, OPERATION_MAX_NS) + slow_ns;
 }
 

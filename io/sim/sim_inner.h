@@ -9,14 +9,20 @@
 enum { SIM_NODES_MAX = 64 };
 
 /* Something that happens at a time. An event of a node that has crashed since is dropped instead of run. Both calls
- * own the event from then on and free it. */
+ * own the event from then on. One that is part of a shard or a socket has neither node nor drop(). */
 struct sim_event {
     int64_t time_ns;
-    uint64_t order; /* events of the same time run in the order in which they were made */
+    size_t place; /* in the heap, from 1; 0: it is not planned */
     struct sim_node *node;
     uint64_t life; /* of the node */
     void (*run)(struct sim_event *event);
     void (*drop)(struct sim_event *event);
+};
+
+struct sim_due {
+    int64_t time_ns;
+    uint64_t order; /* events of the same time run in the order in which they were planned */
+    struct sim_event *event;
 };
 
 struct sim {
@@ -26,11 +32,11 @@ struct sim {
     struct sim_network network;
     uint64_t trace, events_run, next_order;
     bool halted;
-    struct sim_event **heap;
+    struct sim_due *heap;
     size_t heap_count, heap_capacity;
     struct sim_node *nodes[SIM_NODES_MAX];
     int node_count;
-    bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
+    int blocked[SIM_NODES_MAX][SIM_NODES_MAX]; /* by sender and receiver: a port of sim_block_port */
     struct sim_socket **sockets; /* by handle; handles are never used twice */
     int socket_count, socket_capacity;
     struct list listeners; /* struct sim_listener */
@@ -43,7 +49,7 @@ struct sim_shard {
     struct sim_node *node;
     struct mem *mem;
     struct prng random;     /* what io_random gives */
-    int64_t turn_ns;        /* the next turn; INT64_MAX: none planned */
+    struct sim_event turn;  /* the next one */
     struct list completed;  /* struct io_op, to be told in the next turn */
     struct list finished;   /* struct io_job, likewise */
     struct list readable;   /* struct sim_socket */
@@ -78,7 +84,14 @@ void *sim_grow(void *old, size_t size);
 void sim_note(struct sim *sim, uint64_t what, uint64_t a, uint64_t b);
 void sim_note_bytes(struct sim *sim, uint64_t what, const void *data, size_t length);
 
-void sim_event_at(struct sim *sim, struct sim_event *event, int64_t time_ns);
+/* sim_events.c */
+void sim_event_at(struct sim *sim, struct sim_event *event, int64_t time_ns); /* one that is planned moves there */
+void sim_event_cancel(struct sim *sim, struct sim_event *event);
+void sim_events_drop(struct sim *sim);
+static inline bool sim_event_is_planned(const struct sim_event *event)
+{
+    return event->place != 0;
+}
 int64_t sim_delay(struct sim *sim, int64_t low_ns, int64_t high_ns); /* from now; the time it is then */
 
 struct sim_shard *sim_shard_of(struct io *io);

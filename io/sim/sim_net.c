@@ -37,12 +37,13 @@ struct sim_socket {
     struct sim_shard *shard; /* NULL: closed, or its node is gone */
     struct sim_socket *peer; /* NULL: it has no way back any more */
     struct io_address name;
+    uint16_t port;         /* to which the connection was made */
+    struct sim_event pump; /* the first of `coming` arrives; not planned while its way is blocked */
     uint8_t *in;
     size_t in_start, in_end, in_capacity;
     struct list coming; /* struct segment */
     size_t coming_bytes;
     int64_t coming_ns; /* of the last one: they stay in order */
-    bool pumping;      /* an event for the first of `coming` exists */
     bool ended;        /* the peer has finished */
     bool broken;
     bool shut;        /* by this side */
@@ -162,7 +163,7 @@ static void break_socket(struct sim_socket *socket)
 /* ---- segments
  * ------------------------------------------------------------------------------------------------------------- */
 
-static void pump(struct sim_socket *socket);
+static void pump_from(struct sim_socket *socket, int64_t from_ns);
 static void send_more(struct sim_socket *socket);
 
 static void drop_net(struct sim_event *event)
@@ -194,12 +195,27 @@ static void put_on_way(struct sim_socket *to, enum segment_kind kind, const uint
     to->coming_bytes += length;
     list_push_back(&to->coming, &segment->link);
     sim_note_bytes(sim, 'n', segment->data, length);
-    pump(to);
+    pump_from(to, sim->now_ns);
 }
 
-static bool is_blocked(const struct sim_socket *from, const struct sim_socket *to)
+static bool is_blocked(const struct sim_node *from, const struct sim_node *to, uint16_t port)
 {
-    return from != NULL && from->sim->blocked[from->node->index][to->node->index];
+    int blocked = from->sim->blocked[from->index][to->index];
+    return blocked == SIM_EVERY_PORT || (blocked != SIM_NO_PORT && blocked == port);
+}
+
+void sim_block_port(struct sim *sim, struct sim_node *from, struct sim_node *to, int port)
+{
+    bool may_open = sim->blocked[from->index][to->index] != SIM_NO_PORT;
+    sim->blocked[from->index][to->index] = port;
+    for (int i = 0; may_open && i < sim->socket_count; i++)
+        if (sim->sockets[i]->node == to)
+            pump_from(sim->sockets[i], sim_delay(sim, 0, BLOCKED_RETRY_NS));
+}
+
+void sim_block(struct sim *sim, struct sim_node *from, struct sim_node *to, bool blocked)
+{
+    sim_block_port(sim, from, to, blocked ? SIM_EVERY_PORT : SIM_NO_PORT);
 }
 
 /* The answer to bytes for a socket that is not there: silence as long as its node has no power. */
@@ -245,31 +261,26 @@ static void arrive(struct sim_socket *socket, struct segment *segment)
 
 static void pump_due(struct sim_event *event)
 {
-    struct net_event *net = CONTAINER_OF(event, struct net_event, event);
-    struct sim_socket *socket = net->socket;
-    free(net);
-    socket->pumping = false;
-    if (list_empty(&socket->coming))
+    struct sim_socket *socket = CONTAINER_OF(event, struct sim_socket, pump);
+    if (list_empty(&socket->coming) ||
+        (socket->peer != NULL && is_blocked(socket->peer->node, socket->node, socket->port)))
         return;
     struct segment *segment = CONTAINER_OF(socket->coming.next, struct segment, link);
-    if (is_blocked(socket->peer, socket)) {
-        segment->time_ns = socket->sim->now_ns + BLOCKED_RETRY_NS;
-    } else if (segment->time_ns <= socket->sim->now_ns) {
+    if (segment->time_ns <= socket->sim->now_ns) {
         list_remove(&segment->link);
         arrive(socket, segment);
         free(segment);
     }
-    pump(socket);
+    pump_from(socket, socket->sim->now_ns);
 }
 
-static void pump(struct sim_socket *socket)
+static void pump_from(struct sim_socket *socket, int64_t from_ns)
 {
-    if (socket->pumping || list_empty(&socket->coming))
+    if (sim_event_is_planned(&socket->pump) || list_empty(&socket->coming))
         return;
-    socket->pumping = true;
     int64_t time_ns = CONTAINER_OF(socket->coming.next, struct segment, link)->time_ns;
-    sim_event_at(socket->sim, &new_net_event(socket, pump_due)->event,
-                 time_ns > socket->sim->now_ns ? time_ns : socket->sim->now_ns);
+    socket->pump.run = pump_due;
+    sim_event_at(socket->sim, &socket->pump, time_ns > from_ns ? time_ns : from_ns);
 }
 
 /* ---- sending
@@ -391,17 +402,24 @@ static size_t readable_bytes(const struct sim_socket *socket)
     return socket->broken ? 0 : in_bytes(socket);
 }
 
+static size_t received_part(struct sim *sim, size_t length)
+{
+    bool is_whole = prng_chance(&sim->machine, sim->network.whole_ppm);
+    return is_whole ? length : (size_t)prng_between(&sim->machine, 1, (int64_t)length);
+}
+
 static void show(struct sim_socket *socket)
 {
     struct io_receiver *receiver = socket->receiver;
     size_t length = size_min(readable_bytes(socket), SHOW_BYTES);
     if (length > 0) {
-        length = (size_t)prng_between(&socket->sim->machine, 1, (int64_t)length);
+        length = received_part(socket->sim, length);
         uint8_t *bytes = sim_new(length); /* of its own, so that a use after return is caught */
         memcpy(bytes, socket->in + socket->in_start, length);
         socket->in_start += length;
         tell_window(socket);
-        make_readable(socket); /* for the rest, or its end */
+        if (in_bytes(socket) > 0 || is_over(socket))
+            make_readable(socket);
         receiver->on_bytes(receiver, bytes, length, ERR_OK);
         memset(bytes, 0xd5, length);
         free(bytes);
@@ -423,7 +441,7 @@ static void fill(struct sim_socket *socket)
     socket->into = NULL;
     op->err = length > 0 ? ERR_OK : over_why(socket);
     if (length > 0) {
-        length = (size_t)prng_between(&socket->sim->machine, 1, (int64_t)length);
+        length = received_part(socket->sim, length);
         memcpy(socket->into_buffer, socket->in + socket->in_start, length);
         socket->in_start += length;
         tell_window(socket);
@@ -646,6 +664,7 @@ static void meet(struct connect_event *connect, struct sim_listener *listener)
     far->peer = near;
     sim_node_address(near->node, (uint16_t)(FIRST_PORT + near->node->next_port++), &near->name);
     far->name = connect->address;
+    near->port = far->port = connect->address.port;
     if (listener->backlog_count == listener->backlog_capacity) {
         listener->backlog_capacity = listener->backlog_capacity == 0 ? 8 : 2 * listener->backlog_capacity;
         listener->backlog =
@@ -670,8 +689,8 @@ static void try_connect(struct sim_event *event)
         return;
     }
     struct sim_node *target = node_at(shard, &connect->address);
-    bool silent = target != NULL && (target->silent || sim->blocked[shard->node->index][target->index] ||
-                                     sim->blocked[target->index][shard->node->index]);
+    bool silent = target != NULL && (target->silent || is_blocked(shard->node, target, connect->address.port) ||
+                                     is_blocked(target, shard->node, connect->address.port));
     if (silent && sim->now_ns < connect->limit_ns) {
         sim_event_at(sim, event, sim->now_ns + BLOCKED_RETRY_NS);
         return;

@@ -1,4 +1,4 @@
-/* The simulated room: events in order of time, nodes, turns of their shards, messages, jobs, clocks. */
+/* The simulated room: nodes, turns of their shards, messages, jobs, clocks. */
 #include "io/sim/sim_inner.h"
 
 #include "io/base/hash.h"
@@ -41,90 +41,8 @@ void sim_note_bytes(struct sim *sim, uint64_t what, const void *data, size_t len
     sim_note(sim, what, length, hash_bytes(data, length, what));
 }
 
-/* ---- events: a binary heap by (time, order) ------------------------------------------------------------------------
- */
-
-static bool is_before(const struct sim_event *a, const struct sim_event *b)
-{
-    return a->time_ns != b->time_ns ? a->time_ns < b->time_ns : a->order < b->order;
-}
-
-void sim_event_at(struct sim *sim, struct sim_event *event, int64_t time_ns)
-{
-    ASSERT(time_ns >= sim->now_ns);
-    event->time_ns = time_ns;
-    event->order = sim->next_order++;
-    event->life = event->node == NULL ? 0 : event->node->life;
-    if (sim->heap_count == sim->heap_capacity) {
-        sim->heap_capacity = sim->heap_capacity == 0 ? 256 : 2 * sim->heap_capacity;
-        sim->heap = sim_grow(sim->heap, sim->heap_capacity * sizeof(struct sim_event *));
-    }
-    size_t i = sim->heap_count++;
-    for (; i > 0 && is_before(event, sim->heap[(i - 1) / 2]); i = (i - 1) / 2)
-        sim->heap[i] = sim->heap[(i - 1) / 2];
-    sim->heap[i] = event;
-}
-
-static struct sim_event *take_first(struct sim *sim)
-{
-    struct sim_event *first = sim->heap[0], *last = sim->heap[--sim->heap_count];
-    size_t i = 0;
-    for (;;) {
-        size_t child = 2 * i + 1;
-        if (child >= sim->heap_count)
-            break;
-        if (child + 1 < sim->heap_count && is_before(sim->heap[child + 1], sim->heap[child]))
-            child++;
-        if (!is_before(sim->heap[child], last))
-            break;
-        sim->heap[i] = sim->heap[child];
-        i = child;
-    }
-    sim->heap[i] = last;
-    return first;
-}
-
-int64_t sim_delay(struct sim *sim, int64_t low_ns, int64_t high_ns)
-{
-    return sim->now_ns + prng_between(&sim->machine, low_ns, high_ns);
-}
-
-bool sim_step(struct sim *sim)
-{
-    if (sim->heap_count == 0)
-        return false;
-    struct sim_event *event = take_first(sim);
-    sim->now_ns = event->time_ns;
-    sim->events_run++;
-    if (event->node != NULL && event->life != event->node->life)
-        event->drop(event);
-    else
-        event->run(event);
-    return true;
-}
-
-void sim_run_for(struct sim *sim, int64_t duration_ns)
-{
-    int64_t end_ns = sim->now_ns + duration_ns;
-    sim->halted = false;
-    while (!sim->halted && sim->heap_count > 0 && sim->heap[0]->time_ns <= end_ns)
-        sim_step(sim);
-    if (!sim->halted)
-        sim->now_ns = end_ns;
-}
-
-void sim_halt(struct sim *sim)
-{
-    sim->halted = true;
-}
-
 /* ---- turns ---------------------------------------------------------------------------------------------------------
  */
-
-struct turn_event {
-    struct sim_event event;
-    struct sim_shard *shard;
-};
 
 static struct sim *sim_of(struct io *io)
 {
@@ -194,15 +112,9 @@ static bool has_more(const struct sim_shard *shard)
 
 static void run_turn(struct sim_event *event)
 {
-    struct turn_event *turn = CONTAINER_OF(event, struct turn_event, event);
-    struct sim_shard *shard = turn->shard;
-    bool planned = shard->turn_ns == event->time_ns && !shard->ended;
-    free(turn);
-    if (!planned) /* an earlier one was planned since */
-        return;
+    struct sim_shard *shard = CONTAINER_OF(event, struct sim_shard, turn);
     struct sim *sim = shard->node->sim;
     struct io *io = &shard->io;
-    shard->turn_ns = INT64_MAX;
     sim_note(sim, 't', (uint64_t)shard->node->index, (uint64_t)io->shard);
     io_turn_begin(io);
     tell_completed(shard);
@@ -218,6 +130,7 @@ static void run_turn(struct sim_event *event)
     int64_t end_ns = turn_end(shard);
     if (io->stopping) {
         shard->ended = true;
+        sim_event_cancel(sim, &shard->turn);
         return;
     }
     int64_t deadline_ns = has_more(shard) ? 0 : io_next_deadline(io);
@@ -230,13 +143,8 @@ void sim_shard_wake(struct sim_shard *shard, int64_t time_ns)
     struct sim *sim = shard->node->sim;
     if (time_ns < shard->node->stalled_until_ns)
         time_ns = shard->node->stalled_until_ns;
-    if (shard->ended || time_ns >= shard->turn_ns)
-        return;
-    struct turn_event *turn = sim_new(sizeof(*turn));
-    turn->event = (struct sim_event){.node = shard->node, .run = run_turn, .drop = drop_event};
-    turn->shard = shard;
-    shard->turn_ns = time_ns;
-    sim_event_at(sim, &turn->event, time_ns);
+    if (!shard->ended && (!sim_event_is_planned(&shard->turn) || time_ns < shard->turn.time_ns))
+        sim_event_at(sim, &shard->turn, time_ns);
 }
 
 void sim_complete(struct sim_shard *shard, struct io_op *op, enum err err, int64_t result)
@@ -519,6 +427,11 @@ static struct fs *node_fs(struct sim_node *node)
     return sim_disk_counted_fs(node->disk);
 }
 
+static struct sim_disk *new_disk(const struct sim_node *node)
+{
+    return sim_disk_new(node->options.disk_bytes == 0 ? (int64_t)1 << 40 : node->options.disk_bytes);
+}
+
 struct sim_node *sim_node_open(struct sim *sim, const struct sim_node_options *options)
 {
     ASSERT(sim->node_count < SIM_NODES_MAX);
@@ -528,7 +441,7 @@ struct sim_node *sim_node_open(struct sim *sim, const struct sim_node_options *o
     if (node->options.memory_bytes == 0)
         node->options.memory_bytes = (size_t)1 << 30;
     node->index = sim->node_count;
-    node->disk = sim_disk_new(options->disk_bytes == 0 ? (int64_t)1 << 40 : options->disk_bytes);
+    node->disk = new_disk(node);
     node->wall_offset_ms = options->wall_offset_ms;
     list_init(&node->jobs);
     sim->nodes[sim->node_count++] = node;
@@ -553,7 +466,7 @@ void sim_node_start(struct sim_node *node, int data_shards)
         struct sim_shard *shard = &node->shards[i];
         shard->node = node;
         shard->mem = sim_mem_open(node, node->options.memory_bytes / (size_t)count);
-        shard->turn_ns = INT64_MAX;
+        shard->turn.run = run_turn;
         shard->inbox = sim_new((size_t)count * sizeof(*shard->inbox));
         prng_seed(&shard->random, prng_next(&sim->machine));
         list_init(&shard->completed);
@@ -574,6 +487,7 @@ static size_t take_shards(struct sim_node *node)
     list_init(&node->jobs);
     for (int i = 0; i < node->shard_count; i++) {
         struct sim_shard *shard = &node->shards[i];
+        sim_event_cancel(node->sim, &shard->turn);
         io_fini(&shard->io);
         left += sim_mem_close(shard->mem);
         free(shard->inbox);
@@ -599,7 +513,7 @@ static void finish_some_writes(struct sim_node *node)
 {
     struct sim *sim = node->sim;
     for (size_t i = 0; i < sim->heap_count; i++) {
-        struct sim_event *event = sim->heap[i];
+        struct sim_event *event = sim->heap[i].event;
         if (event->node != node || event->life != node->life || event->run != run_file)
             continue;
         struct file_event *file = CONTAINER_OF(event, struct file_event, event);
@@ -632,6 +546,11 @@ void sim_node_set_disk(struct sim_node *node, struct sim_disk *disk)
     node->disk = disk;
 }
 
+void sim_node_empty_disk(struct sim_node *node)
+{
+    sim_node_set_disk(node, new_disk(node));
+}
+
 void sim_node_wake(struct sim_node *node)
 {
     for (int i = 0; i < node->shard_count; i++)
@@ -651,10 +570,8 @@ void sim_node_stall(struct sim_node *node, int64_t duration_ns)
     node->stalled_until_ns = node->sim->now_ns + duration_ns;
     for (int i = 0; i < node->shard_count; i++) {
         struct sim_shard *shard = &node->shards[i];
-        if (shard->turn_ns == INT64_MAX || shard->turn_ns >= node->stalled_until_ns)
-            continue;
-        shard->turn_ns = INT64_MAX;
-        sim_shard_wake(shard, node->stalled_until_ns);
+        if (sim_event_is_planned(&shard->turn) && shard->turn.time_ns < node->stalled_until_ns)
+            sim_event_at(node->sim, &shard->turn, node->stalled_until_ns);
     }
 }
 
@@ -713,10 +630,6 @@ int sim_node_open_files(const struct sim_node *node)
 {
     return sim_disk_open_files(node->disk);
 }
-void sim_block(struct sim *sim, struct sim_node *from, struct sim_node *to, bool blocked)
-{
-    sim->blocked[from->index][to->index] = blocked;
-}
 
 /* ---- the room
  * --------------------------------------------------------------------------------------------------------- */
@@ -746,10 +659,7 @@ void sim_close(struct sim *sim)
             take_shards(node);
         sim_disk_free(node->disk);
     }
-    while (sim->heap_count > 0) {
-        struct sim_event *event = take_first(sim);
-        event->drop(event);
-    }
+    sim_events_drop(sim);
     sim_net_free(sim);
     for (int i = 0; i < sim->node_count; i++)
         free(sim->nodes[i]);

@@ -9,7 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
+#include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,7 +24,6 @@ static uint64_t run_seed(uint64_t seed, bool verbose, char *report, size_t repor
                       : scenario_run(seed, verbose, report, report_size);
 }
 
-/* In a process of its own: a broken invariant ends only that. */
 static void run_one(uint64_t seed)
 {
     char report[REPORT_SIZE];
@@ -34,42 +34,54 @@ static void run_one(uint64_t seed)
     }
 }
 
-static int run_many(uint64_t first, long count, const char *program)
+/* Shared by the processes that take seeds: a broken invariant ends only one of them, and another takes its place. */
+struct board {
+    uint64_t end;
+    _Atomic uint64_t next, passed;
+    struct worker_place {
+        pid_t pid;
+        uint64_t seed;
+    } places[];
+};
+
+static void start_worker(struct board *board, struct worker_place *place)
 {
-    long workers = sysconf(_SC_NPROCESSORS_ONLN), running = 0, next = 0, passed = 0, failed = 0;
-    uint64_t *seeds = calloc((size_t)count, sizeof *seeds);
-    pid_t *pids = calloc((size_t)count, sizeof *pids);
-    while (next < count || running > 0) {
-        if (next < count && running < workers) {
-            seeds[next] = first + (uint64_t)next;
-            fflush(NULL);
-            pids[next] = fork();
-            if (pids[next] == 0) {
-                setrlimit(RLIMIT_CPU, &(struct rlimit){HANGS_AFTER_S, HANGS_AFTER_S});
-                run_one(seeds[next]);
-                _exit(0);
-            }
-            next++;
-            running++;
-            continue;
-        }
-        int status;
-        pid_t pid = wait(&status);
-        running--;
-        if (WIFEXITED(status) && WEXITSTATUS(status) == 0) {
-            passed++;
-            continue;
-        }
-        failed++;
-        for (long i = 0; i < next; i++)
-            if (pids[i] == pid)
-                printf("FAIL seed %" PRIu64 "; again: %s%s --seed %" PRIu64 "\n", seeds[i], program,
-                       is_cluster ? " --cluster" : "", seeds[i]);
+    fflush(NULL);
+    pid_t pid = fork();
+    if (pid != 0) {
+        place->pid = pid;
+        return;
     }
-    free(seeds);
-    free(pids);
-    printf("simulation: %ld passed, %ld failed\n", passed, failed);
-    return failed != 0;
+    while ((place->seed = board->next++) < board->end) {
+        setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = HANGS_AFTER_S}, NULL);
+        run_one(place->seed);
+        board->passed++;
+    }
+    _exit(0);
+}
+
+static int run_many(uint64_t first, uint64_t count, const char *program)
+{
+    size_t workers = (size_t)sysconf(_SC_NPROCESSORS_ONLN);
+    struct board *board = mmap(NULL, sizeof *board + workers * sizeof *board->places, PROT_READ | PROT_WRITE,
+                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ASSERT(board != MAP_FAILED);
+    board->next = first;
+    board->end = first + count;
+    for (size_t i = 0; i < workers; i++)
+        start_worker(board, &board->places[i]);
+    int status;
+    for (pid_t pid; (pid = wait(&status)) > 0;)
+        for (struct worker_place *place = board->places; place < board->places + workers; place++) {
+            if (place->pid != pid || (WIFEXITED(status) && WEXITSTATUS(status) == 0))
+                continue;
+            printf("FAIL seed %" PRIu64 "; again: %s%s --seed %" PRIu64 "\n", place->seed, program,
+                   is_cluster ? " --cluster" : "", place->seed);
+            start_worker(board, place);
+        }
+    uint64_t passed = board->passed;
+    printf("simulation: %" PRIu64 " passed, %" PRIu64 " failed\n", passed, count - passed);
+    return passed != count;
 }
 
 static uint64_t number_of(int argc, char **argv, const char *name, uint64_t otherwise)
@@ -105,7 +117,7 @@ int main(int argc, char **argv)
         }
     is_cluster = is_given(argc, argv, "--cluster");
     if (seed == 0)
-        return run_many(first, (long)number_of(argc, argv, "--seeds", 100), argv[0]);
+        return run_many(first, number_of(argc, argv, "--seeds", 100), argv[0]);
     char report[REPORT_SIZE];
     run_seed(seed, true, report, sizeof report);
     printf("%s\n", report);

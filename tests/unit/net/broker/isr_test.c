@@ -90,6 +90,7 @@ static int open_all(void **state)
     record.partition_change.directories.count = 2;
     handler_commit(&record);
     assert_int_equal(handler_produce(&topic, 0, handler_text("v"), 1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(handler_fetch(&topic, 0, 0, 2000)->high_watermark, 1);
     assert_int_equal(in_sync(), 1);
     return 0;
 }
