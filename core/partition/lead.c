@@ -96,6 +96,17 @@ static enum err begin_epoch(struct partition *partition, const struct image_part
     return ERR_OK;
 }
 
+/* Only a new partition epoch ends a change that is open: until then the controller may still carry it out. */
+static void take_isr(struct partition *partition, int32_t partition_epoch, const int32_t *isr, int32_t isr_count)
+{
+    struct metrics *metrics = partition->_data->options.metrics;
+    int32_t before = replicas_committed_count(partition->replicas);
+    metrics_add(metrics, METRIC_ISR_SHRINKS, partition->replicas->is_changing && isr_count < before);
+    metrics_add(metrics, METRIC_ISR_EXPANDS, partition->replicas->is_changing && isr_count > before);
+    partition->replicas->isr_epoch = partition_epoch;
+    replicas_take_isr(partition->replicas, isr, isr_count);
+}
+
 static void lead_others(struct partition *partition)
 {
     const struct image_partition *now = partition->image;
@@ -104,12 +115,14 @@ static void lead_others(struct partition *partition)
     if (ready && is_new)
         ready = begin_epoch(partition, now) == ERR_OK;
     else if (ready)
-        ready = replicas_change(partition->replicas, now->replicas, now->replica_count, now->isr, now->isr_count);
+        ready = replicas_assign(partition->replicas, now->replicas, now->replica_count);
     if (!ready) {
         forget_replicas(partition);
         partition->_data->short_of_something = true;
         return;
     }
+    if (is_new || now->partition_epoch > partition->replicas->isr_epoch)
+        take_isr(partition, now->partition_epoch, now->isr, now->isr_count);
     lead_advance(partition);
 }
 
@@ -227,10 +240,8 @@ void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int3
     struct replicas *replicas = partition->replicas;
     if (replicas == NULL || leader_epoch != partition->leader_epoch || partition_epoch < partition->partition_epoch)
         return;
-    metrics_add(partition->_data->options.metrics, METRIC_ISR_SHRINKS, isr_count < partition->isr_count);
-    metrics_add(partition->_data->options.metrics, METRIC_ISR_EXPANDS, isr_count > partition->isr_count);
     partition->partition_epoch = partition_epoch;
     partition->isr_count = isr_count;
-    replicas_take_isr(replicas, isr, isr_count);
+    take_isr(partition, partition_epoch, isr, isr_count);
     lead_advance(partition);
 }

@@ -4,7 +4,7 @@
  *   partition_isr_open    -->  an ISR to ask the controller for (AlterPartition); from then on the maximal ISR counts
  *   partition_isr_taken   <--  the controller has carried it out
  *   partition_isr_drop    <--  it has refused; any other answer: the change stays open, ask again or wait for an image
- *   the next image        -->  its replicas and ISR are taken over; an open change is over then
+ *   the next image        -->  its replicas are taken over; with a new partition epoch its ISR, which ends the change
  *
  * With one replica there is none of this: `replicas` is NULL, and the high watermark follows the log (visible.c).
  * The rules are in replicas.h (pure). An append with acks=all is answered when the high watermark is behind it (and it

@@ -50,8 +50,7 @@ void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids
     }
 }
 
-bool replicas_change(struct replicas *replicas, const int32_t *ids, int32_t count, const int32_t *isr,
-                     int32_t isr_count)
+bool replicas_assign(struct replicas *replicas, const int32_t *ids, int32_t count)
 {
     int32_t kept = 0;
     if (count > replicas->capacity)
@@ -63,7 +62,6 @@ bool replicas_change(struct replicas *replicas, const int32_t *ids, int32_t coun
     for (int32_t i = 0; i < count; i++)
         if (replicas_find(replicas, ids[i]) == NULL)
             replicas->items[replicas->count++] = unknown(ids[i]);
-    replicas_take_isr(replicas, isr, isr_count);
     return true;
 }
 

@@ -36,6 +36,7 @@ struct replica {
 
 struct replicas {
     int32_t own_id, count, capacity;
+    int32_t isr_epoch;      /* the partition epoch of the committed ISR; kept by the caller */
     int64_t epoch_start;    /* first offset of this leader epoch */
     int64_t high_watermark; /* as told last */
     bool is_changing;       /* a change of the ISR is open */
@@ -54,10 +55,9 @@ size_t replicas_bytes(int32_t capacity);
 /* A new leader epoch: positions are forgotten, members of the ISR count as caught up. */
 void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids, int32_t count, const int32_t *isr,
                    int32_t isr_count, int64_t epoch_start, int64_t high_watermark, int64_t now_ns);
-/* The same epoch with other replicas or another ISR; ends an open change. Who stays keeps its position. False: more
- * replicas than there is room for. */
-bool replicas_change(struct replicas *replicas, const int32_t *ids, int32_t count, const int32_t *isr,
-                     int32_t isr_count) MUST_CHECK;
+/* The same epoch with other replicas. Who stays keeps its position and its place in both ISRs. False: more replicas
+ * than there is room for. */
+bool replicas_assign(struct replicas *replicas, const int32_t *ids, int32_t count) MUST_CHECK;
 /* The committed ISR is another one; ends an open change. */
 void replicas_take_isr(struct replicas *replicas, const int32_t *isr, int32_t isr_count);
 struct replica *replicas_find(struct replicas *replicas, int32_t id); /* NULL: not a replica */

@@ -13,9 +13,11 @@ struct isr_change { /* open in its partition, and to be asked for */
     struct list link;
     struct uuid topic_id;
     int32_t index;
+    int32_t partition_epoch; /* in which it was opened; it ends with that */
 };
 
 struct isr_answer { /* what the control shard has read of one partition's answer */
+    struct isr_change *change;
     struct uuid topic_id;
     int32_t index;
     int16_t error;
@@ -31,11 +33,14 @@ static void look_soon(struct isr *isr)
         io_at_turn_end(isr->shard->io, &isr->hook);
 }
 
-static void want(struct isr *isr, const struct partition *partition)
+static void want(struct isr *isr, struct partition *partition)
 {
     struct isr_change *change = MEM_NEW(io_mem(isr->shard->io), struct isr_change);
-    if (change == NULL)
-        return; /* it stays open until the next image, and is found again after that */
+    if (change == NULL) {
+        partition_isr_drop(partition); /* it is found again */
+        return;
+    }
+    change->partition_epoch = partition->partition_epoch;
     change->topic_id = partition->topic_id;
     change->index = partition->index;
     list_push_back(&isr->wanted, &change->link);
@@ -54,22 +59,21 @@ static void forget(struct isr *isr, struct isr_change *change)
     MEM_DELETE(io_mem(isr->shard->io), change);
 }
 
-static struct isr_change *change_of(struct isr *isr, struct uuid topic_id, int32_t index)
+/* NULL: an image has decided meanwhile. Another change may be open by now, which no answer to this one may end. */
+static struct partition *partition_of(const struct isr *isr, const struct isr_change *change)
 {
-    LIST_EACH(link, &isr->wanted)
-    {
-        struct isr_change *change = CONTAINER_OF(link, struct isr_change, link);
-        if (change->index == index && uuid_equal(change->topic_id, topic_id))
-            return change;
-    }
-    return NULL;
+    struct partition *partition = shard_data_find(isr->shard->data, change->topic_id, change->index);
+    bool is_open = partition != NULL && partition->replicas != NULL && partition->replicas->is_changing &&
+                   partition->partition_epoch == change->partition_epoch;
+    return is_open ? partition : NULL;
 }
 
 typedef struct alter_partition_request_topic_data asked_topic;
 typedef struct alter_partition_request_partition_data asked_partition;
 
-static bool add_partition(struct isr *isr, const struct partition *partition, asked_topic *topic)
+static bool add_partition(struct isr *isr, struct isr_change *change, asked_topic *topic)
 {
+    const struct partition *partition = partition_of(isr, change);
     const struct replica *members[MEMBERS_MAX];
     struct arena *arena = &isr->arena;
     int32_t count = replicas_wanted_isr(partition->replicas, members, MEMBERS_MAX);
@@ -78,22 +82,21 @@ static bool add_partition(struct isr *isr, const struct partition *partition, as
     int32_t *ids = ARENA_ARRAY(arena, int32_t, (size_t)count + 1);
     struct alter_partition_request_broker_state *states =
         ARENA_ARRAY(arena, struct alter_partition_request_broker_state, (size_t)count + 1);
-    *answer = (struct isr_answer){.topic_id = partition->topic_id,
+    *answer = (struct isr_answer){.change = change,
+                                  .topic_id = partition->topic_id,
                                   .index = partition->index,
                                   .error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
                                   .capacity = partition->replica_count,
                                   .isr = ARENA_ARRAY(arena, int32_t, (size_t)partition->replica_count + 1)};
     if (asked == NULL || ids == NULL || states == NULL || answer->isr == NULL)
         return false;
-    const struct image_broker *self =
-        image_broker_by_id(shard_data_newest_image(isr->shard->data), isr->shard->broker->node_id);
     wire_set_defaults(&alter_partition_request_partition_data_struct, asked);
     for (int32_t i = 0; i < count; i++) {
         bool is_self = members[i]->id == isr->shard->broker->node_id;
         ids[i] = members[i]->id;
         wire_set_defaults(&alter_partition_request_broker_state_struct, &states[i]);
         states[i].broker_id = members[i]->id;
-        states[i].broker_epoch = is_self && self != NULL ? self->epoch : members[i]->broker_epoch;
+        states[i].broker_epoch = is_self ? isr->shard->broker->epoch : members[i]->broker_epoch;
     }
     asked->partition_index = partition->index;
     asked->leader_epoch = partition->leader_epoch;
@@ -111,7 +114,6 @@ static bool add_partition(struct isr *isr, const struct partition *partition, as
 static bool make_request(struct isr *isr)
 {
     struct shard *shard = isr->shard;
-    const struct image_broker *self = image_broker_by_id(shard_data_newest_image(shard->data), shard->broker->node_id);
     size_t count = 0;
     LIST_EACH(link, &isr->wanted)
     count++;
@@ -120,17 +122,16 @@ static bool make_request(struct isr *isr)
     isr->request.topics.items = ARENA_ARRAY(&isr->arena, asked_topic, count + 1);
     isr->answers = ARENA_ARRAY(&isr->arena, struct isr_answer, count + 1);
     isr->answer_count = 0;
-    if (self == NULL || isr->request.topics.items == NULL || isr->answers == NULL)
+    if (isr->request.topics.items == NULL || isr->answers == NULL)
         return false;
     isr->request.broker_id = shard->broker->node_id;
-    isr->request.broker_epoch = self->epoch;
+    isr->request.broker_epoch = shard->broker->epoch;
     LIST_EACH(link, &isr->wanted)
     {
         struct isr_change *change = CONTAINER_OF(link, struct isr_change, link);
-        const struct partition *partition = shard_data_find(shard->data, change->topic_id, change->index);
-        if (partition == NULL || partition->replicas == NULL || !partition->replicas->is_changing)
-            forget(isr, change); /* an image has decided meanwhile */
-        else if (!add_partition(isr, partition, &isr->request.topics.items[isr->request.topics.count++]))
+        if (partition_of(isr, change) == NULL)
+            forget(isr, change);
+        else if (!add_partition(isr, change, &isr->request.topics.items[isr->request.topics.count++]))
             return false;
     }
     return isr->answer_count > 0;
@@ -206,8 +207,7 @@ static void ask_controller(struct io_call *call)
 
 static void carry_out(struct isr *isr, const struct isr_answer *answer)
 {
-    struct partition *partition = shard_data_find(isr->shard->data, answer->topic_id, answer->index);
-    struct isr_change *change = change_of(isr, answer->topic_id, answer->index);
+    struct partition *partition = partition_of(isr, answer->change);
     bool is_over = true;
     metrics_add(&isr->shard->metrics, METRIC_ISR_FAILURES, answer->error != KAFKA_ERROR_NONE);
     switch (answer->error) {
@@ -231,8 +231,8 @@ static void carry_out(struct isr *isr, const struct isr_answer *answer)
     default:
         is_over = false;
     }
-    if (is_over && change != NULL)
-        forget(isr, change);
+    if (is_over)
+        forget(isr, answer->change);
 }
 
 static void ask_again_later(struct isr *isr, int ms)

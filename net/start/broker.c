@@ -449,8 +449,10 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         if (err != ERR_OK)
             return err;
         isr_init(&shard->isr, shard);
-        struct fetchers_options fetchers = {
-            .data = shard->data, .node_id = broker->node_id, .cluster_id = broker->cluster_id};
+        struct fetchers_options fetchers = {.data = shard->data,
+                                            .node_id = broker->node_id,
+                                            .broker_epoch = &broker->epoch,
+                                            .cluster_id = broker->cluster_id};
         err = fetchers_open(shard->io, &fetchers, &shard->fetchers);
         if (err != ERR_OK)
             return err;

@@ -26,6 +26,7 @@ struct fetchers;
 struct fetchers_options {
     struct shard_data *data;
     int32_t node_id;
+    const int64_t *broker_epoch; /* of this process, once it has logs; the image may know of one that has replaced it */
     const char *cluster_id;
 };
 

@@ -98,8 +98,6 @@ static void look_at(struct plan *plan, struct following *following)
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
 {
     const struct broker_config *config = fetchers_image(leader->fetchers)->config;
-    const struct image_broker *self =
-        image_broker_by_id(fetchers_image(leader->fetchers), leader->fetchers->options.node_id);
     struct fetch_request *request = &leader->request;
     size_t count = 0;
     LIST_EACH(link, &leader->followings)
@@ -122,7 +120,7 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     }
     request->cluster_id = slice_from_string(leader->fetchers->options.cluster_id);
     request->replica_id = request->replica_state.replica_id = leader->fetchers->options.node_id;
-    request->replica_state.replica_epoch = self == NULL ? -1 : self->epoch;
+    request->replica_state.replica_epoch = *leader->fetchers->options.broker_epoch;
     request->max_wait_ms = config->replica_fetch_wait_max_ms;
     request->min_bytes = config->replica_fetch_min_bytes;
     request->max_bytes = config->replica_fetch_response_max_bytes;

@@ -266,6 +266,18 @@ static void a_consumer_is_sent_to_the_replica_of_its_rack_that_has_most(void **s
     assert_int_equal(partition_near_replica(first(), SLICE_LITERAL("b"), 1), -1);
 }
 
+/* The controller may have let him in, and may elect him. */
+static void who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic(void **state)
+{
+    led_by(1, 5, 3, 2);
+    assert_int_equal(fetched(3, 0), KAFKA_ERROR_NONE);
+    assert_true(partition_isr_open(first(), false));
+    partition_take_role(first()); /* as with an image in which another partition has changed */
+    assert_int_equal(replicas_maximal_count(first()->replicas), 3);
+    led_by(1, 5, 3, 2); /* a new partition epoch: the controller will refuse what was asked in the old one */
+    assert_int_equal(replicas_maximal_count(first()->replicas), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +291,7 @@ int main(void)
         ON_DISK(records_are_deleted_when_every_replica_has_done_it),
         ON_DISK(a_consumer_is_sent_to_the_replica_of_its_rack_that_has_most),
         ON_DISK(a_follower_that_waits_is_woken_by_an_append),
+        ON_DISK(who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

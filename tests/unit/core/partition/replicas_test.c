@@ -83,7 +83,7 @@ static void below_the_minimum_it_stays(void **state)
 static void more_than_there_are_replicas_is_not_asked_for(void **state)
 {
     leader.min_in_sync = 9;
-    assert_true(replicas_change(replicas, ids, 3, ids, 3));
+    replicas_take_isr(replicas, ids, 3);
     fetched(3, 100, 1);
     assert_int_equal(fetched(2, 100, 1), 100);
     assert_true(replicas_may_append(replicas, 9));
@@ -116,7 +116,7 @@ static void who_lags_too_long_leaves(void **state)
     assert_int_equal(replicas_maximal_count(replicas), 2);
     assert_int_equal(replicas_high_watermark(replicas, &leader), 40);
     assert_false(replicas_open_change(replicas, &leader, true)); /* one at a time */
-    assert_true(replicas_change(replicas, ids, 3, ids, 1));
+    replicas_take_isr(replicas, ids, 1);
     replicas_find(replicas, 2)->may_join = false;
     assert_int_equal(replicas_high_watermark(replicas, &leader), 100);
 }
@@ -167,12 +167,13 @@ static void other_replicas_leave_positions_as_they_are(void **state)
 {
     const int32_t moved[] = {4, 2, 1};
     fetched(2, 100, 1);
-    assert_true(replicas_change(replicas, moved, 3, ids, 2));
+    assert_true(replicas_assign(replicas, moved, 3));
+    replicas_take_isr(replicas, ids, 2);
     assert_null(replicas_find(replicas, 3));
     assert_int_equal(replicas_find(replicas, 2)->end_offset, 100);
     assert_int_equal(replicas_find(replicas, 4)->end_offset, -1);
     const int32_t many[] = {1, 2, 3, 4, 5};
-    assert_false(replicas_change(replicas, many, 5, ids, 2));
+    assert_false(replicas_assign(replicas, many, 5));
 }
 
 static void deleted_records_are_gone_when_all_have_moved_their_start(void **state)
