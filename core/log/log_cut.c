@@ -103,7 +103,7 @@ static void cut_finish(struct log_cut *cut, enum err err)
     }
     log->cut = NULL;
     cut->err = err;
-    if (err != ERR_OK && !err_is_shortage(err) && err != ERR_CORRUPT)
+    if (err != ERR_OK && !err_is_shortage(err) && err != ERR_CORRUPT && !log->retired)
         log->sealed = true;
     if (log->flush.wanted && !log->sealed && !log->retired)
         io_at_turn_end(log->io, &log->flush.hook);

@@ -248,6 +248,23 @@ static void when_the_power_goes_there_is_no_gap(void **state)
     assert_true(looked > 100);
 }
 
+/* A sealed log takes its whole directory offline. */
+static void a_log_that_is_deleted_while_it_is_cut_has_not_failed(void **state)
+{
+    int64_t end;
+    struct log_cut begun = {.done = cut_done, .offset = 33};
+    room_open(3);
+    struct log *log = filled(&end);
+    is_cut = false;
+    log_truncate(log, &begun);
+    log_retire(log);
+    while (!is_cut)
+        step(node);
+    assert_int_equal(begun.err, ERR_SEALED);
+    assert_false(log_is_sealed(log));
+    close_all(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -257,6 +274,7 @@ int main(void)
         cmocka_unit_test(readers_keep_the_bytes_that_are_cut),
         cmocka_unit_test(a_cut_takes_a_hole_with_it),
         cmocka_unit_test(when_the_power_goes_there_is_no_gap),
+        cmocka_unit_test(a_log_that_is_deleted_while_it_is_cut_has_not_failed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
