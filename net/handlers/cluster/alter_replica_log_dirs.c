@@ -19,7 +19,6 @@ struct move {
     int32_t index;
     int dir;        /* of log_dirs */
     bool is_wished; /* it is not on this node, or not yet: should it come, it goes there */
-    struct uuid topic_id; /* zero: there is no such topic */
     int16_t error;
 };
 
@@ -134,7 +133,6 @@ static int16_t refusal(const struct request *request, struct move *move, const s
         return KAFKA_ERROR_LOG_DIR_NOT_FOUND;
     if (log_dirs_is_offline(dirs, move->dir))
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
-    move->topic_id = topic == NULL ? UUID_ZERO : topic->id;
     move->is_wished = (known == NULL || !is_of_node(known, request->shard->broker->node_id)) && move->index >= 0;
     return known == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;
 }
@@ -182,9 +180,7 @@ static void wishes_run(struct io_call *call)
     struct shard_data *data = broker_shard(broker, call->io)->data;
     for (int32_t i = 0; i < state->count; i++) {
         const struct move *move = state->moves[i];
-        bool is_ours = uuid_is_zero(move->topic_id) ||
-                       partition_shard(move->topic_id, move->index, broker->data_shards) == io_shard(call->io);
-        if (move->is_wished && is_ours && !shard_data_wish(data, move->topic, move->index, move->dir))
+        if (move->is_wished && !shard_data_wish(data, move->topic, move->index, move->dir))
             break; /* without memory it is made where there are the fewest, as ever */
     }
     io_call_release(call);
