@@ -135,6 +135,17 @@ static void find_layers(struct image *image, const struct config_settings *node)
     };
 }
 
+/* Brokers come and go far more often than settings change, and reading all keys takes longer than the rest of a fold.
+ * */
+static void share_config(const struct image *base, struct image *image)
+{
+    struct image_shared *holder = base->_shared->config_holder != NULL ? base->_shared->config_holder : base->_shared;
+    holder->references++;
+    image->_shared->config_holder = holder;
+    image->config = base->config;
+    image->layers = base->layers;
+}
+
 static enum err make_shared(const struct image_builder *builder, struct image *image)
 {
     struct config_problems problems = {0};
@@ -147,6 +158,10 @@ static enum err make_shared(const struct image_builder *builder, struct image *i
     enum err err = copy_lists(builder, &shared->arena, image);
     if (err != ERR_OK)
         return err;
+    if (builder->base != NULL && builder->_resource_capacity == 0) { /* the settings are still the base's */
+        share_config(builder->base, image);
+        return ERR_OK;
+    }
     find_layers(image, builder->settings);
     return config_load(&image->layers, &shared->arena, &problems, &image->config);
 }

@@ -194,6 +194,8 @@ void shared_release(struct mem *mem, struct image_shared *shared)
     ASSERT(shared->references > 0);
     if (--shared->references > 0)
         return;
+    if (shared->config_holder != NULL)
+        shared_release(mem, shared->config_holder);
     arena_fini(&shared->arena);
     MEM_DELETE(mem, shared);
 }

@@ -8,7 +8,7 @@
 struct image_shared {
     int32_t references;
     struct arena arena;
-    struct config_settings cluster, broker;
+    struct image_shared *config_holder; /* an earlier one, counted, in which the configuration lies; NULL: here */
 };
 
 struct draft_topic {
