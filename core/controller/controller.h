@@ -116,6 +116,7 @@ struct controller_places {
     bool (*is_lost)(struct controller_places *places, const struct image_topic *topic, int32_t partition);
     struct uuid missing; /* the directory that lost ones lie in; CONTROLLER_DIRECTORY_LOST: not known */
 };
+#define CONTROLLER_DIRECTORY_UNASSIGNED ((struct uuid){{[15] = 1}}) /* one of several: its broker has not said which */
 #define CONTROLLER_DIRECTORY_LOST ((struct uuid){{[15] = 2}}) /* Kafka's DirectoryId.LOST */
 struct controller_registration {
     struct uuid incarnation;

@@ -229,7 +229,7 @@ struct uuid controller_new_directory(const struct image *image, int32_t id)
     const struct image_broker *broker = image_broker_by_id(image, id);
     if (broker != NULL && broker->log_dir_count == 1)
         return broker->log_dirs[0];
-    return (struct uuid){{[15] = broker != NULL && broker->log_dir_count > 1 ? 1 : 0}};
+    return broker != NULL && broker->log_dir_count > 1 ? CONTROLLER_DIRECTORY_UNASSIGNED : UUID_ZERO;
 }
 
 /* Somebody said that a replica lies in another directory. */

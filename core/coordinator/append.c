@@ -13,6 +13,7 @@
  */
 #include "core/coordinator/internal.h"
 
+#include "core/partition/lead.h"
 #include "core/wire/batch.h"
 #include "io/reactor/scatter.h"
 
@@ -25,6 +26,7 @@ struct flight {
     int32_t index;
     struct list appends; /* machine_append that lie in it */
     struct partition_append append;
+    struct partition_roll_call roll_call; /* in its place, for fences alone */
     uint8_t *data;
     size_t capacity;
     bool back;
@@ -125,6 +127,14 @@ static void append_answer(struct coordinator_partition *partition, struct machin
 
 /* ---- leaving ----------------------------------------------------------------------------------------------------- */
 
+static bool flight_asks_replicas(struct flight *flight)
+{
+    LIST_EACH(link, &flight->appends)
+    if (CONTAINER_OF(link, struct machine_append, link)->asks_replicas)
+        return true;
+    return false;
+}
+
 /* What a machine wants to write after its partition has gone is not written: the next leader does not know of it. It
  * stays here as a fence does, so that it is answered in its place. */
 static void flight_depart(struct coordinator_partition *partition, struct list *appends, size_t bytes)
@@ -148,18 +158,19 @@ static void flight_depart(struct coordinator_partition *partition, struct list *
                               .coordinator = coordinator,
                               .topic_id = partition->topic_id,
                               .index = partition->index,
+                              .append.base_offset = -1,
                               .data = data,
                               .capacity = fence ? 0 : bytes};
     list_init(&flight->appends);
     list_splice(&flight->appends, appends);
     list_push_back(&partition->flights, &flight->link);
-    if (fence || is_refused) {
+    if (is_refused || (fence && !flight_asks_replicas(flight))) {
         flight->append.error = is_refused ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : KAFKA_ERROR_NONE;
-        flight->append.base_offset = -1;
         flight->back = true;
         return;
     }
-    flight_build(flight);
+    if (!fence)
+        flight_build(flight);
     io_call_start(coordinator->io, partition_shard(flight->topic_id, flight->index, coordinator->options.data_shards),
                   &flight->call);
 }
@@ -236,6 +247,13 @@ static void flight_appended(struct partition_append *append)
     io_call_release(&CONTAINER_OF(append, struct flight, append)->call);
 }
 
+static void flight_roll_called(struct partition_roll_call *roll_call)
+{
+    struct flight *flight = CONTAINER_OF(roll_call, struct flight, roll_call);
+    flight->append.error = roll_call->error;
+    io_call_release(&flight->call);
+}
+
 static void flight_run(struct io_call *call)
 {
     struct flight *flight = CONTAINER_OF(call, struct flight, call);
@@ -247,7 +265,11 @@ static void flight_run(struct io_call *call)
         return;
     }
     flight->append.done = flight_appended;
-    partition_append(partition, &flight->append);
+    flight->roll_call.done = flight_roll_called;
+    if (flight->data == NULL)
+        partition_call_roll(partition, &flight->roll_call);
+    else
+        partition_append(partition, &flight->append);
 }
 
 /* ---- home again -------------------------------------------------------------------------------------------------- */

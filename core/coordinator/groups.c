@@ -195,6 +195,7 @@ void groups_apply(struct groups *groups, const struct image *image)
     struct mem *mem = io_mem(coordinator_io(groups->coordinator));
     const struct image *before = groups->image;
     groups->settings = groups_settings(image->config);
+    groups->settings.has_rivals = image->broker_count > 1;
     if (before != NULL)
         image_diff(before, image, &groups->differ);
     coordinator_apply(groups->coordinator, image);

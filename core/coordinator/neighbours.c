@@ -66,6 +66,17 @@ static const struct image_endpoint *endpoint_of_broker(const struct image *image
     return broker == NULL || broker->fenced ? NULL : image_broker_endpoint(image, broker);
 }
 
+static void neighbour_aim(struct neighbour *neighbour, const struct image *image)
+{
+    const struct image_endpoint *endpoint = endpoint_of_broker(image, neighbour->node_id);
+    if (endpoint == NULL) { /* what is on its way there is told so now, not when its time is over */
+        node_link_aim(&neighbour->_link, SLICE_LITERAL(""), 0);
+        return;
+    }
+    node_link_aim(&neighbour->_link, slice_from_string(endpoint->host), endpoint->port);
+    node_link_mean(&neighbour->_link, image_broker_by_id(image, neighbour->node_id)->epoch);
+}
+
 static struct neighbour *neighbour_find(struct neighbours *all, int32_t node_id)
 {
     LIST_EACH(it, &all->_list)
@@ -99,7 +110,7 @@ bool neighbours_add(struct neighbours *all, const struct image *image, int32_t n
     struct neighbour *neighbour = neighbour_find(all, node_id);
     if (neighbour == NULL && (neighbour = neighbour_new(all, node_id)) == NULL)
         return false;
-    node_link_aim(&neighbour->_link, slice_from_string(endpoint->host), endpoint->port);
+    neighbour_aim(neighbour, image);
     list_push_back(&neighbour->waiting, item);
     io_at_turn_end(all->_io, &all->_hook);
     return true;
@@ -110,13 +121,7 @@ void neighbours_apply(struct neighbours *all, const struct image *image)
     if (all->_is_stopping)
         return;
     LIST_EACH(it, &all->_list)
-    {
-        const struct image_endpoint *endpoint = endpoint_of_broker(image, NEIGHBOUR_OF(it)->node_id);
-        if (endpoint == NULL) /* what is on its way there is told so now, not when its time is over */
-            node_link_aim(&NEIGHBOUR_OF(it)->_link, SLICE_LITERAL(""), 0);
-        else
-            node_link_aim(&NEIGHBOUR_OF(it)->_link, slice_from_string(endpoint->host), endpoint->port);
-    }
+    neighbour_aim(NEIGHBOUR_OF(it), image);
 }
 
 /* ---- life -------------------------------------------------------------------------------------------------------- */

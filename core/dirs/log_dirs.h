@@ -99,6 +99,7 @@ struct log_dirs_place {
     bool is_nameless; /* exists without partition.metadata: log_write_topic_id() */
     bool flushed;  /* or log_dirs_flush has seen to it */
     bool occupied; /* its name is taken there by another topic's directory: log_dirs_put_aside() that one first */
+    bool had_watermark; /* it does not exist, but a checkpoint says that one of its name had committed records */
     bool knows_start; /* start_offset is of a clean stop, whatever has changed in its directory since */
     int64_t recovery_point, start_offset, high_watermark, cleaned_offset; /* 0: no checkpoint has it */
     int64_t flushed_offset; /* from the journal: it was on the device up to here */

@@ -77,6 +77,15 @@ static bool store_items(struct group_append *append, const struct group_commit *
     return true;
 }
 
+static void limit_wait(struct group_append *append)
+{
+    struct group_machine *machine = append->machine;
+    if (machine->settings.commit_timeout_ms > 0) {
+        append->answer_at_ms = machine->now_ms + machine->settings.commit_timeout_ms;
+        list_push_back(&machine->commits, &append->waits);
+    }
+}
+
 static int16_t store_commit(struct group *group, const struct group_commit *commit, struct group_call *call)
 {
     struct group_append *append = group_append_new(group->machine, APPEND_APPLY, group);
@@ -88,10 +97,7 @@ static int16_t store_commit(struct group *group, const struct group_commit *comm
         return stored ? KAFKA_ERROR_NONE : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     }
     append->call = call;
-    if (group->machine->settings.commit_timeout_ms > 0) {
-        append->answer_at_ms = group->machine->now_ms + group->machine->settings.commit_timeout_ms;
-        list_push_back(&group->machine->commits, &append->waits);
-    }
+    limit_wait(append);
     if (commit->transactional) {
         append->base.kind = MACHINE_APPEND_TRANSACTIONAL;
         append->base.producer_id = commit->producer_id;
@@ -235,7 +241,7 @@ void group_fetch(struct group_machine *machine, struct slice group_id, bool requ
                                .items = items,
                                .item_count = items == NULL ? 0 : count};
     int16_t error = KAFKA_ERROR_NONE;
-    if (!require_stable || machine->append_count == 0) {
+    if (!require_stable || (machine->append_count == 0 && !machine->settings.has_rivals)) {
         group_fetch_now(&now, &error);
         group_answer(machine, call, error);
         return;
@@ -250,6 +256,9 @@ void group_fetch(struct group_machine *machine, struct slice group_id, bool requ
     fence->require_stable = true;
     fence->items = now.items;
     fence->item_count = now.item_count;
+    fence->base.asks_replicas = machine->settings.has_rivals;
+    if (machine->settings.has_rivals)
+        limit_wait(fence);
     group_append_send(fence);
 }
 

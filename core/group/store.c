@@ -280,7 +280,8 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
         group_delete_step(group, error);
         break;
     case APPEND_FETCH:
-        group_fetch_now(append, &error);
+        if (append->call != NULL) /* else its time was over */
+            group_fetch_now(append, &error);
         break;
     case APPEND_TOPIC:
         group_forget_topic(machine, append->name, append->topic_id);

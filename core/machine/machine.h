@@ -40,6 +40,7 @@ struct machine_append {
     enum machine_append_kind kind;
     const struct machine_record *records;
     int32_t count;
+    bool asks_replicas;          /* of a fence: it fails if another node may have taken the machine's place before */
     int64_t timestamp_ms;        /* of the records, wall clock */
     int64_t producer_id;         /* all kinds but RECORDS */
     int16_t producer_epoch;      /* likewise */

@@ -108,6 +108,7 @@ void partition_resign(struct partition *partition)
 {
     answer_all(&partition->_append_waiters, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     partition_refuse_deletions(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    partition_refuse_roll_calls(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
 void partition_log_moved(struct log_listener *listener)
@@ -148,6 +149,7 @@ void partition_offline(struct partition *partition)
     partition_flush_forget(partition);
     answer_all(&partition->_append_waiters, error);
     partition_refuse_deletions(partition, error);
+    partition_refuse_roll_calls(partition, error);
     partition_moved(partition);
     follow_log_moved(partition); /* nothing is flushed any more */
 }

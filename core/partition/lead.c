@@ -30,6 +30,13 @@ static void look_at_brokers(const struct partition *partition)
     }
 }
 
+static void answer_waiting(struct partition *partition)
+{
+    partition_answer_confirmed(partition);
+    partition_answer_deletions(partition);
+    partition_answer_roll_calls(partition);
+}
+
 void lead_advance(struct partition *partition)
 {
     if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_write != NULL)
@@ -47,8 +54,7 @@ void lead_advance(struct partition *partition)
             partition->_hides_marker = false;
         }
     }
-    partition_answer_confirmed(partition);
-    partition_answer_deletions(partition);
+    answer_waiting(partition);
 }
 
 bool partition_knows_its_end(const struct partition *partition)
@@ -118,6 +124,7 @@ static void lead_others(struct partition *partition)
         ready = replicas_assign(partition->replicas, now->replicas, now->replica_count);
     if (!ready) {
         forget_replicas(partition);
+        partition_answer_roll_calls(partition);
         partition->_data->short_of_something = true;
         return;
     }
@@ -138,7 +145,7 @@ void partition_take_role(struct partition *partition)
         else if (partition->replica_count > 1)
             lead_others(partition);
         else
-            partition_answer_deletions(partition);
+            answer_waiting(partition);
     }
     if (has_role && partition_counted_end(partition) < log_end_offset(partition->log))
         log_flush(partition->log); /* what a kill has left in the page cache counts when it is on the device */
@@ -165,13 +172,15 @@ int16_t lead_check_follower(struct partition *partition, const struct partition_
     return is_old ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : KAFKA_ERROR_NONE;
 }
 
-void lead_note_fetch(struct partition *partition, const struct partition_read *read)
+void lead_note_fetch(struct partition *partition, struct partition_read *read)
 {
     const struct replicas_leader leader = leader_now(partition);
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     struct shard_data_events *events = partition->_data->options.events;
     replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
                      &leader);
+    read->is_called = replicas_meet_call(partition->replicas, replica, !read->_was_noted);
+    read->_was_noted = true;
     lead_advance(partition);
     if (!replica->in_isr && !partition->replicas->is_changing && events != NULL && events->caught_up != NULL &&
         replicas_catches_up(partition->replicas, replica))

@@ -44,6 +44,16 @@ struct partition_deletion {
 };
 void partition_delete(struct partition *partition, struct partition_deletion *deletion, int32_t timeout_ms);
 
+/* Does this node still lead? Who is cut off from the controllers cannot know but by its followers. NONE:
+ * nobody else had committed anything when it was asked; else the codes of an append with acks=all. roll_call.c */
+struct partition_roll_call {
+    void (*done)(struct partition_roll_call *call); /* perhaps inside the call */
+    int16_t error;
+    int64_t _number;
+    struct list _link;
+};
+void partition_call_roll(struct partition *partition, struct partition_roll_call *call);
+
 /* Where a consumer of that rack shall read from this offset on (KIP-392): of the ISR's members there the one that has
  * most; -1: here, as nobody is nearer. Kafka's RackAwareReplicaSelector. */
 int32_t partition_near_replica(const struct partition *partition, struct slice rack, int64_t offset);

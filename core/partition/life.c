@@ -1,4 +1,5 @@
 /* How a partition comes and goes: its directory by jobs, its log on the shard. */
+#include "core/controller/controller.h"
 #include "core/partition/shard_data_internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
@@ -300,10 +301,24 @@ static bool may_be_elected(const struct partition *partition)
            has_id(image->elr, image->elr_count, id) || has_id(image->last_known_elr, image->last_known_elr_count, id);
 }
 
+/* The node has died between the partition's creation and that of its log: it still has the directory that the cluster
+ * has in mind, and no checkpoint there knows of records. An empty log is all that anybody can have counted on. */
+static bool was_never_made(const struct partition *partition, const struct log_dirs_place *place)
+{
+    const struct shard_data_options *options = &partition->_data->options;
+    struct uuid said = controller_directory_of(partition->image, options->broker_id);
+    bool is_here = uuid_equal(said, CONTROLLER_DIRECTORY_UNASSIGNED);
+    for (int i = 0; i < log_dirs_count(options->dirs); i++)
+        is_here |= !uuid_is_zero(said) && uuid_equal(said, log_dirs_id(options->dirs, i));
+    return is_here && !place->had_watermark && !log_dirs_lack_some(options->dirs);
+}
+
 /* Of a partition without a leader whose log is not here: may it have been? A new one has a leader, if it is the only
  * replica; one of several is missed when it may be elected, unless the topic has come since the start. */
-static bool is_missed(const struct partition *partition)
+static bool is_missed(const struct partition *partition, const struct log_dirs_place *place)
 {
+    if (partition->image != NULL && was_never_made(partition, place))
+        return false;
     return partition->replica_count <= 1 || partition->image == NULL ||
            (partition->_data->image == NULL && may_be_elected(partition));
 }
@@ -321,7 +336,7 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     char path[FS_PATH_MAX];
     enum err err = log_dirs_find(data->options.dirs, topic_of(partition), partition->index, partition->topic_id,
                                  data->image != NULL || comes_from_leader(partition), &place);
-    if (err == ERR_OK && !place.exists && partition->_is_leaderless && is_missed(partition))
+    if (err == ERR_OK && !place.exists && partition->_is_leaderless && is_missed(partition, &place))
         err = ERR_NOT_FOUND;
     if (err != ERR_OK)
         return err;
@@ -389,6 +404,7 @@ struct partition *life_new(struct shard_data *data, const char *topic, size_t le
     list_init(&partition->_queue_link);
     list_init(&partition->_append_waiters);
     list_init(&partition->_deletions);
+    list_init(&partition->_roll_calls);
     list_init(&partition->_unflushed);
     list_init(&partition->_unlooked);
     list_init(&partition->_in_shard);

@@ -91,6 +91,7 @@ struct partition {
     struct list _queue_link;        /* in the shard's list of partitions with some */
     struct list _append_waiters;    /* in the log, not durable yet; ascending */
     struct list _deletions;         /* wait for the followers' starts (deletion.c) */
+    struct list _roll_calls;        /* wait for the followers' next fetches (roll_call.c) */
     struct partition_write *_write; /* appends on their way through the ring; later ones wait in _queued */
     struct list _unflushed;         /* in one of the shard's lists of partitions with bytes that are not durable */
     int64_t _unflushed_ns;          /* since when */
@@ -213,6 +214,7 @@ struct partition_read {
     int32_t last_fetched_epoch;   /* -1: not checked (KIP-595) */
     int32_t replica_id;           /* -1: a consumer */
     bool may_follow;              /* a consumer that may read here what another broker leads (KIP-392) */
+    bool _was_noted;              /* the same fetch of a follower has read before; false at first */
     enum partition_isolation isolation;
     union {      /* small, or every fetch takes more memory */
         struct { /* a consumer with read_committed: room for what it has to leave out */
@@ -229,6 +231,7 @@ struct partition_read {
     int aborted_count; /* above aborted_capacity: there was no room for all, the read has to be made again */
     int16_t error;
     bool hot;
+    bool is_called; /* a follower is to be answered at once: its next fetch is waited for (partition_call_roll) */
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */
     int32_t leader_epoch;
     int32_t diverging_epoch; /* -1: none */

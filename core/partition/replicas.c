@@ -129,6 +129,24 @@ int64_t replicas_lowest_start(const struct replicas *replicas, int64_t own_start
     return lowest;
 }
 
+bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new)
+{
+    if (is_new)
+        replica->call_answered = replica->call_met;
+    replica->call_met = replicas->call;
+    return replica->call_answered < replicas->call;
+}
+
+bool replicas_have_answered(const struct replicas *replicas, int64_t call)
+{
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        if (replica->id != replicas->own_id && (replica->in_isr || replica->joins) && replica->call_answered < call)
+            return false;
+    }
+    return true;
+}
+
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */
 
 int32_t replicas_committed_count(const struct replicas *replicas)

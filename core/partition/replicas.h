@@ -10,6 +10,8 @@
  *   3. Out of the ISR: its end is not the leader's, and it has not been caught up for replica.lag.time.max.ms.
  *   4. Into it: X >= high watermark and >= the first offset of this leader epoch, and the image lets it (may_join).
  *   5. The high watermark never falls, and stays while the committed ISR is smaller than min.insync.replicas.
+ *   6. Not Kafka's: a roll call is answered by a fetch that was sent after it, which the one behind a fetch that has
+ *      met it here was. When all of the maximal ISR have answered, none of them led at the time of the call.
  *
  * Invariants: the leader is a member of both ISRs; at most one change is open.
  * Core: (pure) nothing but the struct is touched; time and offsets are arguments. Memory: one block from the caller's
@@ -23,15 +25,16 @@
 
 struct replica {
     int32_t id;
-    bool in_isr;             /* committed */
-    bool joins, leaves;      /* by the change that is open */
-    bool may_join;           /* unfenced, not shutting down, fetches with the broker epoch of the image */
-    int64_t broker_epoch;    /* of its last fetch; -1: not said */
-    int64_t end_offset;      /* -1: has not fetched in this leader epoch */
-    int64_t start_offset;    /* -1: likewise */
-    int64_t caught_up_ns;    /* INT64_MIN: never */
-    int64_t fetched_ns;      /* last fetch */
-    int64_t leader_end_then; /* the leader's end at that time */
+    bool in_isr;                     /* committed */
+    bool joins, leaves;              /* by the change that is open */
+    bool may_join;                   /* unfenced, not shutting down, fetches with the broker epoch of the image */
+    int64_t broker_epoch;            /* of its last fetch; -1: not said */
+    int64_t end_offset;              /* -1: has not fetched in this leader epoch */
+    int64_t start_offset;            /* -1: likewise */
+    int64_t caught_up_ns;            /* INT64_MIN: never */
+    int64_t fetched_ns;              /* last fetch */
+    int64_t leader_end_then;         /* the leader's end at that time */
+    int64_t call_met, call_answered; /* roll calls, by their numbers */
 };
 
 struct replicas {
@@ -39,6 +42,7 @@ struct replicas {
     int32_t isr_epoch;      /* the partition epoch of the committed ISR; kept by the caller */
     int64_t epoch_start;    /* first offset of this leader epoch */
     int64_t high_watermark; /* as told last */
+    int64_t call;           /* the number of the last roll call */
     bool is_changing;       /* a change of the ISR is open */
     struct replica items[];
 };
@@ -67,6 +71,10 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
                       int64_t broker_epoch, const struct replicas_leader *leader);
 /* Where it may be now; never below what it was. Remembers it. */
 int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader);
+
+/* Rule 6, for each read of a follower; is_new: the first one of its fetch. True: its next fetch is waited for. */
+bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new);
+bool replicas_have_answered(const struct replicas *replicas, int64_t call);
 
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */
 

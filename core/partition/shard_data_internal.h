@@ -148,13 +148,16 @@ void partition_resign(struct partition *partition);           /* it is led elsew
 /* deletion.c */
 void partition_answer_deletions(struct partition *partition); /* whose offset all replicas begin at by now */
 void partition_refuse_deletions(struct partition *partition, int16_t error);
+/* roll_call.c */
+void partition_answer_roll_calls(struct partition *partition);
+void partition_refuse_roll_calls(struct partition *partition, int16_t error);
 /* lead.c */
 /* After an image, when the log is open, and when what follow.c did is over: becomes what the image says. */
 void partition_take_role(struct partition *partition);
 void partition_forget_role(struct partition *partition);
 void lead_advance(struct partition *partition); /* the high watermark, where the replicas let it */
 int16_t lead_check_follower(struct partition *partition, const struct partition_read *read);
-void lead_note_fetch(struct partition *partition, const struct partition_read *read);
+void lead_note_fetch(struct partition *partition, struct partition_read *read);
 /* A follower outside of the ISR gets nothing now: leader.replication.throttled.rate is used up. */
 bool lead_holds_back(struct partition *partition, const struct partition_read *read);
 /* follow.c */

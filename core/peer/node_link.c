@@ -144,6 +144,21 @@ void node_link_range(const struct node_link *link, int16_t api_key, int16_t *low
     *highest = link->_peer._highest[api_key];
 }
 
+static void node_link_move(struct node_link *link)
+{
+    if (link->_peer.state != PEER_OFF) {
+        link->_was_moved = true;
+        peer_close(&link->_peer);
+    }
+}
+
+void node_link_mean(struct node_link *link, int64_t life)
+{
+    if (life != link->_life)
+        node_link_move(link);
+    link->_life = life;
+}
+
 void node_link_aim(struct node_link *link, struct slice host, uint16_t port)
 {
     size_t length = host.length < NODE_LINK_HOST_SIZE ? host.length : 0; /* no name is longer */
@@ -152,10 +167,7 @@ void node_link_aim(struct node_link *link, struct slice host, uint16_t port)
     memcpy(link->_host, host.data == NULL ? (const uint8_t *)"" : host.data, length);
     link->_host[length] = '\0';
     link->_port = port;
-    if (link->_peer.state != PEER_OFF) {
-        link->_was_moved = true;
-        peer_close(&link->_peer);
-    }
+    node_link_move(link);
 }
 
 void node_link_init(struct node_link *link, struct io *io)

@@ -38,6 +38,7 @@ struct node_link {
     struct peer _peer;
     char _host[NODE_LINK_HOST_SIZE]; /* empty: nobody to ask */
     uint16_t _port;
+    int64_t _life;
     struct list _waiting; /* not sent yet */
     struct list _failed;  /* their done() is due at the end of the turn */
     struct io_hook _hook;
@@ -53,6 +54,9 @@ struct node_link {
 void node_link_init(struct node_link *link, struct io *io);
 /* Who is asked from now on; at another address the connection to the old one ends, and with it what was on its way. */
 void node_link_aim(struct node_link *link, struct slice host, uint16_t port);
+/* Which life of that node is meant: a broker's epoch, a leader's. A connection to an earlier one ends as at another
+ * address, since a machine that has lost power closes none. */
+void node_link_mean(struct node_link *link, int64_t life);
 void node_link_ask(struct node_link *link, struct node_call *call);
 bool node_link_is_up(const struct node_link *link);
 /* What that node has said of an API when it was connected to; highest -1: it does not serve it. */

@@ -62,6 +62,8 @@ static void life_move(struct life *life, enum life_state state)
 {
     life->state = state;
     life->_begun_ms = life_now_ms(life);
+    if (state == LIFE_SERVING) /* the image that lifts the fence may have come first, and no other may follow */
+        replica_dirs_look(&life->control->replica_dirs);
     if (life->moved != NULL)
         life->moved(life);
 }

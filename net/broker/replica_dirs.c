@@ -8,7 +8,8 @@ enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 
 
 struct replica_place {
     struct uuid topic_id;
-    int32_t index, dir;
+    int32_t index;
+    int32_t dir; /* the one behind the last: it is lost */
 };
 
 /* What one shard has found; in its memory. */
@@ -32,6 +33,15 @@ static bool is_elsewhere(const struct broker *broker, const struct image_partiti
     return !uuid_equal(said, log_dirs_id(broker->dirs, dir));
 }
 
+/* Its folder is gone though all directories are there. The controller is to take it out of the ISR, also when it has
+ * elected it once more, and to remember: the next start will find no trace of it. */
+static bool is_lost(const struct broker *broker, const struct image_partition *known, const struct partition *partition)
+{
+    return partition->state == PARTITION_OFFLINE && partition->_dir < 0 && !log_dirs_lack_some(broker->dirs) &&
+           (known->leader == broker->node_id ||
+            !uuid_equal(controller_directory_of(known, broker->node_id), CONTROLLER_DIRECTORY_LOST));
+}
+
 static void list_make(struct io_call *call)
 {
     struct replica_list *list = CONTAINER_OF(call, struct replica_list, call);
@@ -42,15 +52,17 @@ static void list_make(struct io_call *call)
         const struct partition *partition = PARTITION_OF(link);
         const struct image_topic *topic = image_topic_by_id(shard->image, partition->topic_id);
         const struct image_partition *known = topic == NULL ? NULL : image_partition_at(topic, partition->index);
-        if (known == NULL || partition->log == NULL || list->count == REPLICAS_MAX ||
-            !is_elsewhere(broker, known, partition->_dir))
+        if (known == NULL || list->count == REPLICAS_MAX ||
+            !(partition->log == NULL ? is_lost(broker, known, partition)
+                                     : is_elsewhere(broker, known, partition->_dir)))
             continue;
         if (list->items == NULL)
             list->items = mem_alloc(io_mem(call->io), REPLICAS_MAX * sizeof *list->items);
         if (list->items == NULL)
             break;
+        int dir = partition->log == NULL ? log_dirs_count(broker->dirs) : partition->_dir;
         list->items[list->count++] =
-            (struct replica_place){.topic_id = topic->id, .index = partition->index, .dir = partition->_dir};
+            (struct replica_place){.topic_id = topic->id, .index = partition->index, .dir = dir};
     }
     io_call_release(call);
 }
@@ -141,13 +153,14 @@ static int32_t make_request(struct replica_dirs *dirs)
     WIRE_DEFAULTS(assign_replicas_to_dirs_request_schema, request);
     request->broker_id = broker->node_id;
     request->broker_epoch = dirs->control->life.epoch;
-    request->directories.count = log_dirs_count(broker->dirs);
+    request->directories.count = log_dirs_count(broker->dirs) + 1;
     request->directories.items = ARENA_ARRAY(&dirs->_arena, struct assign_replicas_to_dirs_request_directory_data,
                                              (size_t)request->directories.count);
     if (request->directories.items == NULL)
         return 0;
     for (int i = 0; i < request->directories.count; i++)
-        request->directories.items[i].id = log_dirs_id(broker->dirs, i);
+        request->directories.items[i].id =
+            i < log_dirs_count(broker->dirs) ? log_dirs_id(broker->dirs, i) : CONTROLLER_DIRECTORY_LOST;
     for (int s = 0; s < broker->data_shards; s++)
         for (int32_t i = 0; i < dirs->_lists[s].count && count < REPLICAS_MAX; i++, count++)
             if (!add_place(dirs, &dirs->_lists[s].items[i]))

@@ -158,6 +158,12 @@ static void road_answered(struct node_call *node)
     road_take_answer(road, node->got.version, node->got.body);
 }
 
+static void road_aim(struct uplink_road *road, struct slice host, uint16_t port)
+{
+    node_link_aim(&road->link, host, port);
+    node_link_mean(&road->link, quorum_epoch(metadata_quorum(road->uplink->control->metadata)));
+}
+
 static bool road_ask_other(struct uplink_road *road, int64_t now_ns)
 {
     struct slice host;
@@ -173,7 +179,7 @@ static bool road_ask_other(struct uplink_road *road, int64_t now_ns)
                                     .timeout_ms = road->link.connect_timeout_ms,
                                     .request = call->request,
                                     .arena = &road->arena};
-    node_link_aim(&road->link, host, port);
+    road_aim(road, host, port);
     node_link_ask(&road->link, &road->node);
     return true;
 }
@@ -263,7 +269,7 @@ static void uplink_leader_changed(struct metadata_watcher *watcher)
     }
     for (int i = 0; i < UPLINK_ROADS; i++) {
         if (uplink->roads[i].is_away)
-            node_link_aim(&uplink->roads[i].link, host, port);
+            road_aim(&uplink->roads[i], host, port);
         uplink->roads[i].pause_until_ns = 0;
     }
     uplink_wake(uplink);

@@ -43,6 +43,8 @@ struct request {
     /* Set by a handler that waits: the connection has gone, nobody needs the answer. Must not finish the request inside
      * the call, but soon. NULL: the handler goes on as if nothing had happened. */
     void (*abandoned)(struct request *request);
+    bool gives_way;      /* set with it: it is also called when the connection's next request has to wait */
+    bool is_in_the_way;  /* that has happened */
     void *handler_state; /* the handler's own, in the arena; typed at its one use */
     const int32_t *speaks_for; /* set by a handler: the connection is that over which this broker says that it lives */
 

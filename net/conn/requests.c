@@ -126,6 +126,13 @@ static bool may_start(const struct conn *conn, const struct request *request)
 }
 
 /* Starts what may start. */
+static void ask_for_way(struct request *before)
+{
+    before->is_in_the_way = true;
+    if (before->gives_way && before->_state == REQUEST_RUNNING)
+        before->abandoned(before);
+}
+
 static void start_requests(struct conn *conn)
 {
     struct conn_server *server = conn->server;
@@ -134,8 +141,10 @@ static void start_requests(struct conn *conn)
         struct request *request = CONTAINER_OF(link, struct request, _link);
         if (request->_state != REQUEST_WAITING)
             continue;
-        if (!may_start(conn, request))
+        if (!may_start(conn, request)) {
+            ask_for_way(CONTAINER_OF(link->prev, struct request, _link));
             break;
+        }
         request->_state = REQUEST_RUNNING;
         request->begun_ns = io_recent_ns(server->io);
         metrics_time(server->metrics, METRIC_TIME_QUEUE, request->begun_ns - request->received_ns);

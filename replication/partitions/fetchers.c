@@ -42,8 +42,10 @@ static void aim(struct leader *leader)
     const struct image *image = fetchers_image(leader->fetchers);
     const struct image_broker *broker = image_broker_by_id(image, leader->id);
     const struct image_endpoint *endpoint = broker == NULL ? NULL : image_broker_endpoint(image, broker);
-    if (endpoint != NULL)
-        node_link_aim(&leader->node, slice_from_string(endpoint->host), endpoint->port);
+    if (endpoint == NULL)
+        return;
+    node_link_aim(&leader->node, slice_from_string(endpoint->host), endpoint->port);
+    node_link_mean(&leader->node, broker->epoch);
 }
 
 static void time_is_up(struct io_timer *timer)
@@ -68,6 +70,7 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     list_init(&leader->followings);
     arena_init(&leader->asked, fetchers->mem, FETCHERS_ARENA_BYTES);
     arena_init(&leader->answer, fetchers->mem, FETCHERS_ARENA_BYTES);
+    arena_init(&leader->nudged, fetchers->mem, FETCHERS_ARENA_BYTES);
     node_link_init(&leader->node, fetchers->io);
     snprintf(leader->client_id, sizeof leader->client_id, "broker-%d-fetcher-%d", fetchers->options.node_id,
              io_shard(fetchers->io));
@@ -94,7 +97,13 @@ static void follow(struct fetchers *fetchers, struct partition *partition, int32
         following->index = partition->index;
         list_init(&following->link);
     }
+    if (following->partition != partition || following->leader != leader ||
+        following->leader_epoch != partition->leader_epoch) {
+        following->pause_until_ns = following->pause_ms = 0;
+        leader->has_news = true;
+    }
     following->partition = partition;
+    following->leader_epoch = partition->leader_epoch;
     if (following->leader != leader) {
         if (following->leader != NULL && following->is_busy) { /* it is counted there */
             following->leader->busy_count--;
@@ -105,7 +114,6 @@ static void follow(struct fetchers *fetchers, struct partition *partition, int32
         list_push_back(&leader->followings, &following->link);
         following->leader = leader;
         following->in_session = following->is_asked = false;
-        following->pause_until_ns = 0;
     }
     leader_look(leader);
 }
@@ -130,15 +138,27 @@ void fetchers_role(struct fetchers *fetchers, struct partition *partition)
 
 /* ---- what came -------------------------------------------------------------------------------------------------- */
 
+/* Mostly one of the two has heard of a change some milliseconds before the other, and acks=all waits meanwhile: so the
+ * first pauses are short. */
+static void following_pause(struct following *following)
+{
+    enum { FIRST_MS = 4 };
+    const struct fetchers *fetchers = following->leader->fetchers;
+    int32_t most_ms = fetchers_image(fetchers)->config->replica_fetch_backoff_ms;
+    int64_t ms = following->pause_ms == 0 ? FIRST_MS : (int64_t)following->pause_ms * 2;
+    following->pause_ms = ms < most_ms ? (int32_t)ms : most_ms;
+    following->pause_until_ns = io_now_ns(fetchers->io) + following->pause_ms * MS;
+}
+
 void following_done(struct following *following, bool pauses)
 {
-    struct leader *leader = following->leader;
-    const struct broker_config *config = fetchers_image(leader->fetchers)->config;
     following->is_busy = false;
-    leader->busy_count--;
+    following->leader->busy_count--;
     if (pauses)
-        following->pause_until_ns = io_now_ns(leader->fetchers->io) + config->replica_fetch_backoff_ms * MS;
-    leader_look(leader);
+        following_pause(following);
+    else
+        following->pause_ms = 0;
+    leader_look(following->leader);
 }
 
 static void followed(struct partition_follow *follow)
@@ -194,10 +214,8 @@ static void note_session(struct leader *leader, int16_t error, int32_t session_i
 
 static void pause_all(struct leader *leader)
 {
-    const struct broker_config *config = fetchers_image(leader->fetchers)->config;
-    int64_t until_ns = io_now_ns(leader->fetchers->io) + config->replica_fetch_backoff_ms * MS;
     LIST_EACH(link, &leader->followings)
-    CONTAINER_OF(link, struct following, link)->pause_until_ns = until_ns;
+    following_pause(CONTAINER_OF(link, struct following, link));
 }
 
 static void answered(struct node_call *call)
@@ -256,14 +274,44 @@ static void free_gone(struct leader *leader)
     }
 }
 
+static void nudge_done(struct node_call *call)
+{
+    struct leader *leader = CONTAINER_OF(call, struct leader, nudge);
+    leader->is_nudging = false;
+    leader_look(leader);
+}
+
+/* The open fetch may wait for replica.fetch.wait.max.ms, and the producers of a new partition with it. A leader of
+ * Ringmain's ends that wait when any request stands behind it; Apache's answers this one afterwards. */
+static void nudge(struct leader *leader)
+{
+    enum { WITHOUT_FIELDS = 2 };
+    static const struct api_versions_request hello;
+    leader->has_news = false;
+    leader->is_nudging = true;
+    arena_reset(&leader->nudged);
+    leader->nudge = (struct node_call){.done = nudge_done,
+                                       .api_key = API_VERSIONS,
+                                       .version_max = WITHOUT_FIELDS,
+                                       .timeout_ms = leader->call.timeout_ms,
+                                       .request = &hello,
+                                       .arena = &leader->nudged};
+    node_link_ask(&leader->node, &leader->nudge);
+}
+
 static void ask_leader(struct io_hook *hook)
 {
     struct leader *leader = CONTAINER_OF(hook, struct leader, hook);
     struct fetchers *fetchers = leader->fetchers;
     int64_t pause_until_ns = INT64_MAX;
-    if (leader->is_asking || leader->busy_count > 0 || fetchers->is_stopping || fetchers_image(fetchers) == NULL)
+    if (fetchers->is_stopping || fetchers_image(fetchers) == NULL)
         return;
     aim(leader);
+    if (leader->is_asking && leader->has_news && !leader->is_nudging)
+        nudge(leader);
+    if (leader->is_asking || leader->busy_count > 0)
+        return;
+    leader->has_news = false;
     arena_reset(&leader->answer);
     int ready = plan_fetch(leader, &pause_until_ns);
     free_gone(leader);
@@ -304,7 +352,7 @@ void leader_look(struct leader *leader)
 
 bool leader_is_idle(const struct leader *leader)
 {
-    return !leader->is_asking && leader->busy_count == 0 && !seek_is_open(leader) &&
+    return !leader->is_asking && !leader->is_nudging && leader->busy_count == 0 && !seek_is_open(leader) &&
            leader->node._peer.state == PEER_OFF && !leader->node._is_looking_up;
 }
 
@@ -369,6 +417,7 @@ void fetchers_close(struct fetchers *fetchers)
         node_link_fini(&leader->node);
         arena_fini(&leader->asked);
         arena_fini(&leader->answer);
+        arena_fini(&leader->nudged);
         MEM_DELETE(fetchers->mem, leader);
     }
     map_fini(&fetchers->followings);

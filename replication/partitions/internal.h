@@ -19,6 +19,8 @@ struct following {
     struct uuid topic_id;
     int32_t index;
     int64_t pause_until_ns;
+    int32_t pause_ms;               /* the last one; 0: it has gone well since */
+    int32_t leader_epoch;           /* as the last image said */
     struct partition_position sent; /* as the session knows it */
     bool in_session, is_asked;      /* is_asked: the request that is open names it */
     bool is_busy;                   /* `follow` or `seek` is under way */
@@ -36,10 +38,12 @@ struct leader {
     struct io_hook hook;
     int32_t session_id, session_epoch; /* 0, 0: a new one is asked for */
     bool is_asking;
-    int busy_count;     /* partitions that have not done with the answer */
-    struct arena asked; /* the request; after it the answer, until all are done with it */
+    bool has_news, is_nudging; /* the fetch that is open lacks a partition; `nudge` is on its way */
+    int busy_count;            /* partitions that have not done with the answer */
+    struct arena asked;        /* the request; after it the answer, until all are done with it */
     struct arena answer;
-    struct node_call call;
+    struct node_call call, nudge;
+    struct arena nudged; /* its answer */
     struct fetch_request request;
     struct seek *seek; /* NULL: none is open */
     char client_id[48];
@@ -72,7 +76,7 @@ static inline uint64_t following_hash(struct uuid topic_id, int32_t index)
 struct following *following_find(const struct fetchers *fetchers, struct uuid topic_id, int32_t index);
 void leader_look(struct leader *leader); /* at the end of this turn: is there something to ask? */
 bool leader_is_idle(const struct leader *leader);
-/* What is under way for a partition is over. `pauses`: the next question waits for replica.fetch.backoff.ms. */
+/* What is under way for a partition is over. `pauses`: the next question waits, up to replica.fetch.backoff.ms. */
 void following_done(struct following *following, bool pauses);
 
 /* plan.c: the next Fetch. 0: there is nothing to ask now; below 0: no memory. */

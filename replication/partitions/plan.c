@@ -95,6 +95,13 @@ static void look_at(struct plan *plan, struct following *following)
     following->in_session = may;
 }
 
+/* No longer than until a partition that pauses wants to be asked for. */
+static int32_t plan_wait_ms(const struct plan *plan, int32_t most_ms)
+{
+    int64_t pause_ms = (plan->pause_until_ns - io_now_ns(plan->leader->fetchers->io)) / 1000000 + 1;
+    return pause_ms < most_ms ? (int32_t)pause_ms : most_ms;
+}
+
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
 {
     const struct broker_config *config = fetchers_image(leader->fetchers)->config;
@@ -121,7 +128,7 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     request->cluster_id = slice_from_string(leader->fetchers->options.cluster_id);
     request->replica_id = request->replica_state.replica_id = leader->fetchers->options.node_id;
     request->replica_state.replica_epoch = *leader->fetchers->options.broker_epoch;
-    request->max_wait_ms = config->replica_fetch_wait_max_ms;
+    request->max_wait_ms = plan_wait_ms(&plan, config->replica_fetch_wait_max_ms);
     request->min_bytes = config->replica_fetch_min_bytes;
     request->max_bytes = config->replica_fetch_response_max_bytes;
     request->session_id = leader->session_id;

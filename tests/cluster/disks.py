@@ -1,4 +1,4 @@
-"""A node with two log directories, and partitions that move between them, asked for with Kafka's own tools."""
+"""Log directories: partitions that move between those of a node, asked for with Kafka's own tools, and a folder that is gone."""
 
 from __future__ import annotations
 
@@ -66,3 +66,30 @@ def s52_partition_moved_between_disks_under_load(cluster: Cluster) -> list[str]:
         if "completed successfully" not in done.stdout:
             problems.append(f"the tool does not say that it is over: {done.stdout[-300:]}")
     return load.stop() + problems + compare(cluster, "disks")
+
+
+@scenario
+def s53_last_replica_in_sync_has_lost_its_folder(cluster: Cluster) -> list[str]:
+    """It does not lead with an empty log, after a second start neither; with the folder everything is back."""
+    node, other = cluster.brokers[:2]
+    if node.plan.kind != "R":
+        return []
+    cluster.assign("folder", [node.id, other.id], "--config", "min.insync.replicas=1")
+    other.stop()
+    cluster.run("produce", "folder", text="kept\n")
+    node.stop()
+    home = next(node.folder.glob("*/folder-0"))
+    home.rename(node.folder / "aside")
+    other.start()
+    problems = []
+    for start in ("first", "second"):
+        node.start()
+        time.sleep(1)
+        if not wait_for(lambda: cluster.leader("folder") is None, 10):
+            problems.append(f"it is led after the {start} start: {cluster.partition('folder')}")
+        node.stop()
+    (node.folder / "aside").rename(home)
+    node.start()
+    cluster.wait_for_isr("folder", 2)
+    read = cluster.run("consume", "folder", "--beginning", "--count", "1", seconds=20).stdout
+    return problems + ([] if read == "kept\n" else [f"its record is {read!r}"]) + compare(cluster, "folder")

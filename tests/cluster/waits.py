@@ -47,7 +47,9 @@ def measure(cluster: Cluster, how: str, times: int) -> list[int]:
     cluster.loads.append(process)
     found = []
     time.sleep(2)
-    for _ in range(times):
+    for number in range(times):
+        cluster.create(f"idle-{how}-{number}", partitions=6)  # so every follower has a fetch that waits at every other node
+        time.sleep(1)
         leader: Node = cluster.wait_for_leader(topic)
         was_active = leader is cluster.active_controller()
         began = time.time() * 1000

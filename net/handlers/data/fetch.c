@@ -28,13 +28,14 @@ static void share_bytes(struct fetch *fetch, bool *at_once)
     int64_t left = fetch->message.max_bytes;
     bool first = true;
     fetch->total_bytes = 0;
-    *at_once = fetch->count == 0;
+    *at_once = fetch->count == 0 || (fetch->replica_id >= 0 && fetch->request->is_in_the_way);
     for (int32_t i = 0; i < fetch->count; i++) {
         struct fetch_part *part = &fetch->parts[i];
         const struct partition_read *read = &part->read;
         part->take = 0;
         part->preferred = is_elsewhere(fetch, part) ? part->preferred : -1;
-        *at_once = *at_once || read->error != KAFKA_ERROR_NONE || read->diverging_epoch >= 0 || part->preferred >= 0;
+        *at_once = *at_once || read->error != KAFKA_ERROR_NONE || read->diverging_epoch >= 0 || part->preferred >= 0 ||
+                   read->is_called;
         if (read->ref == NULL || part->preferred >= 0)
             continue;
         int64_t limit = part->position.max_bytes < left ? part->position.max_bytes : left;
@@ -59,7 +60,7 @@ static void read_again(struct io_timer *timer)
     fetch_stop_waiting(fetch);
 }
 
-/* The connection has gone: the wait ends in the next turn. */
+/* The connection has gone, or a follower has more to ask: the wait ends in the next turn. */
 static void abandoned(struct request *request)
 {
     struct fetch *fetch = request->handler_state;
@@ -108,6 +109,7 @@ static void read_over(struct fetch *fetch)
     fetch->timer.fire = read_again;
     fetch->request->handler_state = fetch;
     fetch->request->abandoned = abandoned;
+    fetch->request->gives_way = fetch->replica_id >= 0;
     if (io_timer_start(io, &fetch->timer, fetch->deadline_ns) != ERR_OK) {
         fetch_answer(fetch);
         return;

@@ -110,14 +110,9 @@ static bool add_asked(struct one_group *group, const asked_topic *asked, const s
     return true;
 }
 
-static const struct image_topic *named(const struct one_group *group, const asked_topic *asked)
-{
-    return image_topic_by_id(group->all->request->shard->image, asked->topic_id);
-}
-
 static bool is_unknown(const struct one_group *group, const asked_topic *asked)
 {
-    return group->base.call.version >= FIRST_WITH_TOPIC_IDS && named(group, asked) == NULL;
+    return group->base.call.version >= FIRST_WITH_TOPIC_IDS && asked->name.length == 0;
 }
 
 static bool answer_asked(struct one_group *group, int16_t error)
@@ -171,6 +166,8 @@ static bool answer_group(struct one_group *group, int16_t error)
 {
     const asked_group *asked = group->asked;
     group->answer->group_id = asked->group_id;
+    if (error == KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE)
+        error = KAFKA_ERROR_NOT_COORDINATOR; /* older consumers do not try again after the other */
     if (error != KAFKA_ERROR_NONE && group->base.call.version >= FIRST_WITH_GROUP_ERROR) {
         group->answer->error_code = error;
         return true;
@@ -189,6 +186,15 @@ static void answered(struct group_call *call)
 
 /* ---- the question ------------------------------------------------------------------------------------------------ */
 
+/* Once, and into the request: the answer may come under another image. False: no memory. */
+static bool name_topic(struct request *request, asked_topic *asked)
+{
+    const struct image_topic *topic = image_topic_by_id(request->shard->image, asked->topic_id);
+    if (topic != NULL)
+        asked->name = slice_of(arena_copy(&request->arena, topic->name, topic->name_length), topic->name_length);
+    return topic == NULL || asked->name.data != NULL;
+}
+
 static bool list_items(struct one_group *group)
 {
     const asked_group *asked = group->asked;
@@ -199,15 +205,14 @@ static bool list_items(struct one_group *group)
     if (group->items == NULL)
         return false;
     for (int32_t i = 0; i < asked->topics.count; i++) {
-        const asked_topic *topic = &asked->topics.items[i];
-        struct slice name = topic->name;
+        asked_topic *topic = &asked->topics.items[i];
+        if (group->base.call.version >= FIRST_WITH_TOPIC_IDS && !name_topic(group->all->request, topic))
+            return false;
         if (is_unknown(group, topic))
             continue;
-        if (group->base.call.version >= FIRST_WITH_TOPIC_IDS)
-            name = slice_of(named(group, topic)->name, named(group, topic)->name_length);
         for (int32_t p = 0; p < topic->partition_indexes.count; p++)
             group->items[group->count++] = (struct group_offset){
-                .topic = name, .topic_id = topic->topic_id, .partition = topic->partition_indexes.items[p]};
+                .topic = topic->name, .topic_id = topic->topic_id, .partition = topic->partition_indexes.items[p]};
     }
     return true;
 }
@@ -223,8 +228,6 @@ static void ask(struct one_group *group)
         return;
     }
     int16_t error = groups_enter(request_groups(request), group->asked->group_id, &machine);
-    if (error == KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE)
-        error = KAFKA_ERROR_NOT_COORDINATOR; /* older consumers do not try again after the other */
     if (error != KAFKA_ERROR_NONE) {
         one_is_done(group->all, answer_group(group, error));
         return;

@@ -278,6 +278,48 @@ static void who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic(
     assert_int_equal(replicas_maximal_count(first()->replicas), 2);
 }
 
+static int roll_calls_done;
+
+static void count_roll_call(struct partition_roll_call *call)
+{
+    roll_calls_done++;
+}
+
+static void a_roll_call_is_answered_by_fetches_that_were_sent_after_it(void **state)
+{
+    struct partition_roll_call call = {.done = count_roll_call};
+    struct partition_read read;
+    roll_calls_done = 0;
+    led_by(1, 5, 3, 3);
+    partition_call_roll(first(), &call);
+    fetched(3, 0);
+    fetched(3, 0);
+    fetch_as(2, 0, &read); /* it may have been on its way for long */
+    assert_true(read.is_called);
+    read_partition(first(), &read); /* the same one, after its wait */
+    assert_int_equal(roll_calls_done, 0);
+    fetch_as(2, 0, &read);
+    assert_false(read.is_called);
+    assert_int_equal(roll_calls_done, 1);
+    assert_int_equal(call.error, KAFKA_ERROR_NONE);
+}
+
+static void a_roll_call_fails_with_too_few_in_sync_and_under_another_leader(void **state)
+{
+    struct partition_roll_call call = {.done = count_roll_call};
+    roll_calls_done = 0;
+    topic.config.min_insync_replicas = 2;
+    led_by(1, 5, 3, 2);
+    partition_call_roll(first(), &call);
+    led_by(1, 5, 3, 1);
+    assert_int_equal(call.error, KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+    led_by(1, 5, 3, 2);
+    partition_call_roll(first(), &call);
+    led_by(2, 6, 3, 2);
+    assert_int_equal(call.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(roll_calls_done, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +334,8 @@ int main(void)
         ON_DISK(a_consumer_is_sent_to_the_replica_of_its_rack_that_has_most),
         ON_DISK(a_follower_that_waits_is_woken_by_an_append),
         ON_DISK(who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic),
+        ON_DISK(a_roll_call_is_answered_by_fetches_that_were_sent_after_it),
+        ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -176,6 +176,30 @@ static void one_that_is_started_anew_meanwhile_joins_with_its_next_life(void **s
     assert_int_equal(in_sync(), 2);
 }
 
+static int64_t ms_of_a_fetch_with_a_request_behind_it(int32_t replica_id)
+{
+    struct fetch_request fetch;
+    struct fetch_response response;
+    struct metadata_request other = {0};
+    struct metadata_response other_response;
+    int64_t begin_ns = sim_now_ns(handler.host.sim);
+    handler_fetch_request(&topic, 0, 1, 500, &fetch);
+    fetch.replica_state.replica_id = replica_id;
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &fetch), ERR_OK);
+    pass(20);
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_METADATA, &other), ERR_OK);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &other_response, &handler.arena), ERR_OK);
+    assert_int_equal(response.responses.items[0].partitions.items[0].error_code, KAFKA_ERROR_NONE);
+    return (sim_now_ns(handler.host.sim) - begin_ns) / MS;
+}
+
+static void a_follower_that_has_more_to_ask_does_not_wait(void **state)
+{
+    assert_in_range(ms_of_a_fetch_with_a_request_behind_it(FOLLOWER), 20, 50);
+    assert_in_range(ms_of_a_fetch_with_a_request_behind_it(-1), 500, 550);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -183,6 +207,7 @@ int main(void)
         TEST(who_has_caught_up_joins_and_who_lags_leaves),
         TEST(one_of_an_earlier_life_does_not_join),
         TEST(one_that_is_started_anew_meanwhile_joins_with_its_next_life),
+        TEST(a_follower_that_has_more_to_ask_does_not_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

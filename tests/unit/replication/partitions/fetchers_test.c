@@ -10,9 +10,9 @@ enum { MS = 1000000, FAR = 2, NOBODY = 3, PARTITIONS = 3, FETCHES_MAX = 64, SESS
 static struct sim_far far;
 static struct topic topic;
 
-/* What the leader has to say of a partition, once. */
+/* What the leader has to say of a partition; once, unless it stays. */
 static struct saying {
-    bool is_due;
+    bool is_due, stays;
     int16_t error;
     int64_t record_at; /* -1: none */
     int32_t diverging_epoch;
@@ -69,7 +69,7 @@ static bool far_gives(const struct sim_far_question *asked, struct fetch_respons
     for (int32_t i = 0; i < PARTITIONS; i++)
         if (sayings[i].is_due) {
             say(&sayings[i], i, &of->partitions.items[of->partitions.count++]);
-            sayings[i].is_due = false;
+            sayings[i].is_due = sayings[i].stays;
         }
     response->session_id = SESSION;
     response->responses.items = of;
@@ -203,15 +203,18 @@ static void an_answer_of_an_earlier_epoch_is_dropped(void **state)
     assert_int_equal(fetches[1].offsets[0], 0); /* asked for again */
 }
 
-static void after_an_error_a_partition_pauses(void **state)
+static void after_errors_a_partition_pauses_longer_and_longer(void **state)
 {
     due(0, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER, -1);
+    sayings[0].stays = true;
     lead(0, FAR);
-    pass(500);
-    assert_int_equal(fetch_count, 1);
-    pass(1000); /* replica.fetch.backoff.ms */
-    assert_in_range(fetch_count, 2, 3);
+    pass(50);
+    assert_in_range(fetch_count, 3, 5);
     assert_int_equal(fetches[1].offsets[0], 0);
+    pass(3000);
+    int before = fetch_count;
+    pass(5000); /* five times replica.fetch.backoff.ms */
+    assert_in_range(fetch_count - before, 4, 5);
 }
 
 /* The leader's session would answer with its error for ever. */
@@ -278,7 +281,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(records_are_taken_over_and_the_next_question_begins_behind_them),
         TEST(an_answer_of_an_earlier_epoch_is_dropped),
-        TEST(after_an_error_a_partition_pauses),
+        TEST(after_errors_a_partition_pauses_longer_and_longer),
         TEST(a_session_with_a_partition_of_another_leader_begins_anew),
         TEST(an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start),
         TEST(what_the_leader_does_not_have_is_given_up),
