@@ -1,11 +1,8 @@
 /* tests/sim/cluster.h -- three to five whole brokers in one simulated machine room, and what they have promised.
  *
- * A client writes numbered records with acks=all into a topic with three replicas while nodes are killed, lose power,
- * are stopped, held up, and cut off from each other. When all is calm again:
- *   K1  each record that was acknowledged stands where the answer said
- *   K2  no offset shows another record than before, and all replicas of a partition have the same
- *   K10 within CALM_MS every partition is led, all its replicas are in sync, and everything can be read and written
- * Transactions have promises of their own: cluster_txns.h.
+ * Clients write numbered records into a topic with three replicas, read them, and commit as a group, while nodes are
+ * killed, lose power, are stopped, held up, and cut off from each other. Within CALM_MS after the last fault every
+ * partition must be led and in sync, and everything be read. What is checked, K1 to K11: docs/simulation.md.
  */
 #ifndef RINGMAIN_TESTS_SIM_CLUSTER_H
 #define RINGMAIN_TESTS_SIM_CLUSTER_H

@@ -1,5 +1,7 @@
-/* Who leads what in the simulated cluster, as its brokers say, and an administrator who is busy with its one topic. */
+/* Who leads what in the simulated cluster, as its brokers say, and an administrator who is always busy. */
 #include "tests/sim/cluster_world.h"
+
+#include "core/meta/image.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -59,7 +61,7 @@ static void watched(struct asker *asker)
 {
     struct metadata_response response;
     bool is_told = asker_read(asker, &response) && note_topic(asker->cluster, &response);
-    asker_pause(asker, is_told ? 100 : 20);
+    asker->next_ns = sim_now_ns(asker->cluster->sim) + (is_told ? 50 + asker->cluster->think_ms / 4 : 50) * MS;
 }
 
 bool cluster_look(struct cluster *cluster, int32_t node)
@@ -217,16 +219,82 @@ static void change_disk(struct admin *admin)
     asker_ask(&admin->asker, node, API_ALTER_REPLICA_LOG_DIRS, &admin->disk.request);
 }
 
+static struct slice spare_name(char name[16], int spare)
+{
+    snprintf(name, 16, "s%d", spare);
+    return slice_from_string(name);
+}
+
+/* Each is asked to be made once, and to be deleted once. */
+static void change_spare(struct admin *admin)
+{
+    struct cluster *cluster = admin->asker.cluster;
+    admin->spare = admin->spare_count - 1;
+    if (admin->spare >= 0 && admin->spares[admin->spare] == SPARE_MADE) {
+        admin->spares[admin->spare] = SPARE_UNKNOWN;
+        admin->removal.topic =
+            (struct delete_topics_request_delete_topic_state){.name = spare_name(admin->spare_name, admin->spare)};
+        admin->removal.request =
+            (struct delete_topics_request){.topics = {&admin->removal.topic, 1}, .timeout_ms = CALL_MS};
+        asker_ask(&admin->asker, any_node(cluster), API_DELETE_TOPICS, &admin->removal.request);
+    } else if (admin->spare_count < SPARE_TOPICS) {
+        admin->spare = admin->spare_count++;
+        admin->making.topic = (struct create_topics_request_creatable_topic){
+            .name = spare_name(admin->spare_name, admin->spare),
+            .num_partitions = 1,
+            .replication_factor = (int16_t)cluster_between(cluster, cluster->replaces_disk ? 2 : 1, 2)};
+        admin->making.request =
+            (struct create_topics_request){.topics = {&admin->making.topic, 1}, .timeout_ms = CALL_MS};
+        asker_ask(&admin->asker, any_node(cluster), API_CREATE_TOPICS, &admin->making.request);
+    }
+}
+
+/* A broker asks the next controller once more: that one may find it done. */
+static void spare_answered(struct admin *admin)
+{
+    struct create_topics_response made;
+    struct delete_topics_response deleted;
+    bool makes = admin->asker.call.api_key == API_CREATE_TOPICS;
+    if (!asker_read(&admin->asker, makes ? (void *)&made : &deleted))
+        return;
+    int16_t error = makes ? made.topics.items[0].error_code : deleted.responses.items[0].error_code;
+    if (error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
+        admin->spares[admin->spare] = makes ? SPARE_MADE : SPARE_DELETED;
+    else if (!kafka_error_retriable(error) && error != KAFKA_ERROR_INVALID_REPLICATION_FACTOR)
+        cluster_broke(admin->asker.cluster, "K9: topic %s: %s", admin->spare_name, kafka_error_name(error));
+}
+
+bool cluster_topics_are_as_told(struct cluster *cluster)
+{
+    const struct admin *admin = &cluster->admin;
+    char name[sizeof admin->spare_name];
+    for (int i = 0; i < cluster->count; i++)
+        for (int k = 0; k < admin->spare_count; k++) {
+            bool is_there = image_topic_by_name(cluster_image_of(cluster, i), spare_name(name, k)) != NULL;
+            if (admin->spares[k] == (is_there ? SPARE_DELETED : SPARE_MADE))
+                return false;
+        }
+    return true;
+}
+
+static void admin_pause(struct asker *asker)
+{
+    asker_pause(asker, asker->cluster->has_dirs ? 800 : 2000);
+    asker->next_ns += MS;
+}
+
 static void admin_step(struct asker *asker)
 {
     struct admin *admin = CONTAINER_OF(asker, struct admin, asker);
     struct cluster *cluster = asker->cluster;
-    asker_pause(asker, 2000);
+    admin_pause(asker);
     if (!cluster->is_stormy)
         return;
     admin->partition = cluster_between(cluster, 0, PARTITIONS - 1);
     int what = cluster_between(cluster, 0, cluster->has_dirs ? 8 : 3);
-    if (what <= 1 && cluster->moves)
+    if (cluster->makes_topics && cluster_one_in(cluster, 3))
+        change_spare(admin);
+    else if (what <= 1 && cluster->moves)
         move_partition(admin);
     else if (what == 2 && cluster->deletes)
         delete_records(admin);
@@ -254,13 +322,15 @@ static void administered(struct asker *asker)
         cluster->deleted += deletion_error(&deleted, &low_watermark) == KAFKA_ERROR_NONE;
     if (asker->call.api_key == API_ALTER_PARTITION_REASSIGNMENTS && asker_read(asker, &moved))
         cluster->moved += moved.responses.count == 1 && moved.responses.items[0].partitions.items[0].error_code == 0;
-    asker_pause(asker, cluster->has_dirs ? 400 : 2000);
+    if (asker->call.api_key == API_CREATE_TOPICS || asker->call.api_key == API_DELETE_TOPICS)
+        spare_answered(&cluster->admin);
+    admin_pause(asker);
 }
 
 void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t offset)
 {
     struct admin *admin = &cluster->admin;
-    int64_t until_ns = sim_now_ns(cluster->sim) + CALM_MS * MS, low_watermark = -1;
+    int64_t low_watermark = -1;
     while (admin->asker.is_busy)
         cluster_pass(cluster);
     for (;;) {
@@ -272,7 +342,7 @@ void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t 
         int16_t error = is_answer ? deletion_error(&response, &low_watermark) : KAFKA_ERROR_NETWORK_EXCEPTION;
         if (error == KAFKA_ERROR_NONE)
             break;
-        if (sim_now_ns(cluster->sim) > until_ns)
+        if (cluster_is_late(cluster))
             cluster_broke(cluster, "K10: DeleteRecords of partition %d: %s", partition, kafka_error_name(error));
         cluster_wait_ms(cluster, 50);
         while (!cluster_look(cluster, any_node(cluster)))

@@ -35,7 +35,6 @@ static uint64_t id_at(const struct copy *copy, int64_t offset)
 /* All that a node serves: a leader or, since Fetch v11, a follower. Up to `end`, or to its high watermark. */
 static void take_copy(struct cluster *cluster, int32_t node, int32_t partition, int64_t end, struct copy *copy)
 {
-    int64_t until_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
     *copy = (struct copy){.visit = {.record = keep_record}, .start = cluster->parts[partition].start_most};
     copy->next = copy->start;
     for (int64_t watermark = -1; watermark < 0 || copy->next < watermark || copy->next < end;) {
@@ -54,7 +53,7 @@ static void take_copy(struct cluster *cluster, int32_t node, int32_t partition, 
                               node, partition, data->log_start_offset);
             copy->next = cluster_read(cluster, data->records.data, copy->next, &copy->visit);
         }
-        if (sim_now_ns(cluster->sim) > until_ns)
+        if (cluster_is_late(cluster))
             cluster_broke(cluster,
                           "K10: node %d, partition %d cannot be read from offset %" PRId64
                           " on (high watermark %" PRId64 ", end %" PRId64 "): %s",

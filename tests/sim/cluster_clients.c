@@ -9,7 +9,7 @@ enum { ANSWER_BYTES = 64 << 20, PORT = 9092, CONNECT_MS = 1000, WRITER_SHIFT = 4
 
 /* ---- questions -------------------------------------------------------------------------------------------------- */
 
-static void step(struct asker *asker)
+void asker_turn(struct asker *asker)
 {
     const struct cluster *cluster = asker->cluster;
     if (asker->step != NULL && !asker->is_busy && !cluster->is_closing && sim_now_ns(cluster->sim) >= asker->next_ns)
@@ -24,7 +24,7 @@ static void told(struct node_call *call)
         return;
     if (asker->answered != NULL)
         asker->answered(asker);
-    step(asker);
+    asker_turn(asker);
 }
 
 void asker_open(struct asker *asker, struct cluster *cluster, void (*step_of)(struct asker *asker),
@@ -32,6 +32,7 @@ void asker_open(struct asker *asker, struct cluster *cluster, void (*step_of)(st
 {
     struct io *io = sim_node_io(cluster->client_node, 0);
     asker->cluster = cluster;
+    asker->patience_ms = CALL_MS;
     asker->step = step_of;
     asker->answered = answered;
     arena_init(&asker->arena, io_mem(io), ANSWER_BYTES);
@@ -60,8 +61,9 @@ void asker_ask(struct asker *asker, int32_t node, int16_t api_key, const void *r
     arena_reset(&asker->arena);
     asker->is_busy = true;
     asker->call = (struct node_call){
-        .done = told, .api_key = api_key, .timeout_ms = CALL_MS, .request = request, .arena = &asker->arena};
+        .done = told, .api_key = api_key, .timeout_ms = asker->patience_ms, .request = request, .arena = &asker->arena};
     node_link_ask(&asker->links[node - 1], &asker->call);
+    sim_node_wake(asker->cluster->client_node);
 }
 
 bool asker_read(const struct asker *asker, void *response)
@@ -73,9 +75,17 @@ bool asker_read(const struct asker *asker, void *response)
     return true;
 }
 
+int cluster_think_ms(struct cluster *cluster, int most_ms)
+{
+    enum { RUSH_MS = 4 };
+    int ms = cluster_between(cluster, 0, most_ms);
+    int rush_ms = (int)((cluster->next_trouble_ns - sim_now_ns(cluster->sim)) / MS) - RUSH_MS;
+    return !cluster->is_stormy || ms < rush_ms ? ms : rush_ms > 0 ? rush_ms : 0;
+}
+
 void asker_pause(struct asker *asker, int most_ms)
 {
-    asker->next_ns = sim_now_ns(asker->cluster->sim) + cluster_between(asker->cluster, 0, most_ms) * MS;
+    asker->next_ns = sim_now_ns(asker->cluster->sim) + cluster_think_ms(asker->cluster, most_ms) * MS;
 }
 
 bool cluster_ask(struct cluster *cluster, int32_t node, int16_t api_key, const void *request, void *response)
@@ -228,7 +238,7 @@ static void refused(struct writer *writer, int16_t error)
         writer->next_id += (uint64_t)writer->count;
         writer->count = 0;
     }
-    asker_pause(&writer->asker, 50);
+    asker_pause(&writer->asker, 50 + cluster->think_ms / 2);
 }
 
 static void written(struct asker *asker)
@@ -368,13 +378,14 @@ void cluster_open_clients(struct cluster *cluster)
 void cluster_turn_clients(struct cluster *cluster)
 {
     for (int i = 0; i < cluster->writer_count; i++)
-        step(&cluster->writers[i].asker);
+        asker_turn(&cluster->writers[i].asker);
     if (cluster->reader.asker.cluster != NULL)
-        step(&cluster->reader.asker);
+        asker_turn(&cluster->reader.asker);
     if (cluster->watcher.asker.cluster != NULL)
-        step(&cluster->watcher.asker);
+        asker_turn(&cluster->watcher.asker);
     if (cluster->admin.asker.cluster != NULL)
-        step(&cluster->admin.asker);
+        asker_turn(&cluster->admin.asker);
+    cluster_turn_group(cluster);
 }
 
 void cluster_close_clients(struct cluster *cluster)
@@ -386,4 +397,5 @@ void cluster_close_clients(struct cluster *cluster)
     asker_close(&cluster->watcher.asker);
     asker_close(&cluster->admin.asker);
     asker_close(&cluster->own);
+    cluster_close_group(cluster);
 }

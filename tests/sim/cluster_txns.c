@@ -177,6 +177,7 @@ static enum err read_partition(struct cluster_txns *txns, int32_t index, int64_t
 
 static bool read_all(struct cluster_txns *txns, int64_t until_ns)
 {
+    memset(txns->seen, 0, sizeof txns->seen);
     for (int32_t i = 0; i < CLUSTER_TXNS_PARTITIONS; i++) {
         int64_t next = 0, marker = -1;
         while (read_partition(txns, i, &next, &marker) != ERR_OK) {

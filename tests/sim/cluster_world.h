@@ -1,9 +1,13 @@
 /* tests/sim/cluster_world.h -- inside of the simulation of several brokers (cluster.h): nodes, clients, what those were
  * told.
  *
- *   cluster.c          one seed: nodes that come and go, faults, the end
+ *   cluster.c          one seed: its draws, the storm, the end
+ *   cluster_nodes.c    settings; nodes that come and go
+ *   cluster_faults.c   what goes wrong
+ *   cluster_inside.c   what must hold between the nodes at any moment
+ *   cluster_group.c    members of a group, and who watches its offsets
  *   cluster_clients.c  questions to nodes; writers and a reader
- *   cluster_admin.c    who leads what; moves, deletions, elections
+ *   cluster_admin.c    who leads what; moves, deletions, elections, topics that come and go
  *   cluster_audit.c    all that all replicas have, against what the clients know
  *
  * A record's value is its id, (writer + 1) << 40 | count.
@@ -23,15 +27,19 @@
 #define TOPIC "t"
 
 enum {
-    QUORUM = 3, /* of the nodes: the first ones are controllers as well */
-    NODES_MAX = 4,
+    NODES_MIN = 3,
+    NODES_MAX = 5,
     REPLICAS = 3,
     PARTITIONS = 4,
     WRITERS_MAX = 6,
     BATCH_RECORDS_MAX = 5,
     BATCH_BYTES = 400,
     CALL_MS = 1500,
-    CALM_MS = 60000 /* until all has come right */
+    MEMBERS_MAX = 3,
+    SESSION_MS = 2000,
+    SPARE_TOPICS = 64,
+    HISTORY = 8192, /* offsets and epochs of the metadata log, generations of the group: more than a seed comes to */
+    CALM_MS = 20000 /* until all has come right */
 };
 
 struct cluster;
@@ -42,6 +50,7 @@ struct asker {
     void (*step)(struct asker *asker);     /* asks, or not; when it is not busy and its pause is over */
     void (*answered)(struct asker *asker); /* asker_read says what */
     int64_t next_ns;
+    int patience_ms;
     bool is_busy;
     struct arena arena; /* of the last answer */
     struct node_call call;
@@ -82,7 +91,18 @@ struct admin {
     struct asker asker;
     int32_t replicas[NODES_MAX];
     int32_t partition;
+    enum spare_topic { SPARE_UNKNOWN, SPARE_MADE, SPARE_DELETED } spares[SPARE_TOPICS]; /* as it was acknowledged */
+    int spare, spare_count;
+    char spare_name[16];
     union {
+        struct {
+            struct create_topics_request_creatable_topic topic;
+            struct create_topics_request request;
+        } making;
+        struct {
+            struct delete_topics_request_delete_topic_state topic;
+            struct delete_topics_request request;
+        } removal;
         struct {
             struct alter_partition_reassignments_request_reassignable_partition part;
             struct alter_partition_reassignments_request_reassignable_topic topic;
@@ -118,6 +138,36 @@ struct part {
     int64_t start_told; /* and has confirmed so much */
 };
 
+struct member;
+
+struct cluster_group {
+    struct member *members; /* and behind them one who only reads the offsets */
+    int count, commits;
+    int32_t generation;
+    int8_t owners[HISTORY][PARTITIONS]; /* by generation: a member's number + 1 */
+    int64_t asked[PARTITIONS], acked[PARTITIONS];
+    bool has_moved[PARTITIONS];
+};
+
+/* What any node has been seen to know. */
+struct cluster_inside {
+    struct inside_node {
+        int64_t committed, image_offset;
+    } nodes[NODES_MAX]; /* since their last start */
+    int32_t epoch;      /* of the quorum */
+    int64_t committed;
+    int32_t committed_in;     /* the epoch of the node that knew of it first */
+    int8_t leaders[HISTORY];  /* by epoch */
+    int32_t epochs[HISTORY];  /* by offset */
+    uint64_t images[HISTORY]; /* by offset: a hash of the whole */
+    struct inside_part {
+        int64_t high_watermark;
+        int32_t partition_epoch; /* in which it came there */
+    } parts[PARTITIONS];
+    int64_t next_count_ns;
+    uint64_t events; /* of the simulation, at the last look */
+};
+
 struct cluster {
     uint64_t seed;
     bool verbose, is_stormy, is_quiet, is_closing;
@@ -127,20 +177,23 @@ struct cluster {
     struct host hosts[NODES_MAX];
     int64_t down_until_ns[NODES_MAX]; /* of a node that is off */
     int count, shards;
-    int sick; /* the node whose disk fails now and then; -1: none */
+    int voters; /* the first nodes are controllers as well */
+    int sick;   /* the node whose disk fails now and then; -1: none */
     struct sim_node *client_node;
     struct asker own; /* for cluster_ask */
     struct watcher watcher;
     struct writer writers[WRITERS_MAX];
     struct reader reader;
     struct admin admin;
+    struct cluster_group group;
+    struct cluster_inside inside;
     bool has_txns; /* in their time the scenario's own road waits */
     struct client client;
     struct cluster_txns txns;
     int writer_count, think_ms;
-    int64_t next_tick_ns, next_trouble_ns;
+    int64_t next_tick_ns, next_trouble_ns, right_by_ns;
     int trouble_every_ms;
-    bool cuts, blocks, stalls, stops, clocks, moves, deletes;
+    bool cuts, blocks, stalls, stops, clocks, moves, deletes, snapshots, compacts, makes_topics, replaces_disk;
     bool has_dirs; /* every node has two log directories, between which replicas move */
     struct uuid topic_id;
     struct part parts[PARTITIONS];
@@ -153,6 +206,38 @@ _Noreturn void cluster_broke(const struct cluster *cluster, const char *format, 
 int cluster_between(struct cluster *cluster, int low, int high);
 void cluster_pass(struct cluster *cluster); /* some time, with whatever happens in it */
 void cluster_wait_ms(struct cluster *cluster, int ms);
+bool cluster_one_in(struct cluster *cluster, int count);
+bool cluster_is_late(const struct cluster *cluster); /* in calm: all should have come right by now */
+
+/* ---- cluster_nodes.c: by index, which is the node's id - 1 ------------------------------------------------------- */
+
+void cluster_open_node(struct cluster *cluster, int i);
+void cluster_format_node(struct cluster *cluster, int i);
+void cluster_look_after_node(struct cluster *cluster, int i); /* starts it when its time has come */
+void cluster_crash_node(struct cluster *cluster, int i, bool cut);
+void cluster_stop_node(struct cluster *cluster, int i);
+
+/* ---- cluster_faults.c -------------------------------------------------------------------------------------------- */
+
+void cluster_begin_faults(struct cluster *cluster);
+void cluster_make_trouble(struct cluster *cluster); /* and says when the next one is due */
+void cluster_end_faults(struct cluster *cluster);
+void cluster_jump_clock(struct cluster *cluster, int i);
+void cluster_replace_disk(struct cluster *cluster, int i);
+
+/* ---- cluster_inside.c -------------------------------------------------------------------------------------------- */
+
+void cluster_look_inside(struct cluster *cluster);
+const struct image *cluster_image_of(const struct cluster *cluster, int i); /* NULL: the node does not serve */
+bool cluster_is_in_sync(const struct cluster *cluster); /* every partition of every topic, as every node knows */
+
+/* ---- cluster_group.c --------------------------------------------------------------------------------------------- */
+
+void cluster_open_group(struct cluster *cluster);
+void cluster_turn_group(struct cluster *cluster);
+bool cluster_group_is_stable(struct cluster *cluster);
+bool cluster_group_has_moved(struct cluster *cluster);
+void cluster_close_group(struct cluster *cluster);
 
 /* ---- cluster_clients.c ------------------------------------------------------------------------------------------- */
 
@@ -161,7 +246,10 @@ void asker_open(struct asker *asker, struct cluster *cluster, void (*step)(struc
 void asker_close(struct asker *asker); /* its loop will not turn any more */
 void asker_ask(struct asker *asker, int32_t node, int16_t api_key, const void *request);
 bool asker_read(const struct asker *asker, void *response); /* false: there was no answer */
+void asker_turn(struct asker *asker);                       /* it may ask, unless it is busy or pauses */
 void asker_pause(struct asker *asker, int most_ms);
+/* Any pause, but one that ends before the next fault: that finds requests on their way, however lazy the clients. */
+int cluster_think_ms(struct cluster *cluster, int most_ms);
 /* Waits for the answer, which stays until the next question. */
 bool cluster_ask(struct cluster *cluster, int32_t node, int16_t api_key, const void *request, void *response);
 
@@ -184,6 +272,7 @@ void cluster_create_topic(struct cluster *cluster); /* waits until it is there *
 void cluster_open_admin(struct cluster *cluster);
 /* What a node thinks of the partitions; false: it does not answer. */
 bool cluster_look(struct cluster *cluster, int32_t node);
+bool cluster_topics_are_as_told(struct cluster *cluster);
 /* Answered only when every replica has moved its start. */
 void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t offset);
 

@@ -1,0 +1,186 @@
+/* What goes wrong in a simulated cluster, and its end. */
+#include "tests/sim/cluster_world.h"
+
+enum { STALL_MS = 5000, JUMP_MS = 3600000, CONTROLLER_PORT = 9093, ALWAYS_PPM = 1000000 };
+
+enum trouble {
+    TROUBLE_CRASH,
+    TROUBLE_CRASH_OF_MANY,
+    TROUBLE_BLOCK,
+    TROUBLE_UNBLOCK,
+    TROUBLE_STALL,
+    TROUBLE_DISK_HANGS,
+    TROUBLE_STOP,
+    TROUBLE_CLOCK,
+    TROUBLE_KINDS
+};
+
+/* ---- all the time ------------------------------------------------------------------------------------------------ */
+
+static void draw_disk(struct cluster *cluster, int i)
+{
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(cluster->hosts[i].node));
+    *faults = (struct sim_disk_faults){
+        .cold_ppm = cluster_one_in(cluster, 2) ? (uint32_t)cluster_between(cluster, 0, 500000) : 0,
+        .slow_ppm = cluster_one_in(cluster, 2) ? (uint32_t)cluster_between(cluster, 0, 20000) : 0,
+        .slow_ns = cluster_between(cluster, 1, 500) * MS,
+        .writeback_ppm = cluster_one_in(cluster, 2) ? (uint32_t)cluster_between(cluster, 0, 300000) : 0,
+    };
+    if (i != cluster->sick)
+        return;
+    faults->write_ppm = (uint32_t)cluster_between(cluster, 0, 300);
+    faults->sync_ppm = (uint32_t)cluster_between(cluster, 0, 500);
+    faults->name_ppm = (uint32_t)cluster_between(cluster, 0, 300);
+}
+
+void cluster_begin_faults(struct cluster *cluster)
+{
+    struct sim_network *network = sim_network(cluster->sim);
+    for (int i = 0; i < cluster->count; i++)
+        draw_disk(cluster, i);
+    if (cluster_one_in(cluster, 4))
+        network->break_ppm = (uint32_t)cluster_between(cluster, 1, 3000);
+    if (cluster_one_in(cluster, 4))
+        network->delay_max_ns = cluster_between(cluster, 1, 20) * MS;
+    if (cluster_one_in(cluster, 8))
+        network->whole_ppm = (uint32_t)cluster_between(cluster, 0, ALWAYS_PPM);
+    cluster->is_stormy = true;
+}
+
+/* ---- links ------------------------------------------------------------------------------------------------------- */
+
+static void block(struct cluster *cluster, int from, int to, int port)
+{
+    if (from != to)
+        sim_block_port(cluster->sim, cluster->hosts[from].node, cluster->hosts[to].node, port);
+}
+
+static void block_both_ways(struct cluster *cluster, int one, int other, int port)
+{
+    block(cluster, one, other, port);
+    block(cluster, other, one, port);
+}
+
+static void unblock_all(struct cluster *cluster)
+{
+    for (int i = 0; i < cluster->count; i++)
+        for (int k = 0; k < cluster->count; k++)
+            block(cluster, i, k, SIM_NO_PORT);
+}
+
+/* The nodes whose bits are set from the others; the clients reach all of them. */
+static void split(struct cluster *cluster, unsigned side, int port)
+{
+    cluster_say(cluster, "nodes %#x are cut off from the others, port %d", side, port);
+    for (int i = 0; i < cluster->count; i++)
+        for (int k = 0; k < cluster->count; k++)
+            if ((side >> i & 1) != (side >> k & 1))
+                block(cluster, i, k, port);
+}
+
+static void block_something(struct cluster *cluster, int i)
+{
+    int k = (i + cluster_between(cluster, 1, cluster->count - 1)) % cluster->count;
+    switch (cluster_between(cluster, 0, 4)) {
+    case 0:
+        cluster_say(cluster, "nothing goes from node %d to %d", i + 1, k + 1);
+        block(cluster, i, k, SIM_EVERY_PORT);
+        break;
+    case 1:
+        cluster_say(cluster, "nothing goes between nodes %d and %d: the others are a bridge", i + 1, k + 1);
+        block_both_ways(cluster, i, k, SIM_EVERY_PORT);
+        break;
+    case 2:
+        split(cluster, 1u << i, SIM_EVERY_PORT);
+        break;
+    case 3:
+        split(cluster, 1u << i | 1u << k, SIM_EVERY_PORT);
+        break;
+    default:
+        split(cluster, 1u << i, cluster_one_in(cluster, 2) ? CONTROLLER_PORT : HOST_PORT);
+    }
+}
+
+/* ---- now and then ------------------------------------------------------------------------------------------------ */
+
+static void crash_many(struct cluster *cluster)
+{
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->hosts[i].state != HOST_OFF && !cluster_one_in(cluster, 4))
+            cluster_crash_node(cluster, i, cluster->cuts);
+}
+
+void cluster_jump_clock(struct cluster *cluster, int i)
+{
+    int by_ms = cluster_between(cluster, -JUMP_MS, JUMP_MS);
+    cluster_say(cluster, "the clock of node %d jumps by %d ms", i + 1, by_ms);
+    sim_node_jump_clock(cluster->hosts[i].node, by_ms);
+}
+
+/* False: not in this seed, or not to this node now. */
+static bool try_trouble(struct cluster *cluster, enum trouble what, int i)
+{
+    struct host *host = &cluster->hosts[i];
+    bool is_on = host->state != HOST_OFF;
+    int ms = cluster_between(cluster, 1, STALL_MS);
+    if (what == TROUBLE_CRASH && is_on) {
+        cluster_crash_node(cluster, i, cluster->cuts && cluster_one_in(cluster, 2));
+    } else if (what == TROUBLE_CRASH_OF_MANY && cluster_one_in(cluster, 8)) {
+        crash_many(cluster);
+    } else if (what == TROUBLE_BLOCK && cluster->blocks) {
+        block_something(cluster, i);
+    } else if (what == TROUBLE_UNBLOCK && cluster->blocks) {
+        cluster_say(cluster, "all links work");
+        unblock_all(cluster);
+    } else if (what == TROUBLE_STALL && cluster->stalls && is_on) {
+        cluster_say(cluster, "node %d is held up for %d ms", i + 1, ms);
+        sim_node_stall(host->node, ms * MS);
+    } else if (what == TROUBLE_DISK_HANGS && cluster->stalls) {
+        cluster_say(cluster, "the disk of node %d hangs for %d ms", i + 1, ms);
+        sim_disk_faults(sim_node_disk(host->node))->hangs_until_ns = sim_now_ns(cluster->sim) + ms * MS;
+    } else if (what == TROUBLE_STOP && cluster->stops && host->state == HOST_READY) {
+        cluster_stop_node(cluster, i);
+    } else if (what == TROUBLE_CLOCK && cluster->clocks) {
+        cluster_jump_clock(cluster, i);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void cluster_make_trouble(struct cluster *cluster)
+{
+    enum { TRIES = 3, SOON_MS = 100 };
+    for (int tries = 0; tries < TRIES; tries++) {
+        enum trouble what = (enum trouble)cluster_between(cluster, 0, TROUBLE_KINDS - 1);
+        if (try_trouble(cluster, what, cluster_between(cluster, 0, cluster->count - 1)))
+            break;
+    }
+    /* Some come while the cluster is still busy with the one before. */
+    int most_ms = cluster_one_in(cluster, 4) ? SOON_MS : cluster->trouble_every_ms * 2;
+    cluster->next_trouble_ns = sim_now_ns(cluster->sim) + cluster_between(cluster, 1, most_ms) * MS;
+}
+
+void cluster_end_faults(struct cluster *cluster)
+{
+    cluster_say(cluster, "calm");
+    cluster->is_stormy = false;
+    unblock_all(cluster);
+    sim_network(cluster->sim)->break_ppm = 0;
+    for (int i = 0; i < cluster->count; i++) {
+        struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(cluster->hosts[i].node));
+        *faults = (struct sim_disk_faults){.cold_ppm = faults->cold_ppm, .writeback_ppm = faults->writeback_ppm};
+        if (i == cluster->sick && sim_node_is_on(cluster->hosts[i].node)) /* a sealed directory needs a restart */
+            cluster_crash_node(cluster, i, cluster_one_in(cluster, 2));
+    }
+    cluster->sick = -1;
+    memset(cluster->down_until_ns, 0, sizeof cluster->down_until_ns);
+}
+
+void cluster_replace_disk(struct cluster *cluster, int i)
+{
+    cluster_crash_node(cluster, i, cluster_one_in(cluster, 2));
+    cluster_say(cluster, "node %d gets an empty disk", i + 1);
+    sim_node_empty_disk(cluster->hosts[i].node);
+    cluster_format_node(cluster, i);
+}

@@ -1,0 +1,153 @@
+/* The nodes of a simulated cluster: their settings, and whoever starts them again. */
+#include "tests/sim/cluster_world.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { SETTING_BYTES = 200, DOWN_MS = 4000, COORDINATOR_PARTITIONS = 2 };
+
+struct settings {
+    char lines[HOST_SETTINGS_MAX][SETTING_BYTES];
+    const char *pointers[HOST_SETTINGS_MAX];
+    int count;
+};
+
+static void set(struct settings *settings, const char *format, ...) PRINTF_LIKE(2, 3);
+
+static void set(struct settings *settings, const char *format, ...)
+{
+    va_list arguments;
+    ASSERT(settings->count < HOST_SETTINGS_MAX);
+    va_start(arguments, format);
+    vsnprintf(settings->lines[settings->count], SETTING_BYTES, format, arguments);
+    va_end(arguments);
+    settings->pointers[settings->count] = settings->lines[settings->count];
+    settings->count++;
+}
+
+static void set_listeners(const struct cluster *cluster, struct settings *settings, int i)
+{
+    set(settings, "controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093%s",
+        cluster->voters == NODES_MAX ? ",4@10.0.0.4:9093,5@10.0.0.5:9093" : "");
+    set(settings, "controller.listener.names=CONTROLLER");
+    set(settings, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
+    if (i < cluster->voters) {
+        set(settings, "process.roles=broker,controller");
+        set(settings, "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093");
+        set(settings, "advertised.listeners=PLAINTEXT://10.0.0.%d:9092,CONTROLLER://10.0.0.%d:9093", i + 1, i + 1);
+    } else {
+        set(settings, "process.roles=broker");
+        set(settings, "listeners=PLAINTEXT://0.0.0.0:9092");
+        set(settings, "advertised.listeners=PLAINTEXT://10.0.0.%d:9092", i + 1);
+    }
+}
+
+/* What takes minutes or days by default happens within a seed. */
+static void set_paces(struct cluster *cluster, struct settings *settings)
+{
+    set(settings, "group.initial.rebalance.delay.ms=0");
+    set(settings, "group.min.session.timeout.ms=%d", SESSION_MS);
+    if (cluster->snapshots) {
+        set(settings, "metadata.log.max.record.bytes.between.snapshots=%d", cluster_between(cluster, 500, 4000));
+        set(settings, "metadata.log.segment.ms=%d", cluster_between(cluster, 500, 3000));
+        set(settings, "metadata.max.retention.bytes=%d", cluster_between(cluster, 1, 8000));
+    }
+    if (cluster->compacts) {
+        set(settings, "log.roll.ms=%d", cluster_between(cluster, 500, 4000));
+        set(settings, "log.cleaner.backoff.ms=%d", cluster_between(cluster, 300, 2000));
+    }
+    if (cluster->compacts || cluster_one_in(cluster, 4)) {
+        set(settings, "log.flush.offset.checkpoint.interval.ms=%d", cluster_between(cluster, 300, 4000));
+        set(settings, "replica.high.watermark.checkpoint.interval.ms=%d", cluster_between(cluster, 300, 4000));
+    }
+}
+
+void cluster_format_node(struct cluster *cluster, int i)
+{
+    char identity[SETTING_BYTES];
+    int length = snprintf(identity, sizeof identity, "version=1\ncluster.id=simulated\nnode.id=%d\n", i + 1);
+    struct fs *fs = sim_disk_fs(sim_node_disk(cluster->hosts[i].node));
+    if (fs_make_directories(fs, "/data0") != ERR_OK || fs_make_directories(fs, "/data1") != ERR_OK ||
+        fs_write_file(fs, "/data0/meta.properties", identity, (size_t)length) != ERR_OK ||
+        fs_write_file(fs, "/data1/meta.properties", identity, (size_t)length) != ERR_OK)
+        cluster_broke(cluster, "no disk");
+}
+
+void cluster_open_node(struct cluster *cluster, int i)
+{
+    struct settings settings = {.count = 0};
+    struct sim_node_options options = {.memory_bytes = (size_t)512 << 20};
+    set(&settings, "node.id=%d", i + 1);
+    set_listeners(cluster, &settings, i);
+    set_paces(cluster, &settings);
+    set(&settings, cluster->has_dirs ? "log.dirs=/data0,/data1" : "log.dirs=/data0");
+    set(&settings, "log.message.timestamp.after.max.ms=%" PRId64, INT64_MAX); /* clocks jump */
+    set(&settings, "offsets.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
+    set(&settings, "transaction.state.log.num.partitions=%d", COORDINATOR_PARTITIONS);
+    set(&settings, "ringmain.journal.bytes=%d", cluster_between(cluster, 0, 1) << 20);
+    set(&settings, "replica.lag.time.max.ms=%d",
+        cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));
+    set(&settings, "replica.fetch.backoff.ms=%d", cluster_between(cluster, 10, 1000));
+    set(&settings, "leader.replication.throttled.rate=%d", cluster_between(cluster, 2, 20) * 500000);
+    set(&settings, "follower.replication.throttled.rate=%d", cluster_between(cluster, 2, 20) * 500000);
+    if (cluster->has_dirs && cluster_one_in(cluster, 2)) /* copies that live long enough to see their log cut */
+        set(&settings, "replica.alter.log.dirs.io.max.bytes.per.second=%d", cluster_between(cluster, 1, 50) * 1000);
+    if (cluster_one_in(cluster, 2))
+        set(&settings, "replica.fetch.max.bytes=%d", cluster_between(cluster, 1, 5000));
+    host_open(&cluster->hosts[i], cluster->sim, &options, settings.pointers, settings.count);
+    cluster_format_node(cluster, i);
+}
+
+/* ---- nodes that come and go ------------------------------------------------------------------------------------- */
+
+static void stay_down(struct cluster *cluster, int i)
+{
+    cluster->down_until_ns[i] = sim_now_ns(cluster->sim) + cluster_between(cluster, 0, DOWN_MS) * MS;
+}
+
+void cluster_crash_node(struct cluster *cluster, int i, bool cut)
+{
+    cluster_say(cluster, "node %d: %s", i + 1, cut ? "power cut" : "kill");
+    host_crash(&cluster->hosts[i], cut ? SIM_POWER_CUT : SIM_KILL);
+    stay_down(cluster, i);
+    *(cut ? &cluster->power_cuts : &cluster->kills) += 1;
+}
+
+void cluster_stop_node(struct cluster *cluster, int i)
+{
+    cluster_say(cluster, "node %d is told to stop", i + 1);
+    host_stop(&cluster->hosts[i]);
+    stay_down(cluster, i);
+}
+
+static void start_node(struct cluster *cluster, int i)
+{
+    cluster_say(cluster, "node %d starts", i + 1);
+    cluster->inside.nodes[i] = (struct inside_node){.committed = -1, .image_offset = -1};
+    if (host_start(&cluster->hosts[i], cluster_between(cluster, 1, cluster->shards)))
+        return;
+    if (i != cluster->sick)
+        cluster_broke(cluster, "node %d does not start: %s", i + 1, cluster->hosts[i].why);
+    stay_down(cluster, i);
+}
+
+void cluster_look_after_node(struct cluster *cluster, int i)
+{
+    struct host *host = &cluster->hosts[i];
+    struct sim_leaks leaks;
+    bool clean;
+    if (host->state == HOST_FAILED && i != cluster->sick)
+        cluster_broke(cluster, "node %d does not start: %s", i + 1, host->why);
+    if (host->state == HOST_FAILED) {
+        cluster_crash_node(cluster, i, cluster_one_in(cluster, 2));
+    } else if (host_finish(host, &clean, &leaks)) {
+        cluster_say(cluster, "node %d has stopped, %s", i + 1, clean ? "clean" : "not clean");
+        if (clean && (leaks.memory_bytes > 0 || leaks.files > 0 || leaks.sockets > 0))
+            cluster_broke(cluster, "K9: a clean stop leaves %zu bytes, %d files, %d sockets", leaks.memory_bytes,
+                          leaks.files, leaks.sockets);
+        cluster->clean_stops += clean;
+    }
+    if (host->state == HOST_OFF && sim_now_ns(cluster->sim) >= cluster->down_until_ns[i])
+        start_node(cluster, i);
+}
