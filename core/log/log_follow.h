@@ -91,8 +91,8 @@ struct log_replay {
     void (*done)(struct log_replay *replay);
     struct log_observer *observer; /* on the shard, for every batch that ends at or behind `from`; its answer is not
                                       looked at: the aborted index is right */
-    int64_t from;
-    enum err err; /* ERR_CORRUPT: a batch cannot be read */
+    int64_t from;                  /* moves on with what was told */
+    enum err err;                  /* ERR_CORRUPT: a batch cannot be read */
     /* Private: */
     struct log *_log;
     struct io_job _job;

@@ -78,7 +78,11 @@ static void replay_done(struct io_job *job)
         if (batch_last_offset(&part->headers[i]) >= replay->from)
             (void)replay->observer->batch(replay->observer, &part->headers[i],
                                           slice_of(part->markers[i], part->marker_bytes[i]), &ignored);
-    struct list *next = part->segment->link.next;
+    if (part->walk.next_offset > replay->from)
+        replay->from = part->walk.next_offset;
+    /* Compaction or retention may have taken it out meanwhile: then what has the next offset now. */
+    struct list *next =
+        part->segment->remove_ms != 0 ? &log_segment_of(replay->_log, replay->from)->link : part->segment->link.next;
     if (replay->err == ERR_OK)
         io_job_start(replay->_log->io, &replay->_job);
     else if (replay->err != ERR_NOT_FOUND)

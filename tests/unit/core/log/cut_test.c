@@ -265,6 +265,41 @@ static void a_log_that_is_deleted_while_it_is_cut_has_not_failed(void **state)
     close_all(log);
 }
 
+static int64_t told_end;
+
+static bool note_told(struct log_observer *observer, const struct batch_header *header, struct slice marker,
+                      struct log_aborted *aborted)
+{
+    assert_true(header->base_offset >= told_end);
+    told_end = batch_last_offset(header) + 1;
+    return false;
+}
+
+static void replay_done(struct log_replay *replay)
+{
+    is_cut = true;
+}
+
+static void a_replay_goes_on_when_its_segment_is_taken_out(void **state)
+{
+    int64_t end;
+    struct log_observer observer = {.batch = note_told};
+    struct log_replay replay = {.done = replay_done, .observer = &observer};
+    room_open(3);
+    struct log *log = filled(&end);
+    int before = log_segment_count(log);
+    is_cut = false;
+    log_replay(log, &replay);
+    assert_int_equal(log_advance_start(log, end / 2), ERR_OK);
+    log_retain(log, io_wall_ms(io), end);
+    assert_true(log_segment_count(log) < before);
+    while (!is_cut)
+        step(node);
+    assert_int_equal(replay.err, ERR_OK);
+    assert_int_equal(told_end, end);
+    close_all(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -275,6 +310,7 @@ int main(void)
         cmocka_unit_test(a_cut_takes_a_hole_with_it),
         cmocka_unit_test(when_the_power_goes_there_is_no_gap),
         cmocka_unit_test(a_log_that_is_deleted_while_it_is_cut_has_not_failed),
+        cmocka_unit_test(a_replay_goes_on_when_its_segment_is_taken_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
