@@ -161,6 +161,12 @@ void following_done(struct following *following, bool pauses)
     leader_look(following->leader);
 }
 
+/* A session tells a high watermark once: where an answer was not taken as it came, the next fetch begins a new one. */
+static void hear_all_again(struct leader *leader)
+{
+    leader->wants_session = true;
+}
+
 static void followed(struct partition_follow *follow)
 {
     struct following *following = CONTAINER_OF(follow, struct following, follow);
@@ -169,6 +175,8 @@ static void followed(struct partition_follow *follow)
         DIAG(following->leader->fetchers->io, DIAG_WARN, "a replica cannot take over what its leader sends",
              "partition=%d leader=%d error=%s", following->index, following->leader->id,
              kafka_error_name(follow->error));
+    if (follow->error == KAFKA_ERROR_FENCED_LEADER_EPOCH)
+        hear_all_again(following->leader);
     /* Of an earlier epoch of this node's own: there is a better question already. */
     following_done(following, follow->error != KAFKA_ERROR_NONE && follow->error != KAFKA_ERROR_FENCED_LEADER_EPOCH);
 }
@@ -201,6 +209,7 @@ static void take(struct following *following, const struct fetch_response_partit
     DIAG(following->leader->fetchers->io, DIAG_INFO, "a replica is cut back to where it agrees with its leader",
          "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
          (long long)following->follow.offset, following->leader->id);
+    hear_all_again(following->leader);
     partition_follow_truncate(partition, &following->follow);
 }
 
@@ -243,7 +252,7 @@ static void answered(struct node_call *call)
                 following->partition != NULL)
                 take(following, data);
             else /* it has another leader now: an error of it would end every wait of this session */
-                leader->session_epoch = 0;
+                hear_all_again(leader);
         }
     }
     leader_look(leader);
@@ -311,7 +320,9 @@ static void ask_leader(struct io_hook *hook)
         nudge(leader);
     if (leader->is_asking || leader->busy_count > 0)
         return;
-    leader->has_news = false;
+    if (leader->wants_session)
+        leader->session_epoch = 0;
+    leader->has_news = leader->wants_session = false;
     arena_reset(&leader->answer);
     int ready = plan_fetch(leader, &pause_until_ns);
     free_gone(leader);

@@ -37,7 +37,7 @@ struct leader {
     struct io_timer timer;
     struct io_hook hook;
     int32_t session_id, session_epoch; /* 0, 0: a new one is asked for */
-    bool is_asking;
+    bool is_asking, wants_session;
     bool has_news, is_nudging; /* the fetch that is open lacks a partition; `nudge` is on its way */
     int busy_count;            /* partitions that have not done with the answer */
     struct arena asked;        /* the request; after it the answer, until all are done with it */

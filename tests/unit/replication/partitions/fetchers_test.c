@@ -272,7 +272,8 @@ static void what_the_leader_does_not_have_is_given_up(void **state)
     pass(300);
     assert_int_equal(fetches[0].offsets[0], 1);
     assert_int_equal(partition_log_end(follower(0)), 0);
-    assert_int_equal(last_fetch()->offsets[0], 0);
+    assert_int_equal(fetches[1].offsets[0], 0);
+    assert_int_equal(fetches[1].session_epoch, 0); /* the old one would not tell the high watermark again */
 }
 
 int main(void)
