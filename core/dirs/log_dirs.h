@@ -38,6 +38,8 @@
 
 struct log_dirs;
 
+#define LOG_DIRS_DAMAGED "damaged" /* in the metadata log's folder, while that log is fetched anew */
+
 enum { LOG_DIRS_MAX = 64 };
 
 struct log_dirs_options {

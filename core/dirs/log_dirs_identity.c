@@ -191,6 +191,7 @@ static bool see_metadata(void *context, const char *name, bool is_directory)
     bool *found = context;
     *found = end != NULL && (strcmp(end, ".log") == 0 || (strcmp(end, ".checkpoint") == 0 &&
                                                           strncmp(name, first_snapshot, strlen(first_snapshot)) != 0));
+    *found |= strcmp(name, LOG_DIRS_DAMAGED) == 0;
     return !*found;
 }
 

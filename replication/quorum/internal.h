@@ -105,6 +105,10 @@ struct quorum {
     enum err store_err;
     char election_text[256];
 
+    bool has_damaged, is_clearing; /* files that were set aside: mend.c */
+    struct io_job clearing;
+    enum err clearing_err;
+
     struct log_cut cut;
     bool is_cutting;
     struct quorum_load *load; /* a snapshot that comes in pieces; NULL: none */
@@ -265,6 +269,13 @@ void quorum_drop_load(struct quorum *quorum);
 void quorum_truncate(struct quorum *quorum);
 void quorum_serve_parked(struct quorum *quorum, bool at_stop);
 int64_t quorum_next_patience_ns(const struct quorum *quorum); /* of parked fetches; -1: none */
+
+/* ---- mend.c ---- */
+
+bool quorum_may_mend(const struct quorum_options *options); /* another node has the log, too */
+enum err quorum_mark_damaged(const struct quorum *quorum, struct fs *fs, const char *why) MUST_CHECK;
+enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs) MUST_CHECK; /* if it is marked; before opening */
+void quorum_look_at_mending(struct quorum *quorum);
 
 /* ---- durable.c: the recovery point ---- */
 

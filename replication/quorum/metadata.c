@@ -395,8 +395,13 @@ static void take_settled(struct quorum_replay *replay, int64_t offset, int32_t e
 static enum err take_restart(struct quorum_replay *replay)
 {
     struct metadata *metadata = CONTAINER_OF(replay, struct metadata, replay);
-    ASSERT(!metadata->is_building || metadata->is_in_transaction);
+    ASSERT(!metadata->is_building || metadata->is_in_transaction || metadata->quorum == NULL);
     drop_building(metadata);
+    if (metadata->quorum == NULL) { /* at the start: what was read before the damage */
+        image_release(metadata->mem, metadata->committed);
+        metadata->committed = NULL;
+    }
+    image_release(metadata->mem, metadata->first);
     enum err err = image_first(metadata->mem, &metadata->node, &metadata->first);
     if (err == ERR_OK)
         build_on(metadata, metadata->first);

@@ -84,11 +84,14 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
     bool readable = true, has_log = false;
     enum err err = fs_make_directories(fs, quorum->directory);
     if (err == ERR_OK)
+        err = quorum_set_damaged_aside(quorum, fs);
+    if (err == ERR_OK)
         err = quorum_find_snapshots(quorum, fs, &has_log);
     struct log_options log_options = {
         .directory = quorum->directory,
         .topic_id = topic_id,
         .start_offset = has_log ? 0 : quorum->snapshot.offset, /* where its first segment does */
+        .refuses_rot = quorum_may_mend(&quorum->options),
         .config = &quorum->config,
     };
     if (err == ERR_OK)
@@ -155,6 +158,7 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
     quorum_view_init(quorum);
     struct raft_options options = {.self = {quorum->node_id, quorum->options.directory_id},
                                    .is_controller = quorum->options.is_controller || quorum->is_alone,
+                                   .is_mending = quorum->has_damaged,
                                    .settings = settings_of(quorum->options.config),
                                    .log = &quorum->view,
                                    .random = &quorum->random,
@@ -211,7 +215,8 @@ static void free_quorum(struct quorum *quorum)
     MEM_DELETE(quorum->mem, quorum);
 }
 
-enum err quorum_open(struct io *io, struct fs *fs, const struct quorum_options *options, struct quorum **result,
+/* ERR_AGAIN: it is damaged, and marked so. */
+static enum err open_once(struct io *io, struct fs *fs, const struct quorum_options *options, struct quorum **result,
                      char why[512])
 {
     struct quorum *quorum = MEM_NEW(io_mem(io), struct quorum);
@@ -224,6 +229,9 @@ enum err quorum_open(struct io *io, struct fs *fs, const struct quorum_options *
     enum err err = length < 0 || length + SNAPSHOT_NAME_SIZE >= FS_PATH_MAX ? ERR_LIMIT : ERR_OK;
     if (err == ERR_OK)
         err = open_log(quorum, fs, why);
+    if (err == ERR_CORRUPT && quorum_may_mend(options) && !quorum->has_damaged &&
+        quorum_mark_damaged(quorum, fs, why) == ERR_OK)
+        err = ERR_AGAIN;
     if (err == ERR_OK && !quorum->is_alone)
         err = open_core(quorum, fs, why);
     if (err != ERR_OK) {
@@ -237,6 +245,16 @@ enum err quorum_open(struct io *io, struct fs *fs, const struct quorum_options *
     io_check_start(io, &quorum->check);
     *result = quorum;
     return ERR_OK;
+}
+
+enum err quorum_open(struct io *io, struct fs *fs, const struct quorum_options *options, struct quorum **result,
+                     char why[512])
+{
+    enum err err = open_once(io, fs, options, result, why);
+    if (err != ERR_AGAIN)
+        return err;
+    err = options->replay->restart(options->replay);
+    return err == ERR_OK ? open_once(io, fs, options, result, why) : err;
 }
 
 /* ---- life ------------------------------------------------------------------------------------------------------- */
@@ -266,7 +284,7 @@ void quorum_stop(struct quorum *quorum)
 
 bool quorum_is_idle(const struct quorum *quorum)
 {
-    return !log_is_busy(quorum->log) && !quorum->is_noting && !quorum->is_removing && !quorum->is_storing &&
+    return !log_is_busy(quorum->log) && !quorum->is_noting && !quorum->is_clearing && !quorum->is_removing && !quorum->is_storing &&
            !quorum->is_cutting && quorum->load == NULL && quorum->question_count == 0 && quorum->fetch_count == 0 &&
            (quorum->is_alone || !quorum->is_started || quorum_has_left(quorum));
 }

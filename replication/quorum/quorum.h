@@ -14,7 +14,8 @@
  *
  * `recovery-point-offset-checkpoint` there says how far it was committed when that was last written down (every
  * log.flush.offset.checkpoint.interval.ms, at starts and clean stops): damage below it is ERR_CORRUPT, a bad batch
- * above it is a write that was never acknowledged and goes.
+ * above it is a write that was never acknowledged and goes. Where another node has the log too, rot is
+ * told from such a write, and what is damaged is fetched anew (mend.c).
  *
  * Invariants: offsets are given in the order of proposals; nothing is committed that could be lost; after a failed
  * append or flush (`quorum_failed`) no proposal succeeds any more, but on a node without others after quorum_revive.
@@ -45,7 +46,7 @@ struct quorum_replay {
     enum err (*record)(struct quorum_replay *replay, const struct meta_record *record, int64_t offset, int32_t epoch);
     /* After quorum_open: several batches were told. Errors leave the node behind the others. */
     void (*settled)(struct quorum_replay *replay, int64_t offset, int32_t epoch);
-    /* After quorum_open: everything told before is void, a snapshot's records follow. */
+    /* Everything told before is void: a snapshot's records follow or, during quorum_open, nothing. */
     enum err (*restart)(struct quorum_replay *replay);
     /* After quorum_open: leader, epoch or quorum_is_active have changed; proposals that were open are over. */
     void (*changed)(struct quorum_replay *replay);

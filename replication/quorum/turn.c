@@ -206,6 +206,7 @@ static void carry_out(struct quorum *quorum)
         quorum_store_election(quorum);
     quorum_commit(quorum, raft->high_watermark);
     quorum_look_at_change(quorum);
+    quorum_look_at_mending(quorum);
     quorum_join(quorum);
     note_role(quorum); /* what was committed may be all that it waited for */
     tell_answers(quorum);

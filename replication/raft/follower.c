@@ -61,6 +61,8 @@ void raft_follow_watermark(struct raft *raft, int64_t high_watermark)
     int64_t known = raft->_leader_watermark < end ? raft->_leader_watermark : end;
     if (known > raft->high_watermark)
         raft->high_watermark = known;
+    if (raft->state == RAFT_FOLLOWER && known > 0 && known == raft->_leader_watermark)
+        raft->is_mending = false;
 }
 
 bool raft_wants_fetch(const struct raft *raft)

@@ -26,6 +26,7 @@
  *   2. Votes, fetches and the commit rule count only what is flushed, of the own log, too.
  *   3. The high watermark rises only, and in an epoch of its own only past a record of that epoch.
  *   4. One vote an epoch; one leader an epoch. A peer that claims otherwise is refused and noted (core->conflicts).
+ *   5. A node whose log was damaged neither votes nor stands until it has on its device what a leader calls committed.
  *
  * Core: whatever thread calls it. Memory: the caller's struct. Errors: Kafka's codes for the peers; bytes of a peer are
  * never asserted on.
@@ -195,7 +196,8 @@ struct raft {
     int32_t conflicts; /* peers that claimed a second leader of an epoch, or a log that cannot be */
     bool is_stopping;
     bool is_controller;
-    int32_t missed; /* the leader whose silence has brought this node into office; RAFT_NONE: it was otherwise */
+    bool is_mending; /* invariant 5 */
+    int32_t missed;  /* the leader whose silence has brought this node into office; RAFT_NONE: it was otherwise */
 
     /* private from here */
     uint64_t _changed, _stored; /* elections: the newest, and the newest on disk */
@@ -243,6 +245,7 @@ struct raft {
 struct raft_options {
     struct raft_key self;
     bool is_controller; /* a voter, or it may become one; false: only ever an observer, which need not flush */
+    bool is_mending;    /* its log lacks records that it may have confirmed */
     struct raft_settings settings;
     struct raft_log *log;
     struct prng *random;

@@ -152,6 +152,8 @@ bool raft_is_voter(const struct raft *raft)
 
 bool raft_may_stand(const struct raft *raft)
 {
+    if (raft->is_mending)
+        return false;
     return raft_is_voter(raft) || (raft->_was_voter && raft->_voters_offset >= raft->high_watermark);
 }
 
@@ -177,7 +179,8 @@ static void resume(struct raft *raft, const struct raft_election *stored)
         raft_become_resigned(raft);
     } else if (stored->leader != RAFT_NONE && is_known(raft, stored->leader)) {
         raft_become_follower(raft, stored->epoch, stored->leader);
-    } else if (stored->leader == RAFT_NONE && raft_key_matches(stored->vote, raft->self) && raft_is_voter(raft)) {
+    } else if (stored->leader == RAFT_NONE && raft_key_matches(stored->vote, raft->self) && raft_is_voter(raft) &&
+               !raft->is_mending) {
         enter_state(raft, RAFT_CANDIDATE); /* it asks again, in the same epoch */
         raft->_election_ms = election_end(raft);
     } else {
@@ -189,6 +192,7 @@ void raft_init(struct raft *raft, const struct raft_options *options)
 {
     *raft = (struct raft){.self = options->self,
                           .is_controller = options->is_controller,
+                          .is_mending = options->is_mending,
                           .settings = options->settings,
                           .log = options->log,
                           .random = options->random,
@@ -201,7 +205,7 @@ void raft_init(struct raft *raft, const struct raft_options *options)
     list_init(&raft->_answers);
     raft_set_voters(raft, options->voters);
     resume(raft, options->stored);
-    if (raft_is_voter(raft) && raft->voters.count == 1)
+    if (raft_is_voter(raft) && raft->voters.count == 1 && !raft->is_mending)
         raft_become_prospective(raft); /* there is nobody to wait for */
 }
 
@@ -285,6 +289,7 @@ void raft_check(const struct raft *raft)
     ASSERT(raft->state != RAFT_LEADER || raft->_epoch_start <= raft_log_end(raft).offset);
     ASSERT(raft->_silence == RAFT_HEARD || raft->state == RAFT_FOLLOWER);
     ASSERT(!raft->_asks_early || raft->_silence == RAFT_MISSED);
+    ASSERT(!raft->is_mending || (raft->state != RAFT_LEADER && raft->state != RAFT_CANDIDATE));
     ASSERT(raft->_stored <= raft->_changed);
     ASSERT(!raft->_replaces_log || raft->state == RAFT_FOLLOWER || raft->state == RAFT_UNATTACHED);
     ASSERT(raft->high_watermark <= raft_log_end(raft).offset);

@@ -10,6 +10,8 @@ static bool log_is_ok(const struct raft *raft, struct raft_point end)
 static bool may_grant(struct raft *raft, const struct raft_vote *vote)
 {
     const struct raft_election *election = &raft->election;
+    if (raft->is_mending)
+        return false;
     if (vote->pre_vote) {
         /* Who hears the leader does not help to depose him. */
         bool is_content = raft->state == RAFT_LEADER || (raft->state == RAFT_FOLLOWER && raft->_has_fetched);

@@ -273,6 +273,7 @@ static void draw(struct cluster *cluster)
     cluster->moves = cluster_one_in(cluster, 2);
     cluster->deletes = cluster_one_in(cluster, 2);
     cluster->sick = cluster_between(cluster, 0, 3) == 0 ? cluster_between(cluster, 0, cluster->count - 1) : -1;
+    cluster->rotting = cluster_one_in(cluster, 5) ? cluster_between(cluster, 0, cluster->count - 1) : -1;
     cluster->has_txns = cluster_one_in(cluster, 2);
     cluster->may_lose = cluster_between(cluster, 0, 7) == 0;
     cluster->has_dirs = cluster->sick < 0 && cluster_one_in(cluster, 2);

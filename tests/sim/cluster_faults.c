@@ -36,6 +36,7 @@ static void draw_disk(struct cluster *cluster, int i)
 void cluster_begin_faults(struct cluster *cluster)
 {
     struct sim_network *network = sim_network(cluster->sim);
+    cluster->calm_network = *network;
     for (int i = 0; i < cluster->count; i++)
         draw_disk(cluster, i);
     if (cluster_one_in(cluster, 4))
@@ -117,6 +118,28 @@ void cluster_jump_clock(struct cluster *cluster, int i)
     sim_node_jump_clock(cluster->hosts[i].node, by_ms);
 }
 
+/* In any batch of the first segment but its last, whose end may look torn; not in the fields outside of the CRC. */
+static void rot_metadata(struct cluster *cluster, int i)
+{
+    enum { CRC_POS = 17, FILE_MAX = 1 << 20 };
+    static const char path[] = "/data0/__cluster_metadata-0/00000000000000000000.log";
+    struct sim_disk *disk = sim_node_disk(cluster->hosts[i].node);
+    struct batch_header header;
+    void *data;
+    size_t length;
+    int64_t chosen = -1;
+    if (fs_read_file(sim_disk_fs(disk), cluster->hosts[i].mem, path, FILE_MAX, &data, &length) != ERR_OK)
+        return;
+    for (size_t pos = 0, seen = 1; batch_read_header((uint8_t *)data + pos, length - pos, &header) == ERR_OK &&
+                                   pos + header.size + BATCH_HEADER_BYTES < length;
+         pos += header.size, seen++)
+        if (cluster_one_in(cluster, (int)seen))
+            chosen = (int64_t)pos + cluster_between(cluster, CRC_POS, (int)header.size - 1);
+    mem_free(cluster->hosts[i].mem, data, length + 1);
+    if (sim_disk_rot(disk, path, chosen, 1))
+        cluster_say(cluster, "node %d: byte %d of the metadata log rots", i + 1, (int)chosen);
+}
+
 /* False: not in this seed, or not to this node now. */
 static bool try_trouble(struct cluster *cluster, enum trouble what, int i)
 {
@@ -125,6 +148,8 @@ static bool try_trouble(struct cluster *cluster, enum trouble what, int i)
     int ms = cluster_between(cluster, 1, STALL_MS);
     if (what == TROUBLE_CRASH && is_on) {
         cluster_crash_node(cluster, i, cluster->cuts && cluster_one_in(cluster, 2));
+        if (i == cluster->rotting)
+            rot_metadata(cluster, i);
     } else if (what == TROUBLE_CRASH_OF_MANY && cluster_one_in(cluster, 8)) {
         crash_many(cluster);
     } else if (what == TROUBLE_BLOCK && cluster->blocks) {
@@ -166,7 +191,7 @@ void cluster_end_faults(struct cluster *cluster)
     cluster_say(cluster, "calm");
     cluster->is_stormy = false;
     unblock_all(cluster);
-    sim_network(cluster->sim)->break_ppm = 0;
+    *sim_network(cluster->sim) = cluster->calm_network;
     for (int i = 0; i < cluster->count; i++) {
         struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(cluster->hosts[i].node));
         *faults = (struct sim_disk_faults){.cold_ppm = faults->cold_ppm, .writeback_ppm = faults->writeback_ppm};

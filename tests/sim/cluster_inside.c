@@ -34,7 +34,7 @@ static void check_quorum(struct cluster *cluster, int i, const struct quorum *qu
         cluster_broke(cluster, "K3: epoch %d has leaders %d and %d", epoch, inside->leaders[epoch], leader);
     if (committed < inside->nodes[i].committed)
         cluster_broke(cluster, "K3: what node %d knows as committed falls to %" PRId64, i + 1, committed);
-    if (quorum_is_active(quorum) && epoch > inside->committed_in && committed < inside->committed)
+    if (quorum_is_active(quorum) && epoch > inside->committed_in && quorum_end_offset(quorum) <= inside->committed)
         cluster_broke(cluster, "K3: LeaderCompleteness: node %d decides without offset %" PRId64, i + 1,
                       inside->committed);
     if (committed >= 0 && inside->epochs[committed] != 0 && inside->epochs[committed] != quorum_committed_epoch(quorum))

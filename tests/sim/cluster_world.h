@@ -173,12 +173,14 @@ struct cluster {
     bool verbose, is_stormy, is_quiet, is_closing;
     bool may_lose; /* unclean elections are allowed */
     struct sim *sim;
+    struct sim_network calm_network;
     struct prng prng;
     struct host hosts[NODES_MAX];
     int64_t down_until_ns[NODES_MAX]; /* of a node that is off */
     int count, shards;
-    int voters; /* the first nodes are controllers as well */
-    int sick;   /* the node whose disk fails now and then; -1: none */
+    int voters;  /* the first nodes are controllers as well */
+    int sick;    /* the node whose disk fails now and then; -1: none */
+    int rotting; /* the one whose metadata log has a flipped bit after a crash; -1: none */
     struct sim_node *client_node;
     struct asker own; /* for cluster_ask */
     struct watcher watcher;

@@ -606,6 +606,59 @@ static void what_was_promised_survives_a_storm(void **state)
         storm((uint64_t)seed);
 }
 
+/* Two have "second"; one of them is away, and the other's copy has rotted. No leader may be found without it. */
+static void a_voter_whose_log_has_rotted_waits_until_it_has_it_again(void **state)
+{
+    static const char log[] = "/data/__cluster_metadata-0/00000000000000000000.log";
+    static const int places[] = {8, 11, 18, 70}; /* in the batch: its length, CRC, a record */
+    for (size_t i = 0; i < COUNT_OF(places); i++) {
+        struct fs_info info;
+        open_all(3, 3);
+        struct node *first = wait_for_leader(NULL);
+        struct node *rotten = &nodes[(first - nodes + 1) % 3], *behind = &nodes[(first - nodes + 2) % 3];
+        create_and_wait(first, "first", 1);
+        expect_topic(rotten, "first");
+        kill_node(behind, SIM_KILL);
+        assert_int_equal(fs_info(sim_disk_fs(sim_node_disk(rotten->sim)), log, &info), ERR_OK);
+        create_and_wait(first, "second", 2);
+        create_and_wait(first, "third", 3);
+        kill_node(first, SIM_KILL);
+        kill_node(rotten, SIM_KILL);
+        assert_true(sim_disk_rot(sim_node_disk(rotten->sim), log, info.size + places[i], 4));
+        start(behind);
+        for (int starts = 0; starts < 2; starts++) {
+            start(rotten);
+            sim_run_for(sim, 10 * SECOND_NS);
+            assert_null(leader());
+            kill_node(rotten, SIM_POWER_CUT);
+        }
+        start(rotten);
+        start(first);
+        assert_ptr_equal(wait_for_leader(NULL), first);
+        expect_topic(rotten, "second");
+        sim_run_for(sim, SECOND_NS);
+        kill_node(first, SIM_KILL);
+        kill_node(rotten, SIM_POWER_CUT);
+        start(rotten);
+        expect_topic(wait_for_leader(first), "third"); /* with its vote */
+        close_all(3);
+    }
+}
+
+static void a_leader_whose_disk_hangs_commits_with_the_others(void **state)
+{
+    open_all(3, 3);
+    struct node *first = wait_for_leader(NULL);
+    create_and_wait(first, "first", 1);
+    int64_t begin_ns = sim_now_ns(sim);
+    sim_disk_faults(sim_node_disk(first->sim))->hangs_until_ns = begin_ns + 60 * SECOND_NS;
+    create_and_wait(first, "second", 2);
+    assert_true(sim_now_ns(sim) - begin_ns < SECOND_NS);
+    kill_node(first, SIM_POWER_CUT);
+    expect_topic(wait_for_leader(first), "second");
+    close_all(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -618,6 +671,8 @@ int main(void)
         cmocka_unit_test(voters_change_amid_topics),
         cmocka_unit_test(controllers_come_and_go),
         cmocka_unit_test(what_was_promised_survives_a_storm),
+        cmocka_unit_test(a_voter_whose_log_has_rotted_waits_until_it_has_it_again),
+        cmocka_unit_test(a_leader_whose_disk_hangs_commits_with_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,113 @@
+/* A metadata log or snapshot that is damaged, on a node that can have it again from the others.
+ *
+ *   start: damaged -> its files go into a folder beside them -> an empty log follows the leader, without a vote
+ *       -> it has all that is committed -> it votes again, and the folder goes
+ *
+ * The folder is what a start in between knows it by; that one begins anew. Epoch and vote (`quorum-state`) stay. */
+#include "replication/quorum/internal.h"
+
+#include "core/dirs/log_dirs.h"
+#include "io/reactor/diag.h"
+
+#include <stdio.h>
+
+enum { NAME_SIZE = 256, PATH_SIZE = FS_PATH_MAX + 2 * NAME_SIZE };
+
+static void aside_path(const struct quorum *quorum, const char *name, char path[PATH_SIZE])
+{
+    snprintf(path, PATH_SIZE, "%s/" LOG_DIRS_DAMAGED "%s%s", quorum->directory, name[0] == '\0' ? "" : "/", name);
+}
+
+/* Segments, snapshots and checkpoints; not what formatting has left, which may name the first voters. */
+static bool see_file(void *context, const char *name, bool is_directory)
+{
+    static const char first_snapshot[] = "00000000000000000000-";
+    bool is_ours = (name[0] >= '0' && name[0] <= '9') || strstr(name, "-checkpoint") != NULL;
+    if (is_directory || !is_ours || strncmp(name, first_snapshot, strlen(first_snapshot)) == 0)
+        return true;
+    snprintf(context, NAME_SIZE, "%s", name);
+    return false;
+}
+
+/* ERR_NOT_FOUND: there is none left. */
+static enum err next_file(struct fs *fs, const char *directory, char name[NAME_SIZE])
+{
+    name[0] = '\0';
+    enum err err = fs_list(fs, directory, see_file, name);
+    return err == ERR_OK && name[0] == '\0' ? ERR_NOT_FOUND : err;
+}
+
+/* ---- at the start ------------------------------------------------------------------------------------------------ */
+
+bool quorum_may_mend(const struct quorum_options *options)
+{
+    return options->has_others && (!options->is_controller || options->voters.count > 1 || options->servers.count > 1);
+}
+
+enum err quorum_mark_damaged(const struct quorum *quorum, struct fs *fs, const char *why)
+{
+    char path[PATH_SIZE];
+    aside_path(quorum, "", path);
+    DIAG(quorum->io, DIAG_ERROR, "the metadata on this node is damaged", "reason=\"%s\"", why);
+    return fs_make_directories(fs, path);
+}
+
+enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
+{
+    char name[NAME_SIZE], from[PATH_SIZE], to[PATH_SIZE];
+    struct fs_info info;
+    aside_path(quorum, "", to);
+    enum err err = fs_info(fs, to, &info);
+    if (err != ERR_OK)
+        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    if (!quorum_may_mend(&quorum->options))
+        return ERR_CORRUPT; /* its configuration has lost the others meanwhile */
+    DIAG(quorum->io, DIAG_WARN, "the metadata is fetched anew; this node has no vote until it has all of it",
+         "kept_meanwhile=\"%s\"", to);
+    quorum->has_damaged = true;
+    err = fs_sync_directory(fs, quorum->directory);
+    while (err == ERR_OK && (err = next_file(fs, quorum->directory, name)) == ERR_OK) {
+        snprintf(from, sizeof from, "%s/%s", quorum->directory, name);
+        aside_path(quorum, name, to);
+        err =
+            fs_info(fs, to, &info) == ERR_OK ? fs_unlink(fs, from) : fs_rename(fs, from, to); /* the first one stays */
+    }
+    return err == ERR_NOT_FOUND ? fs_sync_directory(fs, quorum->directory) : err;
+}
+
+/* ---- afterwards -------------------------------------------------------------------------------------------------- */
+
+static void clearing_work(struct io_job *job, struct fs *fs)
+{
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
+    char name[NAME_SIZE], folder[PATH_SIZE], path[PATH_SIZE];
+    enum err err = ERR_OK;
+    aside_path(quorum, "", folder);
+    while (err == ERR_OK && (err = next_file(fs, folder, name)) == ERR_OK) {
+        aside_path(quorum, name, path);
+        err = fs_unlink(fs, path);
+    }
+    if (err == ERR_NOT_FOUND)
+        err = fs_remove_directory(fs, folder);
+    quorum->clearing_err = err == ERR_OK ? fs_sync_directory(fs, quorum->directory) : err;
+}
+
+static void clearing_done(struct io_job *job)
+{
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
+    quorum->is_clearing = false;
+    if (quorum->clearing_err != ERR_OK)
+        DIAG(quorum->io, DIAG_WARN, "the damaged metadata cannot be removed: the next start fetches it once more",
+             "error=\"%s\"", err_text(quorum->clearing_err));
+}
+
+void quorum_look_at_mending(struct quorum *quorum)
+{
+    if (!quorum->has_damaged || quorum->raft.is_mending || quorum->is_stopping)
+        return;
+    DIAG_EVENT(quorum->io, DIAG_INFO, "the metadata on this node is whole again");
+    quorum->has_damaged = false;
+    quorum->is_clearing = true;
+    quorum->clearing = (struct io_job){.work = clearing_work, .done = clearing_done};
+    io_job_start(quorum->io, &quorum->clearing);
+}
