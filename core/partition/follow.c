@@ -471,6 +471,7 @@ static void cut(struct log_cut *cut)
     struct partition_follow *follow = CONTAINER_OF(cut, struct partition_follow, _cut);
     if (cut->err != ERR_OK)
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+    move_note_cut(follow->_partition, follow->_restarts ? -1 : follow->offset); /* a copy may have read on meanwhile */
     replay_producers(follow);
 }
 

@@ -1,6 +1,8 @@
 /* Goal: a partition that moves to another log directory is the same afterwards: records, leader epochs, transactions
  * and producers, also when its log was cut in the meantime, and after restarts. */
+#include "core/log/log_internal.h"
 #include "core/partition/move.h"
+#include "core/partition/move_internal.h"
 
 #include "core/partition/shard_data_internal.h"
 #include "tests/unit/core/partition/replicated.h"
@@ -140,12 +142,40 @@ static void a_stop_in_the_middle_begins_the_copy_anew(void **state)
     assert_false(partition_copy_of(first(), &copy));
 }
 
+static int64_t copy_end(void)
+{
+    return log_end_offset(first()->_move->copy->log);
+}
+
+/* The log's own cut takes long; meanwhile its copy was cut, and has taken the same records again. */
+static void a_copy_that_has_outrun_the_cut_is_cut_once_more(void **state)
+{
+    struct sent_batches sent = {.length = 0};
+    struct partition_copy copy;
+    led_by(2, 5, 3, 3);
+    for (int i = 0; i < 20; i++)
+        add_batch(&sent, i, 5, -1, -1, 0);
+    assert_int_equal(take_over(sent_slice(&sent), 5, 2, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(partition_move(first(), other_dir()), KAFKA_ERROR_NONE);
+    struct partition_follow cut = {.done = follow_done, .leader_epoch = 5, .offset = 7};
+    first()->log->surveys++; /* which a cut waits for */
+    partition_follow_truncate(first(), &cut);
+    while (!first()->_is_held)
+        machine_turn(machine, true);
+    assert_int_equal(copy_end(), 20);
+    first()->log->surveys--;
+    while (partition_copy_of(first(), &copy))
+        machine_turn(machine, true);
+    assert_int_equal(partition_log_end(first()), 7);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(producers_and_transactions_go_with_it),
         ON_DISK(a_copy_is_cut_with_its_log),
         ON_DISK(a_stop_in_the_middle_begins_the_copy_anew),
+        ON_DISK(a_copy_that_has_outrun_the_cut_is_cut_once_more),
     };
     directory_count = 2;
     return cmocka_run_group_tests(tests, NULL, NULL);
