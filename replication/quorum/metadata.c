@@ -261,6 +261,19 @@ static void drop_building(struct metadata *metadata)
     metadata->is_building = metadata->is_in_transaction = false;
 }
 
+/* With it those without records that were decided on its image: what they would say may never be true. */
+static void fail_change(struct metadata *metadata, struct metadata_change *change, enum err err)
+{
+    struct list *link = &change->_link;
+    do {
+        struct list *next = link->next;
+        CONTAINER_OF(link, struct metadata_change, _link)->err = err;
+        list_remove(link);
+        list_push_back(&metadata->failed, link);
+        link = next;
+    } while (link != &metadata->changes && CONTAINER_OF(link, struct metadata_change, _link)->count == 0);
+}
+
 static void proposal_done(struct quorum_proposal *proposal)
 {
     struct metadata_change *change = CONTAINER_OF(proposal, struct metadata_change, _proposal);
@@ -273,9 +286,7 @@ static void proposal_done(struct quorum_proposal *proposal)
             drop_building(metadata); /* this change has begun with its abortion */
         replace(metadata, &metadata->committed, image);
     } else {
-        change->err = proposal->err;
-        list_remove(&change->_link);
-        list_push_back(&metadata->failed, &change->_link);
+        fail_change(metadata, change, proposal->err);
     }
     image_release(metadata->mem, image);
     io_at_turn_end(metadata->io, &metadata->at_turn_end);
@@ -287,6 +298,7 @@ static enum err fold(struct metadata *metadata, struct metadata_change *change)
     enum err err = ERR_OK;
     int64_t offset = quorum_end_offset(metadata->quorum) + change->count - 1;
     image_builder_init(&builder, metadata->mem, latest_image(metadata));
+    builder.offset = quorum_end_offset(metadata->quorum); /* records that change no image may lie between */
     for (int i = 0; i < change->count && err == ERR_OK; i++)
         err = image_builder_apply(&builder, &change->records[i]);
     if (err == ERR_OK)

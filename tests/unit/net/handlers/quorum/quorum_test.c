@@ -659,6 +659,25 @@ static void a_leader_whose_disk_hangs_commits_with_the_others(void **state)
     close_all(3);
 }
 
+/* Such as "that topic exists": it is true only if what was proposed before it is committed. */
+static void an_answer_without_records_fails_with_what_it_rests_on(void **state)
+{
+    struct change lost;
+    open_all(3, 3);
+    struct node *active = wait_for_leader(NULL);
+    create_and_wait(active, "first", 1);
+    for (int i = 0; i < 3; i++)
+        if (&nodes[i] != active)
+            kill_node(&nodes[i], SIM_KILL);
+    assert_int_equal(create(active, &lost, "lost", 2), ERR_OK);
+    struct change refusal = {.change.done = lost.change.done};
+    assert_int_equal(metadata_change(active->control.metadata, &refusal.change), ERR_OK);
+    sim_run_for(sim, 10 * SECOND_NS);
+    assert_int_equal(refusal.done_count, 1);
+    assert_int_equal(refusal.change.err, ERR_NOT_LEADER);
+    close_all(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -673,6 +692,7 @@ int main(void)
         cmocka_unit_test(what_was_promised_survives_a_storm),
         cmocka_unit_test(a_voter_whose_log_has_rotted_waits_until_it_has_it_again),
         cmocka_unit_test(a_leader_whose_disk_hangs_commits_with_the_others),
+        cmocka_unit_test(an_answer_without_records_fails_with_what_it_rests_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
