@@ -52,12 +52,11 @@ static bool makes_sense(const struct image_partition *partition, const struct id
     return has_leader && !(recovers && isr->count > 1) && !(recovers && partition->leader_recovery_state == 0);
 }
 
-static int16_t check_members(const struct image *image, const struct image_partition *partition,
-                             const struct id_list *isr, const int64_t *epochs)
+static int16_t check_members(const struct image *image, const struct id_list *isr, const int64_t *epochs)
 {
     for (int32_t i = 0; i < isr->count; i++) {
         const struct image_broker *broker = image_broker_by_id(image, isr->items[i]);
-        if (!controller_is_acceptable(image, partition, isr->items[i]) ||
+        if (broker == NULL || broker->fenced || broker->in_controlled_shutdown ||
             (epochs[i] != -1 && epochs[i] != broker->epoch))
             return KAFKA_ERROR_INELIGIBLE_REPLICA;
     }
@@ -77,7 +76,7 @@ static int16_t check_request(const struct asking *asking, const struct image_par
         return KAFKA_ERROR_INVALID_UPDATE_VERSION;
     if (!makes_sense(partition, isr, asked->leader_recovery_state))
         return KAFKA_ERROR_INVALID_REQUEST;
-    return check_members(asking->controller->image, partition, isr, epochs);
+    return check_members(asking->controller->image, isr, epochs);
 }
 
 static void tell_state(const struct image_partition *now, const struct partition_change_record *change,

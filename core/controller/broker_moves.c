@@ -130,6 +130,13 @@ enum err controller_replace_incarnation(struct controller *controller, const str
     return move_partitions(controller, &move);
 }
 
+enum err controller_dismiss(struct controller *controller, const struct image_broker *broker)
+{
+    enum err err = move_partitions(controller, &(struct broker_move){.broker = broker, .leaves = true});
+    return err == ERR_OK ? move_partitions(controller, &(struct broker_move){.broker = broker, .is_unclean = true})
+                         : err;
+}
+
 enum err controller_lose_directories(struct controller *controller, const struct image_broker *broker,
                                      const struct uuid *lost, int32_t count)
 {

@@ -325,12 +325,17 @@ static bool has_elr(const struct image_topic *topic)
     return false;
 }
 
-/* Who was in sync by another min.insync.replicas may not lead any more (KIP-966). Written where there is somebody. */
+/* Who was in sync by another min.insync.replicas may not lead any more (KIP-966). A lone node writes it only where
+ * there is somebody. */
 static enum err forget_eligible(struct controller *controller, int8_t type, struct slice resource)
 {
     const struct image *image = controller->image;
     bool is_needed = type == CONFIG_RESOURCE_TOPIC && has_elr(image_topic_by_name(image, resource));
-    if (type == CONFIG_RESOURCE_BROKER && resource.length == 0)
+    const struct image_feature *elr = image_feature_named(image, CONTROLLER_ELR_FEATURE);
+    bool is_of_all = type == CONFIG_RESOURCE_BROKER && resource.length == 0;
+    is_needed |=
+        image->broker_count > 1 && elr != NULL && elr->level > 0 && (is_of_all || type == CONFIG_RESOURCE_TOPIC);
+    if (is_of_all)
         for (int32_t i = 0; i < image->topic_count && !is_needed; i++)
             is_needed = has_elr(image->topics[i]);
     struct meta_record *record =

@@ -21,8 +21,7 @@ static inline bool is_bad(struct verdict verdict)
 }
 
 /* One manual assignment. expected: replicas of the partitions before it, 0: it is the first. */
-struct verdict check_assignment(const struct controller *controller, const int32_t *ids, int32_t count,
-                                int32_t expected, int32_t partition);
+struct verdict check_replicas(const struct controller *controller, const int32_t *ids, int32_t count, int32_t expected);
 /* Formats into the arena; a full arena loses the text, never the code. */
 struct verdict refuse(struct arena *arena, int16_t code, const char *format, ...) PRINTF_LIKE(3, 4);
 
@@ -47,6 +46,8 @@ enum err controller_let_stop(struct controller *controller, const struct image_b
 /* Another process takes its place. is_clean: with all that the one before had acknowledged. */
 enum err controller_replace_incarnation(struct controller *controller, const struct image_broker *broker,
                                         bool is_clean) MUST_CHECK;
+/* It is unregistered: out of the in-sync sets, and no longer eligible where it was. */
+enum err controller_dismiss(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
 enum err controller_lose_directories(struct controller *controller, const struct image_broker *broker,
                                      const struct uuid *lost, int32_t count) MUST_CHECK;
 bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic);

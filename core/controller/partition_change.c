@@ -267,7 +267,12 @@ static bool write_lists(const struct choosing *choosing, struct controller *cont
         record->directories.items[i] =
             at < now->replica_count && known != NULL ? known[at] : controller_new_directory(choosing->image, id);
     }
-    return record->directories.items != NULL;
+    if (record->directories.items == NULL)
+        return false;
+    if (now->directories != NULL && record->directories.count == now->replica_count &&
+        memcmp(record->directories.items, now->directories, (size_t)now->replica_count * sizeof *now->directories) == 0)
+        record->directories.count = -1;
+    return true;
 }
 
 static bool says_nothing(const struct partition_change_record *record)

@@ -58,7 +58,8 @@ static struct verdict check_factor(struct controller *controller, const struct i
                   "The replication factor is changed from %d to %d", has, wanted);
 }
 
-/* The replicas are those wanted, and behind them those that leave when the others are in sync. */
+/* The replicas are those wanted, and behind them those that leave when the others are in sync. Who is coming
+ * already still is: a request that is repeated changes nothing. */
 static struct verdict reassignment_begin(struct controller *controller, const struct image_topic *topic, int32_t index,
                                          const int32_t *wanted, int32_t count)
 {
@@ -76,7 +77,7 @@ static struct verdict reassignment_begin(struct controller *controller, const st
     change.replicas.count = change.adding.count = change.removing.count = 0;
     for (int32_t i = 0; i < count; i++) {
         change.replicas.items[change.replicas.count++] = wanted[i];
-        if (!has_id(now->replicas, now->replica_count, wanted[i]))
+        if (!has_id(now->replicas, now->replica_count, wanted[i]) || has_id(now->adding, now->adding_count, wanted[i]))
             id_list_insert(&change.adding, wanted[i]);
     }
     for (int32_t i = 0; i < now->replica_count; i++)
@@ -103,7 +104,7 @@ static struct verdict reassignment_decide(struct controller *controller, struct 
     const struct image_partition *now = &topic->partitions[asked->partition_index];
     struct verdict verdict = may_change_factor ? GOOD : check_factor(controller, now, asked->replicas.count);
     if (!is_bad(verdict))
-        verdict = check_assignment(controller, asked->replicas.items, asked->replicas.count, 0, asked->partition_index);
+        verdict = check_replicas(controller, asked->replicas.items, asked->replicas.count, 0);
     return is_bad(verdict) ? verdict
                            : reassignment_begin(controller, topic, asked->partition_index, asked->replicas.items,
                                                 asked->replicas.count);

@@ -116,6 +116,8 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     if (known != NULL && !is_same_life) {
         sessions_forget(sessions, known->id);
         err = controller_replace_incarnation(controller, known, request->previous_broker_epoch == known->epoch);
+    } else if (known == NULL) { /* its id may be that of an unregistered one, whose records it has not */
+        err = controller_replace_incarnation(controller, &(struct image_broker){.id = request->broker_id}, false);
     }
     struct meta_record *record =
         err == ERR_OK ? meta_records_add(&controller->records, controller->arena, META_REGISTER_BROKER) : NULL;
@@ -138,7 +140,7 @@ enum err controller_unregister(struct controller *controller, struct sessions *s
     *error = broker == NULL ? KAFKA_ERROR_BROKER_ID_NOT_REGISTERED : KAFKA_ERROR_NONE;
     if (broker == NULL)
         return ERR_OK;
-    enum err err = controller_replace_incarnation(controller, broker, true);
+    enum err err = controller_dismiss(controller, broker);
     struct meta_record *record =
         err == ERR_OK ? meta_records_add(&controller->records, controller->arena, META_UNREGISTER_BROKER) : NULL;
     if (record == NULL)

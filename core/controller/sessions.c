@@ -197,7 +197,7 @@ static enum err enter_state(struct controller *controller, const struct image_br
     enum broker_state now = broker->fenced                   ? BROKER_FENCED
                             : broker->in_controlled_shutdown ? BROKER_STOPPING
                                                              : BROKER_SERVING;
-    if (next == now || (next == BROKER_MAY_STOP && now == BROKER_FENCED))
+    if (next == now)
         return ERR_OK;
     if (next == BROKER_SERVING)
         return controller_unfence(controller, broker);

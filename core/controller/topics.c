@@ -97,12 +97,10 @@ static bool is_active(const struct image *image, int32_t id)
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
 }
 
-struct verdict check_assignment(const struct controller *controller, const int32_t *ids, int32_t count,
-                                int32_t expected, int32_t partition)
+struct verdict check_replicas(const struct controller *controller, const int32_t *ids, int32_t count, int32_t expected)
 {
     struct arena *arena = controller->arena;
     const int16_t code = KAFKA_ERROR_INVALID_REPLICA_ASSIGNMENT;
-    bool any_active = false;
     if (count <= 0)
         return refuse(arena, code, "The manual partition assignment includes an empty replica list.");
     for (int32_t i = 0; i < count; i++)
@@ -111,24 +109,33 @@ struct verdict check_assignment(const struct controller *controller, const int32
                           "The manual partition assignment includes broker %d, but no such broker is registered.",
                           ids[i]);
     /* Every id is a registered broker's: a list longer than there are brokers ends at the first repeated one. */
-    for (int32_t i = 0; i < count; i++) {
-        any_active = any_active || is_active(controller->image, ids[i]);
+    for (int32_t i = 0; i < count; i++)
         for (int32_t k = 0; k < i; k++)
             if (ids[i] == ids[k])
                 return refuse(arena, code, "The manual partition assignment includes the broker %d more than once.",
                               ids[i]);
-    }
     if (expected > 0 && count != expected)
         return refuse(arena, code,
                       "The manual partition assignment includes a partition with %d replica(s), but this is not "
                       "consistent with previous partitions, which have %d replica(s).",
                       count, expected);
-    if (!any_active)
-        return refuse(arena, code,
-                      "All brokers specified in the manual partition assignment for partition %d are fenced or in "
-                      "controlled shutdown.",
-                      partition);
     return GOOD;
+}
+
+/* Of a new partition, which needs a leader at once. */
+static struct verdict check_assignment(const struct controller *controller, const int32_t *ids, int32_t count,
+                                       int32_t expected, int32_t partition)
+{
+    struct verdict verdict = check_replicas(controller, ids, count, expected);
+    if (is_bad(verdict))
+        return verdict;
+    for (int32_t i = 0; i < count; i++)
+        if (is_active(controller->image, ids[i]))
+            return GOOD;
+    return refuse(controller->arena, KAFKA_ERROR_INVALID_REPLICA_ASSIGNMENT,
+                  "All brokers specified in the manual partition assignment for partition %d are fenced or in "
+                  "controlled shutdown.",
+                  partition);
 }
 
 static struct verdict too_many_partitions(struct arena *arena)

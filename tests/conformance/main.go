@@ -60,6 +60,10 @@ func main() {
 		compaction(os.Args[2:])
 		return
 	}
+	if len(os.Args) == 6 && os.Args[1] == "decisions" {
+		decisions(os.Args[2:])
+		return
+	}
 	if len(os.Args) == 5 && os.Args[1] == "cluster" {
 		clusterStory(os.Args[2:])
 		return

@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""The same random events (decisions.go) at Apache's controller and at Ringmain's; the records that they write are compared field by
+field, as Kafka's own tool reads them: decisions.py BINARY [SEED]"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+TOP = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(TOP / "tests/cluster"))
+
+from nodes import Cluster, Plan, wait_for  # noqa: E402
+
+PROGRAM = TOP / "build/conformance/conformance"
+STORIES, EVENTS = 60, 40  # each story has brokers and a topic of its own; their ids fit a byte
+SETTINGS = {"broker.session.timeout.ms": "600000", "ringmain.session.timeout.ms": "600000", "controller.quorum.append.linger.ms": "0"}
+DRAWN = ("topicId", "brokerEpoch")  # by chance, or by the place in the log
+SETS = ("eligibleLeaderReplicas", "lastKnownElr", "features")  # in the order of a Java HashSet
+
+Record = dict[str, Any]
+
+
+def read_log(folder: Path) -> list[list[Record]]:
+    """By event; within one, Kafka goes through partitions in no certain order."""
+    words = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{TOP}/build/kafka/libs/*", "org.apache.kafka.tools.DumpLogSegments"]
+    log = folder / "__cluster_metadata-0" / f"{0:020}.log"
+    text = subprocess.run([*words, "--cluster-metadata-decoder", "--files", str(log)], capture_output=True, text=True, check=True).stdout
+    events: list[list[Record]] = []
+    for payload in (json.loads(line.split("payload: ")[1]) for line in text.splitlines() if "payload: " in line):
+        fields = {key: sorted(value, key=str) if key in SETS else value for key, value in payload["data"].items() if key not in DRAWN}
+        if fields.get("name") == "log.retention.bytes":
+            events.append([])
+        elif events and payload["type"] not in ("NO_OP_RECORD", "REGISTER_CONTROLLER_RECORD"):
+            events[-1].append({"type": payload["type"], **fields})
+    return [sorted(records, key=lambda record: record.get("partitionId", -1)) for records in events[:-1]]
+
+
+def decide(binary: str, kind: str, seed: str) -> tuple[list[str], list[list[Record]]]:
+    with Cluster(binary, Plan.read(kind + "c"), SETTINGS) as cluster:
+        node = cluster.nodes[0]
+        node.format()
+        node.launch()
+        wait_for(lambda: node.known_controller() == node.id, 90)
+        words = [str(PROGRAM), "decisions", f"{node.host}:{node.controller_port}", seed, str(STORIES), str(EVENTS)]
+        lines = subprocess.run(words, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
+        node.kill()
+        return lines, read_log(node.data)
+
+
+def keeps_a_stranger(record: Record) -> bool:
+    """Kafka keeps among the eligible leaders who is no replica any more; from there on the two go different ways."""
+    return "replicas" in record and not set(record.get("eligibleLeaderReplicas", [])) <= set(record["replicas"])
+
+
+def compare_story(lines: list[str], theirs: list[list[Record]], ours: list[list[Record]]) -> tuple[int, bool]:
+    """Records that are equal, and whether none differs."""
+    equal = 0
+    for at, (kafka, ringmain) in enumerate(zip(theirs, ours, strict=True)):
+        if any(map(keeps_a_stranger, kafka)):
+            break
+        if kafka != ringmain:
+            for line, records in zip(lines[:at], theirs, strict=False):
+                print("   ", line, [record for record in records if "partitionId" in record])
+            print(f"FAILED {lines[at]}\n    kafka={kafka}\n    ringmain={ringmain}")
+            return equal, False
+        equal += len(kafka)
+    return equal, True
+
+
+def main() -> int:
+    binary, seed = sys.argv[1], sys.argv[2] if len(sys.argv) > 2 else "1"
+    if not all(shutil.which(tool) for tool in ("java", "mvn", "go")):
+        print("SKIP decisions: java, mvn and go are needed")
+        return 0
+    subprocess.run([str(TOP / "tests/support/kafka_jars.sh")], check=True)
+    subprocess.run(["go", "build", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
+    lines, theirs = decide(binary, "A", seed)
+    ours = decide(binary, "R", seed)[1]
+    if not len(lines) == len(theirs) == len(ours):
+        print(f"FAILED: of {len(lines)} events Kafka's log has {len(theirs)}, Ringmain's {len(ours)}")
+        return 1
+    found = [compare_story(lines[at : at + EVENTS], theirs[at : at + EVENTS], ours[at : at + EVENTS]) for at in range(0, len(lines), EVENTS)]
+    passed = sum(is_good for _, is_good in found)
+    print(f"{sum(equal for equal, _ in found)} records are equal\ndecisions: {passed} passed, {len(found) - passed} failed")
+    return passed < len(found)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
