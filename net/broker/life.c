@@ -8,7 +8,7 @@
 
 enum {
     LIFE_ARENA_BYTES = 1 << 20,
-    LIFE_REGISTER_AGAIN_MS = 2000,
+    LIFE_REGISTER_AGAIN_MS = 250,
     LIFE_CATCH_UP_MS = 10,
     LIFE_UNFENCE_MS = 50, /* while clients or a stop wait for the controller */
     LIFE_LEAVE_MS = 300000,
@@ -234,7 +234,10 @@ static int64_t life_take_answer(struct life *life, const struct broker_heartbeat
 {
     int64_t usual_ms = life_interval_ms(life);
     life->_heard_ms = life_now_ms(life);
-    if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH)
+    /* The last registration of the process before this one may have arrived behind ours. */
+    if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH && life->state == LIFE_CATCHING_UP)
+        life_move(life, LIFE_REGISTERING);
+    else if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH)
         life_note_stale(life);
     if (response->error_code != KAFKA_ERROR_NONE)
         return usual_ms;

@@ -49,7 +49,7 @@ struct life {
 };
 
 void life_init(struct life *life, struct control *control);
-/* The request stays as it is until the state is another one. */
+/* The request stays as it is until LOADING. */
 void life_enter(struct life *life, const struct broker_registration_request *request, void (*moved)(struct life *life));
 void life_begin(struct life *life, int64_t epoch);
 void life_serve(struct life *life); /* the logs are there */

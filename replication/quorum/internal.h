@@ -274,7 +274,7 @@ int64_t quorum_next_patience_ns(const struct quorum *quorum); /* of parked fetch
 
 bool quorum_may_mend(const struct quorum_options *options); /* another node has the log, too */
 enum err quorum_mark_damaged(const struct quorum *quorum, struct fs *fs, const char *why) MUST_CHECK;
-enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs) MUST_CHECK; /* if it is marked; before opening */
+enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs) MUST_CHECK; /* if it is marked */
 void quorum_look_at_mending(struct quorum *quorum);
 
 /* ---- durable.c: the recovery point ---- */

@@ -285,8 +285,8 @@ void quorum_stop(struct quorum *quorum)
 bool quorum_is_idle(const struct quorum *quorum)
 {
     return !log_is_busy(quorum->log) && !quorum->is_noting && !quorum->is_clearing && !quorum->is_removing &&
-           !quorum->is_storing && !quorum->is_cutting && quorum->load == NULL && quorum->question_count == 0 && quorum->fetch_count == 0 &&
-           (quorum->is_alone || !quorum->is_started || quorum_has_left(quorum));
+           !quorum->is_storing && !quorum->is_cutting && quorum->load == NULL && quorum->question_count == 0 &&
+           quorum->fetch_count == 0 && (quorum->is_alone || !quorum->is_started || quorum_has_left(quorum));
 }
 
 void quorum_close(struct quorum *quorum)
