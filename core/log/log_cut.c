@@ -105,7 +105,7 @@ static void cut_finish(struct log_cut *cut, enum err err)
     cut->err = err;
     if (err != ERR_OK && !err_is_shortage(err) && err != ERR_CORRUPT && !log->retired)
         log->sealed = true;
-    if (log->flush.wanted && !log->sealed && !log->retired)
+    if (log->flush.wanted && !log->flush.running && !log->sealed && !log->retired)
         io_at_turn_end(log->io, &log->flush.hook);
     else if (log->sealed || log->retired)
         log->flush.wanted = false;

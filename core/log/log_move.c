@@ -16,7 +16,7 @@ void log_take_name(struct log *log, char *directory)
         mem_free_string(log->mem, log->directory);
         log->directory = directory;
     }
-    if (log->flush.wanted && !log->retired)
+    if (log->flush.wanted && !log->flush.running && !log->retired)
         io_at_turn_end(log->io, &log->flush.hook);
 }
 

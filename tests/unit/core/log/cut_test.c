@@ -1,5 +1,6 @@
 /* Goal: a log that is cut ends where it was told to, for readers, indexes, epochs and the next start; and whenever the
  * power goes or something fails, there is the old log or a part of it that has all that stays. */
+#include "core/log/log_internal.h"
 #include "tests/unit/core/log/room.h"
 
 enum { BATCHES = 40, DRAWS = 3, IMAGES_MAX = 4000 };
@@ -300,6 +301,24 @@ static void a_replay_goes_on_when_its_segment_is_taken_out(void **state)
     close_all(log);
 }
 
+static void a_cut_of_nothing_starts_no_second_flush(void **state)
+{
+    int64_t end;
+    room_open(3);
+    struct log *log = filled(&end);
+    sim_disk_faults(sim_node_disk(node))->hangs_until_ns = sim_now_ns(sim) + 1000000000;
+    append(log, 9, 1);
+    log_flush(log);
+    while (!log->flush.running)
+        step(node);
+    append(log, 9, 1);
+    log_flush(log);
+    assert_int_equal(cut(node, log, end + 2, false), ERR_OK);
+    settle_log(node, log);
+    assert_int_equal(log_durable_offset(log), end + 2);
+    close_all(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -311,6 +330,7 @@ int main(void)
         cmocka_unit_test(when_the_power_goes_there_is_no_gap),
         cmocka_unit_test(a_log_that_is_deleted_while_it_is_cut_has_not_failed),
         cmocka_unit_test(a_replay_goes_on_when_its_segment_is_taken_out),
+        cmocka_unit_test(a_cut_of_nothing_starts_no_second_flush),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
