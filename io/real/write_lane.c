@@ -87,11 +87,10 @@ bool write_lane_submit(struct write_lane *lane, struct io_op *op)
     if (is_busy && lane->started < WRITE_LANE_THREADS)
         start_thread(lane);
     bool is_taken = lane->started > 0;
-    if (is_taken) {
+    if (is_taken)
         list_push_back(&lane->queue, &op->_link);
-        pthread_cond_signal(&lane->wake);
-    }
     pthread_mutex_unlock(&lane->mutex);
+    pthread_cond_signal(&lane->wake); /* outside of the lock: on a shared core the thread runs at once, and needs it */
     return is_taken;
 }
 
