@@ -74,11 +74,23 @@ static void miss_leader(struct raft *raft)
     raft->_round_ms = raft->now_ms + some_of(raft, PART_OF_WAIT); /* two who ask at once would share the votes */
 }
 
+/* Nobody listens at his port, and all followers know within a moment. They ask in the order of their ids, so that his
+ * partitions are led again before clients look for them: those that find no news wait a second or two. */
+static void miss_gone_leader(struct raft *raft)
+{
+    enum { MOMENT_MS = 3 };
+    raft->_silence = RAFT_MISSED;
+    raft->_round_ms = raft->now_ms + MOMENT_MS;
+    for (int32_t i = 0; i < raft->_peer_count; i++)
+        if (raft->_peers[i].key.id < raft->self.id && raft->_peers[i].key.id != raft->election.leader)
+            raft->_round_ms += raft->settings.retry_ms;
+}
+
 /* A fetch to him has ended without an answer. */
 void raft_leader_is_lost(struct raft *raft, bool is_gone)
 {
     if (is_gone && raft_may_stand(raft) && raft->_silence != RAFT_MISSED) {
-        miss_leader(raft);
+        miss_gone_leader(raft);
     } else if (raft->_silence == RAFT_HEARD) {
         raft->_silence = RAFT_LATE;
         raft->_ping_ready_ms = raft->now_ms;
@@ -141,7 +153,7 @@ void raft_ping_answered(struct raft *raft, uint64_t ticket, const struct raft_re
         raft->_asks_early = false;
         raft->_silence = RAFT_BUSY;
     } else if (reply->is_gone && raft->_silence == RAFT_ASKED) {
-        miss_leader(raft);
+        miss_gone_leader(raft);
     } else {
         raft->_ping_ready_ms = raft->now_ms + raft->settings.retry_ms;
     }

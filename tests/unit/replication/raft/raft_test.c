@@ -515,6 +515,23 @@ static void an_epoch_that_has_a_leader_gets_no_vote(void **state)
     assert_false(ask(3, 4, false, (struct raft_point){9, 3}).granted);
 }
 
+static void who_mends_its_log_votes_when_all_that_is_committed_is_on_its_device(void **state)
+{
+    struct raft_message fetch;
+    const struct raft_reply reply = {.epoch = 4, .leader = 2, .leader_is_reachable = true, .high_watermark = 10};
+    begin(3, &(struct raft_election){4, 2, {.id = RAFT_NONE}});
+    raft.is_mending = true;
+    for (int64_t end = 5; end <= 10; end += 5) {
+        assert_false(raft_may_stand(&raft));
+        assert_true(raft_next_message(&raft, &fetch));
+        assert_int_equal(raft_answered(&raft, fetch.ticket, &reply), RAFT_APPEND);
+        log_.end = log_.flushed = end;
+        raft_log_appended(&raft);
+        raft_log_flushed(&raft);
+    }
+    assert_true(ask(3, 5, false, (struct raft_point){10, 4}).granted);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -543,6 +560,7 @@ int main(void)
         cmocka_unit_test_setup(a_leader_that_was_taken_out_goes_when_the_others_have_it, set_up),
         cmocka_unit_test_setup(a_new_leader_says_nothing_of_what_was_committed_before, set_up),
         cmocka_unit_test_setup(an_epoch_that_has_a_leader_gets_no_vote, set_up),
+        cmocka_unit_test_setup(who_mends_its_log_votes_when_all_that_is_committed_is_on_its_device, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
