@@ -340,6 +340,39 @@ static void who_cannot_write_the_metadata_ends_to_be_started_anew(void **state)
     assert_int_equal(create("t", 2), KAFKA_ERROR_NONE);
 }
 
+static void write_with_acks_all(const char *name, int32_t index)
+{
+    const struct image_topic *made = image_topic_by_name(image_at(1), slice_from_string(name));
+    struct produce_request_partition_produce_data data = {.index = index};
+    struct produce_request_topic_produce_data topic = {.topic_id = made->id, .partition_data = {&data, 1}};
+    struct produce_request request = {.acks = -1, .timeout_ms = SECOND_MS, .topic_data = {&topic, 1}};
+    struct produce_response response;
+    struct batch_builder builder;
+    uint8_t bytes[256];
+    batch_builder_init(&builder, bytes, sizeof bytes);
+    assert_true(batch_builder_add(&builder, 1, SLICE_NULL, SLICE_LITERAL("v"), SLICE_NULL, 0));
+    data.records.data = batch_builder_finish(&builder, NULL);
+    assert_int_equal(client_call(&client, made->partitions[index].leader, API_PRODUCE, &request, &response, &arena),
+                     ERR_OK);
+    assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code, KAFKA_ERROR_NONE);
+}
+
+/* From the second topic on, followers have fetches that wait for half a second at the leaders. */
+static void a_new_partition_is_followed_at_once(void **state)
+{
+    static const char *const names[] = {"a", "b", "c", "d"};
+    struct metadata_response brokers;
+    assert_int_equal(client_metadata(&client, NULL, 0, false, &brokers, &arena), ERR_OK);
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        assert_int_equal(create(names[i], 2), KAFKA_ERROR_NONE);
+        wait_ms(20);
+        int64_t begin_ns = sim_now_ns(sim);
+        write_with_acks_all(names[i], 0);
+        write_with_acks_all(names[i], 1);
+        assert_in_range((sim_now_ns(sim) - begin_ns) / 1000000, 0, 50);
+    }
+}
+
 int main(void)
 {
     /* With the others an image comes in the middle of a stop. */
@@ -358,6 +391,7 @@ int main(void)
         TEST(who_waits_for_a_controller_in_vain_forgets_nothing),
         TEST(who_is_killed_is_missed_at_once),
         TEST(who_cannot_write_the_metadata_ends_to_be_started_anew),
+        TEST(a_new_partition_is_followed_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -135,19 +135,12 @@ static const struct fetch_seen *last_fetch(void)
     return &fetches[fetch_count - 1];
 }
 
-static int open_all(void **state)
+static void register_far(void)
 {
     static struct meta_record record;
     struct register_broker_record_broker_endpoint endpoint = {
         .name = SLICE_LITERAL("PLAINTEXT"), .host = SLICE_LITERAL("10.0.0.2"), .port = 9092};
-    handler_open(state);
-    topic = handler_topic("followed", PARTITIONS, NULL); /* before there is another broker that could get it */
     const struct metadata *metadata = broker_control(handler.host.broker)->control->metadata;
-    memset(sayings, 0, sizeof sayings);
-    fetch_count = list_count = 0;
-    far_end = 0;
-    far = (struct sim_far){.answer = far_answer};
-    sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
     meta_record_init(&record, META_REGISTER_BROKER);
     record.register_broker.broker_id = FAR;
     record.register_broker.broker_epoch = metadata_latest(metadata)->offset + 1;
@@ -155,6 +148,18 @@ static int open_all(void **state)
     record.register_broker.end_points.items = &endpoint;
     record.register_broker.end_points.count = 1;
     handler_commit(&record);
+}
+
+static int open_all(void **state)
+{
+    handler_open(state);
+    topic = handler_topic("followed", PARTITIONS, NULL); /* before there is another broker that could get it */
+    memset(sayings, 0, sizeof sayings);
+    fetch_count = list_count = 0;
+    far_end = 0;
+    far = (struct sim_far){.answer = far_answer};
+    sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
+    register_far();
     return 0;
 }
 
@@ -276,6 +281,19 @@ static void what_the_leader_does_not_have_is_given_up(void **state)
     assert_int_equal(fetches[1].session_epoch, 0); /* the old one would not tell the high watermark again */
 }
 
+/* Its machine has lost power, so that nothing has ended the connection. */
+static void a_fetch_at_an_earlier_life_of_the_leader_is_given_up(void **state)
+{
+    lead(0, FAR);
+    pass(100);
+    int before = fetch_count;
+    register_far();
+    lead(0, FAR);
+    pass(100);
+    assert_true(fetch_count > before);
+    assert_int_equal(fetches[before].session_epoch, 0);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -286,6 +304,7 @@ int main(void)
         TEST(a_session_with_a_partition_of_another_leader_begins_anew),
         TEST(an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start),
         TEST(what_the_leader_does_not_have_is_given_up),
+        TEST(a_fetch_at_an_earlier_life_of_the_leader_is_given_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

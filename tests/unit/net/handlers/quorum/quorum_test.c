@@ -606,10 +606,11 @@ static void what_was_promised_survives_a_storm(void **state)
         storm((uint64_t)seed);
 }
 
+static const char first_segment[] = "/data/__cluster_metadata-0/00000000000000000000.log";
+
 /* Two have "second"; one of them is away, and the other's copy has rotted. No leader may be found without it. */
 static void a_voter_whose_log_has_rotted_waits_until_it_has_it_again(void **state)
 {
-    static const char log[] = "/data/__cluster_metadata-0/00000000000000000000.log";
     static const int places[] = {8, 11, 18, 70}; /* in the batch: its length, CRC, a record */
     for (size_t i = 0; i < COUNT_OF(places); i++) {
         struct fs_info info;
@@ -619,12 +620,12 @@ static void a_voter_whose_log_has_rotted_waits_until_it_has_it_again(void **stat
         create_and_wait(first, "first", 1);
         expect_topic(rotten, "first");
         kill_node(behind, SIM_KILL);
-        assert_int_equal(fs_info(sim_disk_fs(sim_node_disk(rotten->sim)), log, &info), ERR_OK);
+        assert_int_equal(fs_info(sim_disk_fs(sim_node_disk(rotten->sim)), first_segment, &info), ERR_OK);
         create_and_wait(first, "second", 2);
         create_and_wait(first, "third", 3);
         kill_node(first, SIM_KILL);
         kill_node(rotten, SIM_KILL);
-        assert_true(sim_disk_rot(sim_node_disk(rotten->sim), log, info.size + places[i], 4));
+        assert_true(sim_disk_rot(sim_node_disk(rotten->sim), first_segment, info.size + places[i], 4));
         start(behind);
         for (int starts = 0; starts < 2; starts++) {
             start(rotten);
@@ -678,6 +679,27 @@ static void an_answer_without_records_fails_with_what_it_rests_on(void **state)
     close_all(3);
 }
 
+/* A power cut for all of them leaves that on each: nobody could give it to the others. */
+static void a_torn_end_costs_no_vote(void **state)
+{
+    uint8_t torn[2048] = {[10] = 7, [16] = 2, [2047] = 1}; /* a length, a magic; sectors that were never written */
+    struct fs_info info;
+    io_file file;
+    open_all(3, 3);
+    create_and_wait(wait_for_leader(NULL), "first", 1);
+    for (int i = 0; i < 3; i++) {
+        kill_node(&nodes[i], SIM_KILL);
+        struct fs *fs = sim_disk_fs(sim_node_disk(nodes[i].sim));
+        assert_int_equal(fs_open(fs, first_segment, FS_WRITE, &file), ERR_OK);
+        assert_int_equal(fs_file_info(fs, file, &info), ERR_OK);
+        assert_int_equal(fs_write(fs, file, torn, sizeof torn, info.size), ERR_OK);
+        fs_close(fs, file);
+        start(&nodes[i]);
+    }
+    expect_topic(wait_for_leader(NULL), "first");
+    close_all(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -693,6 +715,7 @@ int main(void)
         cmocka_unit_test(a_voter_whose_log_has_rotted_waits_until_it_has_it_again),
         cmocka_unit_test(a_leader_whose_disk_hangs_commits_with_the_others),
         cmocka_unit_test(an_answer_without_records_fails_with_what_it_rests_on),
+        cmocka_unit_test(a_torn_end_costs_no_vote),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
