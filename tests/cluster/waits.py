@@ -1,5 +1,5 @@
 """How long an acks=all producer with default settings waits when its leader's node is killed, paused or stopped in good order.
-usage: waits.py BINARY [NODES [TIMES [stop|kill|pause|controller]...]]
+usage: waits.py BINARY [NODES [TIMES [stop|kill|pause|controller]...]]; the producer is librdkafka's, with WAITS_CLIENT=java Kafka's own.
 
 A paused node keeps its connections, and a client that has asked it something waits for its own time-out, a minute by default:
 here it is a second. When another node leads is shown beside it.
@@ -8,14 +8,16 @@ here it is a second. When another node leads is shown beside it.
 
 from __future__ import annotations
 
+import os
 import statistics
 import subprocess
 import sys
 import time
 
-from nodes import TOP, Cluster, Node, Plan, end_with_parent, wait_for
+from nodes import JAVA, TOP, Cluster, Node, Plan, end_with_parent, wait_for
 
 PROGRAM = TOP / "build/crash/waits"
+PRODUCER = [*JAVA, str(TOP / "tests/cluster/Waits.java")] if os.environ.get("WAITS_CLIENT") == "java" else [str(PROGRAM)]
 
 
 def longest(cluster: Cluster, topic: str, spans: list[tuple[float, float]]) -> list[int]:
@@ -42,10 +44,11 @@ def measure(cluster: Cluster, how: str, times: int) -> list[int]:
     cluster.create(topic, "--config", "min.insync.replicas=2")
     cluster.wait_for_isr(topic, 3)
     patience_ms = "1000" if how == "pause" else "60000"
-    words = [str(PROGRAM), cluster.bootstrap, topic, str(cluster.folder / topic), patience_ms]
+    words = [*PRODUCER, cluster.bootstrap, topic, str(cluster.folder / topic), patience_ms]
     process = subprocess.Popen(words, preexec_fn=end_with_parent, text=True)
     cluster.loads.append(process)
     found = []
+    wait_for((cluster.folder / topic).exists, 30)
     time.sleep(2)
     for number in range(times):
         cluster.create(f"idle-{how}-{number}", partitions=6)  # so every follower has a fetch that waits at every other node
