@@ -136,7 +136,7 @@ def with_command(broker):
                             stdin=subprocess.PIPE, text=True)
     left.stdin.write("never\n")
     left.stdin.flush()
-    wait(lambda: "Ongoing" in broker.command("txn", "list").stdout)
+    wait(lambda: "Ongoing" in broker.command("txn", "describe", "gone").stdout)  # others have transactions here, too
     left.kill()
     left.wait()
     said = broker.json("txn", "describe", "gone")[0]
