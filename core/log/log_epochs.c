@@ -10,9 +10,20 @@ int32_t log_last_epoch(const struct log *log)
     return log->epoch_count == 0 ? -1 : log->epochs[log->epoch_count - 1].epoch;
 }
 
+/* The place of the last one that began at `offset` or below; 0 if none did. */
+static int32_t epoch_at(const struct log *log, int64_t offset)
+{
+    int32_t at = 0;
+    while (at + 1 < log->epoch_count && log->epochs[at + 1].start_offset <= offset)
+        at++;
+    return at;
+}
+
 int32_t log_start_epoch(const struct log *log)
 {
-    return log->epoch_count == 0 || log->epochs[0].start_offset > log->start_offset ? -1 : log->epochs[0].epoch;
+    if (log->epoch_count == 0 || log->epochs[0].start_offset > log->start_offset)
+        return -1;
+    return log->epochs[epoch_at(log, log->start_offset)].epoch;
 }
 
 int64_t log_last_epoch_start(const struct log *log)
@@ -80,12 +91,14 @@ void log_epoch_end(const struct log *log, int32_t asked, int32_t *epoch, int64_t
         *end_offset = log->end_offset;
         return;
     }
-    int32_t higher = 0;
+    int32_t first = epoch_at(log, log->start_offset), higher = first;
     while (log->epochs[higher].epoch <= asked)
         higher++;
     /* Below all that is kept: the follower goes on from our start. */
-    *epoch = higher == 0 ? asked : log->epochs[higher - 1].epoch;
+    *epoch = higher == first ? asked : log->epochs[higher - 1].epoch;
     *end_offset = log->epochs[higher].start_offset;
+    if (*end_offset < log->start_offset)
+        *end_offset = log->start_offset;
 }
 
 uint8_t *log_epochs_text(const struct log *log, size_t *size, size_t *length)
@@ -111,17 +124,18 @@ void log_cut_epochs(struct log *log, int64_t offset)
     }
 }
 
+/* Not up to the start: a crash can take that back to where the files begin, and a follower that has other records
+ * there must be told so. */
 void log_trim_epochs(struct log *log)
 {
-    int32_t first = 0;
-    while (first + 1 < log->epoch_count && log->epochs[first + 1].start_offset <= log->start_offset)
-        first++;
-    if (log->epoch_count == 0 || (first == 0 && log->epochs[0].start_offset >= log->start_offset))
+    int64_t kept = SEGMENT_OF(log->segments.next)->base_offset;
+    kept = kept < log->start_offset ? kept : log->start_offset;
+    if (log->epoch_count == 0 || log->epochs[0].start_offset >= kept)
         return;
+    int32_t first = epoch_at(log, kept);
     memmove(log->epochs, log->epochs + first, (size_t)(log->epoch_count - first) * sizeof(*log->epochs));
     log->epoch_count -= first;
-    if (log->epochs[0].start_offset < log->start_offset)
-        log->epochs[0].start_offset = log->start_offset;
+    log->epochs[0].start_offset = kept;
     log->epochs_dirty = true;
 }
 

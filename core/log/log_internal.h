@@ -217,7 +217,7 @@ enum err log_stop_tails(struct log *log, struct fs *fs) MUST_CHECK; /* blocking:
 int64_t log_traces_floor(const struct log *log); /* the recovery point stays here or below */
 /* log_epochs.c */
 enum err log_note_epoch(struct log *log, int32_t epoch, int64_t start_offset) MUST_CHECK;
-void log_trim_epochs(struct log *log); /* those that ended below the start */
+void log_trim_epochs(struct log *log); /* those that ended below the first segment */
 void log_cut_epochs(struct log *log, int64_t offset); /* those that begin there or behind it */
 enum err log_reserve_epochs(struct log *log, int32_t more) MUST_CHECK;
 void log_take_epoch(struct log *log, int32_t epoch, int64_t start_offset); /* of a leader's batch; room was reserved */

@@ -21,6 +21,7 @@ static enum err drop_below_start(struct log *log)
         if (err == ERR_OK)
             log_take_out(log, oldest);
     }
+    log_trim_epochs(log);
     return err;
 }
 
@@ -33,10 +34,8 @@ void log_drop_waiting(struct log *log)
 enum err log_advance_start(struct log *log, int64_t offset)
 {
     ASSERT(offset <= log->end_offset);
-    if (offset > log->start_offset) {
+    if (offset > log->start_offset)
         log->start_offset = offset;
-        log_trim_epochs(log);
-    }
     return drop_below_start(log); /* also when the start was there before, but in the growing segment */
 }
 

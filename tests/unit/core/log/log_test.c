@@ -438,6 +438,33 @@ static void blocks_allocated_ahead_are_given_back_after_a_crash(void **state)
     assert_true(info.size > 1000 && info.allocated_bytes < 1 << 17);
 }
 
+/* A new start gets to its checkpoint later than the epochs to their file. Found by cluster seed 110027. */
+static void records_that_a_crash_brings_back_have_their_epochs(void **state)
+{
+    struct log *log = open_log(true, 0, NULL);
+    int32_t epoch;
+    int64_t end;
+    for (int i = 0, appended; i < 4; i++) {
+        make_batch(10, 10, 1);
+        struct log_piece piece = {.data = buffer, .header = &header};
+        assert_int_equal(log_append(log, &piece, 1, 2 * i, &appended), ERR_OK);
+    }
+    assert_int_equal(log_advance_start(log, 25), ERR_OK);
+    assert_int_equal(log_start_epoch(log), 4);
+    log_epoch_end(log, 1, &epoch, &end);
+    assert_int_equal(epoch, 1);
+    assert_int_equal(end, 25);
+    flush(log);
+    close_log(log);
+
+    log = open_log(false, 40, NULL);
+    assert_int_equal(log_start_offset(log), 0);
+    log_epoch_end(log, 1, &epoch, &end);
+    assert_int_equal(epoch, 0);
+    assert_int_equal(end, 10);
+    close_log(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -459,6 +486,7 @@ int main(void)
         ON_DISK(a_preallocated_segment_has_all_its_blocks_until_it_is_rolled),
         ON_DISK(a_segment_without_timestamps_rolls_by_its_age),
         ON_DISK(blocks_allocated_ahead_are_given_back_after_a_crash),
+        ON_DISK(records_that_a_crash_brings_back_have_their_epochs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
