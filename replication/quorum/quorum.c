@@ -108,6 +108,9 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
         if (err == ERR_OK)
             err = log_open(quorum->io, fs, &log_options, &quorum->log);
     }
+    /* Its first record may be long in coming, and a node that has checkpoints but no metadata log does not start. */
+    if (err == ERR_OK && !quorum->is_alone)
+        err = fs_sync_directory(fs, quorum->directory);
     if (err != ERR_OK) {
         snprintf(why, 512, "the metadata log in %.400s cannot be opened: %s", quorum->directory, err_text(err));
         return err;
