@@ -149,6 +149,8 @@ interop: all
 conformance: all
 	$(Q)tests/conformance/run.sh $(BUILD)/ringmain
 	$(Q)tests/conformance/compaction.sh $(BUILD)/ringmain
+	$(Q)python3 tests/conformance/cluster.py $(BUILD)/ringmain
+	$(Q)python3 tests/conformance/decisions.py $(BUILD)/ringmain
 
 fuzz:
 	$(Q)tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)
