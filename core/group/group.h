@@ -176,6 +176,9 @@ struct group_guard {
 };
 void group_guard_begin(struct group_machine *machine, struct group_guard *guard);
 bool group_guard_end(struct group_guard *guard); /* nothing has ended it */
+/* The error of a fetch that has waited for the replicas in vain. The client must look for the coordinator and ask
+ * again, and no code makes librdkafka do both: its connection is closed. */
+#define GROUP_HANG_UP KAFKA_ERROR_NETWORK_EXCEPTION
 /* items: topic, id and partition are set; the rest is the answer. items NULL: all offsets, call->offsets holds them.
  * require_stable: after all that is on its way to the log; offsets of open transactions are UNSTABLE_OFFSET_COMMIT. */
 void group_fetch(struct group_machine *machine, struct slice group_id, bool require_stable, struct group_offset *items,

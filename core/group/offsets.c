@@ -115,7 +115,8 @@ void group_answer_late_commits(struct group_machine *machine)
         if (append->answer_at_ms > machine->now_ms)
             break;
         list_remove(&append->waits);
-        group_answer(machine, append->call, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+        group_answer(machine, append->call,
+                     append->base.asks_replicas ? GROUP_HANG_UP : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
         append->call = NULL;
     }
 }
@@ -221,6 +222,9 @@ void group_fetch_now(struct group_append *fetch, int16_t *error)
         group = NULL;
     fetch->call->offsets.items = fetch->items;
     fetch->call->offsets.count = fetch->item_count;
+    if (*error != KAFKA_ERROR_NONE && fetch->base.asks_replicas)
+        *error = fetch->base.error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS ? KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS
+                                                                      : GROUP_HANG_UP;
     if (*error != KAFKA_ERROR_NONE)
         return;
     if (fetch->items != NULL)

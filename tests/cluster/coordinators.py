@@ -160,3 +160,24 @@ def s49_groups_keep_their_offsets_when_they_move(cluster: Cluster) -> list[str]:
         node.start()
         cluster.wait_for_isr(GROUPS, len(cluster.brokers))
     return problems
+
+
+@scenario
+def s54_consumers_begin_while_the_coordinators_followers_hang(cluster: Cluster) -> list[str]:
+    program = TRANSACT.with_name("resume")
+    program.parent.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["gcc", "-o", str(program), str(TOP / "tests/cluster/resume.c"), "-lrdkafka"], check=True)
+    cluster.create("resumed", partitions=1)
+    cluster.run("produce", "resumed", text="x\n" * 100)
+    cluster.run("consume", "resumed", "--group", "resumes", "--count", "7")
+    coordinator = cluster.node(cluster.ask("group", "describe", "resumes")[0]["coordinator"])
+    others = [node for node in cluster.brokers if node is not coordinator]
+    for node in others:
+        node.pause()
+    words = [str(program), coordinator.address, "resumed", "resumes"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as consumer:
+        time.sleep(8)  # longer than offsets.commit.timeout.ms
+        for node in others:
+            node.go_on()
+        said = consumer.communicate()[0].strip()
+    return [] if said == "7" else [f"the consumer does not go on at offset 7: {said}"]

@@ -27,7 +27,7 @@ struct offset_fetch {
     struct offset_fetch_response response;
     struct one_group *groups;
     int32_t waiting_count;
-    bool failed; /* no memory: nothing can be said */
+    bool failed; /* nothing can be said: no memory, or GROUP_HANG_UP */
 };
 
 /* ---- the answer -------------------------------------------------------------------------------------------------- */
@@ -181,7 +181,7 @@ static bool answer_group(struct one_group *group, int16_t error)
 static void answered(struct group_call *call)
 {
     struct one_group *group = CONTAINER_OF(call, struct one_group, base.call);
-    one_is_done(group->all, answer_group(group, call->error));
+    one_is_done(group->all, call->error != GROUP_HANG_UP && answer_group(group, call->error));
 }
 
 /* ---- the question ------------------------------------------------------------------------------------------------ */

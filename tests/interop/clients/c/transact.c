@@ -129,6 +129,16 @@ static int one_transaction(const char *out, rd_kafka_message_t **messages, int c
     return result;
 }
 
+/* When the coordinator has moved just before the first OffsetFetch, librdkafka 2.0.2 says so and asks no more. */
+static void assign_anew(void)
+{
+    rd_kafka_topic_partition_list_t *list;
+    if (rd_kafka_assignment(consumer, &list) != 0)
+        return;
+    rd_kafka_assign(consumer, list);
+    rd_kafka_topic_partition_list_destroy(list);
+}
+
 static int collect(rd_kafka_message_t **messages)
 {
     int count = 0;
@@ -136,6 +146,8 @@ static int collect(rd_kafka_message_t **messages)
         rd_kafka_message_t *m = rd_kafka_consumer_poll(consumer, count == 0 ? 500 : 5);
         if (m == NULL)
             break;
+        if (m->err == RD_KAFKA_RESP_ERR_NOT_COORDINATOR && count == 0)
+            assign_anew();
         if (m->err)
             rd_kafka_message_destroy(m);
         else

@@ -495,6 +495,23 @@ static void an_apply_without_memory_asks_for_a_reload(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, world_up, world_down)
 
+/* After NOT_COORDINATOR librdkafka 2.0.2 never asks again, and its consumer stands still. */
+static void a_fetch_that_the_replicas_do_not_confirm_is_one_to_repeat(void **state)
+{
+    struct world *world = *state;
+    world->machine.settings.has_rivals = true;
+    world->refuse = KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
+    assert_int_equal(error_of(send_fetch(world, "g", 0, true)), KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS);
+    world->refuse = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    assert_int_equal(error_of(send_fetch(world, "g", 0, true)), GROUP_HANG_UP);
+    world->refuse = KAFKA_ERROR_NONE;
+    world->hold = true;
+    struct asked *late = send_fetch(world, "g", 0, true);
+    pass(world, world->machine.settings.commit_timeout_ms + 1000);
+    assert_int_equal(error_of(late), GROUP_HANG_UP);
+    release(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -521,6 +538,7 @@ int main(void)
         CASE(records_of_other_kinds_and_versions_are_understood),
         CASE(records_have_the_versions_that_kafka_writes),
         CASE(an_apply_without_memory_asks_for_a_reload),
+        CASE(a_fetch_that_the_replicas_do_not_confirm_is_one_to_repeat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
