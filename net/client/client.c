@@ -128,8 +128,13 @@ static enum err link_ready(struct client *client, struct client_link *link)
 void client_go_on(struct client *client)
 {
     client->interrupts = 0;
+    client_drop_answers(client);
+}
+
+void client_drop_answers(struct client *client)
+{
     for (int i = 0; i < client->_link_count; i++)
-        if (client->_links[i]->in_flight > 0) /* nobody will take these answers */
+        if (client->_links[i]->in_flight > 0)
             link_close(client, client->_links[i]);
 }
 

@@ -63,6 +63,8 @@ bool client_gives_up(const struct client *client, int64_t until_ns);
 bool client_is_interrupted(struct client *client);
 /* What follows is the answer to the signals that have come; another one ends it. */
 void client_go_on(struct client *client);
+/* Nobody will take what client_send has asked for: those connections are closed. */
+void client_drop_answers(struct client *client);
 /* Metadata of the named topics (count -1: all), brokers made known on the way. */
 enum err client_metadata(struct client *client, const struct slice *names, int count, bool create,
                          struct metadata_response *response, struct arena *arena) MUST_CHECK;

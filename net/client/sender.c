@@ -234,6 +234,7 @@ void sender_close(struct sender *sender)
     if (sender == NULL)
         return;
     struct mem *mem = sender->client->mem;
+    client_drop_answers(sender->client);
     free_list(sender, &sender->flying);
     free_list(sender, &sender->spare);
     for (int32_t i = 0; i < sender->lane_count; i++)

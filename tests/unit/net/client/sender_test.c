@@ -269,6 +269,25 @@ static void records_go_to_partitions_that_have_a_leader_and_wait_for_one_that_ha
     sim_broker_close(&host);
 }
 
+/* Found by cluster seed 138735. */
+static void answers_that_a_sender_has_not_taken_are_not_the_next_ones(void **state)
+{
+    static const uint8_t value[300000]; /* a batch of its own, which leaves at once */
+    const char *const settings[] = {"auto.create.topics.enable=true"};
+    sim_broker_open(&host, 1, settings, COUNT_OF(settings));
+    assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, 2000), ERR_OK);
+    struct sender *sender = open_sender(false, -1);
+    assert_int_equal(sender_add(sender, 0, &(struct sender_record){.value = slice_of(value, sizeof value)}), ERR_OK);
+    sender_close(sender);
+    sender = open_sender(false, 7);
+    assert_int_equal(sender_add(sender, 0, &(struct sender_record){.value = SLICE_LITERAL("v")}), ERR_OK);
+    assert_int_equal(sender_flush(sender), ERR_INVALID);
+    assert_int_equal(sender_refusal(sender)->error, KAFKA_ERROR_INVALID_REQUIRED_ACKS);
+    sender_close(sender);
+    client_close(&client);
+    sim_broker_close(&host);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +298,7 @@ int main(void)
         cmocka_unit_test(a_topic_that_cannot_be_is_refused_at_once),
         cmocka_unit_test(records_go_to_partitions_that_have_a_leader_and_wait_for_one_that_has_none),
         cmocka_unit_test(a_record_that_no_broker_takes_is_refused_and_one_that_the_topic_takes_goes),
+        cmocka_unit_test(answers_that_a_sender_has_not_taken_are_not_the_next_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
