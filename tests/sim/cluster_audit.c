@@ -58,7 +58,7 @@ static void take_copy(struct cluster *cluster, int32_t node, int32_t partition, 
                           "K10: node %d, partition %d cannot be read from offset %" PRId64
                           " on (high watermark %" PRId64 ", end %" PRId64 "): %s",
                           node, partition, copy->next, watermark, end, kafka_error_name(error));
-        if (error != KAFKA_ERROR_NONE || copy->next < end)
+        if (copy->next == fetching.part.fetch_offset)
             cluster_wait_ms(cluster, 20);
     }
 }
