@@ -206,9 +206,10 @@ static void take(struct following *following, const struct fetch_response_partit
     }
     following->follow.offset =
         partition_follow_common(partition, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
-    DIAG(following->leader->fetchers->io, DIAG_INFO, "a replica is cut back to where it agrees with its leader",
-         "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
-         (long long)following->follow.offset, following->leader->id);
+    if (following->follow.offset < following->sent.fetch_offset) /* else only an epoch without records goes */
+        DIAG(following->leader->fetchers->io, DIAG_INFO, "a replica is cut back to where it agrees with its leader",
+             "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
+             (long long)following->follow.offset, following->leader->id);
     hear_all_again(following->leader);
     partition_follow_truncate(partition, &following->follow);
 }
