@@ -53,7 +53,7 @@ void limit_sync(const char *directory, size_t bytes, double rate, double seconds
     }
     uint8_t *block = pages(1 << 20);
     int file = open_written(directory, block);
-    struct hdr *hdr = calloc(1, sizeof(*hdr));
+    struct hdr *hdr = calloc(1, sizeof(*hdr)), *late = calloc(1, sizeof(*late));
     int64_t began = now_ns(), due = began;
     int64_t pos = 0;
     while (due - began < (int64_t)(seconds * 1e9)) {
@@ -64,15 +64,18 @@ void limit_sync(const char *directory, size_t bytes, double rate, double seconds
         if (pwritev2(file, &part, 1, pos, RWF_DSYNC) != (ssize_t)bytes)
             limit_fail("durable write");
         hdr_add(hdr, now_ns() - start); /* of the device alone, also where it cannot keep the rate */
+        hdr_add(late, now_ns() - due);  /* as a load counts: a stall delays all that are due meanwhile */
         pos = (pos + (int64_t)bytes) % (FILE_BYTES - (1 << 20));
         due += (int64_t)(1e9 / rate);
     }
-    printf("{\"p50_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": %.1f, \"count\": %llu}\n",
+    printf("{\"due_p99_us\": %.1f, ", (double)hdr_quantile(late, 0.99) / 1e3);
+    printf("\"p50_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": %.1f, \"count\": %llu}\n",
            (double)hdr_quantile(hdr, 0.5) / 1e3, (double)hdr_quantile(hdr, 0.99) / 1e3,
            (double)hdr_quantile(hdr, 0.999) / 1e3, (double)hdr->max_ns / 1e3, (unsigned long long)hdr->total);
     close(file);
     free(block);
     free(hdr);
+    free(late);
 }
 
 void limit_memcpy(void)

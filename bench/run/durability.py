@@ -36,6 +36,7 @@ def small(bench: Any, found: Any, number: int) -> None:
     for name, numbers in results.items():
         found.add(number, "durable-small-p50", name, numbers["p50_us"])
         found.add(number, "durable-small-p99", name, numbers["p99_us"])
+        found.add(number, "durable-small-due", name, numbers.get("due_p99_us", numbers["p99_us"]))
 
 
 def levels(bench: Any, found: Any, number: int) -> None:
@@ -68,6 +69,7 @@ Goal = tuple[str, float] | None
 ROWS: dict[str, tuple[str, str, Goal, Goal]] = {
     "durable-small-p50": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p50, us", ("<=", 1.5), None),
     "durable-small-p99": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p99, us", ("<=", 2), None),
+    "durable-small-due": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p99 since due, us", None, None),
 }
 RELATIVE: dict[str, tuple[str, str, float, float]] = {}
 for _level in LEVELS:

@@ -77,6 +77,7 @@ def durable(bench, found, number):
     for name, numbers in results.items():
         found.add(number, "durable-p50", name, numbers["p50_us"])
         found.add(number, "durable-p99", name, numbers["p99_us"])
+        found.add(number, "durable-due", name, numbers.get("due_p99_us", numbers["p99_us"]))
 
 
 def partitions(bench, found, number):
@@ -164,8 +165,9 @@ LAST = {"curves": 80, "restart": 60, "replicated": 120}
 ROWS = {
     "open-p99": ("open loop at half of the peer's maximum, 16 KiB", "p99, us", ("<=", 2), ("<=", 0.125)),
     "open-p999": ("open loop at half of the peer's maximum, 16 KiB", "p99.9, us", ("<=", 2), ("<=", 0.2)),
-    "durable-p50": ("acks=all, flushed, 64 KiB, 100 MB/s", "p50, us", ("<=", 2), ("<=", 0.25)),
-    "durable-p99": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99, us", ("<=", 3), ("<=", 0.1)),
+    "durable-p50": ("acks=all, flushed, 64 KiB, 100 MB/s", "p50, us", ("<=", 1.3), ("<=", 0.25)),
+    "durable-p99": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99, us", ("<=", 2), ("<=", 0.1)),
+    "durable-due": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99 since due, us", None, None),
     **durability.ROWS,
     **replicated.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),
