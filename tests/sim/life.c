@@ -2,6 +2,7 @@
  * when everything must come right. */
 #include "tests/sim/world.h"
 
+#include "core/dirs/log_dirs.h"
 #include "core/wire/error.h"
 
 #include <inttypes.h>
@@ -101,6 +102,7 @@ void world_start_host(struct world *world)
 {
     int shards = prng_chance(world->prng, 300000) ? world_between(world, 1, 4) : world->limits.shards;
     world_say(world, "start with %d data shards", shards);
+    world->started_on_full_disk = world->shortage == SHORTAGE_SPACE || world->shortage == SHORTAGE_INODES;
     if (host_start(&world->host, shards))
         return;
     if (!has_faults(world) && world->shortage == SHORTAGE_NONE)
@@ -243,6 +245,17 @@ void world_give_back(struct world *world)
     sim_node_fail_allocation(world->host.node, 0, false);
 }
 
+/* A journal that finds no room to be replayed keeps its directory offline until the next start. */
+static bool waits_for_replay(const struct world *world)
+{
+    if (!world->started_on_full_disk || world->host.state != HOST_READY)
+        return false;
+    for (int i = 0; i < log_dirs_count(world->host.broker->dirs); i++)
+        if (log_dirs_is_offline(world->host.broker->dirs, i))
+            return true;
+    return false;
+}
+
 /* Slowness ends as well: over a road of 20 KB/s the last reads would take longer than the patience of K10. */
 void world_heal(struct world *world)
 {
@@ -261,6 +274,8 @@ void world_heal(struct world *world)
             crash_after_fault(world); /* a sealed directory comes back with a restart */
         else
             model_power_cut(world);
+    } else if (waits_for_replay(world)) {
+        host_crash(host, SIM_KILL);
     }
     struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(host->node));
     *faults = (struct sim_disk_faults){.cold_ppm = faults->cold_ppm, .writeback_ppm = faults->writeback_ppm};

@@ -118,6 +118,7 @@ struct world {
     int cuts, crashes; /* power cuts so far; those and kills */
     enum shortage shortage;
     int64_t shortage_until_ns;
+    bool started_on_full_disk;
     bool topics_made;
     bool has_dirs; /* two log directories, between which partitions are moved */
     bool has_zstd; /* somewhere: old versions cannot carry it */
