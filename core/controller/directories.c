@@ -48,6 +48,10 @@ static enum err assign_one(struct controller *controller, const struct image_bro
     change.directories = replace_directory(controller, now, at, directory);
     if (change.directories == NULL)
         return ERR_NO_MEMORY;
+    /* A lost replica is back. Judged by where it was, it would lose the lead here, and nothing would give it back. */
+    if (uuid_equal(controller_directory_of(now, broker->id), CONTROLLER_DIRECTORY_LOST) &&
+        has_directory(broker, directory) && !broker->fenced && !broker->in_controlled_shutdown)
+        change.alive = broker->id;
     enum err err = partition_change_write(&change, controller, &record);
     if (err != ERR_OK || has_directory(broker, directory))
         return err;

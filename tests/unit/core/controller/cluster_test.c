@@ -531,6 +531,27 @@ static void who_has_stopped_keeps_its_share_of_new_topics(void **state)
     assert_int_equal(first_partition(cluster, "of-all")->isr_count, 3);
 }
 
+static void a_lost_replica_that_is_found_again_leads(void **state)
+{
+    struct cluster *cluster = *state;
+    const struct image_topic *topic = create(cluster, "t", (int32_t[]){2}, 1);
+    const struct image_broker *broker = image_broker_by_id(cluster->image, 2);
+    const struct uuid places[] = {CONTROLLER_DIRECTORY_LOST, broker->log_dirs[0]};
+    struct assign_replicas_to_dirs_request_partition_data partition = {.partition_index = 0};
+    struct assign_replicas_to_dirs_request_topic_data asked = {.topic_id = topic->id, .partitions = {&partition, 1}};
+    struct assign_replicas_to_dirs_request_directory_data directory = {.topics = {&asked, 1}};
+    struct assign_replicas_to_dirs_request request = {
+        .broker_id = 2, .broker_epoch = broker->epoch, .directories = {&directory, 1}};
+    for (size_t i = 0; i < COUNT_OF(places); i++) {
+        struct assign_replicas_to_dirs_response response;
+        struct controller controller = cluster_controller(cluster);
+        directory.id = places[i];
+        assert_int_equal(controller_assign_directories(&controller, &request, &response), ERR_OK);
+        cluster_commit(cluster, &controller.records);
+        assert_int_equal(first_partition(cluster, "t")->leader, i == 0 ? -1 : 2);
+    }
+}
+
 int main(void)
 {
 #define CLUSTER_TEST(name) cmocka_unit_test_setup_teardown(name, cluster_set_up, cluster_tear_down)
@@ -557,6 +578,7 @@ int main(void)
         CLUSTER_TEST(replicas_are_spread_over_racks),
         CLUSTER_TEST(leaders_and_replicas_are_even),
         CLUSTER_TEST(who_has_stopped_keeps_its_share_of_new_topics),
+        CLUSTER_TEST(a_lost_replica_that_is_found_again_leads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
