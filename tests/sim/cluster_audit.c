@@ -32,8 +32,17 @@ static uint64_t id_at(const struct copy *copy, int64_t offset)
     return offset - copy->start < copy->capacity ? copy->ids[offset - copy->start] : 0;
 }
 
-/* All that a node serves: a leader or, since Fetch v11, a follower. Up to `end`, or to its high watermark. */
-static void take_copy(struct cluster *cluster, int32_t node, int32_t partition, int64_t end, struct copy *copy)
+static bool is_replica(const struct part *part, int32_t node)
+{
+    for (int32_t i = 0; i < part->replica_count; i++)
+        if (part->replicas[i] == node)
+            return true;
+    return false;
+}
+
+/* All that a node serves: a leader or, since Fetch v11, a follower. Up to `end`, or to its high watermark.
+ * False: a move that was asked for in the storm has come through now, and has taken the replica away. */
+static bool take_copy(struct cluster *cluster, int32_t node, int32_t partition, int64_t end, struct copy *copy)
 {
     *copy = (struct copy){.visit = {.record = keep_record}, .start = cluster->parts[partition].start_most};
     copy->next = copy->start;
@@ -58,9 +67,14 @@ static void take_copy(struct cluster *cluster, int32_t node, int32_t partition, 
                           "K10: node %d, partition %d cannot be read from offset %" PRId64
                           " on (high watermark %" PRId64 ", end %" PRId64 "): %s",
                           node, partition, copy->next, watermark, end, kafka_error_name(error));
+        if (!is_replica(&cluster->parts[partition], node)) {
+            free(copy->ids);
+            return false;
+        }
         if (copy->next == fetching.part.fetch_offset)
             cluster_wait_ms(cluster, 20);
     }
+    return true;
 }
 
 static void check_known(const struct cluster *cluster, int32_t partition, const struct copy *copy)
@@ -92,19 +106,23 @@ static void check_order(const struct cluster *cluster, int32_t partition, const 
     }
 }
 
-void cluster_audit(struct cluster *cluster, int32_t partition)
+static bool audit_replicas(struct cluster *cluster, int32_t partition)
 {
     const struct part *part = &cluster->parts[partition];
     int32_t leader = part->leader, count = part->replica_count, replicas[NODES_MAX * 2];
     struct copy own, other;
     memcpy(replicas, part->replicas, sizeof replicas);
-    take_copy(cluster, leader, partition, cluster->may_lose ? 0 : part->end, &own); /* all of that is shown soon */
+    if (!take_copy(cluster, leader, partition, cluster->may_lose ? 0 : part->end, &own)) /* all is shown soon */
+        return false;
     check_known(cluster, partition, &own);
     check_order(cluster, partition, &own);
     for (int32_t i = 0; i < count; i++) {
         if (replicas[i] == leader)
             continue;
-        take_copy(cluster, replicas[i], partition, own.next, &other);
+        if (!take_copy(cluster, replicas[i], partition, own.next, &other)) {
+            free(own.ids);
+            return false;
+        }
         for (int64_t at = own.start; at < own.next; at++)
             if (id_at(&own, at) != id_at(&other, at))
                 cluster_broke(cluster,
@@ -114,4 +132,11 @@ void cluster_audit(struct cluster *cluster, int32_t partition)
         free(other.ids);
     }
     free(own.ids);
+    return true;
+}
+
+void cluster_audit(struct cluster *cluster, int32_t partition)
+{
+    while (!audit_replicas(cluster, partition))
+        cluster_wait_ms(cluster, 20);
 }
