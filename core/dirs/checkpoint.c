@@ -243,6 +243,9 @@ static bool parse_uuid(struct slice text, struct uuid *id)
     return uuid_parse(copy, id);
 }
 
+/* No node's id: brokers that do not know it refuse the directory before they touch it, Kafka's tools still read it. */
+#define JOURNAL_ID "-2"
+
 enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta)
 {
     const uint8_t *at = text.data, *end = text.data + text.length;
@@ -252,6 +255,10 @@ enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta)
     while (next_pair(&at, end, '=', &key, &value)) {
         if (slice_equal_string(key, "version") && !parse_number(value, 2, &version))
             return ERR_CORRUPT;
+        if (slice_equal_string(key, "broker.id") && slice_equal_string(value, JOURNAL_ID)) {
+            meta->has_journal = true;
+            continue;
+        }
         /* Version 0 is that of nodes that came from ZooKeeper; its key is broker.id. */
         if ((slice_equal_string(key, "node.id") || slice_equal_string(key, "broker.id")) &&
             !parse_number(value, INT32_MAX, &node))
@@ -262,17 +269,19 @@ enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta)
             return ERR_CORRUPT;
     }
     meta->node_id = (int32_t)node;
-    meta->has_journal = version == 2;
+    meta->has_journal |= version == 2;
     return version < 0 || node < 0 || meta->cluster_id[0] == '\0' ? ERR_CORRUPT : ERR_OK;
 }
 
 int checkpoint_write_meta(const struct checkpoint_meta *meta, char text[CHECKPOINT_META_SIZE])
 {
+    static const char with_journal[] = "# Before Apache Kafka or an older Ringmain starts here: ringmain recover DIR\n"
+                                       "version=0\nbroker.id=" JOURNAL_ID;
     char id[UUID_TEXT_SIZE], cluster_id[6 * CHECKPOINT_CLUSTER_ID_SIZE];
     uuid_format(meta->directory_id, id);
     write_text(meta->cluster_id, cluster_id);
-    int length = snprintf(text, CHECKPOINT_META_SIZE, "version=%d\nnode.id=%d\ncluster.id=%s\ndirectory.id=%s\n",
-                          meta->has_journal ? 2 : 1, meta->node_id, cluster_id, id);
+    int length = snprintf(text, CHECKPOINT_META_SIZE, "%s\nnode.id=%d\ncluster.id=%s\ndirectory.id=%s\n",
+                          meta->has_journal ? with_journal : "version=1", meta->node_id, cluster_id, id);
     ASSERT(length > 0 && length < CHECKPOINT_META_SIZE);
     return length;
 }

@@ -7,7 +7,7 @@
  *   partition.metadata:       "version: 0\n" "topic_id: <22 characters>\n"
  *   meta.properties:          version=1, node.id, cluster.id (any text), directory.id; with the escapes of Java's
  *     Properties.store
- *     version=2: a journal has to be replayed first; keeps programs away that know nothing of it
+ *     version=0 with broker.id=-2, or version=2: a journal has to be replayed first
  *   .kafka_cleanshutdown:     {"version":0,"brokerEpoch":-1}
  *
  * Core: pure, any thread. Memory: what is read points into the text; made texts come from a mem. Errors: ERR_CORRUPT
@@ -54,7 +54,7 @@ struct checkpoint_meta {
     int32_t node_id;
     char cluster_id[CHECKPOINT_CLUSTER_ID_SIZE];
     struct uuid directory_id; /* zero: an older file has none */
-    bool has_journal;         /* version 2 */
+    bool has_journal;         /* that may have to be replayed */
 };
 enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta) MUST_CHECK;
 enum err checkpoint_read_topic_id(struct slice text, struct uuid *topic_id) MUST_CHECK;
@@ -77,7 +77,7 @@ void checkpoint_text_fini(struct checkpoint_text *text);
 void checkpoint_add(struct checkpoint_text *text, struct slice bytes);
 void checkpoint_printf(struct checkpoint_text *text, const char *format, ...) PRINTF_LIKE(2, 3);
 
-enum { CHECKPOINT_META_SIZE = 128 + 6 * CHECKPOINT_CLUSTER_ID_SIZE };
+enum { CHECKPOINT_META_SIZE = 256 + 6 * CHECKPOINT_CLUSTER_ID_SIZE };
 int checkpoint_write_meta(const struct checkpoint_meta *meta, char text[CHECKPOINT_META_SIZE]); /* its length */
 
 #endif

@@ -25,7 +25,7 @@ done
 sleep 0.5
 for way in recover start; do
     seq 2000 | "$binary" produce "$way" --bootstrap "$broker_address" --acks all || failed=1
-    expect "version while it runs" "$(version)" 2
+    expect "its mark while it runs" "$(grep broker.id "$data/meta.properties")" broker.id=-2
     kill -9 "$broker_pid"
     wait "$broker_pid" 2>/dev/null
     segment=$data/$way-0/00000000000000000000.log
