@@ -27,14 +27,14 @@ static void followed(struct partition_follow *follow)
     following_done(CONTAINER_OF(follow, struct following, follow), follow->error != KAFKA_ERROR_NONE);
 }
 
-static void finish(struct seek *seek, bool pauses)
+static void finish(struct seek *seek)
 {
     struct following *following = seek->following;
     struct leader *leader = following->leader;
     leader->seek = NULL;
     arena_fini(&seek->arena);
     MEM_DELETE(leader->fetchers->mem, seek);
-    following_done(following, pauses);
+    following_done(following, true);
 }
 
 /* Goes on with a cut; following_done comes from there. */
@@ -67,7 +67,7 @@ static void told(struct node_call *call)
                    response.topics.items[0].partitions.items[0].error_code == KAFKA_ERROR_NONE;
     if (!is_good || following->partition == NULL || !partition_follow_position(following->partition, &position) ||
         position.leader_epoch != seek->leader_epoch) {
-        finish(seek, true);
+        finish(seek);
         return;
     }
     int64_t offset = response.topics.items[0].partitions.items[0].offset;
@@ -78,7 +78,8 @@ static void told(struct node_call *call)
     else if (offset > position.fetch_offset)
         cut(seek, offset, true);
     else
-        finish(seek, false); /* it is within the leader's log by now */
+        finish(
+            seek); /* within the leader's log by now; or he has lost its epoch, and goes on to say so (KAFKA-20961) */
 }
 
 static void ask(struct seek *seek, int64_t timestamp)
