@@ -62,6 +62,7 @@ struct log_options {
     int64_t flushed_offset; /* durable up to here, but to be read; what is missing below was no power cut's */
     int64_t start_offset;   /* from the log-start checkpoint; 0: none */
     bool refuses_rot;       /* an end that no crash can have left so is not cut off: ERR_CORRUPT */
+    bool cuts_last_batch;   /* but for a bad batch that no good one follows */
     bool clean;             /* stopped cleanly: nothing has to be looked at */
     bool knows_start;       /* stopped cleanly, whatever others have done to it since: it began at start_offset */
     bool flushed;           /* not stopped cleanly, but fs_sync_all was called since */

@@ -228,6 +228,6 @@ enum err log_read_epochs(struct log *log, struct fs *fs) MUST_CHECK;
 enum err log_write_epochs(struct log *log, struct fs *fs) MUST_CHECK; /* blocking: the stop */
 
 /* log_rot.c: the bytes at pos, where `offset` should begin, are no batch, and no crash has done that. Blocks. */
-bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos, int64_t offset);
+bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos, int64_t offset, bool if_followed);
 
 #endif

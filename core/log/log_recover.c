@@ -253,7 +253,8 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
      * next segment was given up while somebody read it (log_cut.c): what follows is whole. */
     ASSERT(scan.end_offset >= known && !options->clean);
     *cut = last || scan.end_offset < next_base;
-    if (*cut && options->refuses_rot && log_end_is_rotten(fs, segment, scan.valid_pos, scan.end_offset))
+    if (*cut && options->refuses_rot &&
+        log_end_is_rotten(fs, segment, scan.valid_pos, scan.end_offset, options->cuts_last_batch))
         return ERR_CORRUPT;
     log->cut_bytes += segment->size - scan.valid_pos;
     segment->size = scan.valid_pos;

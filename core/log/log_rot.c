@@ -20,7 +20,7 @@ static bool has_blank_sector(struct fs *fs, io_file file, int64_t pos, int64_t e
     return false;
 }
 
-bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos, int64_t offset)
+bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos, int64_t offset, bool if_followed)
 {
     uint8_t window[WALK_BYTES_MIN];
     size_t got;
@@ -40,5 +40,6 @@ bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos
                         .crc = true,
                         .bytes = window,
                         .capacity = sizeof window};
-    return fits || walk_resync(&walk, INT64_MAX) == ERR_OK; /* its length was hit, if good ones follow */
+    /* Of one that does not fit the length was hit, if good ones follow. */
+    return (fits && !if_followed) || walk_resync(&walk, INT64_MAX) == ERR_OK;
 }

@@ -92,6 +92,7 @@ struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, in
 
 /* ---- stop.c ---- */
 
+void boot_hand_over(struct boot *boot);                            /* the lead of the quorum; then boot_stop */
 void boot_stop(struct boot *boot);                                 /* connections, logs, metadata, loops */
 void boot_end(struct boot *boot);                                  /* the loops alone */
 void boot_fail(struct boot *boot, const char *what, enum err err); /* err ERR_OK: `what` says it all */
@@ -106,7 +107,7 @@ const struct quorum_options *join_options(struct boot *boot);
 void join_begin(struct boot *boot);
 void join_listened(struct boot *boot);
 void join_applied(struct boot *boot);
-bool join_leave(struct boot *boot); /* false: nobody takes over. Else boot_stop follows */
+bool join_leave(struct boot *boot); /* false: nobody takes over. Else boot_hand_over follows */
 
 static inline struct boot *boot_of(struct broker *broker)
 {

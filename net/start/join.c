@@ -244,7 +244,7 @@ static void join_left(struct life *life)
 {
     struct boot *boot = CONTAINER_OF(life, struct boot, control.life);
     if (life->state == LIFE_LEFT && boot->stage == BOOT_LEAVING)
-        boot_stop(boot);
+        boot_hand_over(boot);
 }
 
 bool join_leave(struct boot *boot)

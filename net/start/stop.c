@@ -180,6 +180,7 @@ void boot_stop(struct boot *boot)
     if (!start_deadline(boot))
         return;
     boot->stage = BOOT_STOPPING;
+    io_timer_stop(boot_io(boot), &boot->patience);
     conn_gate_stop(&boot->control.gate);
     boot->clean = true;
     control_stop(&boot->control);
@@ -189,6 +190,30 @@ void boot_stop(struct boot *boot)
     groups_stop(boot->control.groups); /* who waits in a group would keep its connection open */
     neighbours_stop(&boot->control.txn_asks.away);
     stop_on_all(boot, stop_connections_here, connections_are_stopped);
+}
+
+static void look_for_successor(struct io_timer *timer)
+{
+    boot_hand_over(CONTAINER_OF(timer, struct boot, patience));
+}
+
+void boot_hand_over(struct boot *boot)
+{
+    struct io *io = boot_io(boot);
+    bool is_done = quorum_hand_over(metadata_quorum(boot->control.metadata));
+    if (boot->stage != BOOT_LEAVING) /* its metadata log has failed just now */
+        return;
+    boot->patience.fire = look_for_successor;
+    if (is_done || io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) != ERR_OK)
+        boot_stop(boot);
+}
+
+static void leave(struct boot *boot)
+{
+    bool leads_partitions = join_leave(boot);
+    boot->stage = BOOT_LEAVING;
+    if (!leads_partitions)
+        boot_hand_over(boot);
 }
 
 /* A broker that is told while it starts stops with the step of the start that is under way. */
@@ -201,8 +226,8 @@ void broker_stop(struct broker *broker)
         return;
     }
     boot->stop_wanted = true;
-    if (boot->stage == BOOT_READY && boot->is_joining && join_leave(boot))
-        boot->stage = BOOT_LEAVING;
+    if (boot->stage == BOOT_READY && boot->is_joining)
+        leave(boot);
     else if (boot->stage == BOOT_READY || (boot->is_joining && boot->stage == BOOT_REGISTERING))
         boot_stop(boot);
     else if (!start_deadline(boot))

@@ -31,7 +31,9 @@ static bool parse_election(const json_t *root, struct raft_election *election)
         return false;
     *election = (struct raft_election){(int32_t)epoch, (int32_t)leader, {.id = (int32_t)vote}};
     const char *directory = json_string_value(json_object_get(root, "votedDirectoryId"));
-    return version == 0 || (directory != NULL && uuid_parse(directory, &election->vote.directory));
+    if (version == 0)
+        return json_object_get(root, "clusterId") != NULL && json_object_get(root, "appliedOffset") != NULL;
+    return directory != NULL && uuid_parse(directory, &election->vote.directory);
 }
 
 enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct raft_election *election, char why[512])

@@ -91,7 +91,8 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
         .directory = quorum->directory,
         .topic_id = topic_id,
         .start_offset = has_log ? 0 : quorum->snapshot.offset, /* where its first segment does */
-        .refuses_rot = quorum_may_mend(&quorum->options),
+        .refuses_rot = true,
+        .cuts_last_batch = !quorum_may_mend(&quorum->options),
         .config = &quorum->config,
     };
     if (err == ERR_OK)
@@ -269,6 +270,27 @@ void quorum_start(struct quorum *quorum)
     quorum_event(quorum);
 }
 
+static void resign(struct quorum *quorum, int patience_ms)
+{
+    raft_now(&quorum->raft, quorum_now_ms(quorum));
+    if (!quorum->raft.is_stopping)
+        quorum->leave_until_ms = quorum_now_ms(quorum) + (quorum->raft.voters.count > 1 ? patience_ms : 0);
+    raft_resign(&quorum->raft);
+    quorum_serve_parked(quorum, true);
+    quorum_event(quorum);
+}
+
+bool quorum_hand_over(struct quorum *quorum)
+{
+    enum { PATIENCE_MS = 1000 };
+    const struct raft *raft = &quorum->raft;
+    if (quorum->is_alone || !quorum->is_started || raft->voters.count < 2)
+        return true;
+    if (raft->state == RAFT_LEADER)
+        resign(quorum, PATIENCE_MS);
+    return !raft->is_stopping || raft->state == RAFT_FOLLOWER || quorum_now_ms(quorum) >= quorum->leave_until_ms;
+}
+
 void quorum_stop(struct quorum *quorum)
 {
     quorum->is_stopping = true;
@@ -277,12 +299,7 @@ void quorum_stop(struct quorum *quorum)
     if (quorum->is_alone || !quorum->is_started)
         return;
     enum { PATIENCE_MS = 500 };
-    raft_now(&quorum->raft, quorum_now_ms(quorum));
-    bool has_successors = quorum->raft.voters.count > 1;
-    quorum->leave_until_ms = quorum_now_ms(quorum) + (has_successors ? PATIENCE_MS : 0);
-    raft_resign(&quorum->raft);
-    quorum_serve_parked(quorum, true);
-    quorum_event(quorum);
+    resign(quorum, PATIENCE_MS);
 }
 
 bool quorum_is_idle(const struct quorum *quorum)

@@ -82,7 +82,10 @@ struct quorum_options {
 enum err quorum_open(struct io *io, struct fs *fs, const struct quorum_options *options, struct quorum **quorum,
                      char why[512]) MUST_CHECK;
 void quorum_start(struct quorum *quorum); /* the loop turns: elections, fetches */
-void quorum_stop(struct quorum *quorum);  /* begins nothing by itself any more; what is under way ends */
+/* Before a stop, until it says true: a leader resigns and goes on to vote until another one leads, a second at most.
+ * Apache's followers refuse each other's pre-votes then, and a voter may be away. */
+bool quorum_hand_over(struct quorum *quorum);
+void quorum_stop(struct quorum *quorum); /* begins nothing by itself any more; what is under way ends */
 void quorum_note_committed(struct quorum *quorum, struct fs *fs); /* blocking; before quorum_close at a clean stop */
 void quorum_close(struct quorum *quorum);         /* nothing proposed is open, no snapshot is being written */
 bool quorum_is_idle(const struct quorum *quorum); /* nothing of its log is on its way: it may be closed */

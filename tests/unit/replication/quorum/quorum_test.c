@@ -375,6 +375,33 @@ static void what_stops_a_kafka_node_is_found_before_it_is_sent(void **state)
         assert_false(quorum_batch_is_sound(no_op, size));
 }
 
+static void rot_before_good_batches_is_no_torn_end(void **state)
+{
+    enum { IN_LAST_BUT_ONE = 200 };
+    struct shards shards;
+    struct change change;
+    char why[512];
+    struct metadata *metadata = open_metadata(&shards);
+    metadata_start(metadata);
+    settle(metadata, &shards);
+    for (uint8_t i = 1; i <= 3; i++) {
+        const char name[] = {(char)('a' + i), '\0'};
+        assert_int_equal(create(metadata, &change, name, i), ERR_OK);
+        settle(metadata, &shards);
+    }
+    metadata_close(metadata); /* without a note of any */
+    flip(IN_LAST_BUT_ONE);
+    struct metadata_options options = {.directory = directory,
+                                       .node = {.node_id = 1, .settings = &settings},
+                                       .config = config,
+                                       .publisher = &shards.publisher};
+    assert_int_equal(metadata_open(io, io_fs(io), &options, &metadata, why), ERR_CORRUPT);
+    flip(IN_LAST_BUT_ONE);
+    metadata = open_metadata(&shards);
+    assert_int_equal(metadata_latest(metadata)->topic_count, 3);
+    metadata_close(metadata);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -384,6 +411,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_was_committed_is_never_cut_off, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_broken_snapshot_is_named_and_nothing_is_guessed, set_up, tear_down),
         cmocka_unit_test(what_stops_a_kafka_node_is_found_before_it_is_sent),
+        cmocka_unit_test_setup_teardown(rot_before_good_batches_is_no_torn_end, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
