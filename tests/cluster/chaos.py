@@ -14,7 +14,7 @@ import time
 import load
 from coordinators import Transactions
 from nodes import Cluster, Node, Plan, wait_for
-from scenarios import compare, made
+from scenarios import batches, compare, made
 
 TROUBLES_A_ROUND = 5
 TRANSACTED = 2000
@@ -46,6 +46,20 @@ def restart(cluster: Cluster, node: Node, chance: random.Random) -> None:
 TROUBLES = (kill, pause, cut_off, restart)
 
 
+def compare_metadata(cluster: Cluster) -> list[str]:
+    """Each node's log is the beginning of the longest, so each epoch has had one leader. All have what any had a moment ago."""
+
+    def logs() -> list[bytes]:
+        return sorted((batches(node, "__cluster_metadata") for node in cluster.nodes), key=len)
+
+    def agree() -> bool:
+        now = logs()
+        return len(now[0]) >= least and all(now[-1].startswith(log) for log in now)
+
+    least = len(logs()[-1])
+    return [] if wait_for(agree, 30, 0.5) else [f"the metadata logs differ: {[len(log) for log in logs()]} bytes"]
+
+
 def one_round(cluster: Cluster, number: int, chance: random.Random) -> list[str]:
     topic, problems = f"chaos-{number}", []
     cluster.create(topic, "--config", "min.insync.replicas=2", partitions=3)
@@ -61,7 +75,7 @@ def one_round(cluster: Cluster, number: int, chance: random.Random) -> list[str]
             problems.append(f"no topic can be made a minute after {trouble.__name__} of node {node.id}")
         for partition in range(3):
             cluster.wait_for_isr(topic, 3, partition, 90)
-    return problems + writes.stop() + compare(cluster, topic) + transacts.end()
+    return problems + writes.stop() + compare(cluster, topic) + transacts.end() + compare_metadata(cluster)
 
 
 def main() -> int:
@@ -78,6 +92,7 @@ def main() -> int:
     problems: list[str] = []
     rounds, end = 0, time.monotonic() + arguments.seconds
     with Cluster(arguments.binary, Plan.read(arguments.nodes)) as cluster:
+        cluster.settings["metadata.log.max.snapshot.interval.ms"] = "0"  # logs are compared from their beginning
         cluster.build_doors()
         cluster.start()
         while time.monotonic() < end and not problems:

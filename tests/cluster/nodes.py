@@ -15,7 +15,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -63,14 +63,14 @@ class Plan:
         return plans
 
 
-def process_of(near: int, far: int) -> int:
+def process_of(near: int, far: int, among: Iterable[int]) -> int:
     """Whose socket has this port and is connected to that one; 0: nobody's any more."""
     for table in ("/proc/net/tcp", "/proc/net/tcp6"):
         for line in Path(table).read_text().splitlines()[1:]:
             words = line.split()
             if int(words[1].rsplit(":")[-1], 16) != near or int(words[2].rsplit(":")[-1], 16) != far:
                 continue
-            for entry in Path("/proc").glob("[0-9]*/fd/*"):
+            for entry in (entry for pid in among for entry in Path(f"/proc/{pid}/fd").glob("*")):
                 try:
                     if entry.readlink().name == f"socket:[{words[9]}]":
                         return int(entry.parts[2])
@@ -99,7 +99,7 @@ class Door:
             threading.Thread(target=self._connect, args=(near, address[1]), daemon=True).start()
 
     def _connect(self, near: socket.socket, port: int) -> None:
-        process = process_of(port, self.port)
+        process = process_of(port, self.port, [n.process.pid for n in self.cluster.nodes if n.process])
         who = next((n.id for n in self.cluster.nodes if n.process and n.process.pid == process), 0)
         try:
             far = socket.create_connection(self.target, 5)
@@ -300,16 +300,16 @@ class Cluster:
         self.id = "AAAAAAAAAAAAAAAAAAAAAg"
         self.features: list[str] = []  # what Apache's nodes are formatted with
         self.unasked: list[Node] = []  # what they know may be old
-        net = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
+        self.net = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
         self.loads: list[subprocess.Popen[str]] = []
         self.doors: dict[int, Door] = {}  # by controller
         self.nodes: list[Node] = []
-        for number, plan in enumerate(plans, start=1):
-            self.add(plan, f"{net}.{number}")
+        for plan in plans:
+            self.add(plan)
 
-    def add(self, plan: Plan, host: str | None = None) -> Node:
+    def add(self, plan: Plan) -> Node:
         number = len(self.nodes) + 1
-        host = host or self.nodes[0].host.rsplit(".", 1)[0] + f".{number}"
+        host = f"{self.net}.{number}"
         folder = self.folder / str(number)
         folder.mkdir()
         node = Node(self, number, plan, host, free_port(host), free_port(host), folder)
@@ -390,8 +390,9 @@ class Cluster:
 
     def kafka(self, tool: str, *words: str, seconds: float = 60) -> subprocess.CompletedProcess[str]:
         """One of Kafka's tools: "TopicCommand", "MetadataQuorumCommand"."""
-        name = "org.apache.kafka.tools." + tool
-        command = [*JAVA, name, "--bootstrap-server", self.bootstrap, *words]
+        name = tool if tool.startswith("kafka.") else "org.apache.kafka.tools." + tool
+        before = int(tool == "ClusterTool")  # its options belong to its commands
+        command = [*JAVA, name, *words[:before], "--bootstrap-server", self.bootstrap, *words[before:]]
         return subprocess.run(command, capture_output=True, text=True, timeout=seconds)
 
     def alive(self) -> list[int]:

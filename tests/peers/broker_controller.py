@@ -1,0 +1,110 @@
+"""Ringmain's controllers decide for Apache's brokers."""
+
+from __future__ import annotations
+
+import time
+
+import wire
+from nodes import Node
+from quorum import change, holds, in_step, leader_among, leads, led_by, register, tell
+from stage import Stage, beside, same, test, until, within
+from tap import Exchange, Gate
+from topic import Topic, call
+from wire import Code, Fields
+
+
+def image(broker: Node) -> list[Fields]:
+    topics = call(broker, "DescribeTopicPartitions")["Topics"]
+    brokers = call(broker, "DescribeCluster", IncludeFencedBrokers=True)["Brokers"]
+    return [*topics, *sorted(brokers, key=lambda each: each["BrokerId"])]
+
+
+@test
+def b35_b38_apache_reads_our_log_from_its_beginning(stage: Stage) -> None:
+    ours, other, theirs = stage.cast("Rbc,Rb,Abc", dynamic=1)
+    stage.up(ours, other)
+    topic = Topic(stage, ours, other, partitions=5, configs=("min.insync.replicas=2",))
+    topic.hand_to(other, ours)
+    Topic(stage, ours, name="gone")
+    stage.run("topic", "delete", "gone")
+    other.stop()
+    other.start()
+    other.kill()
+    until(lambda: stage.alive() == [ours.id])
+    theirs.start()
+    Topic(stage, theirs, ours, name="led")
+    in_step(ours, theirs)
+    until(lambda: image(ours) == image(theirs))
+    began = time.monotonic()
+    assert theirs.stop()
+    beats = [e for e in stage.control.seen("BrokerHeartbeat", theirs.id, began) if e.request["WantShutDown"]]
+    within(next(e.answered for e in beats if e.answer["ShouldShutDown"]) - beats[0].asked, 0, 2.5)
+
+
+@test
+def b39_large_topic_is_whole_or_not_there(stage: Stage) -> None:
+    *controllers, broker = stage.cast("Rc,Rc,Rc,Ab")
+    stage.up()
+
+    def partitions_after_a_kill(name: str, is_copied: bool) -> int:
+        leader = until(lambda: leader_among(*controllers))
+        others = [node for node in controllers if node is not leader]
+        stage.control.after["Fetch"] = Gate(lambda e: not is_copied and name.encode() in e.reply)
+        beside(lambda: tell(leader, "CreateTopics", **wire.one(Name=name, NumPartitions=5000, ReplicationFactor=1)))
+        until(lambda: holds(others[0] if is_copied else leader, name.encode()))
+        leader.kill()
+        until(lambda: any(map(change, others)))
+        leader.start()
+        Topic(stage, broker, name=f"after-{is_copied}")
+        return len(call(broker, "Metadata", Topics=[{"Name": name}], AllowAutoTopicCreation=False)["Partitions"])
+
+    same([partitions_after_a_kill("never-copied", False), partitions_after_a_kill("once-copied", True)], [0, 5000])
+    broker.kill()
+
+
+@test
+def b40_answered_change_of_the_isr_is_known_to_the_successor(stage: Stage) -> None:
+    *controllers, leader, follower = stage.cast("Rc,Rc,Rc,Ab,Rb")
+    stage.up()
+    topic = Topic(stage, leader)
+
+    def kill_who_answers(exchange: Exchange) -> None:
+        stage.node(exchange.receiver).kill()
+        stage.control.before["AlterPartition"] = Gate()
+
+    stage.control.after["AlterPartition"] = kill_who_answers
+    topic.reassign(leader, leader, follower)
+    until(lambda: not all(node.is_running() for node in controllers))
+    Topic(stage, follower, name="after")
+    same((stage.control.codes("AlterPartition"), topic.state(follower)["IsrNodes"]), ([0], [leader.id, follower.id]))
+
+
+@test
+def b43_move_that_is_called_off_leaves_nothing(stage: Stage) -> None:
+    leader, quick, slow = stage.cast("Rbc,Ab,Rb")
+    stage.up()
+    topic = Topic(stage, leader)
+    topic.write(leader, 3)
+    stage.data.before["Fetch"] = Gate(lambda e: e.sender == slow.id)
+    topic.reassign(leader, quick, slow)
+    topic.wait_for_isr(leader, quick)
+    until((slow.data / "t-0").exists)
+    before = topic.state(leader)["LeaderEpoch"]
+    topic.reassign(leader)
+    topic.wait_for_isr(leader)
+    same((topic.state(leader)["ReplicaNodes"], topic.state(leader)["LeaderEpoch"]), ([leader.id], before + 1))
+    until(lambda: not any((node.data / "t-0").exists() for node in (quick, slow)), 15)
+
+
+@test
+def b44_fenced_old_broker_holds_a_feature_back(stage: Stage) -> None:
+    (controller,) = stage.cast("Rc")
+    controller.lose_disk()
+    stage.format(controller, "--feature", "transaction.version=1")
+    led_by(stage, controller)
+    register(controller, 100, {"transaction.version": 1})
+    updates = [{"Feature": "transaction.version", "MaxVersionLevel": 2}]
+    same(tell(controller, "UpdateFeatures", FeatureUpdates=updates)["ErrorCode"], Code.INVALID_UPDATE_VERSION)
+    same(tell(controller, "UnregisterBroker", BrokerId=100)["ErrorCode"], 0)
+    same(tell(controller, "UpdateFeatures", FeatureUpdates=updates)["ErrorCode"], 0)
+    assert leads(controller)
