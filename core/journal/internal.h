@@ -66,7 +66,8 @@ struct journal {
 
     struct list sources; /* by their oldest block */
     int source_count;
-    int asked; /* of them are flushing because this journal wants them to */
+    int asked;            /* of them are flushing because this journal wants them to */
+    uint64_t paced_bytes; /* stats.bytes when the last flush of the even pace was due */
     struct journal_stats stats;
 
     struct io_job job; /* opening, growing */
@@ -74,8 +75,9 @@ struct journal {
 };
 
 /* journal.c */
-void journal_grow(struct journal *journal); /* harmless when it cannot, or does */
-void journal_void(struct journal *journal); /* nothing in it is needed any more */
+void journal_grow(struct journal *journal);               /* harmless when it cannot, or does */
+int64_t journal_aim_bytes(const struct journal *journal); /* its size, or what it is about to double to */
+void journal_void(struct journal *journal);               /* nothing in it is needed any more */
 /* write.c */
 void journal_send_due(struct io_hook *hook);
 void journal_send_lazy(struct io_timer *timer);

@@ -80,11 +80,11 @@ static void open_work(struct io_job *job, struct fs *fs)
  */
 
 enum {
-    PIECE_BYTES = 1 << 20,
+    PIECE_BYTES = 256 << 10,
     PIECE_NS = 50000000,
     MANY_LOGS = 64,
     MANY_BYTES = 128 << 10, /* for each of them is enough at once: more takes longer to replay after a crash */
-    LOG_BYTES = 32 << 20,   /* with so much for each log in it there are few flushes */
+    LOG_BYTES = 1 << 20,    /* with so much for each log in it there are few flushes */
 };
 
 static void extend_work(struct io_job *job, struct fs *fs)
@@ -120,6 +120,13 @@ static void grow_done(struct io_job *job)
         journal->ready_bytes = journal->larger_bytes;
     else
         journal->options.bytes = journal->ready_bytes; /* it stays as it is */
+}
+
+int64_t journal_aim_bytes(const struct journal *journal)
+{
+    int64_t aim = journal->source_count < MANY_LOGS ? 0 : (int64_t)journal->source_count * MANY_BYTES;
+    aim = aim < journal->options.bytes ? aim : journal->options.bytes;
+    return aim > journal->capacity ? aim : journal->capacity;
 }
 
 void journal_grow(struct journal *journal)

@@ -3,6 +3,7 @@
 
 enum {
     FLUSHES_MAX = 16,  /* that the journal asks for at once, when its space ends */
+    PACED_FLUSHES = 2, /* at the even pace */
     OLD_FLUSHES = 2,   /* because of their age alone */
     TEND_NS = 2500000, /* between two looks */
 };
@@ -145,10 +146,23 @@ void journal_leave(struct journal *journal, struct journal_source *source)
 
 /* ---- having them flushed ----------------------------------------------------------------------------------------- */
 
-/* None while there is space, half of it, or more where the ring can grow; the less is left, the more at once. */
+/* Logs that came in together would all be due together, and acknowledgements would wait behind their flushes. So from a
+ * quarter of the ring on they are flushed one by one, at the pace that gets through all within another half. */
+static uint64_t pace_bytes(const struct journal *journal)
+{
+    return (uint64_t)(journal_aim_bytes(journal) / 2 / journal->source_count);
+}
+
+static bool is_next_due(const struct journal *journal)
+{
+    return journal_used_bytes(journal) > journal_aim_bytes(journal) / 4 &&
+           journal->stats.bytes - journal->paced_bytes >= pace_bytes(journal);
+}
+
+/* When that pace is not kept: the less space is left, the more flushes at once. */
 static int pressure(const struct journal *journal)
 {
-    int64_t limit = journal->ready_bytes < journal->options.bytes ? journal->capacity / 4 * 3 : journal->capacity / 2;
+    int64_t limit = journal->capacity / 4 * 3;
     int64_t over = journal_used_bytes(journal) - limit;
     return over <= 0 ? 0 : 1 + (int)(over * FLUSHES_MAX / (journal->capacity - limit));
 }
@@ -174,6 +188,25 @@ static bool wants_to_be_void(const struct journal *journal)
     return journal->state == JOURNAL_OVER && journal->err != ERR_IO && journal->file != IO_NONE && !journal->is_void;
 }
 
+static bool ask(struct journal *journal, struct journal_source *source)
+{
+    if (source->_asked || !source->wanted(source))
+        return false;
+    source->_asked = true;
+    journal->asked++;
+    return true;
+}
+
+static void flush_next(struct journal *journal)
+{
+    int looked = 0;
+    uint64_t pace = pace_bytes(journal), behind = journal->stats.bytes - journal->paced_bytes - pace;
+    journal->paced_bytes = journal->stats.bytes - (behind < journal->block_bytes ? behind : 0);
+    LIST_EACH(link, &journal->sources)
+    if (++looked > FLUSHES_MAX || ask(journal, CONTAINER_OF(link, struct journal_source, _link)))
+        break;
+}
+
 void journal_tend_soon(struct journal *journal)
 {
     if (wants_to_be_void(journal))
@@ -183,6 +216,8 @@ void journal_tend_soon(struct journal *journal)
         return;
     if (journal_used_bytes(journal) > journal->capacity / 2)
         journal_grow(journal);
+    if (journal->asked < PACED_FLUSHES && is_next_due(journal))
+        flush_next(journal);
     tend_at(journal, pressure(journal) > 0 || old_ns < soon_ns ? soon_ns : old_ns);
 }
 
@@ -194,10 +229,7 @@ static void flush_rest(struct journal *journal)
         struct journal_source *source = CONTAINER_OF(link, struct journal_source, _link);
         if (++looked > FLUSHES_MAX)
             break;
-        if (source->_asked || !source->wanted(source))
-            continue;
-        source->_asked = true;
-        journal->asked++;
+        ask(journal, source);
     }
     if (list_empty(&journal->sources))
         journal_void(journal);
@@ -222,10 +254,7 @@ void journal_tend(struct io_timer *timer)
         bool is_old = journal->options.age_ns > 0 && source->_since_ns <= old_ns;
         if (journal->asked >= (is_old && most < OLD_FLUSHES ? OLD_FLUSHES : most) || ++looked > 2 * FLUSHES_MAX)
             break;
-        if (source->_asked || !source->wanted(source))
-            continue;
-        source->_asked = true;
-        journal->asked++;
+        ask(journal, source);
     }
     journal_tend_soon(journal);
 }

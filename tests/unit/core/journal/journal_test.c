@@ -398,7 +398,7 @@ static void many_logs_get_more_room_before_they_have_to_be_flushed(void **state)
     struct journal_stats before, after;
     open_many(&world, 1, 8 << 20, 100);
     journal_read_stats(world.journal, &before);
-    for (int i = 0; i < 1500; i++) {
+    for (int i = 0; i < 500; i++) { /* a quarter of what it may grow to */
         append(&world, &world.logs[i % world.log_count], 2500);
         journal_hurry(world.journal);
         sim_node_wake(world.node);
@@ -544,6 +544,32 @@ static void its_file_is_made_when_it_is_told_to_and_not_before(void **state)
     }
 }
 
+static void logs_that_came_together_are_flushed_one_by_one(void **state)
+{
+    enum { COUNT = 100, BLOCKS = 6000 }; /* three times around */
+    static struct world world;
+    int64_t seen[COUNT] = {0};
+    int flushes = 0, last = 0;
+    open_many(&world, 1, 8 << 20, COUNT);
+    for (int i = 0; i < BLOCKS; i++) {
+        append(&world, &world.logs[i % COUNT], 2500);
+        journal_hurry(world.journal);
+        sim_node_wake(world.node);
+        sim_run_for(world.sim, 5000000);
+        for (int k = 0; k < COUNT; k++) {
+            if (seen[k] == world.logs[k].flushed)
+                continue;
+            assert_true(i - last >= 5);
+            seen[k] = world.logs[k].flushed;
+            last = i;
+            flushes++;
+        }
+    }
+    assert_in_range(flushes, 3 * COUNT, 7 * COUNT);
+    assert_int_equal(world.refused, 0);
+    close_world(&world, true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -556,6 +582,7 @@ int main(void)
         cmocka_unit_test(a_write_that_fails_ends_it_and_everybody_hears_of_it),
         cmocka_unit_test(one_that_ends_for_want_of_room_is_void_when_all_is_flushed),
         cmocka_unit_test(its_file_is_made_when_it_is_told_to_and_not_before),
+        cmocka_unit_test(logs_that_came_together_are_flushed_one_by_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
