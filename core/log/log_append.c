@@ -4,6 +4,8 @@
 enum {
     ALLOCATE_FROM = 1 << 20,   /* smaller segments grow as they are written */
     ALLOCATE_CHUNK = 16 << 20, /* at most, and never more than half of what is there */
+    /* fallocate may wait for the device, and the shard with it. It pays only where one write brings so much. */
+    ALLOCATE_FOR_BYTES = 96 << 10,
 };
 
 /* A compacted topic's records must come out of the growing segment before they are overdue (KIP-354). */
@@ -191,12 +193,12 @@ static bool preallocate(struct log *log, struct segment *segment)
     return true;
 }
 
-static void allocate_ahead(struct log *log, struct segment *segment)
+static void allocate_ahead(struct log *log, struct segment *segment, size_t bytes)
 {
     if (log->config->preallocate && segment->allocated_pos == 0 && segment->size < log->config->segment_bytes &&
         preallocate(log, segment))
         return;
-    if (segment->size < ALLOCATE_FROM || segment->size < segment->allocated_pos)
+    if (bytes < ALLOCATE_FOR_BYTES || segment->size < ALLOCATE_FROM || segment->size < segment->allocated_pos)
         return;
     int64_t chunk = segment->size / 2 < ALLOCATE_CHUNK ? segment->size / 2 : ALLOCATE_CHUNK;
     segment->allocated_pos = segment->size + chunk;
@@ -246,9 +248,12 @@ static enum err append_run(struct log *log, struct log_piece *pieces, int count,
         return err;
     int64_t written = 0;
     stamp(log, pieces, count, leader_epoch);
-    for (int i = 0; i < count; i++)
+    size_t bytes = 0;
+    for (int i = 0; i < count; i++) {
         slices[i] = slice_of(pieces[i].data, pieces[i].header->size);
-    allocate_ahead(log, segment);
+        bytes += slices[i].length;
+    }
+    allocate_ahead(log, segment, bytes);
     err = io_write_now(log->io, segment->file, slices, count, segment->size, &written);
     if (err != ERR_OK)
         return write_failed(log, err, written > 0);
