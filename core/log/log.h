@@ -197,6 +197,7 @@ bool log_completed_segment(struct log *log);
 void log_commit(struct log *log);
 void log_commit_soon(struct log *log); /* the journal within milliseconds; no flush for its sake */
 void log_await(struct log *log); /* somebody waits for what comes now: better in the journal than flushed later */
+void log_flush_unjournaled(struct log *log);  /* unless it is flushed, or the journal will have it flushed */
 bool log_is_journaled(const struct log *log); /* all of it is flushed or in the journal, if only on its way */
 /* Without another call: a flush or a write of the journal is under way. */
 bool log_becomes_durable(const struct log *log, int64_t offset);

@@ -118,6 +118,12 @@ bool log_is_journaled(const struct log *log)
     return log->journal != NULL && log->journaled_offset == log->end_offset && journal_is_ready(log->journal);
 }
 
+void log_flush_unjournaled(struct log *log)
+{
+    if (log->flushed_offset < log->end_offset && !log_is_journaled(log))
+        log_flush(log);
+}
+
 bool log_becomes_durable(const struct log *log, int64_t offset)
 {
     return log_is_flushing(log) || (log->journal != NULL && offset < log->journaled_offset);

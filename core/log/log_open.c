@@ -283,6 +283,14 @@ static void tell_missing_front(struct log *log, const struct log_options *option
         log->missing_front_offset = start;
 }
 
+/* Recovery has flushed what it found and read it from the device. With its names it is durable, and the journal can go
+ * on from there: no partition has to be flushed before its first acknowledgement. */
+static bool is_recovered_durably(const struct log *log, struct fs *fs, const struct log_options *options)
+{
+    return options->journal != NULL && !options->clean && log->damage_count == 0 &&
+           (options->flushed || fs_sync_directory(fs, log->directory) == ERR_OK);
+}
+
 static enum err open_contents(struct log *log, struct fs *fs, const struct log_options *options)
 {
     ASSERT(options->description.length == 0 || (options->clean && options->observer == NULL));
@@ -315,6 +323,8 @@ static enum err open_contents(struct log *log, struct fs *fs, const struct log_o
     log->described = options->description.length > 0;
     log->completed_offset = options->recovery_point;
     log_journal_open(log, options);
+    if (log->durable_offset < log->end_offset && log->size_bytes > 0 && is_recovered_durably(log, fs, options))
+        log->durable_offset = log->end_offset;
     return ERR_OK;
 }
 

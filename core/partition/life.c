@@ -507,6 +507,7 @@ void life_delete(struct shard_data *data, struct shard_data_apply *apply, struct
 {
     bool removed = life_remove_from_map(data, partition);
     ASSERT(removed);
+    round_forget(partition);
     list_remove(&partition->_in_shard);
     data->removals++;
     log_dirs_leave(data->options.dirs, topic_of(partition), partition->index, partition->topic_id);
@@ -611,6 +612,7 @@ void life_sweep(struct shard_data *data)
         if (log_is_busy(partition->log) || partition->_snapshot_running || partition->_follow != NULL ||
             !list_empty(&partition->_queued))
             continue;
+        round_forget(partition);
         list_remove(&partition->_in_shard);
         log_close(partition->log);
         partition->log = NULL;
@@ -632,6 +634,7 @@ void life_sweep(struct shard_data *data)
 void life_free(struct shard_data *data, struct partition *partition)
 {
     ASSERT(partition->log == NULL && partition->_task == NULL);
+    round_forget(partition);
     list_remove(&partition->_in_shard);
     data->removals++;
     list_remove(&partition->_queue_link);

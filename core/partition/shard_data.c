@@ -348,23 +348,10 @@ static void spare_descriptors(struct shard_data *data)
         log_spare_descriptors(PARTITION_OF(link)->log);
 }
 
-/* The recovery point moves by flushing: what no client waits for is flushed here. */
 static void checkpoint_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, checkpoint_timer);
-    LIST_EACH(link, &data->in_order)
-    {
-        struct partition *partition = PARTITION_OF(link);
-        if (partition->state != PARTITION_ONLINE)
-            continue;
-        if (log_durable_offset(partition->log) < log_end_offset(partition->log))
-            log_flush(partition->log);
-        if (log_dirs_is_exhausted(data->options.dirs, partition->_dir))
-            continue; /* the rest spares a start some work, and what is left is for the metadata */
-        log_checkpoint_index(partition->log);
-        log_save_aborted(partition->log);
-        snapshot_checkpoint(data, partition);
-    }
+    round_begin(data, checkpoint_ms(data->options.config));
     shard_data_report(data, NULL);
     start_timer(data, timer, checkpoint_ms(data->options.config));
 }
@@ -524,7 +511,7 @@ void shard_data_close(struct shard_data *data)
     struct io_timer *const timers[] = {&data->retention_timer, &data->checkpoint_timer, &data->producer_timer,
                                        &data->tick_timer,      &data->deleting_timer,   &data->stop_timer,
                                        &data->flush_timer,     &data->cleaner.timer,    &data->watermark_timer,
-                                       &data->missing_timer};
+                                       &data->missing_timer,   &data->round_timer};
     for (size_t i = 0; i < COUNT_OF(timers); i++)
         io_timer_stop(data->io, timers[i]);
     io_hook_stop(&data->append_hook);

@@ -39,6 +39,9 @@ struct shard_data {
     struct cleaner cleaner;
     struct list unflushed, hasty, flushing; /* partitions with bytes that are not durable (flush.c) */
     int flushing_count;
+    struct list *round_next; /* of in_order: whom the checkpoint comes to next (round.c) */
+    struct io_timer round_timer;
+    int64_t round_pause_ns;
     struct list unlooked; /* partitions whose logs may have holes (missing.c) */
     struct log_holes holes;
     struct list queued; /* partitions with appends of this turn */
@@ -173,6 +176,9 @@ void snapshot_trim(struct partition *partition, int64_t most, struct snapshot_tr
 enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset) MUST_CHECK;
 /* shard_data.c */
 void shard_data_watermark_moved(struct shard_data *data);
+/* round.c: what a checkpoint writes down of each partition, spread over its interval. */
+void round_begin(struct shard_data *data, int64_t interval_ms);
+void round_forget(struct partition *partition); /* before it leaves in_order */
 /* flush.c: what nobody waits for becomes durable by time, bytes and messages. */
 void partition_flush_later(struct partition *partition, uint64_t bytes); /* so many were appended */
 void partition_flush_configured(struct partition *partition);            /* when, may have changed */

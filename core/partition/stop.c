@@ -161,6 +161,7 @@ void shard_data_stop(struct shard_data *data, struct shard_data_stop *stop)
     data->stop = stop;
     io_timer_stop(data->io, &data->retention_timer);
     io_timer_stop(data->io, &data->checkpoint_timer);
+    io_timer_stop(data->io, &data->round_timer);
     io_timer_stop(data->io, &data->producer_timer);
     io_timer_stop(data->io, &data->tick_timer);
     io_timer_stop(data->io, &data->deleting_timer);

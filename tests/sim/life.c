@@ -248,7 +248,7 @@ void world_give_back(struct world *world)
 /* A journal that finds no room to be replayed keeps its directory offline until the next start. */
 static bool waits_for_replay(const struct world *world)
 {
-    if (!world->started_on_full_disk || world->host.state != HOST_READY)
+    if (!world->started_on_full_disk || (world->host.state != HOST_READY && world->host.state != HOST_STARTING))
         return false;
     for (int i = 0; i < log_dirs_count(world->host.broker->dirs); i++)
         if (log_dirs_is_offline(world->host.broker->dirs, i))

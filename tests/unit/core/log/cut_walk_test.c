@@ -276,6 +276,32 @@ static void a_log_that_is_made_anew_has_nothing_of_the_one_before(void **state)
     sim_close(sim);
 }
 
+static void a_recovered_log_goes_on_in_the_journal_without_a_flush(void **state)
+{
+    struct journal *journal;
+    const struct journal_options options = {.directory = "/", .directory_id = directory_id, .bytes = 1 << 20};
+    room_open(3);
+    struct log *log = open_on(node, 0, NULL);
+    int64_t end = fill(log, 1, 5);
+    settle_log(node, log);
+    log_close(log); /* as a kill leaves it */
+    assert_int_equal(journal_open(io, &options, &journal), ERR_OK);
+    while (!journal_is_ready(journal))
+        step(node);
+    log = open_on(node, 0, journal);
+    assert_int_equal(log_durable_offset(log), end);
+    assert_int_equal(log_recovery_point(log), 0); /* its epochs are not written down */
+    append(log, 1, 1);
+    assert_true(log_is_journaled(log));
+    flush(node, log);
+    settle_log(node, log);
+    log_close(log);
+    while (journal_is_busy(journal))
+        step(node);
+    journal_close(journal);
+    sim_close(sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +309,7 @@ int main(void)
         cmocka_unit_test(the_journal_does_not_bring_back_what_was_cut),
         cmocka_unit_test(nothing_is_durable_before_what_lies_in_front_of_it),
         cmocka_unit_test(a_log_that_is_made_anew_has_nothing_of_the_one_before),
+        cmocka_unit_test(a_recovered_log_goes_on_in_the_journal_without_a_flush),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,61 @@
+/* Goal: a checkpoint comes to every partition that has grown, to few at a time, and outlives those that go meanwhile.
+ * */
+#include "core/partition/shard_data_internal.h"
+#include "tests/unit/core/partition/fixture.h"
+
+enum { COUNT = 40, INTERVAL_MS = 100 };
+
+static void begin_with_grown_partitions(void)
+{
+    static struct image_partition many[COUNT];
+    apply(&empty);
+    for (int i = 0; i < COUNT; i++)
+        many[i] = partitions[0];
+    topic.id.bytes[0]++;
+    topic.partitions = many;
+    topic.partition_count = COUNT;
+    apply(&image);
+    for (int i = 0; i < COUNT; i++) {
+        struct sent sent;
+        send_batch_to(shard_data_find(data, topic.id, i), &sent, 1, -1, -1, 1);
+        await(&sent);
+    }
+    round_begin(data, INTERVAL_MS);
+}
+
+static int count_visited(void)
+{
+    int count = 0;
+    for (int i = 0; i < COUNT; i++) {
+        const struct partition *partition = shard_data_find(data, topic.id, i);
+        count += partition->_snapshot_running || partition->_snapshot_offset == 1;
+    }
+    return count;
+}
+
+static void all_are_visited_but_not_together(void **state)
+{
+    begin_with_grown_partitions();
+    assert_in_range(count_visited(), 1, COUNT / 2);
+    while (io_timer_running(&data->round_timer) || data->jobs > 0)
+        machine_turn(machine, true);
+    assert_int_equal(count_visited(), COUNT);
+    round_begin(data, INTERVAL_MS); /* at rest nobody is woken for it */
+    assert_false(io_timer_running(&data->round_timer));
+}
+
+static void partitions_may_go_before_their_turn(void **state)
+{
+    begin_with_grown_partitions();
+    apply(&empty);
+    assert_ptr_equal(data->round_next, &data->in_order);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(all_are_visited_but_not_together, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(partitions_may_go_before_their_turn, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
