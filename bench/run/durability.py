@@ -1,11 +1,13 @@
 """Lines for both levels of durability: acknowledged by the page cache (os), or when it is on the device (flushed)."""
 from __future__ import annotations
 
+import itertools
 import json
+import signal
 import subprocess
 from typing import Any
 
-from servers import LIMIT, Cores
+from servers import LIMIT, RINGMAIN, Cores, Ringmain, remove
 
 RATE = 50e6
 LEVELS = ("os", "flushed")
@@ -39,20 +41,32 @@ def small(bench: Any, found: Any, number: int) -> None:
         found.add(number, "durable-small-due", name, numbers.get("due_p99_us", numbers["p99_us"]))
 
 
+def steady(bench: Any, found: Any, _: int) -> None:
+    """Few and many partitions at one rate, for each level. Each number has a broker of its own, whose journal has come
+    around before anything counts: from then on segments are flushed beside the load."""
+    many, lap_seconds = (100, 0.5) if bench.options.smoke else (5000, 16.0)
+    for name, count, warm_up in (("few", 16, 1.0), ("many", many, lap_seconds)):
+        paced = ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384, "--record-bytes", 100, "--acks", "all",
+                 "--rate", int(RATE / 16384), "--partitions", count, "--topic", "steady"]
+        broker = Ringmain(bench.cores, f"{bench.directory}/steady")
+        try:
+            broker.start()
+            bench.run(broker, "produce", paced, warm_up, 0)
+            for number, level in itertools.product(range(bench.options.rounds), LEVELS):
+                subprocess.run([RINGMAIN, "config", "alter", "topic", "steady", "--set", f"ringmain.durability={level}",
+                                "--bootstrap", broker.address], stdout=subprocess.DEVNULL, check=True)
+                report = bench.run(broker, "produce", paced)
+                found.add(number, f"{level}-{name}-p99", "ringmain", latency(report)["p99_us"])
+                found.add(number, f"{level}-{name}-cpu", "ringmain", 1e9 / report["groups"][0]["bytes_per_cpu_s"])
+        finally:
+            broker.stop(signal.SIGKILL)
+            remove(broker.directory)
+
+
 def levels(bench: Any, found: Any, number: int) -> None:
-    """Few and many partitions at one rate, and as much as goes, for each level; of Ringmain alone."""
-    many = 100 if bench.options.smoke else 5000
+    """As much as goes, for each level; of Ringmain alone."""
     for level in LEVELS:
         config = ["--config", f"ringmain.durability={level}", "--acks", "all"]
-        paced = ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384, "--record-bytes", 100, "--rate",
-                 int(RATE / 16384)] + config
-        for name, count in (("few", 16), ("many", many)):
-            topic = ["--partitions", count, "--topic", f"{level}-{count}"]
-            if number == 0:  # made, and written to once
-                bench.run(bench.ringmain, "produce", paced + topic, 1.0, 0)
-            report = bench.run(bench.ringmain, "produce", paced + topic)
-            found.add(number, f"{level}-{name}-p99", "ringmain", latency(report)["p99_us"])
-            found.add(number, f"{level}-{name}-cpu", "ringmain", 1e9 / report["groups"][0]["bytes_per_cpu_s"])
         report = bench.run(bench.ringmain, "produce", ["--connections", 8, "--in-flight", 5, "--batch-bytes", 262144,
                                                        "--record-bytes", 1024, "--partitions", 4, "--topic",
                                                        bench.topic(f"{level}-full"), "--delete"] + config)
@@ -62,7 +76,7 @@ def levels(bench: Any, found: Any, number: int) -> None:
     found.add(number, "flushed-full-rate", "limit", (1 << 20) / written["p50_us"])
 
 
-LINES = {"durable-small": small, "levels": levels}
+LINES = {"durable-small": small, "steady": steady, "levels": levels}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 Goal = tuple[str, float] | None

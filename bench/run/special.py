@@ -159,7 +159,7 @@ LINES = {"open": open_loop, "durable": durable, "partitions": partitions, "tail"
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
          "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"curves": 80, "restart": 60, "replicated": 120}
+LAST = {"steady": 50, "curves": 80, "restart": 60, "replicated": 120}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {

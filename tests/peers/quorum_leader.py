@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import socket
 import subprocess
 import time
-from pathlib import Path
 
 import wire
 from logs import METADATA, log_of
-from nodes import JAVA, Node
+from nodes import JAVA
 from quorum import PATIENT, QUIET, SNAPSHOTS, about_log, change, describe, epoch, fetch, in_step, leads, led_by, play
 from quorum_follower import load_snapshot_twice
 from stage import Stage, beside, same, test, until, within
@@ -116,12 +114,6 @@ def q30_q31_apache_loads_our_snapshot(stage: Stage) -> None:
     stage.create("after", replicas=1)
 
 
-def cpu_seconds(node: Node) -> float:
-    assert node.process is not None
-    fields = Path(f"/proc/{node.process.pid}/stat").read_text().split()
-    return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
-
-
 @test
 def q41_peers_that_ask_without_pause_cost_little(stage: Stage) -> None:
     """Apache's broker, and beside it the test, up to a thousand times a second on one connection."""
@@ -130,14 +122,14 @@ def q41_peers_that_ask_without_pause_cost_little(stage: Stage) -> None:
     node.start()
     broker.launch()
     until(lambda: stage.control.seen("Fetch", broker.id))
-    began, used = time.monotonic(), cpu_seconds(node)
+    began, used = time.monotonic(), node.cpu_seconds()
     frame = wire.pack("Fetch", "Request", 18, 1, about_log(CurrentLeaderEpoch=0, LastFetchedEpoch=0, MaxWaitMs=500))
     with socket.create_connection((node.host, node.controller_port)) as connection:
         while time.monotonic() < began + 60:
             wire.send(connection, frame)
             wire.receive(connection)
             time.sleep(0.001)
-    within((cpu_seconds(node) - used) / 60, 0, 0.05)
+    within((node.cpu_seconds() - used) / 60, 0, 0.05)
     same(stage.control.seen("ApiVersions", broker.id, began), [])  # with which each connection begins
     broker.kill()
 

@@ -1,0 +1,56 @@
+"""Three nodes with many partitions of three replicas: what they cost at rest, and how long a node is missed.
+usage: many.py BINARY [PARTITIONS]"""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable
+from typing import Any
+
+from nodes import Cluster, Node, Plan, wait_for
+
+REST_SECONDS = 20
+
+
+def wait_for_all(cluster: Cluster, is_so: Callable[[dict[str, Any]], bool]) -> None:
+    def look() -> bool:
+        answer = cluster.ask("topic", "describe", "many")
+        return bool(answer) and all(map(is_so, answer[0]["partitions"]))
+
+    if not wait_for(look, 120):
+        raise RuntimeError("not all partitions have come right in two minutes")
+
+
+def kill_and_start(cluster: Cluster, node: Node) -> None:
+    role = "the active controller" if node is cluster.active_controller() else "a node"
+    led = [i for i, part in enumerate(cluster.ask("topic", "describe", "many")[0]["partitions"]) if part["leader"] == node.id]
+    began = time.monotonic()
+    node.kill()
+    wait_for_all(cluster, lambda part: part["leader"] not in (-1, node.id))
+    moved = time.monotonic() - began
+    cluster.run("produce", "many", "--partition", str(max(led, default=0)), "--acks", "all", text="x\n").check_returncode()
+    print(f"{role} with {len(led)} leaders killed: all led after {moved:.2f} s, written to after {time.monotonic() - began:.2f} s")
+    began = time.monotonic()
+    node.start()
+    served = time.monotonic() - began
+    wait_for_all(cluster, lambda part: len(part["isr"]) == 3)
+    print(f"    started: serves after {served:.2f} s, in sync after {time.monotonic() - began:.2f} s", flush=True)
+
+
+def main() -> None:
+    with Cluster(sys.argv[1], Plan.read("Rbc,Rbc,Rbc")) as cluster:
+        cluster.start()
+        cluster.create("many", partitions=int(sys.argv[2]) if len(sys.argv) > 2 else 10000)
+        wait_for_all(cluster, lambda part: len(part["isr"]) == 3)
+        time.sleep(REST_SECONDS)
+        before = sum(node.cpu_seconds() for node in cluster.nodes)
+        time.sleep(REST_SECONDS)
+        print(f"at rest: {(sum(node.cpu_seconds() for node in cluster.nodes) - before) / REST_SECONDS:.3f} cores for all three")
+        for is_active in (False, True):
+            kill_and_start(cluster, next(n for n in cluster.nodes if (n is cluster.active_controller()) == is_active))
+            time.sleep(5)
+
+
+if __name__ == "__main__":
+    main()
