@@ -117,6 +117,15 @@ static enum err replay_one(struct quorum *quorum, struct reader *reader, struct 
     return quorum_tell_batch(quorum, header, reader->data, arena, place, why);
 }
 
+/* No CRC covers a batch's epoch, and elections go by it. It never falls; a new one begins with a control batch, or is
+ * the very next, as at each start of a node that was alone. */
+static bool has_wrong_epoch(const struct batch_header *header, const struct replay_place *place)
+{
+    int64_t step = (int64_t)header->leader_epoch - place->epoch;
+    return !place->needs_footer && place->bytes > 0 &&
+           (step < 0 || (step > 1 && (header->attributes & BATCH_CONTROL) == 0));
+}
+
 static enum err replay_batches(struct quorum *quorum, struct reader *reader, struct replay_place *place, char why[512])
 {
     struct arena arena;
@@ -129,6 +138,12 @@ static enum err replay_batches(struct quorum *quorum, struct reader *reader, str
             batch_last_offset(&reader->header) >= place->from) {
             snprintf(why, 512, "offsets %lld to %lld are missing", (long long)place->last + 1,
                      (long long)reader->header.base_offset - 1);
+            err = ERR_CORRUPT;
+            break;
+        }
+        if (quorum_may_mend(&quorum->options) && has_wrong_epoch(&reader->header, place)) {
+            snprintf(why, 512, "the batch at offset %lld is of epoch %d, behind one of %d",
+                     (long long)reader->header.base_offset, reader->header.leader_epoch, place->epoch);
             err = ERR_CORRUPT;
             break;
         }

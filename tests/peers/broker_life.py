@@ -101,7 +101,7 @@ def b09_change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
     *controllers, leader, follower = stage.cast("Ac,Ac,Ac,Rb,Rb")
     stage.up()
     topic = Topic(stage, leader)
-    stage.control.before["AlterPartition"] = gate = Gate(lambda e: not gate.held)
+    stage.control.before["AlterPartition"] = gate = Gate(lambda e: len(stage.control.seen(e.api)) == 1)
     topic.reassign(leader, leader, follower)
     until(lambda: gate.held)
     began = time.monotonic()

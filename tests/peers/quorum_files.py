@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import subprocess
 import time
 
 from logs import KRAFT_VERSION, LEADER_CHANGE, METADATA, VOTERS, log_of, snapshots
 from nodes import Node
-from quorum import QUIET, SNAPSHOTS, change, epoch, fetch, leads, led_by, make_snapshot, members, play, vote
+from quorum import QUIET, SNAPSHOTS, change, epoch, fetch, in_step, leads, led_by, make_snapshot, members, play, vote
 from stage import Stage, id_text, same, test, until
 from wire import Fields
 
@@ -79,6 +80,28 @@ def q04_torn_end_is_cut_and_rot_is_not(stage: Stage) -> None:
     path.write_bytes(whole[:-7])
     led_by(stage, node)
     same([batch for batch in log_of(node) if batch.epoch == log[-1].epoch], log[:-1])
+
+
+@test
+def q04_voter_with_rot_has_no_vote_until_it_has_fetched_anew(stage: Stage) -> None:
+    leader, ours, other = stage.cast("Ac,Rc,Rc", QUIET)
+    led_by(stage, leader, ours, other)
+    path = ours.data / f"{METADATA}-0/{0:020}.log"
+    for batch, byte in ((-2, 70), (-2, 15), (-1, 14)):  # of a record; of the epoch, which the CRC does not cover
+        assert change(leader) and change(leader)
+        in_step(leader, ours)
+        ours.kill()
+        rotten = bytearray(path.read_bytes())
+        rotten[sum(len(each.data) for each in log_of(ours)[:batch]) + byte] ^= 1
+        path.write_bytes(rotten)
+        stage.control.cut = {ours.id}
+        ours.launch()
+        now = epoch(leader)
+        told = until(functools.partial(vote, ours, other.id, now, PreVote=True, LastOffsetEpoch=now))
+        same((told["ErrorCode"], told["VoteGranted"]), (0, False))
+        stage.control.cut = set()
+        in_step(leader, ours)
+        until(lambda: not path.with_name("damaged").exists())
 
 
 def stored_state(version: int, leader: int, voted: int) -> Fields:

@@ -86,7 +86,7 @@ class Codec:
         return bool(ends) and ends[0] <= self.version and (versions.endswith("+") or self.version <= ends[-1])
 
     def _members(self, field: Fields, kind: str) -> list[Fields]:
-        return [m for m in field.get("fields", self.common.get(kind)) if self._has(m.get("versions", "0+"))]
+        return [m for m in field.get("fields", self.common.get(kind, [])) if self._has(m.get("versions", "0+"))]
 
     def _may_be_null(self, field: Fields, kind: str) -> bool:
         return kind == field["type"] and self._has(field.get("nullableVersions", "none"))
