@@ -262,4 +262,7 @@ const char *config_effective(const struct config_layers *layers, const struct co
 /* docs/configuration.md, as generated from the tables; NULL when the arena is full. */
 const char *config_document(struct arena *arena);
 
+/* host:port, [v6]:port, :port. NULL, or what is wrong with it. */
+const char *config_parse_address(struct slice text, struct slice *host, uint16_t *port);
+
 #endif

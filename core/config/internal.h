@@ -43,8 +43,6 @@ size_t config_mark_length(struct slice text);        /* of the byte-order mark t
 const char *config_wide_encoding(struct slice text); /* UTF-16 or UTF-32, when the text is in one; else NULL */
 size_t config_put_utf8(char *out, uint32_t c);       /* returns 1 to 3 bytes */
 
-/* host:port, [v6]:port, :port. NULL, or what is wrong with it. */
-const char *config_parse_address(struct slice text, struct slice *host, uint16_t *port);
 
 /* Roles, voters and bootstrap servers of a configuration whose plain fields are filled in; then, with its listeners,
  * whether they fit together. */

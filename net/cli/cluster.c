@@ -1,11 +1,21 @@
-/* ringmain cluster describe|drain|rebalance|cancel|remove */
+/* ringmain cluster describe|add|drain|rebalance|cancel|remove, and the words for voters */
 #include "core/wire/error.h"
 #include "net/cli/cluster_move.h"
+#include "net/cli/cluster_voters.h"
 #include "net/cli/spread.h"
 
 #include <stdlib.h>
 
+enum deed { DESCRIBE, REBALANCE, CANCEL, ADD, DRAIN, REMOVE, VOTERS, UPGRADE_VOTERS, ADD_VOTER, REMOVE_VOTER, DEEDS };
+
+static const struct {
+    const char *word;
+    int argument_count;
+} deeds[DEEDS] = {{"describe", 0}, {"rebalance", 0}, {"cancel", 0}, {"add", 1}, {"drain", 1}, {"remove", 1}, {"voters", 0}, {"upgrade-voters", 0}, {"add-voter", 2}, {"remove-voter", 1}};
+
 struct cluster_options {
+    enum deed deed;
+    int32_t node; /* that the deed names; -1: none */
     const char *throttle, *at_once;
     bool execute;
 };
@@ -149,7 +159,7 @@ static bool same_rack(struct slice a, struct slice b)
 }
 
 /* The view in places instead of ids. */
-static bool draw(struct cluster_view *view, int32_t leaving, struct spread *spread)
+static bool draw(struct cluster_view *view, const struct cluster_options *options, struct spread *spread)
 {
     struct arena *arena = &view->cli->arena;
     spread->broker_count = view->broker_count;
@@ -164,7 +174,7 @@ static bool draw(struct cluster_view *view, int32_t leaving, struct spread *spre
         while (rack < i && !same_rack(view->brokers[rack].rack, broker->rack))
             rack++;
         spread->brokers[i] = (struct spread_broker){
-            .id = broker->id, .rack = rack, .is_usable = broker->state == CLUSTER_UP && broker->id != leaving};
+            .id = broker->id, .rack = rack, .is_usable = broker->state == CLUSTER_UP && (options->deed != DRAIN || broker->id != options->node), .only_gives = options->deed == ADD && broker->id != options->node};
     }
     for (int32_t i = 0; i < view->partition_count; i++) {
         const struct cluster_partition *from = &view->partitions[i];
@@ -259,19 +269,18 @@ static int carry_out_plan(struct cluster_moves *list, const struct cluster_optio
     return CLI_OK;
 }
 
-/* leaving: the broker to empty, -1: all are to have the same. */
-static int plan(struct cluster_view *view, int32_t leaving, const struct cluster_options *options)
+static int plan(struct cluster_view *view, const struct cluster_options *options)
 {
     struct spread spread = {0};
     struct cluster_moves list = {.view = view};
-    if (!draw(view, leaving, &spread))
+    if (!draw(view, options, &spread))
         return CLI_FAILED;
     struct spread_broker *before =
         arena_copy(&view->cli->arena, spread.brokers, ((size_t)spread.broker_count + 1) * sizeof *before);
     if (before == NULL)
         return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
-    int32_t stuck = leaving < 0 ? 0 : spread_drain(&spread);
-    if (leaving < 0)
+    int32_t stuck = options->deed == DRAIN ? spread_drain(&spread) : 0;
+    if (options->deed != DRAIN)
         spread_even(&spread);
     if (!list_moves(view, &spread, &list))
         return CLI_FAILED;
@@ -326,64 +335,85 @@ static int cancel(struct cluster_view *view)
     return CLI_OK;
 }
 
-static int run(struct cli *cli, const struct cluster_options *options)
+static int run_on_voters(struct cli *cli, const struct cluster_options *options)
 {
-    const char *word = cli->words[0];
     struct cluster_view view;
-    int64_t id = -1;
-    if (cli->word_count == 2 && !cli_number_in(word, cli->words[1], 0, INT32_MAX, &id))
-        return CLI_USAGE;
+    if (!cluster_look_at_quorum(&view, cli))
+        return CLI_FAILED;
+    if (options->deed == ADD_VOTER)
+        return cluster_add_voter(&view, options->node, cli->words[2]);
+    if (options->deed == REMOVE_VOTER)
+        return cluster_remove_voter(&view, options->node);
+    return options->deed == VOTERS ? cluster_show_voters(&view) : cluster_upgrade_voters(&view);
+}
+
+static int run_on_brokers(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
     if (!cluster_look(&view, cli))
         return CLI_FAILED;
-    if (id >= 0 && cluster_find_broker(&view, (int32_t)id) == NULL) {
-        fprintf(stderr, "ringmain: there is no broker %lld\n", (long long)id);
+    const struct cluster_broker *broker = cluster_find_broker(&view, options->node);
+    if (options->deed == ADD && (broker == NULL || broker->state != CLUSTER_UP)) {
+        fprintf(stderr, "ringmain: broker %d is not up: `ringmain start --join HOST:PORT` starts a new one\n", options->node);
         return CLI_FAILED;
     }
-    if (strcmp(word, "describe") == 0) {
+    if (options->node >= 0 && broker == NULL) {
+        fprintf(stderr, "ringmain: there is no broker %d\n", options->node);
+        return CLI_FAILED;
+    }
+    if (options->deed == DESCRIBE) {
         if (cli->json)
             print_json(&view);
         else
             print_table(&view);
         return view.is_whole ? CLI_OK : CLI_FAILED;
     }
-    if (strcmp(word, "cancel") == 0)
+    if (options->deed == CANCEL)
         return cancel(&view);
-    if (strcmp(word, "remove") == 0)
-        return remove_broker(&view, (int32_t)id);
+    if (options->deed == REMOVE)
+        return remove_broker(&view, options->node);
     if (!view.is_whole) /* a plan without sizes would fill the wrong disks */
         return CLI_FAILED;
-    return plan(&view, (int32_t)id, options);
+    return plan(&view, options);
 }
 
 int cluster_command(int argc, char **argv)
 {
     struct cluster_options chosen = {0};
     const struct cli_option options[] = {
-        {"--execute", NULL, "carry the plan out (drain, rebalance); else it is only shown", .flag = &chosen.execute},
+        {"--execute", NULL, "carry the plan out (add, drain, rebalance); else it is only shown", .flag = &chosen.execute},
         {"--throttle", "MB", "megabytes a second that each broker copies at most", .texts = &chosen.throttle},
         {"--at-once", "N", "partitions that move at the same time (10)", .texts = &chosen.at_once},
     };
     struct cli cli = {.usage = "ringmain cluster describe|rebalance|cancel [OPTION]...\n"
-                               "       ringmain cluster drain|remove BROKER [OPTION]...",
+                               "       ringmain cluster add|drain|remove BROKER [OPTION]...\n"
+"       ringmain cluster voters|upgrade-voters [OPTION]...\n"
+"       ringmain cluster add-voter NODE HOST:PORT [OPTION]...\n"
+"       ringmain cluster remove-voter NODE [OPTION]...\n\n"
+"add moves its share of the replicas to a new broker, drain all of them away.\n"
+"upgrade-voters makes static voters dynamic, for good: then they can be changed.",
                       .examples = "  ringmain cluster describe --bootstrap broker1:9092 --json\n"
                                   "  ringmain cluster drain 3\n"
                                   "  ringmain cluster drain 3 --execute\n"
-                                  "  ringmain cluster rebalance --execute --throttle 50\n",
+                                  "  ringmain cluster rebalance --execute --throttle 50\n"
+"  ringmain cluster voters\n",
                       .options = options,
                       .option_count = COUNT_OF(options),
                       .catch_signals = true};
-    static const char *const words[] = {"describe", "rebalance", "cancel", "drain", "remove"};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    size_t word = 0;
-    while (word < COUNT_OF(words) && (cli.word_count == 0 || strcmp(cli.words[0], words[word]) != 0))
-        word++;
-    if (word == COUNT_OF(words) || cli.word_count != (word < 3 ? 1 : 2))
+    while (chosen.deed < DEEDS && (cli.word_count == 0 || strcmp(cli.words[0], deeds[chosen.deed].word) != 0))
+        chosen.deed++;
+    if (chosen.deed == DEEDS || cli.word_count != 1 + deeds[chosen.deed].argument_count)
         return cli_misused(&cli);
+    int64_t node = -1;
+    if (cli.word_count > 1 && !cli_number_in(cli.words[0], cli.words[1], 0, INT32_MAX, &node))
+        return CLI_USAGE;
+    chosen.node = (int32_t)node;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    code = run(&cli, &chosen);
+    code = chosen.deed >= VOTERS ? run_on_voters(&cli, &chosen) : run_on_brokers(&cli, &chosen);
     cli_disconnect(&cli);
     return code;
 }

@@ -236,10 +236,17 @@ static bool ask_quorum(struct cluster_view *view)
         return cli_out_of_memory();
     for (int32_t i = 0; i < from->current_voters.count; i++)
         voters[i] = from->current_voters.items[i].replica_id;
+    view->quorum = response;
     view->quorum_leader = from->leader_id;
     view->quorum_epoch = from->leader_epoch;
     view->voters = (struct cluster_ids){voters, from->current_voters.count};
     return true;
+}
+
+bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli)
+{
+    *view = (struct cluster_view){.cli = cli};
+    return ask_brokers(view) && ask_quorum(view);
 }
 
 bool cluster_look(struct cluster_view *view, struct cli *cli)

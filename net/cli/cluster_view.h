@@ -42,11 +42,14 @@ struct cluster_view {
     int32_t partition_count;
     int32_t quorum_leader, quorum_epoch; /* -1: not told */
     struct cluster_ids voters;
-    bool is_whole; /* every broker that is up has told its sizes */
+    struct describe_quorum_response quorum; /* of one partition, if there is a leader */
+    bool is_whole;                          /* every broker that is up has told its sizes */
 };
 
 /* False: said why. A broker that is up and does not answer is said as well, and the view is not whole. */
 bool cluster_look(struct cluster_view *view, struct cli *cli);
+/* Without partitions and sizes: one broker is asked. */
+bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli);
 /* Only what moves: adding and removing of all partitions. */
 bool cluster_look_at_moves(struct cluster_view *view);
 struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int32_t id); /* NULL: none */

@@ -126,7 +126,7 @@ static bool move_one(struct spread *spread, int64_t least_gap)
         for (int32_t to = 0; to < spread->broker_count; to++) {
             const struct spread_broker *full = &spread->brokers[from], *empty = &spread->brokers[to];
             int32_t place = 0;
-            if (!full->is_usable || !empty->is_usable || full->load - empty->load <= widest)
+            if (!full->is_usable || !empty->is_usable || empty->only_gives || full->load - empty->load <= widest)
                 continue;
             struct spread_partition *partition = best_to_move(spread, from, to, &place);
             if (partition == NULL)

@@ -17,6 +17,7 @@ struct spread_broker {
     int32_t id;
     int32_t rack;            /* equal numbers: the same rack */
     bool is_usable;          /* alive, and not to be emptied */
+    bool only_gives;         /* spread_even moves no replica to it */
     int64_t load;            /* by `wanted` */
     int32_t replicas, first; /* how many; of how many partitions it is the preferred leader */
 };

@@ -106,6 +106,29 @@ static void show_head(const struct top_pair *pair)
            100 * top_value(now, "ringmain_loop_idle_fraction"));
 }
 
+/* Of the partitions that this node leads or follows. A cluster of one has none of it. */
+static void show_replication(const struct top_pair *pair)
+{
+    const struct top_sample *now = pair->now;
+    double up = top_value(now, "ringmain_active_brokers"), fenced = top_value(now, "ringmain_fenced_brokers");
+    double lag = 0;
+    if (up + fenced < 2)
+        return;
+    for (size_t i = 0; i < now->count; i++)
+        if (top_is_named(now->lines[i].key, "ringmain_replica_lag_records") && now->lines[i].value > lag)
+            lag = now->lines[i].value;
+    printf("brokers %.0f, fenced %.0f  controller %.0f, epoch %.0f\n", up, fenced,
+           top_value(now, "ringmain_quorum_leader"), top_value(now, "ringmain_quorum_epoch"));
+    printf("leads %.0f, under-replicated %.0f, below min ISR %.0f  ISR changes -%.0f +%.0f\n",
+           sum_value(now, "ringmain_leader_partitions"), sum_value(now, "ringmain_under_replicated_partitions"),
+           sum_value(now, "ringmain_under_min_isr_partitions"), sum_growth(pair, "ringmain_isr_shrinks_total"),
+           sum_growth(pair, "ringmain_isr_expands_total"));
+    printf("replication in %s, out %s  behind by at most %s\n\n",
+           amount(rate(pair, sum_growth(pair, "ringmain_replication_received_bytes_total")), "B/s").text,
+           amount(rate(pair, sum_growth(pair, "ringmain_replication_sent_bytes_total")), "B/s").text,
+           amount(lag, "records").text);
+}
+
 static void show_shard(const struct top_pair *pair, struct slice shard)
 {
     char labels[64];
@@ -282,6 +305,7 @@ static bool show(struct top *top, bool live)
     if (live)
         printf("\033[H\033[2J"); /* home, clear */
     show_head(&top->pair);
+    show_replication(&top->pair);
     show_shards(&top->pair);
     show_requests(&top->pair);
     if (top->hottest > 0)

@@ -157,9 +157,10 @@ static enum err choose_all(struct together *together, const struct host *hosts, 
     const char *client = own->is_address ? address_of(arena, own, own->port) : arena_printf(arena, ":%u", own->port);
     const char *controller =
         own->is_address ? address_of(arena, own, own->port + 1) : arena_printf(arena, ":%u", own->port + 1u);
-    const char *told = address_of(arena, own, own->port);
+    const char *told = address_of(arena, own, own->port), *told_voters = address_of(arena, own, own->port + 1);
     char *id = arena_alloc(arena, UUID_TEXT_SIZE);
-    if (voters == NULL || all == NULL || client == NULL || controller == NULL || told == NULL || id == NULL)
+    if (voters == NULL || all == NULL || client == NULL || controller == NULL || told == NULL || told_voters == NULL ||
+        id == NULL)
         return ERR_NO_MEMORY;
     uuid_format(uuid_from_random(hash_bytes(all, strlen(all), 1), hash_bytes(all, strlen(all), 2)), id);
     together->cluster_id = id;
@@ -169,10 +170,11 @@ static enum err choose_all(struct together *together, const struct host *hosts, 
         {"process.roles", "broker,controller"},
         {"node.id", arena_printf(arena, "%d", self)},
         {"controller.quorum.voters", voters},
+        {"controller.quorum.auto.join.enable", "true"}, /* counts once the voters are dynamic */
         {"controller.listener.names", "CONTROLLER"},
         {"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"},
         {"listeners", arena_printf(arena, "PLAINTEXT://%s,CONTROLLER://%s", client, controller)},
-        {"advertised.listeners", arena_printf(arena, "PLAINTEXT://%s", told)},
+        {"advertised.listeners", arena_printf(arena, "PLAINTEXT://%s,CONTROLLER://%s", told, told_voters)},
         {"default.replication.factor", count >= 3   ? "3"
                                        : count == 2 ? "2"
                                                     : "1"},

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -11,7 +12,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from nodes import end_with_parent, wait_for
+from nodes import TOP, end_with_parent, wait_for
 
 NET = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
 HOSTS = ",".join(f"{NET}.{i}" for i in (1, 2, 3))
@@ -26,7 +27,7 @@ class Page:
 
     def start(self, number: int, *words: str) -> None:
         """On the machine with this number; what tells nodes of one machine apart is added."""
-        extra = [f"log.dirs={self.folder}/{number}", "ringmain.metrics.port=0", "ringmain.shards=1", "ringmain.pin.threads=false"]
+        extra = [f"log.dirs={self.folder}/{number}", f"ringmain.metrics.host={NET}.{number}", "ringmain.shards=1", "ringmain.pin.threads=false"]
         if "--join" in words:
             extra.append(f"listeners=PLAINTEXT://{NET}.{number}:9092")
         else:
@@ -63,6 +64,16 @@ class Page:
     def replicas_of(self, broker: int) -> int:
         return next((b["replicas"] for b in self.state()["brokers"] if b["id"] == broker), -1)
 
+    def voters(self) -> dict[int, str]:
+        """Directories of those that are up."""
+        said = self.run("cluster", "voters", "--json", "--timeout", "3000").stdout
+        nodes = json.loads(said)["nodes"] if said else []
+        return {n["id"]: n["directory_id"] for n in nodes if n["role"] != "observer" and n["state"] == "up"}
+
+    def refuses(self, command: str, why: str) -> None:
+        done = self.run("cluster", *command.split())
+        self.check(f"{command} is refused", done.returncode != 0 and why in done.stderr, done)
+
     def end(self) -> None:
         for process in self.processes.values():
             process.terminate()
@@ -85,11 +96,12 @@ def three_machines(page: Page) -> None:
 
 
 def add_and_take_away(page: Page) -> None:
+    page.check("a broker that is not there is not added", "--join" in page.run("cluster", "add", "4").stderr)
     page.start(4, "--join", f"{NET}.1:9092")
     page.check("a broker joins", wait_for(lambda: page.is_whole(4), 60, 0.3), page.state())
-    shown = page.run("cluster", "rebalance")
+    shown = page.run("cluster", "add", "4")
     page.check("a plan is shown", "--execute" in shown.stdout and page.replicas_of(4) == 0, shown)
-    done = page.run("cluster", "rebalance", "--execute", "--throttle", "50")
+    done = page.run("cluster", "add", "4", "--execute", "--throttle", "50")
     page.check("it gets its share", done.returncode == 0 and page.replicas_of(4) >= 8, (done, page.replicas_of(4)))
     done = page.run("cluster", "drain", "4", "--execute")
     page.check("it is emptied", done.returncode == 0 and page.replicas_of(4) == 0, (done, page.replicas_of(4)))
@@ -111,12 +123,46 @@ def replace_and_upgrade(page: Page) -> None:
     page.check("all records are there", len(done.stdout.split()) == 5000, done.stderr)
 
 
+def make_voters_dynamic(page: Page) -> None:
+    page.refuses("remove-voter 3", "upgrade-voters")
+    page.check("voters become dynamic", wait_for(lambda: page.run("cluster", "upgrade-voters").returncode == 0, 20, 1))
+    old = page.voters().get(2)
+    page.stop(2)
+    shutil.rmtree(page.folder / "2")
+    wait_for(lambda: sorted(page.voters()) == [1, 3], 20, 0.3)
+    page.refuses("remove-voter 3", "no majority")
+    top = page.run("top", "--metrics", f"{NET}.1:9404", "--count", "1", "--interval", "100").stdout
+    page.check("top shows what is missing", "brokers 2, fenced 1" in top and bool(re.search("under-replicated [1-9]", top)), top)
+    page.start(2, "--cluster", HOSTS)
+    page.check("an empty disk is a new voter", wait_for(lambda: page.voters().get(2, old) != old and page.is_whole(3), 60, 0.3))
+
+
+def add_and_remove_a_controller(page: Page) -> None:
+    page.refuses(f"add-voter 5 {NET}.5:9093", "start it first")
+    page.refuses(f"add-voter 2 {NET}.2:9093", "already")
+    page.refuses("add-voter 5 nowhere", "HOST:PORT")
+    page.refuses("remove-voter 5", "no voter")
+    path = page.folder / "controller.properties"
+    written = (TOP / "docs/clusters.md").read_text().split("```properties\n")[1].split("```")[0]
+    path.write_text(written.replace("kafka", f"{NET}.").replace("/srv/ringmain-data", f"{page.folder}/5"))
+    words = ["format", "-t", page.state()["cluster_id"], "-c", str(path), "--no-initial-controllers"]
+    subprocess.run([page.binary, *words], check=True, stdout=subprocess.DEVNULL)
+    page.start(5, str(path))
+    wait_for(lambda: page.run("cluster", "add-voter", "5", f"{NET}.5:9093").returncode == 0, 20, 1)
+    page.check("a controller is added", sorted(page.voters()) == [1, 2, 3, 5], page.voters())
+    page.stop(5)
+    done = page.run("cluster", "remove-voter", "5")
+    page.check("it is removed", done.returncode == 0 and sorted(page.state()["quorum"]["voters"]) == [1, 2, 3], done)
+
+
 def main() -> int:
     page = Page(sys.argv[1])
     try:
         three_machines(page)
         add_and_take_away(page)
         replace_and_upgrade(page)
+        make_voters_dynamic(page)
+        add_and_remove_a_controller(page)
     finally:
         page.end()
     if page.failed == 0:

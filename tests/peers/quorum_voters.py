@@ -183,3 +183,14 @@ def q43_three_controllers_are_replaced_and_back(stage: Stage) -> None:
     maker.result()
     same(sorted(members(until(lambda: leader_among(*controllers)))), [1, 2, 3])
     assert len(made) > 10 and set(made) <= set(stage.ask("topic", "list"))
+
+
+@test
+def q45_our_command_line_changes_apaches_voters(stage: Stage) -> None:
+    leader, other = stage.cast("Abc,Ac")
+    led_by(stage, leader, other)
+    until(lambda: stage.ask("cluster", "upgrade-voters"), 20)
+    same(until(lambda: stage.ask("cluster", "remove-voter", "2"), 10), {"removed": 2})
+    same([node["role"] for node in stage.ask("cluster", "voters")["nodes"]], ["leader", "observer"])
+    same(stage.ask("cluster", "add-voter", "2", stage.taps[other.id, "CONTROLLER"].address), {"added": 2})
+    same(members(leader), {node.id: directory_of(node) for node in stage.nodes})

@@ -135,6 +135,21 @@ static void random_clusters_become_even_and_racks_stay_apart(void **state)
     }
 }
 
+static void only_the_added_broker_takes_replicas(void **state)
+{
+    static struct picture p;
+    draw(&p, 4, 30, 1, 1);
+    for (int32_t i = 0; i < 30; i++)
+        p.places[i][0] = i % 2;
+    for (int32_t i = 0; i < 3; i++)
+        p.brokers[i].only_gives = true;
+    remember(&p);
+    spread_even(&p.spread);
+    assert_int_equal(p.brokers[2].replicas, 0);
+    assert_int_equal(p.brokers[3].replicas, 10);
+    assert_int_equal(moved(&p), 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +157,7 @@ int main(void)
         cmocka_unit_test(partitions_without_another_broker_are_counted),
         cmocka_unit_test(an_empty_broker_gets_its_share),
         cmocka_unit_test(random_clusters_become_even_and_racks_stay_apart),
+        cmocka_unit_test(only_the_added_broker_takes_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
