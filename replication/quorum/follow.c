@@ -55,6 +55,7 @@ void quorum_take_records(struct quorum *quorum, struct slice records)
 {
     struct log_batches *batches = records.length == 0 ? NULL : MEM_NEW(quorum->mem, struct log_batches);
     enum err err = records.length > 0 && batches == NULL ? ERR_NO_MEMORY : ERR_OK;
+    quorum_compare_clocks(quorum, records);
     while (err == ERR_OK && batches != NULL) {
         err = log_take_batches(&records, log_end_offset(quorum->log), quorum->raft.election.epoch, batches);
         if (batches->count == 0)

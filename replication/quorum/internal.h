@@ -94,6 +94,9 @@ struct quorum {
     int32_t refused_count;  /* in a row, because nobody listened at that node's port */
     int64_t leave_until_ms; /* stopping: successors are told until then; -1: the connections are closed */
 
+    int64_t records_are_new_until_ms; /* clocks.c */
+    bool clock_differs;
+
     struct list fetches; /* parked */
     int fetch_count;
     struct quorum_observer *observers;
@@ -287,5 +290,8 @@ static inline int64_t quorum_now_ms(const struct quorum *quorum)
 {
     return io_now_ns(quorum->io) / 1000000;
 }
+
+/* clocks.c */
+void quorum_compare_clocks(struct quorum *quorum, struct slice records); /* of each answer of the leader */
 
 #endif

@@ -108,3 +108,15 @@ def b44_fenced_old_broker_holds_a_feature_back(stage: Stage) -> None:
     same(tell(controller, "UnregisterBroker", BrokerId=100)["ErrorCode"], 0)
     same(tell(controller, "UpdateFeatures", FeatureUpdates=updates)["ErrorCode"], 0)
     assert leads(controller)
+
+
+@test
+def b50_lead_returns_to_the_preferred_replica(stage: Stage) -> None:
+    ours, theirs = stage.cast("Rbc,Ab", {"leader.imbalance.check.interval.seconds": "2"})
+    stage.up()
+    topic = Topic(stage, theirs, ours)
+    theirs.stop()
+    same(topic.state(ours)["LeaderId"], ours.id)
+    theirs.start()
+    topic.wait_for_isr(ours, theirs)
+    until(lambda: topic.state(ours)["LeaderId"] == theirs.id, 5)

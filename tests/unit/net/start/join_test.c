@@ -135,9 +135,16 @@ static void stop(struct node *node)
     assert_int_equal(leaks.sockets, 0);
 }
 
+static int clock_warnings;
+
+static void read_line(const struct sim *of, int node, const char *line, size_t length)
+{
+    clock_warnings += memmem(line, length, "ahead_s=", strlen("ahead_s=")) != NULL;
+}
+
 static int open_all(void **state)
 {
-    struct sim_options options = {.seed = *(const uint64_t *)*state};
+    struct sim_options options = {.seed = *(const uint64_t *)*state, .print = read_line};
     struct sim_node_options shards = {.data_shards = 1}, alone = {0};
     sim = sim_open(&options);
     memset(nodes, 0, sizeof nodes);
@@ -373,6 +380,19 @@ static void a_new_partition_is_followed_at_once(void **state)
     }
 }
 
+static void a_clock_that_is_hours_off_is_said_once_and_old_records_are_not(void **state)
+{
+    enum { HOUR_MS = 3600000 };
+    stop(&nodes[1]);
+    wait_ms(120 * (int64_t)SECOND_MS);
+    start(&nodes[1], false);
+    wait_ms(5 * (int64_t)SECOND_MS);
+    assert_int_equal(clock_warnings, 0);
+    sim_node_jump_clock(nodes[1].sim, 3 * (int64_t)HOUR_MS);
+    wait_ms(5 * (int64_t)SECOND_MS);
+    assert_int_equal(clock_warnings, 1);
+}
+
 int main(void)
 {
     /* With the others an image comes in the middle of a stop. */
@@ -392,6 +412,7 @@ int main(void)
         TEST(who_is_killed_is_missed_at_once),
         TEST(who_cannot_write_the_metadata_ends_to_be_started_anew),
         TEST(a_new_partition_is_followed_at_once),
+        TEST(a_clock_that_is_hours_off_is_said_once_and_old_records_are_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
