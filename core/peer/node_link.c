@@ -53,6 +53,7 @@ static void node_link_connect(struct node_link *link)
 {
     link->_peer.address = link->_address;
     link->_peer.client_id = link->client_id;
+    link->_peer.drops_unsent = link->drops_unsent;
     link->_peer.connect_timeout_ms = link->connect_timeout_ms;
     enum err err = peer_open(&link->_peer);
     if (err != ERR_OK)

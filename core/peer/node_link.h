@@ -33,6 +33,7 @@ struct node_call {
 struct node_link {
     struct slice client_id;
     int32_t connect_timeout_ms;
+    bool drops_unsent; /* as a peer's */
 
     struct io *_io;
     struct peer _peer;

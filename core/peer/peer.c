@@ -407,6 +407,8 @@ static void peer_connected(struct io_op *op)
         peer_finish_closing(peer);
         return;
     }
+    if (peer->drops_unsent)
+        io_no_linger(peer->_io, peer->_socket);
     peer->state = PEER_AGREEING;
     peer_receive(peer);
     peer_say_hello(peer);

@@ -44,6 +44,7 @@ struct peer {
     void (*up)(struct peer *peer);
     void (*down)(struct peer *peer, enum err why); /* it is off: may be opened again, or freed */
     struct slice client_id;
+    bool drops_unsent;          /* at its end: a request that was given up does not arrive later */
     int32_t connect_timeout_ms; /* until up() */
     size_t answer_max_bytes;    /* a longer one ends the connection with ERR_LIMIT */
     struct io_address address;

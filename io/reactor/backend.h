@@ -52,6 +52,7 @@ struct io_backend {
     void (*listen_stop)(struct io *io, struct io_listener *listener);
     void (*connect)(struct io *io, struct io_op *op, const struct io_address *address);
     void (*connect_stop)(struct io *io, struct io_op *op);
+    void (*no_linger)(struct io *io, io_socket socket);
     enum err (*socket_buffers)(struct io *io, io_socket socket, int send_bytes, int receive_bytes);
     void (*receive_start)(struct io *io, struct io_receiver *receiver);
     void (*receive_stop)(struct io *io, struct io_receiver *receiver);

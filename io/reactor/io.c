@@ -371,6 +371,11 @@ void io_connect_stop(struct io *io, struct io_op *op)
     io->backend->connect_stop(io, op);
 }
 
+void io_no_linger(struct io *io, io_socket socket)
+{
+    io->backend->no_linger(io, socket);
+}
+
 enum err io_socket_buffers(struct io *io, io_socket socket, int send_bytes, int receive_bytes)
 {
     return io->backend->socket_buffers(io, socket, send_bytes, receive_bytes);

@@ -240,6 +240,8 @@ void io_send(struct io *io, struct io_send *send, io_socket socket); /* one at a
 void io_shutdown(struct io *io, io_socket socket);
 /* Only when nothing is in flight on it. */
 void io_close_socket(struct io *io, io_socket socket);
+/* When it is closed, or the process ends, what the peer has not got is dropped. Else the kernel tries for minutes. */
+void io_no_linger(struct io *io, io_socket socket);
 
 /* ---- running ---------------------------------------------------------------------------------------------------- */
 

@@ -179,6 +179,7 @@ enum err uring_listen(struct io *io, struct io_listener *listener, const struct 
 void uring_listen_stop(struct io *io, struct io_listener *listener);
 void uring_connect(struct io *io, struct io_op *op, const struct io_address *address);
 void uring_connect_stop(struct io *io, struct io_op *op);
+void uring_no_linger(struct io *io, io_socket socket);
 enum err uring_socket_buffers(struct io *io, io_socket socket, int send_bytes, int receive_bytes);
 void uring_receive_start(struct io *io, struct io_receiver *receiver);
 void uring_receive_stop(struct io *io, struct io_receiver *receiver);

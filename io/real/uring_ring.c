@@ -738,6 +738,7 @@ const struct io_backend uring_backend = {
     .listen_stop = uring_listen_stop,
     .connect = uring_connect,
     .connect_stop = uring_connect_stop,
+    .no_linger = uring_no_linger,
     .socket_buffers = uring_socket_buffers,
     .receive_start = uring_receive_start,
     .receive_stop = uring_receive_stop,

@@ -434,6 +434,13 @@ enum err uring_socket_buffers(struct io *io, io_socket socket, int send_bytes, i
     return ERR_OK;
 }
 
+void uring_no_linger(struct io *io, io_socket socket)
+{
+    const struct linger none = {.l_onoff = 1, .l_linger = 0}; /* tcp_close then disconnects, which empties the queues */
+    int result = setsockopt(socket, SOL_SOCKET, SO_LINGER, &none, sizeof(none));
+    MAYBE(result < 0);
+}
+
 void uring_shutdown(struct io *io, io_socket socket)
 {
     int result = shutdown(socket, SHUT_RDWR);

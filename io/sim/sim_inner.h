@@ -133,6 +133,7 @@ void sim_receive_stop(struct io *io, struct io_receiver *receiver);
 void sim_receive_into(struct io *io, struct io_op *op, io_socket socket, void *buffer, size_t length);
 void sim_send(struct io *io, struct io_send *send);
 void sim_shutdown(struct io *io, io_socket socket);
+void sim_no_linger(struct io *io, io_socket socket);
 void sim_close_socket(struct io *io, io_socket socket);
 
 #endif

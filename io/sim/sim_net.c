@@ -45,7 +45,7 @@ struct sim_socket {
     size_t coming_bytes;
     int64_t coming_ns; /* of the last one: they stay in order */
     bool ended;        /* the peer has finished */
-    bool broken;
+    bool broken, no_linger;
     bool shut;        /* by this side */
     struct list link; /* of shard->readable */
     bool is_readable;
@@ -524,11 +524,26 @@ static void leave(struct sim_socket *socket, bool tell)
         put_on_way(peer, SEGMENT_END, NULL, 0);
 }
 
+void sim_no_linger(struct io *io, io_socket handle)
+{
+    own_socket(io, handle)->no_linger = true;
+}
+
+/* What waits before a blocked way is still with its sender. */
+static void drop_unsent(struct sim_socket *socket)
+{
+    if (!socket->no_linger || socket->peer == NULL || !is_blocked(socket->node, socket->peer->node, socket->port))
+        return;
+    throw_away_coming(socket->peer);
+    answer_closed(socket);
+}
+
 void sim_close_socket(struct io *io, io_socket handle)
 {
     struct sim_socket *socket = own_socket(io, handle);
     ASSERT(socket->into == NULL && socket->send == NULL);
     ASSERT(socket->receiver == NULL);
+    drop_unsent(socket);
     leave(socket, true);
 }
 
@@ -759,6 +774,7 @@ void sim_net_node_gone(struct sim_node *node)
         struct sim_socket *socket = sim->sockets[i];
         if (socket->shard == NULL || socket->node != node)
             continue;
+        drop_unsent(socket);
         answer_closed(socket);
         leave(socket, false);
     }

@@ -410,6 +410,7 @@ static const struct io_backend sim_backend = {
     .listen_stop = sim_listen_stop,
     .connect = sim_connect,
     .connect_stop = sim_connect_stop,
+    .no_linger = sim_no_linger,
     .socket_buffers = socket_buffers,
     .receive_start = sim_receive_start,
     .receive_stop = sim_receive_stop,

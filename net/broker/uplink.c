@@ -288,6 +288,7 @@ void uplink_init(struct uplink *uplink, struct control *control)
         struct uplink_road *road = &uplink->roads[i];
         road->uplink = uplink;
         node_link_init(&road->link, io);
+        road->link.drops_unsent = true; /* the next controller is asked instead, and this one may lead again */
         road->link.client_id = slice_from_string(control->client_name);
         list_init(&road->waiting);
         arena_init(&road->arena, io_mem(io), UPLINK_ARENA_BYTES);

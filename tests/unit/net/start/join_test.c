@@ -393,6 +393,17 @@ static void a_clock_that_is_hours_off_is_said_once_and_old_records_are_not(void 
     assert_int_equal(clock_warnings, 1);
 }
 
+static void a_command_that_was_given_up_does_not_arrive_later(void **state)
+{
+    assert_int_equal(create("first", 1), KAFKA_ERROR_NONE); /* its connection is there */
+    sim_block(sim, nodes[1].sim, nodes[0].sim, true);
+    client.timeout_ms = 2 * ANSWER_MS;
+    assert_int_equal(create("late", 1), KAFKA_ERROR_REQUEST_TIMED_OUT);
+    sim_block(sim, nodes[1].sim, nodes[0].sim, false);
+    wait_ms(5 * (int64_t)SECOND_MS);
+    assert_null(image_topic_by_name(image_at(0), SLICE_LITERAL("late")));
+}
+
 int main(void)
 {
     /* With the others an image comes in the middle of a stop. */
@@ -413,6 +424,7 @@ int main(void)
         TEST(who_cannot_write_the_metadata_ends_to_be_started_anew),
         TEST(a_new_partition_is_followed_at_once),
         TEST(a_clock_that_is_hours_off_is_said_once_and_old_records_are_not),
+        TEST(a_command_that_was_given_up_does_not_arrive_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
