@@ -32,7 +32,7 @@ static void active_try_ports(struct active *active)
 {
     const struct image *image = metadata_latest(active->control->metadata);
     for (int32_t i = 0; i < image->broker_count; i++)
-        if (!image->brokers[i].fenced && image->brokers[i].id != image->node_id)
+        if (!image->brokers[i].fenced && (image->brokers[i].id != image->node_id || !image->config->is_broker))
             probe_begin(&active->_probes, active, image->brokers[i].id);
 }
 

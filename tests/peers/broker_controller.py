@@ -120,3 +120,15 @@ def b50_lead_returns_to_the_preferred_replica(stage: Stage) -> None:
     theirs.start()
     topic.wait_for_isr(ours, theirs)
     until(lambda: topic.state(ours)["LeaderId"] == theirs.id, 5)
+
+
+@test
+def b51_node_that_gave_up_its_broker_misses_it_at_once(stage: Stage) -> None:
+    node, other = stage.cast("Rbc,Rb")
+    del node.settings["advertised.listeners"]  # a tap would not refuse
+    stage.up()
+    topic = Topic(stage, node, other)
+    node.kill()
+    node.plan.roles = "c"
+    node.start()
+    until(lambda: topic.state(other)["LeaderId"] == other.id, 4)
