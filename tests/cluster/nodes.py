@@ -107,6 +107,7 @@ class Door:
         except OSError:
             near.close()
             return
+        far.settimeout(None)
         self.sockets += [(who, near), (who, far)]
         threading.Thread(target=self._carry, args=(who, near, far), daemon=True).start()
         self._carry(who, far, near)

@@ -2,7 +2,7 @@
 usage: waits.py BINARY [NODES [TIMES [stop|kill|pause|controller]...]]; the producer is librdkafka's, with WAITS_CLIENT=java Kafka's own.
 
 A paused node keeps its connections, and a client that has asked it something waits for its own time-out, a minute by default:
-here it is a second. When another node leads is shown beside it.
+here it is a second, for Java 300 ms. When another node leads is shown beside it.
 
 "controller" pauses the active controller, and shows when the others have a new one and when its partition is led by one of them."""
 
@@ -43,7 +43,7 @@ def measure(cluster: Cluster, how: str, times: int) -> list[int]:
     topic = f"waits-{how}"
     cluster.create(topic, "--config", "min.insync.replicas=2")
     cluster.wait_for_isr(topic, 3)
-    patience_ms = "1000" if how == "pause" else "60000"
+    patience_ms = "60000" if how != "pause" else "300" if "java" in PRODUCER else "1000"
     words = [*PRODUCER, cluster.bootstrap, topic, str(cluster.folder / topic), patience_ms]
     process = subprocess.Popen(words, preexec_fn=end_with_parent, text=True)
     cluster.loads.append(process)

@@ -16,7 +16,7 @@ if [ -z "${GO_SUITE_INSIDE:-}" ]; then
         (cd "$checkout/pkg/kgo" && go test -c -o "$made/kgo.test" .) && (cd "$checkout/pkg/kadm" && go test -c -o "$made/kadm.test" .) ;;
     kafka-go) (cd "$checkout" && go mod tidy && go test -c -o "$made/kafka-go.test" .) ;;
     sarama)
-        GOBIN=$made/toxiproxy go install github.com/Shopify/toxiproxy/v2/cmd/server@latest &&
+        GOBIN=$made/toxiproxy go install github.com/Shopify/toxiproxy/v2/cmd/server@v2.12.0 &&
             cd "$checkout" && sed -i -E 's/(ReplicationFactor: +)3,/\11,/; s/len\(partition.Isr\) != 3/len(partition.Isr) != 1/' functional_test.go &&
             go test -tags functional -c -o "$made/sarama.test" . && cd - >/dev/null ;;
     *) false ;;
