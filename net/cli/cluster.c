@@ -11,7 +11,8 @@ enum deed { DESCRIBE, REBALANCE, CANCEL, ADD, DRAIN, REMOVE, VOTERS, UPGRADE_VOT
 static const struct {
     const char *word;
     int argument_count;
-} deeds[DEEDS] = {{"describe", 0}, {"rebalance", 0}, {"cancel", 0}, {"add", 1}, {"drain", 1}, {"remove", 1}, {"voters", 0}, {"upgrade-voters", 0}, {"add-voter", 2}, {"remove-voter", 1}};
+} deeds[DEEDS] = {{"describe", 0}, {"rebalance", 0}, {"cancel", 0},         {"add", 1},       {"drain", 1},
+                  {"remove", 1},   {"voters", 0},    {"upgrade-voters", 0}, {"add-voter", 2}, {"remove-voter", 1}};
 
 struct cluster_options {
     enum deed deed;
@@ -174,7 +175,10 @@ static bool draw(struct cluster_view *view, const struct cluster_options *option
         while (rack < i && !same_rack(view->brokers[rack].rack, broker->rack))
             rack++;
         spread->brokers[i] = (struct spread_broker){
-            .id = broker->id, .rack = rack, .is_usable = broker->state == CLUSTER_UP && (options->deed != DRAIN || broker->id != options->node), .only_gives = options->deed == ADD && broker->id != options->node};
+            .id = broker->id,
+            .rack = rack,
+            .is_usable = broker->state == CLUSTER_UP && (options->deed != DRAIN || broker->id != options->node),
+            .only_gives = options->deed == ADD && broker->id != options->node};
     }
     for (int32_t i = 0; i < view->partition_count; i++) {
         const struct cluster_partition *from = &view->partitions[i];
@@ -185,8 +189,7 @@ static bool draw(struct cluster_view *view, const struct cluster_options *option
         to->bytes = from->bytes;
         for (int32_t k = 0; k < from->replicas.count; k++)
             if (!cluster_has(from->removing, from->replicas.items[k])) /* of a move under way: where it will be */
-                to->wanted[to->count++] =
-                    (int32_t)(cluster_find_broker(view, from->replicas.items[k]) - view->brokers);
+                to->wanted[to->count++] = (int32_t)(cluster_find_broker(view, from->replicas.items[k]) - view->brokers);
     }
     spread_count(spread);
     return true;
@@ -354,7 +357,8 @@ static int run_on_brokers(struct cli *cli, const struct cluster_options *options
         return CLI_FAILED;
     const struct cluster_broker *broker = cluster_find_broker(&view, options->node);
     if (options->deed == ADD && (broker == NULL || broker->state != CLUSTER_UP)) {
-        fprintf(stderr, "ringmain: broker %d is not up: `ringmain start --join HOST:PORT` starts a new one\n", options->node);
+        fprintf(stderr, "ringmain: broker %d is not up: `ringmain start --join HOST:PORT` starts a new one\n",
+                options->node);
         return CLI_FAILED;
     }
     if (options->node >= 0 && broker == NULL) {
@@ -381,22 +385,23 @@ int cluster_command(int argc, char **argv)
 {
     struct cluster_options chosen = {0};
     const struct cli_option options[] = {
-        {"--execute", NULL, "carry the plan out (add, drain, rebalance); else it is only shown", .flag = &chosen.execute},
+        {"--execute", NULL, "carry the plan out (add, drain, rebalance); else it is only shown",
+         .flag = &chosen.execute},
         {"--throttle", "MB", "megabytes a second that each broker copies at most", .texts = &chosen.throttle},
         {"--at-once", "N", "partitions that move at the same time (10)", .texts = &chosen.at_once},
     };
     struct cli cli = {.usage = "ringmain cluster describe|rebalance|cancel [OPTION]...\n"
                                "       ringmain cluster add|drain|remove BROKER [OPTION]...\n"
-"       ringmain cluster voters|upgrade-voters [OPTION]...\n"
-"       ringmain cluster add-voter NODE HOST:PORT [OPTION]...\n"
-"       ringmain cluster remove-voter NODE [OPTION]...\n\n"
-"add moves its share of the replicas to a new broker, drain all of them away.\n"
-"upgrade-voters makes static voters dynamic, for good: then they can be changed.",
+                               "       ringmain cluster voters|upgrade-voters [OPTION]...\n"
+                               "       ringmain cluster add-voter NODE HOST:PORT [OPTION]...\n"
+                               "       ringmain cluster remove-voter NODE [OPTION]...\n\n"
+                               "add moves its share of the replicas to a new broker, drain all of them away.\n"
+                               "upgrade-voters makes static voters dynamic, for good: then they can be changed.",
                       .examples = "  ringmain cluster describe --bootstrap broker1:9092 --json\n"
                                   "  ringmain cluster drain 3\n"
                                   "  ringmain cluster drain 3 --execute\n"
                                   "  ringmain cluster rebalance --execute --throttle 50\n"
-"  ringmain cluster voters\n",
+                                  "  ringmain cluster voters\n",
                       .options = options,
                       .option_count = COUNT_OF(options),
                       .catch_signals = true};
