@@ -1,10 +1,10 @@
-/* The simulated network: listeners, connections, segments on their way.
+/* The simulated network: connections, segments on their way.
  *
  * A socket holds what has arrived for it (`in`) and what is on its way to it (`coming`, in order). Its peer may send
  * until both together fill the window; taking bytes opens it again, which the peer hears of later. Sockets are never
  * freed before the room closes and handles are never used twice, so that a use after close is caught.
  */
-#include "io/sim/sim_inner.h"
+#include "io/sim/sim_net.h"
 
 #include <stdlib.h>
 
@@ -12,10 +12,7 @@ enum {
     SEGMENT_BYTES = 64 << 10,
     DRIBBLE_BYTES = 16,
     SHOW_BYTES = 32 << 10, /* at once, to a receiver in small mode */
-    BLOCKED_RETRY_NS = 5000000,
-    FIRST_PORT = 40000,
 };
-static const int64_t connect_limit_ns = 2000000000;
 
 /* io_receiver._state */
 enum { RECEIVER_ON = 1, RECEIVER_STOPPING = 2 };
@@ -28,42 +25,6 @@ struct segment {
     int64_t time_ns;
     size_t length;
     uint8_t data[];
-};
-
-struct sim_socket {
-    struct sim *sim;
-    io_socket handle;
-    struct sim_node *node;
-    struct sim_shard *shard; /* NULL: closed, or its node is gone */
-    struct sim_socket *peer; /* NULL: it has no way back any more */
-    struct io_address name;
-    uint16_t port;         /* to which the connection was made */
-    struct sim_event pump; /* the first of `coming` arrives; not planned while its way is blocked */
-    uint8_t *in;
-    size_t in_start, in_end, in_capacity;
-    struct list coming; /* struct segment */
-    size_t coming_bytes;
-    int64_t coming_ns; /* of the last one: they stay in order */
-    bool ended;        /* the peer has finished */
-    bool broken, no_linger;
-    bool shut;        /* by this side */
-    struct list link; /* of shard->readable */
-    bool is_readable;
-    struct io_receiver *receiver;
-    struct io_op *into;
-    void *into_buffer;
-    size_t into_length;
-    struct io_send *send;
-};
-
-struct sim_listener {
-    struct list link;      /* of sim->listeners */
-    struct list turn_link; /* of shard->accepting */
-    struct io_listener *user;
-    struct sim_shard *shard;
-    struct io_address address;
-    struct sim_socket **backlog;
-    int backlog_count, backlog_capacity;
 };
 
 struct net_event {
@@ -90,7 +51,7 @@ static struct sim_socket *own_socket(struct io *io, io_socket handle)
     return socket;
 }
 
-static struct sim_socket *new_socket(struct sim *sim, struct sim_shard *shard)
+struct sim_socket *sim_socket_new(struct sim *sim, struct sim_shard *shard)
 {
     struct sim_socket *socket = sim_new(sizeof(*socket));
     socket->sim = sim;
@@ -198,7 +159,7 @@ static void put_on_way(struct sim_socket *to, enum segment_kind kind, const uint
     pump_from(to, sim->now_ns);
 }
 
-static bool is_blocked(const struct sim_node *from, const struct sim_node *to, uint16_t port)
+bool sim_is_blocked(const struct sim_node *from, const struct sim_node *to, uint16_t port)
 {
     int blocked = from->sim->blocked[from->index][to->index];
     return blocked == SIM_EVERY_PORT || (blocked != SIM_NO_PORT && blocked == port);
@@ -263,7 +224,7 @@ static void pump_due(struct sim_event *event)
 {
     struct sim_socket *socket = CONTAINER_OF(event, struct sim_socket, pump);
     if (list_empty(&socket->coming) ||
-        (socket->peer != NULL && is_blocked(socket->peer->node, socket->node, socket->port)))
+        (socket->peer != NULL && sim_is_blocked(socket->peer->node, socket->node, socket->port)))
         return;
     struct segment *segment = CONTAINER_OF(socket->coming.next, struct segment, link);
     if (segment->time_ns <= socket->sim->now_ns) {
@@ -524,6 +485,12 @@ static void leave(struct sim_socket *socket, bool tell)
         put_on_way(peer, SEGMENT_END, NULL, 0);
 }
 
+void sim_socket_abandon(struct sim_socket *socket)
+{
+    answer_closed(socket);
+    leave(socket, false);
+}
+
 void sim_no_linger(struct io *io, io_socket handle)
 {
     own_socket(io, handle)->no_linger = true;
@@ -532,7 +499,7 @@ void sim_no_linger(struct io *io, io_socket handle)
 /* What waits before a blocked way is still with its sender. */
 static void drop_unsent(struct sim_socket *socket)
 {
-    if (!socket->no_linger || socket->peer == NULL || !is_blocked(socket->node, socket->peer->node, socket->port))
+    if (!socket->no_linger || socket->peer == NULL || !sim_is_blocked(socket->node, socket->peer->node, socket->port))
         return;
     throw_away_coming(socket->peer);
     answer_closed(socket);
@@ -547,199 +514,6 @@ void sim_close_socket(struct io *io, io_socket handle)
     leave(socket, true);
 }
 
-/* ---- listening
- * ---------------------------------------------------------------------------------------------------------------------
- */
-
-static bool is_any(const struct io_address *address)
-{
-    return address->bytes[0] == 0 || address->bytes[0] == 127;
-}
-
-static bool is_taken(struct sim_node *node, uint16_t port, bool joins)
-{
-    LIST_EACH(it, &node->sim->listeners)
-    {
-        const struct sim_listener *other = CONTAINER_OF(it, struct sim_listener, link);
-        if (other->shard->node == node && other->user->port == port && !joins)
-            return true;
-    }
-    return false;
-}
-
-enum err sim_listen(struct io *io, struct io_listener *user, const struct io_address *address,
-                    const struct io_listen_options *options)
-{
-    struct sim_shard *shard = sim_shard_of(io);
-    struct sim *sim = shard->node->sim;
-    user->port = address->port != 0 ? address->port : (uint16_t)(FIRST_PORT + shard->node->next_port++);
-    if (is_taken(shard->node, user->port, options->port_use == IO_PORT_JOIN))
-        return ERR_BUSY;
-    struct sim_listener *listener = sim_new(sizeof(*listener));
-    listener->user = user;
-    listener->shard = shard;
-    listener->address = *address;
-    list_init(&listener->turn_link);
-    list_push_back(&sim->listeners, &listener->link);
-    user->_op._private[0] = (uint64_t)(uintptr_t)listener;
-    return ERR_OK;
-}
-
-static struct sim_listener *listener_of(struct io_listener *user)
-{
-    return (struct sim_listener *)(uintptr_t)user->_op._private[0];
-}
-
-static void free_listener(struct sim_listener *listener)
-{
-    list_remove(&listener->link);
-    list_remove(&listener->turn_link);
-    free(listener->backlog);
-    free(listener);
-}
-
-static void listener_stopped(struct io_op *op)
-{
-    struct io_listener *user = CONTAINER_OF(op, struct io_listener, _op);
-    struct sim_listener *listener = listener_of(user);
-    for (int i = 0; i < listener->backlog_count; i++) {
-        answer_closed(listener->backlog[i]);
-        leave(listener->backlog[i], false);
-    }
-    free_listener(listener);
-    user->stopped(user);
-}
-
-void sim_listen_stop(struct io *io, struct io_listener *user)
-{
-    user->_op.done = listener_stopped;
-    sim_complete(sim_shard_of(io), &user->_op, ERR_OK, 0);
-}
-
-static void accept_all(struct sim_listener *listener)
-{
-    struct io_listener *user = listener->user;
-    while (listener->backlog_count > 0 && !user->_stopping) {
-        struct sim_socket *socket = listener->backlog[0];
-        memmove(listener->backlog, listener->backlog + 1,
-                (size_t)--listener->backlog_count * sizeof(struct sim_socket *));
-        struct io_address peer = socket->peer == NULL ? socket->name : socket->peer->name;
-        user->accepted(user, socket->handle, &peer);
-    }
-}
-
-/* ---- connecting
- * ---------------------------------------------------------------------------------------------------------------------
- */
-
-struct connect_event {
-    struct sim_event event;
-    struct sim_shard *shard;
-    struct io_op *op;
-    struct io_address address;
-    int64_t limit_ns;
-    bool stopped; /* io_connect_stop */
-};
-
-static struct sim_node *node_at(struct sim_shard *from, const struct io_address *address)
-{
-    struct sim *sim = from->node->sim;
-    if (is_any(address))
-        return from->node;
-    int index = address->bytes[3] - 1;
-    bool known = address->bytes[0] == 10 && index >= 0 && index < sim->node_count;
-    return known ? sim->nodes[index] : NULL;
-}
-
-/* Shards that share a port share its connections by chance. */
-static struct sim_listener *find_listener(struct sim *sim, const struct sim_node *node, uint16_t port)
-{
-    struct sim_listener *found = NULL;
-    uint64_t seen = 0;
-    LIST_EACH(it, &sim->listeners)
-    {
-        struct sim_listener *listener = CONTAINER_OF(it, struct sim_listener, link);
-        if (listener->shard->node == node && listener->user->port == port && !listener->user->_stopping &&
-            prng_below(&sim->machine, ++seen) == 0)
-            found = listener;
-    }
-    return found;
-}
-
-static void drop_connect(struct sim_event *event)
-{
-    free(CONTAINER_OF(event, struct connect_event, event));
-}
-
-static void meet(struct connect_event *connect, struct sim_listener *listener)
-{
-    struct sim *sim = connect->shard->node->sim;
-    struct sim_socket *near = new_socket(sim, connect->shard), *far = new_socket(sim, listener->shard);
-    near->peer = far;
-    far->peer = near;
-    sim_node_address(near->node, (uint16_t)(FIRST_PORT + near->node->next_port++), &near->name);
-    far->name = connect->address;
-    near->port = far->port = connect->address.port;
-    if (listener->backlog_count == listener->backlog_capacity) {
-        listener->backlog_capacity = listener->backlog_capacity == 0 ? 8 : 2 * listener->backlog_capacity;
-        listener->backlog =
-            sim_grow(listener->backlog, (size_t)listener->backlog_capacity * sizeof(struct sim_socket *));
-    }
-    listener->backlog[listener->backlog_count++] = far;
-    if (list_empty(&listener->turn_link))
-        list_push_back(&listener->shard->accepting, &listener->turn_link);
-    sim_shard_wake(listener->shard, sim->now_ns);
-    sim_complete(connect->shard, connect->op, ERR_OK, near->handle);
-}
-
-static void try_connect(struct sim_event *event)
-{
-    struct connect_event *connect = CONTAINER_OF(event, struct connect_event, event);
-    struct sim_shard *shard = connect->shard;
-    struct sim *sim = shard->node->sim;
-    if (connect->stopped) {
-        connect->op->_private[0] = 0;
-        sim_complete(shard, connect->op, ERR_CANCELED, IO_NONE);
-        free(connect);
-        return;
-    }
-    struct sim_node *target = node_at(shard, &connect->address);
-    bool silent = target != NULL && (target->silent || is_blocked(shard->node, target, connect->address.port) ||
-                                     is_blocked(target, shard->node, connect->address.port));
-    if (silent && sim->now_ns < connect->limit_ns) {
-        sim_event_at(sim, event, sim->now_ns + BLOCKED_RETRY_NS);
-        return;
-    }
-    struct sim_listener *listener = target == NULL || silent ? NULL : find_listener(sim, target, connect->address.port);
-    if (listener != NULL)
-        meet(connect, listener);
-    else
-        sim_complete(shard, connect->op, silent ? ERR_TIMEOUT : ERR_REFUSED, IO_NONE);
-    connect->op->_private[0] = 0; /* too late to stop it */
-    free(connect);
-}
-
-void sim_connect(struct io *io, struct io_op *op, const struct io_address *address)
-{
-    struct sim_shard *shard = sim_shard_of(io);
-    struct sim *sim = shard->node->sim;
-    struct connect_event *connect = sim_new(sizeof(*connect));
-    *connect = (struct connect_event){.event = {.node = shard->node, .run = try_connect, .drop = drop_connect},
-                                      .shard = shard,
-                                      .op = op,
-                                      .address = *address,
-                                      .limit_ns = sim->now_ns + connect_limit_ns};
-    op->_private[0] = (uint64_t)(uintptr_t)connect;
-    sim_event_at(sim, &connect->event, sim_delay(sim, sim->network.delay_min_ns, sim->network.delay_max_ns));
-}
-
-void sim_connect_stop(struct io *io, struct io_op *op)
-{
-    struct connect_event *connect = (struct connect_event *)(uintptr_t)op->_private[0];
-    if (connect != NULL)
-        connect->stopped = true;
-}
-
 /* ---- turns, nodes, the room
  * ------------------------------------------------------------------------------------------------------------ */
 
@@ -747,9 +521,7 @@ void sim_net_turn(struct sim_shard *shard)
 {
     struct list now;
     list_init(&now);
-    list_splice(&now, &shard->accepting);
-    for (struct list *link; (link = list_pop_front(&now)) != NULL;)
-        accept_all(CONTAINER_OF(link, struct sim_listener, turn_link));
+    sim_listeners_turn(shard);
     list_splice(&now, &shard->readable);
     for (struct list *link; (link = list_pop_front(&now)) != NULL;) {
         struct sim_socket *socket = CONTAINER_OF(link, struct sim_socket, link);
@@ -764,19 +536,13 @@ void sim_net_turn(struct sim_shard *shard)
 void sim_net_node_gone(struct sim_node *node)
 {
     struct sim *sim = node->sim;
-    LIST_EACH(it, &sim->listeners)
-    {
-        struct sim_listener *listener = CONTAINER_OF(it, struct sim_listener, link);
-        if (listener->shard->node == node)
-            free_listener(listener);
-    }
+    sim_listeners_gone(node);
     for (int i = 0; i < sim->socket_count; i++) {
         struct sim_socket *socket = sim->sockets[i];
         if (socket->shard == NULL || socket->node != node)
             continue;
         drop_unsent(socket);
-        answer_closed(socket);
-        leave(socket, false);
+        sim_socket_abandon(socket);
     }
 }
 
@@ -785,9 +551,7 @@ int sim_node_open_sockets(const struct sim_node *node)
     int count = 0;
     for (int i = 0; i < node->sim->socket_count; i++)
         count += node->sim->sockets[i]->shard != NULL && node->sim->sockets[i]->node == node;
-    LIST_EACH(it, &node->sim->listeners)
-    count += CONTAINER_OF(it, struct sim_listener, link)->shard->node == node;
-    return count;
+    return count + sim_listeners_count(node);
 }
 
 void sim_net_free(struct sim *sim)
