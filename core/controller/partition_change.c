@@ -106,7 +106,7 @@ struct choosing {
 
 static bool is_acceptable(const struct choosing *choosing, int32_t id)
 {
-    if (id == choosing->change->gone || id < 0)
+    if (id == choosing->change->gone || !id_list_has(&choosing->replicas, id))
         return false;
     return id == choosing->change->alive || controller_is_acceptable(choosing->image, choosing->now, id);
 }

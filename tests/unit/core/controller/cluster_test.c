@@ -552,6 +552,25 @@ static void a_lost_replica_that_is_found_again_leads(void **state)
     }
 }
 
+static void who_led_last_and_was_moved_away_does_not_lead(void **state)
+{
+    struct cluster *cluster = *state;
+    struct uuid topic = create(cluster, "t", (int32_t[]){1, 2}, 2)->id;
+    set_for_all(cluster, "unclean.leader.election.enable", "true");
+    assert_int_equal(reassign(cluster, "t", (int32_t[]){3, 4}, 2), 0);
+    assert_int_equal(alter(cluster, topic, (struct ask){1, 0, 0, 1, {1, 2, 3}, -1}), 0);
+    fence(cluster, 4);
+    for (int32_t id = 1; id <= 3; id++)
+        fence(cluster, id);
+    assert_int_equal(reassign(cluster, "t", NULL, -1), 0);
+    restart_uncleanly(cluster, 1, 2);
+    restart_uncleanly(cluster, 2, 2);
+    unfence(cluster, 3);
+    assert_string_equal(told(cluster, "t"), "-1 - - 3");
+    unfence(cluster, 2);
+    assert_string_equal(told(cluster, "t"), "2 2 - -");
+}
+
 int main(void)
 {
 #define CLUSTER_TEST(name) cmocka_unit_test_setup_teardown(name, cluster_set_up, cluster_tear_down)
@@ -579,6 +598,7 @@ int main(void)
         CLUSTER_TEST(leaders_and_replicas_are_even),
         CLUSTER_TEST(who_has_stopped_keeps_its_share_of_new_topics),
         CLUSTER_TEST(a_lost_replica_that_is_found_again_leads),
+        CLUSTER_TEST(who_led_last_and_was_moved_away_does_not_lead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
