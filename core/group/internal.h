@@ -123,6 +123,7 @@ enum group_append_kind {
     APPEND_APPLY,      /* what the records say is done when they are there: commits, tombstones */
     APPEND_DELETE,     /* a step on the way of a group out of the log */
     APPEND_MARKER,     /* the end of a transaction */
+    APPEND_UNKNOWN,    /* a fence: a commit is told that there is no such group */
     APPEND_FETCH,      /* a fence: a fetch that waits for what was before it */
     APPEND_TOPIC,      /* a fence: then a deleted topic's offsets go */
 };

@@ -116,9 +116,24 @@ void group_answer_late_commits(struct group_machine *machine)
             break;
         list_remove(&append->waits);
         group_answer(machine, append->call,
-                     append->base.asks_replicas ? GROUP_HANG_UP : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+                     append->kind == APPEND_FETCH ? GROUP_HANG_UP : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
         append->call = NULL;
     }
+}
+
+/* Consumers give up at GROUP_ID_NOT_FOUND, so a coordinator that may have been replaced asks its replicas first. */
+static void refuse_commit(struct group_machine *machine, struct group_call *call, int16_t error)
+{
+    bool asks = error == KAFKA_ERROR_GROUP_ID_NOT_FOUND && machine->settings.has_rivals;
+    struct group_append *fence = asks ? group_append_new(machine, APPEND_UNKNOWN, NULL) : NULL;
+    if (fence == NULL) {
+        group_answer(machine, call, asks ? KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE : error);
+        return;
+    }
+    fence->call = call;
+    fence->base.asks_replicas = true;
+    limit_wait(fence);
+    group_append_send(fence);
 }
 
 void group_commit(struct group_machine *machine, const struct group_commit *commit, struct group_call *call)
@@ -132,7 +147,7 @@ void group_commit(struct group_machine *machine, const struct group_commit *comm
     if (error == KAFKA_ERROR_NONE && group == NULL)
         error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_ERROR_NONE) {
-        group_answer(machine, call, error);
+        refuse_commit(machine, call, error);
         return;
     }
     if (member != NULL && !commit->transactional)

@@ -279,6 +279,9 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
         apply(append, &error);
         group_delete_step(group, error);
         break;
+    case APPEND_UNKNOWN:
+        error = error == KAFKA_ERROR_NONE ? KAFKA_ERROR_GROUP_ID_NOT_FOUND : error;
+        break;
     case APPEND_FETCH:
         if (append->call != NULL) /* else its time was over */
             group_fetch_now(append, &error);

@@ -512,6 +512,24 @@ static void a_fetch_that_the_replicas_do_not_confirm_is_one_to_repeat(void **sta
     release(world);
 }
 
+/* Consumers give up at GROUP_ID_NOT_FOUND, and a coordinator that was replaced knows none of the newer groups. */
+static void only_the_true_coordinator_says_that_a_group_is_unknown(void **state)
+{
+    struct world *world = *state;
+    struct consumer stranger = consumer("nowhere");
+    stranger.generation = 4;
+    world->machine.settings.has_rivals = true;
+    world->refuse = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    assert_int_equal(commit(world, &stranger, 0, 1), KAFKA_ERROR_NOT_COORDINATOR);
+    world->refuse = KAFKA_ERROR_NONE;
+    assert_int_equal(commit(world, &stranger, 0, 1), KAFKA_ERROR_GROUP_ID_NOT_FOUND);
+    world->hold = true;
+    struct asked *late = send_commit(world, &stranger, 0, 1, -1);
+    pass(world, world->machine.settings.commit_timeout_ms + 1000);
+    assert_int_equal(error_of(late), KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    release(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -539,6 +557,7 @@ int main(void)
         CASE(records_have_the_versions_that_kafka_writes),
         CASE(an_apply_without_memory_asks_for_a_reload),
         CASE(a_fetch_that_the_replicas_do_not_confirm_is_one_to_repeat),
+        CASE(only_the_true_coordinator_says_that_a_group_is_unknown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
