@@ -756,6 +756,7 @@ enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partit
         return ERR_NOT_FOUND;
     bool is_there = found != NULL && !found->is_gone && !log_dirs_is_offline(dirs, found->dir);
     place->dir = is_there ? found->dir : choose(dirs);
+    place->is_remembered = found != NULL;
     place->had_watermark = found != NULL && found->offsets[CHECKPOINT_HIGH_WATERMARK] > 0;
     place->occupied = is_there && !uuid_is_zero(found->topic_id);
     return place->dir < 0 ? ERR_SEALED : ERR_OK;

@@ -101,6 +101,7 @@ struct log_dirs_place {
     bool is_nameless; /* exists without partition.metadata: log_write_topic_id() */
     bool flushed;  /* or log_dirs_flush has seen to it */
     bool occupied; /* its name is taken there by another topic's directory: log_dirs_put_aside() that one first */
+    bool is_remembered; /* it does not exist, but checkpoints may have its name: a report comes before it is made */
     bool had_watermark; /* it does not exist, but a checkpoint says that one of its name had committed records */
     bool knows_start; /* start_offset is of a clean stop, whatever has changed in its directory since */
     int64_t recovery_point, start_offset, high_watermark, cleaned_offset; /* 0: no checkpoint has it */
@@ -120,6 +121,8 @@ bool log_dirs_lack_some(const struct log_dirs *dirs); /* or have failed since */
 bool log_dirs_has(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 /* A partition is deleted, or moved to other nodes. Should it come again, it does not get what the start has found. */
 void log_dirs_leave(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
+/* Another log gets this name: from the next report on, the checkpoints say nothing of what the start has found. */
+void log_dirs_forget(struct log_dirs *dirs, struct slice topic, int32_t partition);
 /* Where a partition lay at the start, by its id: between sort and forget. False: not in this directory. */
 enum err log_dirs_sort_ids(struct log_dirs *dirs) MUST_CHECK;
 void log_dirs_forget_ids(struct log_dirs *dirs);

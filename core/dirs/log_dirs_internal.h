@@ -29,14 +29,14 @@ struct log_dir {
     _Atomic(int32_t) partition_count;
 };
 
-/* A partition's directory as it was found. Read-only after open, `reported` excepted (control shard). */
+/* A partition's directory as it was found. Read-only after open, but for what is atomic. */
 struct log_dirs_found {
     struct uuid topic_id;
     int dir;
     int32_t partition;
     int64_t offsets[CHECKPOINT_KINDS];
     int64_t flushed_offset; /* as the journal says */
-    bool reported; /* a shard has told of it since */
+    _Atomic(bool) reported; /* a shard has told of it since, or has given its name to another log */
     bool listed;
     bool is_gone;     /* its directory is not here any more */
     bool was_changed; /* since the clean stop, by hand: moved here, or restored */

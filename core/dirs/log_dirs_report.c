@@ -34,6 +34,13 @@ static void add_line(struct log_dirs_lines *lines, struct slice topic, int32_t p
     lines->count++;
 }
 
+void log_dirs_forget(struct log_dirs *dirs, struct slice topic, int32_t partition)
+{
+    struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
+    if (found != NULL)
+        atomic_store_explicit(&found->reported, true, memory_order_relaxed);
+}
+
 /* Replaces what the shard reported before. */
 static enum err keep(struct log_dirs *dirs, const struct log_dirs_report *report)
 {
@@ -62,9 +69,7 @@ static enum err keep(struct log_dirs *dirs, const struct log_dirs_report *report
             add_line(&lines[CHECKPOINT_CLEANED], entry->topic, entry->partition, entry->cleaned_offset);
         if (entry->description.length > 0)
             log_dirs_keep_description(&shard->described[entry->dir], entry);
-        struct log_dirs_found *found = log_dirs_lookup(dirs, entry->topic, entry->partition);
-        if (found != NULL)
-            found->reported = true;
+        log_dirs_forget(dirs, entry->topic, entry->partition);
     }
     for (size_t i = 0; i < count; i++)
         failed |= shard->lines[i].text.failed;

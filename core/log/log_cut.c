@@ -103,6 +103,8 @@ static void cut_finish(struct log_cut *cut, enum err err)
     }
     log->cut = NULL;
     cut->err = err;
+    if (err == ERR_OK && !log->retired)
+        log_unmark_behind(log, cut->_restarts ? 0 : log->end_offset);
     if (err != ERR_OK && !err_is_shortage(err) && err != ERR_CORRUPT && !log->retired)
         log->sealed = true;
     if (log->flush.wanted && !log->flush.running && !log->sealed && !log->retired)

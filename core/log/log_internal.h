@@ -87,6 +87,7 @@ struct log {
     int64_t cut_bytes; /* by recovery */
     int64_t epochs_offset;        /* at the open: where the checkpoint's first epoch began; 0: it has none */
     int64_t missing_front_offset; /* -1: nothing is, or it is among the damages */
+    int64_t mend_offset;          /* -1: not marked as damaged (log_mend.c) */
     int64_t completed_offset;     /* below it are segments that are whole and flushed */
     bool described, met_deleted; /* at the open: from the manifest; retention had been at work */
     int64_t roll_jitter_ms; /* of the growing segment */
@@ -136,6 +137,10 @@ enum err log_roll(struct log *log) MUST_CHECK;                         /* a new 
 enum err log_add_segment(struct log *log, int64_t base_offset) MUST_CHECK; /* the same, at any offset behind it */
 enum err log_mend_tail(struct log *log) MUST_CHECK;                    /* before anything is written behind the end */
 void log_draw_jitter(struct log *log);
+/* log_mend.c */
+#define LOG_DAMAGED ".damaged"
+enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset) MUST_CHECK;
+void log_unmark_behind(struct log *log, int64_t offset); /* nothing from there on is in the log any more */
 /* log_index.c. At once; for what is in memory or nearly so. */
 enum err log_load_index(struct log *log, struct segment *segment);
 /* By a job; waiter, which may be NULL, is called when it is there. Not loaded yet. Errors: nothing was begun. */

@@ -84,12 +84,12 @@ struct listing {
     struct mem *mem;
     struct fs *fs;
     const char *directory;
-    int64_t *bases;
+    int64_t *bases, mend_offset;
     size_t count, capacity;
     bool failed, has_swaps, has_deleted;
 };
 
-static bool parse_base(const char *name, int64_t *base)
+static bool parse_base(const char *name, const char *suffix, int64_t *base)
 {
     int64_t value = 0;
     for (int i = 0; i < 20; i++) {
@@ -98,7 +98,7 @@ static bool parse_base(const char *name, int64_t *base)
             return false;
     }
     *base = value; /* near the end of all offsets there is no room for a segment */
-    return value <= INT64_MAX - INT32_MAX - 1 && strcmp(name + 20, ".log") == 0;
+    return value <= INT64_MAX - INT32_MAX - 1 && strcmp(name + 20, suffix) == 0;
 }
 
 /* Taken out of the log before the stop: what cannot be removed now is tried again at the next start. */
@@ -118,7 +118,9 @@ static bool visit(void *context, const char *name, bool is_directory)
         remove_leftover(listing, name);
     }
     listing->has_swaps |= !is_directory && log_is_swap_name(name);
-    if (is_directory || strlen(name) != 24 || !parse_base(name, &base))
+    if (parse_base(name, LOG_DAMAGED, &base) && (listing->mend_offset < 0 || base < listing->mend_offset))
+        listing->mend_offset = base;
+    if (is_directory || !parse_base(name, ".log", &base))
         return true;
     if (listing->count == listing->capacity) {
         size_t larger = listing->capacity == 0 ? 16 : listing->capacity * 2;
@@ -156,7 +158,7 @@ static enum err add_segment(struct log *log, struct fs *fs, int64_t base_offset)
 
 static enum err list_segments(struct log *log, struct fs *fs)
 {
-    struct listing listing = {.mem = log->mem, .fs = fs, .directory = log->directory};
+    struct listing listing = {.mem = log->mem, .fs = fs, .directory = log->directory, .mend_offset = -1};
     enum err err = fs_list(fs, log->directory, visit, &listing);
     if (err == ERR_OK && listing.has_swaps) {
         listing.count = 0;
@@ -168,6 +170,7 @@ static enum err list_segments(struct log *log, struct fs *fs)
         err = ERR_NO_MEMORY;
     for (size_t i = 0; err == ERR_OK && i < listing.count; i++)
         err = add_segment(log, fs, listing.bases[i]);
+    log->mend_offset = listing.mend_offset;
     log->met_deleted = listing.has_deleted;
     mem_free(log->mem, listing.bases, listing.capacity * 8);
     return err;
@@ -246,6 +249,14 @@ static enum err close_end(struct log *log, struct fs *fs)
     return err == ERR_OK ? write_empty_batch(log, fs, offset, end_offset) : err;
 }
 
+/* Before the log goes on behind what it lacks. */
+static enum err mark_for_mending(struct log *log, struct fs *fs, const struct log_options *options)
+{
+    if (list_empty(&log->segments) && options->recovery_point > options->start_offset)
+        return log_mark_damaged(log, fs, options->start_offset);
+    return log->damage_count > 0 ? log_mark_damaged(log, fs, log->damages[0].offset) : ERR_OK;
+}
+
 static enum err look_into_directory(struct log *log, struct fs *fs, const struct log_options *options)
 {
     struct fs_info info;
@@ -259,6 +270,8 @@ static enum err look_into_directory(struct log *log, struct fs *fs, const struct
     log->epochs_offset = log->epoch_count == 0 ? 0 : log->epochs[0].start_offset;
     if (err == ERR_OK)
         err = log_recover(log, fs, options);
+    if (err == ERR_OK && options->has_replicas)
+        err = mark_for_mending(log, fs, options);
     if (err == ERR_OK && list_empty(&log->segments))
         err = make_segment(
             log, fs, options->start_offset > options->recovery_point ? options->start_offset : options->recovery_point);
@@ -340,7 +353,7 @@ enum err log_open(struct io *io, struct fs *fs, const struct log_options *option
     log->budget = options->budget;
     list_init(&log->segments);
     list_init(&log->removed);
-    log->missing_front_offset = -1;
+    log->missing_front_offset = log->mend_offset = -1;
     log_draw_jitter(log);
     enum err err = ERR_NO_MEMORY;
     log->directory = mem_copy_string(mem, options->directory, strlen(options->directory));

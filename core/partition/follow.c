@@ -50,6 +50,16 @@ bool partition_follow_position(const struct partition *partition, struct partiti
     return true;
 }
 
+int64_t partition_follow_mend_offset(struct partition *partition)
+{
+    int64_t offset = log_mend_offset(partition->log);
+    if (offset >= 0 && !partition->_has_fetched &&
+        (!life_may_be_elected(partition) || log_mends_without_loss(partition->log)))
+        return offset;
+    partition->_has_fetched = true;
+    return -1;
+}
+
 int64_t partition_follow_wait_ns(const struct partition *partition)
 {
     struct shard_data *data = partition->_data;
@@ -559,7 +569,8 @@ static void truncate_step(struct partition_follow *follow)
         log_truncate(partition->log, &follow->_cut);
         return;
     }
-    say_unclean(partition, follow->offset);
+    if (follow->offset != log_mend_offset(partition->log))
+        say_unclean(partition, follow->offset);
     partition->_cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
     if (!follow->_restarts && follow->offset > log_start_offset(partition->log) &&
         partition->_told_point <= partition->_cut_floor) {

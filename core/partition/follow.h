@@ -56,6 +56,9 @@ struct partition_position {
 /* False: not a follower now (leads, has no leader, is being opened, offline), or busy; or what a kill has left in its
  * log is on its way to the device: soon. */
 bool partition_follow_position(const struct partition *partition, struct partition_position *position) MUST_CHECK;
+/* Asked before each Fetch, when there is a position. Not -1: the log is damaged there, and is to be truncated instead,
+ * so that the leader sends it again. Good records go with it only while nobody can count on this replica. */
+int64_t partition_follow_mend_offset(struct partition *partition);
 /* So long until more may be taken over of it (follower.replication.throttled.rate); 0: now. */
 int64_t partition_follow_wait_ns(const struct partition *partition);
 bool partition_follow_is_busy(const struct partition *partition);

@@ -146,6 +146,7 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
                                   .flushed_offset = place->flushed_offset,
                                   .start_offset = place->start_offset,
                                   .knows_start = place->knows_start,
+                                  .has_replicas = partition->replica_count > 1,
                                   .clean = place->clean,
                                   .flushed = place->flushed,
                                   .config = partition->config,
@@ -200,6 +201,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
         DIAG(partition->_data->io, DIAG_ERROR,
              "a partition's directory is missing: it is offline until a start finds it", "topic=%s partition=%d",
              partition->topic, partition->index);
+        partition->_is_missing = partition->_dir < 0;
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
         return;
@@ -292,8 +294,7 @@ static bool has_id(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* Its log may have to be the one that the others follow. */
-static bool may_be_elected(const struct partition *partition)
+bool life_may_be_elected(const struct partition *partition)
 {
     const struct image_partition *image = partition->image;
     int32_t id = partition->_data->options.broker_id;
@@ -320,13 +321,13 @@ static bool is_missed(const struct partition *partition, const struct log_dirs_p
     if (partition->image != NULL && was_never_made(partition, place))
         return false;
     return partition->replica_count <= 1 || partition->image == NULL ||
-           (partition->_data->image == NULL && may_be_elected(partition));
+           (partition->_data->image == NULL && life_may_be_elected(partition));
 }
 
 /* What was lost here comes again from the leader, if nobody counts on this replica. */
 static bool comes_from_leader(const struct partition *partition)
 {
-    return !partition->_is_leaderless && !may_be_elected(partition) &&
+    return !partition->_is_leaderless && !life_may_be_elected(partition) &&
            log_dirs_are_complete(partition->_data->options.dirs);
 }
 
@@ -376,10 +377,11 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     partition->_task = task;
     apply->_pending++;
     data->jobs++;
-    if (task->put_aside || task->is_newest)
-        io_job_start(data->io, &task->job);
-    else
-        making_add(data, task);
+    if (place.is_remembered) {
+        log_dirs_forget(data->options.dirs, topic_of(partition), partition->index);
+        data->has_stale_lines = true;
+    }
+    making_add(data, task);
     return ERR_OK;
 }
 
@@ -439,6 +441,10 @@ void life_create(struct shard_data *data, struct shard_data_apply *apply, const 
 
 void life_open(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition)
 {
+    if (partition->_is_missing && comes_from_leader(partition)) {
+        partition->_is_missing = false;
+        partition->state = PARTITION_CREATING;
+    }
     if (partition->state != PARTITION_CREATING || partition->_task != NULL)
         return;
     enum err err = place_and_open(data, partition, apply);

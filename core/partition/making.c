@@ -57,6 +57,15 @@ static void making_done(struct io_job *job)
         task_of(link)->job.done(&task_of(link)->job);
 }
 
+void making_fail(struct shard_data *data, enum err err)
+{
+    data->making_count = 0;
+    for (struct list *link; (link = list_pop_front(&data->making)) != NULL;) {
+        task_of(link)->err = err;
+        task_of(link)->job.done(&task_of(link)->job);
+    }
+}
+
 void making_start(struct shard_data *data)
 {
     while (!list_empty(&data->making)) {
@@ -69,7 +78,7 @@ void making_start(struct shard_data *data)
         }
         for (struct list *link; count-- > 0 && (link = list_pop_front(&data->making)) != NULL;) {
             data->making_count--;
-            if (making == NULL)
+            if (making == NULL || task_of(link)->put_aside || task_of(link)->is_newest)
                 io_job_start(data->io, &task_of(link)->job);
             else
                 list_push_back(&making->tasks, link);

@@ -120,6 +120,8 @@ struct partition {
     bool _snapshots_known;   /* there are no others */
     bool _snapshot_running, _retire_waits;
     bool _is_leaderless;
+    bool _is_missing;  /* offline for want of its directory */
+    bool _has_fetched; /* since the start: a leader may count it as in sync at any time */
     bool _gives_slowly, _takes_slowly; /* this replica is one of the throttled ones, as leader and as follower */
     bool _told_old_messages;      /* that compaction leaves them alone */
     bool _uncleanable;            /* compaction met what it cannot read; tried again at the next start */

@@ -130,15 +130,29 @@ static void apply_finish(struct shard_data *data, struct shard_data_apply *apply
         apply_run(data, next);
 }
 
+/* A log that a crash leaves under the recovery point of the one before would count as damaged. */
+static void make_logs(struct shard_data *data)
+{
+    data->has_stale_lines = data->has_stale_lines && err_is_shortage(data->report_err);
+    if (data->has_stale_lines)
+        making_fail(data, data->report_err);
+    else
+        making_start(data);
+    shard_data_apply_part_done(data, first_apply(data));
+}
+
 static void deletions_reported(struct shard_data *data)
 {
     struct shard_data_apply *apply = first_apply(data);
     struct differ differ = {.differ = {.topic = create_topic}, .data = data, .apply = apply};
+    data->has_stale_lines |= apply->_deleted && err_is_shortage(data->report_err);
     apply->_creating = true;
     apply->_pending = 1;
     image_diff(apply->_repairs ? NULL : data->image, apply->image, &differ.differ);
-    making_start(data);
-    shard_data_apply_part_done(data, apply);
+    if (data->has_stale_lines)
+        shard_data_report(data, make_logs);
+    else
+        make_logs(data);
 }
 
 void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply *apply)
@@ -193,6 +207,7 @@ static void report_done(struct log_dirs_report *report)
     void (*reported)(struct shard_data *) = data->reported;
     data->reporting = false;
     data->reported = NULL;
+    data->report_err = report->err;
     follow_reported(data, report->err);
     moves_described(data, report->err);
     if (!list_empty(&data->follows_unreported) && reported == NULL)
@@ -276,6 +291,7 @@ void shard_data_report(struct shard_data *data, void (*reported)(struct shard_da
     }
     int32_t count;
     if (!collect_entries(data, &count)) { /* the files keep what they had; at the next interval */
+        data->report_err = ERR_NO_MEMORY;
         if (reported != NULL)
             reported(data);
         return;

@@ -58,7 +58,9 @@ struct shard_data {
     struct log_dirs_entry *entries; /* of the report in flight */
     int32_t entry_capacity;
     struct checkpoint_text described; /* at a stop: of each partition with a log a length i32 and its description */
+    enum err report_err;            /* of the last one */
     bool reporting;
+    bool has_stale_lines; /* the checkpoints may speak of logs that are gone: none is made until they do not */
     bool resigned; /* nothing waits for other replicas any more */
     void (*reported)(struct shard_data *data); /* once, after the report in flight; NULL: nobody waits */
     void (*waiting_report)(struct shard_data *data);
@@ -130,9 +132,11 @@ enum err snapshot_store(struct shard_data *data, struct partition *partition) MU
 void snapshot_checkpoint(struct shard_data *data, struct partition *partition);
 /* The next start begins with none below it, and replays what is behind; INT64_MAX: it replays everything. */
 int64_t snapshot_oldest(const struct partition *partition);
+bool life_may_be_elected(const struct partition *partition); /* its log may become the one that the others follow */
 /* making.c: the task's job is done by itself or with others, from making_start on. */
 void making_add(struct shard_data *data, struct partition_task *task);
 void making_start(struct shard_data *data);
+void making_fail(struct shard_data *data, enum err err); /* in its place */
 /* journals.c */
 void journals_open(struct io_hook *hook);
 void journals_forgo(struct shard_data *data); /* at a stop: those that are not there yet */

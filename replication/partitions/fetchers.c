@@ -181,6 +181,23 @@ static void followed(struct partition_follow *follow)
     following_done(following, follow->error != KAFKA_ERROR_NONE && follow->error != KAFKA_ERROR_FENCED_LEADER_EPOCH);
 }
 
+bool following_mends(struct following *following, const struct partition_position *position)
+{
+    struct partition *partition = following->partition;
+    int64_t offset = partition_follow_mend_offset(partition);
+    if (offset < 0)
+        return false;
+    DIAG(following->leader->fetchers->io, DIAG_WARN, "a damaged replica is cut back and fetched again from its leader",
+         "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index, (long long)offset,
+         following->leader->id);
+    following->is_busy = true;
+    following->leader->busy_count++;
+    following->follow =
+        (struct partition_follow){.done = followed, .leader_epoch = position->leader_epoch, .offset = offset};
+    partition_follow_truncate(partition, &following->follow);
+    return true;
+}
+
 static void take(struct following *following, const struct fetch_response_partition_data *data)
 {
     struct partition *partition = following->partition;

@@ -78,6 +78,8 @@ void leader_look(struct leader *leader); /* at the end of this turn: is there so
 bool leader_is_idle(const struct leader *leader);
 /* What is under way for a partition is over. `pauses`: the next question waits, up to replica.fetch.backoff.ms. */
 void following_done(struct following *following, bool pauses);
+/* True: its log is damaged, and is being cut back now in place of a fetch. */
+bool following_mends(struct following *following, const struct partition_position *position);
 
 /* plan.c: the next Fetch. 0: there is nothing to ask now; below 0: no memory. */
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns);

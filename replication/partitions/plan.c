@@ -84,6 +84,10 @@ static void look_at(struct plan *plan, struct following *following)
         if (now_ns + NOT_YET_NS < plan->pause_until_ns)
             plan->pause_until_ns = now_ns + NOT_YET_NS;
     }
+    if (may && following_mends(following, &position)) {
+        may = false;
+        plan->pause_until_ns = now_ns;
+    }
     following->is_asked = may;
     if (may) {
         plan->ready++;

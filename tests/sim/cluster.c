@@ -333,6 +333,10 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
         cluster_replace_disk(cluster, cluster_between(cluster, 0, cluster->count - 1));
         come_right(cluster);
     }
+    if (cluster_one_in(cluster, 8)) {
+        cluster_lose_ends(cluster, cluster_between(cluster, 0, cluster->count - 1));
+        come_right(cluster);
+    }
     if (cluster->deletes)
         delete_everywhere(cluster);
     uint64_t trace = sim_trace_hash(cluster->sim);

@@ -354,7 +354,8 @@ static void was_read(struct asker *asker)
     if (!asker_read(asker, &response) || response.responses.count != 1)
         return;
     const struct fetch_response_partition_data *data = &response.responses.items[0].partitions.items[0];
-    bool leads = reader->node == part->leader && reader->fetching.part.current_leader_epoch == part->leader_epoch;
+    bool leads = reader->node == part->leader && reader->fetching.part.current_leader_epoch == part->leader_epoch &&
+                 part->leader_epoch >= cluster->inside.leader_epochs[reader->partition];
     if (data->error_code == KAFKA_ERROR_OFFSET_OUT_OF_RANGE && leads && *position >= part->start_most &&
         !cluster->may_lose)
         cluster_broke(cluster, "K1: leader %d of partition %d, epoch %d, does not have offset %" PRId64 " any more",

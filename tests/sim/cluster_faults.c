@@ -1,6 +1,8 @@
 /* What goes wrong in a simulated cluster, and its end. */
 #include "tests/sim/cluster_world.h"
 
+#include <stdio.h>
+
 enum { STALL_MS = 5000, JUMP_MS = 3600000, CONTROLLER_PORT = 9093, ALWAYS_PPM = 1000000 };
 
 enum trouble {
@@ -208,4 +210,50 @@ void cluster_replace_disk(struct cluster *cluster, int i)
     cluster_say(cluster, "node %d gets an empty disk", i + 1);
     sim_node_empty_disk(cluster->hosts[i].node);
     cluster_format_node(cluster, i);
+}
+
+/* ---- a disk that has lied ---------------------------------------------------------------------------------------- */
+
+enum { SEGMENT_NAME_SIZE = sizeof "00000000000000000000.log", DIRECTORY_SIZE = 32 };
+
+static bool keep_newest(void *context, const char *name, bool is_directory)
+{
+    if (strlen(name) + 1 == SEGMENT_NAME_SIZE && strstr(name, ".log") != NULL && strcmp(name, context) > 0)
+        memcpy(context, name, SEGMENT_NAME_SIZE);
+    return true;
+}
+
+static void shorten_log(struct cluster *cluster, struct fs *fs, int dir, int partition)
+{
+    char directory[DIRECTORY_SIZE], newest[SEGMENT_NAME_SIZE] = "", path[FS_PATH_MAX];
+    struct fs_info info;
+    io_file file;
+    snprintf(directory, sizeof directory, "/data%d/" TOPIC "-%d", dir, partition);
+    if (fs_list(fs, directory, keep_newest, newest) != ERR_OK)
+        return;
+    snprintf(path, sizeof path, "%s/%s", directory, newest);
+    if (fs_info(fs, path, &info) != ERR_OK || fs_open(fs, path, FS_WRITE, &file) != ERR_OK)
+        cluster_broke(cluster, "%s has no segment", directory);
+    int size = cluster_one_in(cluster, 4) ? 0 : cluster_between(cluster, 0, (int)info.size);
+    cluster_say(cluster, "%s keeps %d of %d bytes", path, size, (int)info.size);
+    if (fs_truncate(fs, file, size) != ERR_OK || fs_sync(fs, file) != ERR_OK)
+        cluster_broke(cluster, "no disk");
+    fs_close(fs, file);
+}
+
+void cluster_lose_ends(struct cluster *cluster, int i)
+{
+    enum { MENDING_MS = 30 };
+    cluster_stop_node(cluster, i);
+    cluster->down_until_ns[i] = INT64_MAX;
+    while (cluster->hosts[i].state != HOST_OFF)
+        cluster_pass(cluster);
+    for (int k = 0; k < PARTITIONS; k++)
+        for (int dir = 0; dir < 2 && cluster->parts[k].replica_count > 2; dir++) /* else it may be elected */
+            shorten_log(cluster, sim_disk_fs(sim_node_disk(cluster->hosts[i].node)), dir, k);
+    cluster->down_until_ns[i] = 0;
+    cluster_wait_ms(cluster, cluster_between(cluster, 0, MENDING_MS));
+    if (cluster->hosts[i].state != HOST_OFF)
+        cluster_crash_node(cluster, i, cluster_one_in(cluster, 2));
+    cluster->down_until_ns[i] = 0;
 }

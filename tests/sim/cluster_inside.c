@@ -141,6 +141,8 @@ static void check_partition(struct cluster *cluster, int32_t index)
     for (int i = 0; i < cluster->count; i++) {
         if (replicas[i] == NULL)
             continue;
+        if (replicas[i]->leader_epoch > cluster->inside.leader_epochs[index])
+            cluster->inside.leader_epochs[index] = replicas[i]->leader_epoch;
         if (!cluster->may_lose)
             check_candidate(cluster, i + 1, replicas[i]);
         for (int k = 0; k < cluster->count && replicas[i]->leads && replicas[i]->replicas != NULL; k++)

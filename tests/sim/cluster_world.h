@@ -154,6 +154,7 @@ struct cluster_group {
 
 /* What any node has been seen to know. */
 struct cluster_inside {
+    int32_t leader_epochs[PARTITIONS]; /* the newest that any replica has known */
     struct inside_node {
         int64_t committed, image_offset;
     } nodes[NODES_MAX]; /* since their last start */
@@ -229,6 +230,8 @@ void cluster_make_trouble(struct cluster *cluster); /* and says when the next on
 void cluster_end_faults(struct cluster *cluster);
 void cluster_jump_clock(struct cluster *cluster, int i);
 void cluster_replace_disk(struct cluster *cluster, int i);
+/* A stopped node's logs lose ends that were flushed; it crashes once more while it gets them again. */
+void cluster_lose_ends(struct cluster *cluster, int i);
 
 /* ---- cluster_inside.c -------------------------------------------------------------------------------------------- */
 

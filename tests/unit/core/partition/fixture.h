@@ -39,6 +39,7 @@ static inline void open_all(void)
 }
 
 static bool applied;
+static int expected_failures; /* of the next image */
 static inline void apply_done(struct shard_data_apply *apply)
 {
     applied = true;
@@ -51,7 +52,8 @@ static inline void apply(const struct image *next)
     shard_data_apply(data, &change);
     while (!applied)
         machine_turn(machine, true);
-    assert_int_equal(change.failed_count, 0);
+    assert_int_equal(change.failed_count, expected_failures);
+    expected_failures = 0;
 }
 
 static bool stopped;
