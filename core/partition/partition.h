@@ -71,6 +71,7 @@ struct partition {
     bool internal; /* a topic of the broker's own (__consumer_offsets ...) */
     int32_t replica_count;
     int32_t isr_count;
+    int _dir; /* of log_dirs */
     int64_t high_watermark;
     int64_t lag; /* of a follower: records that its leader has confirmed and this node does not have */
     struct wait_queue waits;           /* fetches that wait for bytes or for a change */
@@ -98,25 +99,26 @@ struct partition {
     struct list _unlooked;          /* its log is to be looked through for holes */
     uint64_t _unflushed_bytes;
     uint64_t _hidden_bytes; /* in the log, above the high watermark (visible.c) */
-    bool _hides_marker;     /* among them */
     struct log_listener _listener;
     struct log_index_waiter _index;
-    bool _flushing;        /* for one of those lists */
-    bool _waits_for_index; /* appends wait until the log can take them */
-    bool _index_failed;    /* then they try it themselves */
-    int _dir;              /* of log_dirs */
     struct partition_follow *_follow; /* follow.h: what is under way; NULL: nothing */
     struct partition_move *_move;     /* move.h: to another log directory; NULL: none */
-    bool _is_held;                    /* for its last milliseconds: appends wait */
-    bool _is_copy;                    /* the one that a move makes: in no list and no map */
     int64_t _kept_watermark;          /* of the checkpoint, for when the log is open */
     int64_t _cut_floor;               /* recovery point and start of the checkpoints stay here or below; INT64_MAX */
     int64_t _told_point;              /* the highest recovery point that they may have */
-    int32_t _role_epoch;              /* the leader epoch that `replicas` is of */
-    bool _has_role;                   /* events->role knows of it */
     /* End offsets of the newest producer snapshot on disk and the one before; 0: none. */
     int64_t _snapshot_offset, _snapshot_before;
     int64_t _cleaned_offset; /* compacted up to here */
+    struct partition_task *_task; /* its log is being made, retired or removed */
+    int32_t _role_epoch;              /* the leader epoch that `replicas` is of */
+    /* Together, so that all of it fits the allocator's size of 640 bytes. */
+    bool _hides_marker;    /* among the hidden bytes */
+    bool _flushing;        /* for one of the shard's lists of unflushed ones */
+    bool _waits_for_index; /* appends wait until the log can take them */
+    bool _index_failed;    /* then they try it themselves */
+    bool _is_held;                    /* for the last milliseconds of a move: appends wait */
+    bool _is_copy;                    /* the one that a move makes: in no list and no map */
+    bool _has_role;                   /* events->role knows of it */
     bool _snapshots_known;   /* there are no others */
     bool _snapshot_running, _retire_waits;
     bool _is_leaderless;
@@ -125,7 +127,6 @@ struct partition {
     bool _gives_slowly, _takes_slowly; /* this replica is one of the throttled ones, as leader and as follower */
     bool _told_old_messages;      /* that compaction leaves them alone */
     bool _uncleanable;            /* compaction met what it cannot read; tried again at the next start */
-    struct partition_task *_task; /* its log is being made, retired or removed */
 };
 
 /* ---- append ----------------------------------------------------------------------------------------------------- */
