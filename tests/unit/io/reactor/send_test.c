@@ -36,6 +36,7 @@ struct stream {
 };
 
 struct env {
+    enum machine_transport transport;
     struct machine *machine;
     struct io *io;
     struct scratch scratch;
@@ -46,6 +47,7 @@ static int setup_with(void **state, enum machine_transport transport)
 {
     struct env *env = calloc(1, sizeof(*env));
     char path[FS_PATH_MAX];
+    env->transport = transport;
     env->machine = turning_open_with(transport);
     env->io = machine_io(env->machine, 0);
     scratch_open(&env->scratch);
@@ -240,9 +242,12 @@ static void more_cold_sends_than_buffers_wait_their_turn(void **state)
     }
     forget_pages(env);
     size_t used = io_mem(env->io)->used;
+    uint64_t cold_reads = io_stats(env->io)->cold_reads;
     for (int i = 0; i < STREAMS; i++)
         io_send(env->io, &streams[i].send, streams[i].pair.server);
-    assert_true(io_mem(env->io)->used - used <= 8 * 256 * 1024); /* the budget */
+    assert_true(io_stats(env->io)->cold_reads - cold_reads <= 8); /* the budget */
+    if (env->transport != MACHINE_ZERO_COPY) /* which has buffers of its own for what the kernel has read ahead */
+        assert_true(io_mem(env->io)->used - used <= 8 * 256 * 1024);
     /* The last ones first: peers that do not read keep nobody waiting. */
     for (int i = STREAMS; i-- > 0;) {
         pump(env, &streams[i], SIZE_MAX);
