@@ -302,6 +302,52 @@ static void a_recovered_log_goes_on_in_the_journal_without_a_flush(void **state)
     sim_close(sim);
 }
 
+static void a_log_that_was_left_out_of_the_journal_is_flushed(void **state)
+{
+    struct journal *journal;
+    const struct journal_options options = {
+        .directory = "/", .directory_id = directory_id, .bytes = 1 << 20, .age_ns = INT64_MAX / 4};
+    room_open(1);
+    assert_int_equal(journal_open(io, &options, &journal), ERR_OK);
+    struct log *log = open_on(node, 0, journal);
+    append(log, 1, 1);
+    while (!journal_is_ready(journal))
+        step(node);
+    append(log, 1, 1);
+    assert_false(log_is_flushing(log));
+    log_commit(log);
+    assert_true(log_is_flushing(log));
+    settle_log(node, log);
+    log_close(log);
+    while (journal_is_busy(journal))
+        step(node);
+    journal_close(journal);
+    sim_close(sim);
+}
+
+/* After a kill the names of new segments may be in the page cache alone. */
+static void what_a_start_calls_durable_outlives_a_power_cut(void **state)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct journal *journal;
+        const struct journal_options options = {
+            .directory = "/", .directory_id = directory_id, .bytes = 1 << 20, .age_ns = INT64_MAX / 4};
+        room_open(seed);
+        int64_t end = fill(open_on(node, 0, NULL), 1, BATCHES);
+        sim_node_crash(node, SIM_KILL);
+        sim_node_start(node, 0);
+        assert_int_equal(journal_open(sim_node_io(node, 0), &options, &journal), ERR_OK);
+        assert_int_equal(log_durable_offset(open_on(node, 0, journal)), end);
+        sim_node_crash(node, SIM_POWER_CUT);
+        sim_node_start(node, 0);
+        struct log *log = open_on(node, 0, NULL);
+        assert_int_equal(check_whole(node, log, -1, 0), end);
+        settle_log(node, log);
+        log_close(log);
+        sim_close(sim);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +356,8 @@ int main(void)
         cmocka_unit_test(nothing_is_durable_before_what_lies_in_front_of_it),
         cmocka_unit_test(a_log_that_is_made_anew_has_nothing_of_the_one_before),
         cmocka_unit_test(a_recovered_log_goes_on_in_the_journal_without_a_flush),
+        cmocka_unit_test(a_log_that_was_left_out_of_the_journal_is_flushed),
+        cmocka_unit_test(what_a_start_calls_durable_outlives_a_power_cut),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

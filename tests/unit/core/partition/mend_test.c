@@ -80,6 +80,7 @@ static void a_lost_end_is_remembered_until_it_is_fetched(void **state)
         close_all();
         open_all();
     }
+    be_out_of_sync(-1);
     be_out_of_sync(2);
     assert_mended_from(2);
 }

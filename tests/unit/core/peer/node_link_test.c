@@ -125,13 +125,32 @@ static void a_node_that_comes_back_is_connected_to_again(void **state)
     finish(&question, ERR_OK);
 }
 
+/* A machine that has lost power closes nothing. */
+static void a_connection_does_not_outlive_the_process_that_it_was_made_to(void **state)
+{
+    struct question question;
+    node_link_aim(&link, SLICE_LITERAL("10.0.0.1"), 9092);
+    node_link_mean(&link, 7);
+    ask(&question, API_DESCRIBE_CLUSTER);
+    finish(&question, ERR_OK);
+    node_link_mean(&link, 7);
+    assert_true(node_link_is_up(&link));
+    node_link_mean(&link, 8);
+    assert_false(node_link_is_up(&link));
+    ask(&question, API_DESCRIBE_CLUSTER);
+    finish(&question, ERR_OK);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
     const struct CMUnitTest tests[] = {
-        TEST(several_questions_share_a_connection),         TEST(without_an_address_nobody_is_asked),
-        TEST(an_api_that_is_not_served_is_an_answer_too),   TEST(a_new_address_is_asked_what_waits),
+        TEST(several_questions_share_a_connection),
+        TEST(without_an_address_nobody_is_asked),
+        TEST(an_api_that_is_not_served_is_an_answer_too),
+        TEST(a_new_address_is_asked_what_waits),
         TEST(a_node_that_comes_back_is_connected_to_again),
+        TEST(a_connection_does_not_outlive_the_process_that_it_was_made_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
