@@ -12,6 +12,7 @@ enum { LATEST = -1, EARLIEST_LOCAL = -4, ANSWER_BYTES = 1 << 20, TOPIC_NAME_SIZE
 struct seek {
     struct node_call call;
     struct following *following;
+    struct leader *leader; /* that is asked: the partition may get another one meanwhile */
     struct arena arena;
     int32_t leader_epoch;
     char name[TOPIC_NAME_SIZE]; /* the partition may go before it is asked for */
@@ -30,7 +31,7 @@ static void followed(struct partition_follow *follow)
 static void finish(struct seek *seek)
 {
     struct following *following = seek->following;
-    struct leader *leader = following->leader;
+    struct leader *leader = seek->leader;
     leader->seek = NULL;
     arena_fini(&seek->arena);
     MEM_DELETE(leader->fetchers->mem, seek);
@@ -41,7 +42,7 @@ static void finish(struct seek *seek)
 static void cut(struct seek *seek, int64_t offset, bool restarts)
 {
     struct following *following = seek->following;
-    struct leader *leader = following->leader;
+    struct leader *leader = seek->leader;
     DIAG(leader->fetchers->io, DIAG_INFO, "a replica is cut: its leader's log ends or begins elsewhere",
          "topic=%s partition=%d offset=%lld begins_anew=%s leader=%d", following->partition->topic, following->index,
          (long long)offset, restarts ? "true" : "false", leader->id);
@@ -84,7 +85,7 @@ static void told(struct node_call *call)
 
 static void ask(struct seek *seek, int64_t timestamp)
 {
-    struct leader *leader = seek->following->leader;
+    struct leader *leader = seek->leader;
     arena_reset(&seek->arena);
     seek->part.timestamp = timestamp;
     seek->call =
@@ -107,6 +108,7 @@ void seek_start(struct following *following)
     }
     leader->seek = seek;
     seek->following = following;
+    seek->leader = leader;
     seek->leader_epoch = following->sent.leader_epoch;
     arena_init(&seek->arena, leader->fetchers->mem, ANSWER_BYTES);
     WIRE_DEFAULTS(list_offsets_request_schema, &seek->request);

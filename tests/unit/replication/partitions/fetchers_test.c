@@ -294,6 +294,27 @@ static void a_fetch_at_an_earlier_life_of_the_leader_is_given_up(void **state)
     assert_int_equal(fetches[before].session_epoch, 0);
 }
 
+static void a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again(void **state)
+{
+    enum { SLOW_MS = 20 };
+    struct sim_network *network = sim_network(handler.host.sim), quick = *network;
+    network->delay_min_ns = network->delay_max_ns = (int64_t)SLOW_MS * MS;
+    far_end = START + 50;
+    due(0, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, -1);
+    lead(0, FAR);
+    for (int turns = 0; list_count == 0 && turns < 1000; turns++)
+        pass(1);
+    assert_int_equal(list_count, 1);
+    lead(0, NOBODY);
+    *network = quick;
+    pass(600);
+    assert_int_equal(partition_log_start(follower(0)), 0);
+    due(1, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, -1);
+    lead(1, FAR);
+    pass(1200);
+    assert_int_equal(partition_log_start(follower(1)), START);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -305,6 +326,7 @@ int main(void)
         TEST(an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start),
         TEST(what_the_leader_does_not_have_is_given_up),
         TEST(a_fetch_at_an_earlier_life_of_the_leader_is_given_up),
+        TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
