@@ -59,6 +59,37 @@ static void refuse(struct partition *partition, struct partition_append *append,
     append->done(append);
 }
 
+static void count_wait(struct partition *partition, struct partition_append *append)
+{
+    append->_waits = true;
+    append->_metrics = partition->_data->options.metrics;
+    metrics_add(append->_metrics, METRIC_PRODUCE_WAITING, 1);
+}
+
+static void gap_confirmed(struct partition_roll_call *call)
+{
+    struct partition_append *append = CONTAINER_OF(call, struct partition_append, _roll_call);
+    append->error = call->error != KAFKA_ERROR_NONE ? call->error : append->error;
+    end_wait(append);
+    append->done(append);
+}
+
+/* Producers give up at a gap in their sequence. A leader that was replaced, and does not know, sees one where its
+ * successor has taken batches: so the followers are asked first. */
+static void refuse_producer(struct partition *partition, struct partition_append *append, int16_t error)
+{
+    if (error != KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER || append->acks != -1 || partition->replicas == NULL) {
+        refuse(partition, append, error);
+        return;
+    }
+    append->error = error;
+    append->base_offset = append->log_append_time_ms = -1;
+    append->log_start_offset = partition_log_start(partition);
+    append->_roll_call.done = gap_confirmed;
+    count_wait(partition, append);
+    partition_call_roll(partition, &append->_roll_call);
+}
+
 static void answer_all(struct list *appends, int16_t error)
 {
     for (struct list *link; (link = list_pop_front(appends)) != NULL;)
@@ -69,7 +100,7 @@ bool partition_cancel_append(struct partition_append *append)
 {
     if (!append->_waits)
         return false;
-    list_remove(&append->link);
+    list_remove(append->error == KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER ? &append->_roll_call._link : &append->link);
     end_wait(append);
     append->error = KAFKA_ERROR_REQUEST_TIMED_OUT;
     append->base_offset = append->log_append_time_ms = append->log_start_offset = -1;
@@ -195,7 +226,7 @@ static bool admit_producer(struct partition *partition, struct group *group, str
         terms.is_marker = marker_read(slice_of(append->records, append->length), header, &terms.marker) == ERR_OK;
     int16_t error = producer_txn_check(&partition->producers, header, &terms, &duplicate);
     if (error != KAFKA_ERROR_NONE) {
-        refuse(partition, append, error);
+        refuse_producer(partition, append, error);
         return false;
     }
     if (duplicate != NULL) {
@@ -230,10 +261,8 @@ static void wait_for_flush(struct partition *partition, struct partition_append 
 
 static void begin_wait(struct partition *partition, struct partition_append *append)
 {
-    append->_waits = true;
-    append->_metrics = partition->_data->options.metrics;
+    count_wait(partition, append);
     append->waits_ns = io_recent_ns(partition->_data->io);
-    metrics_add(append->_metrics, METRIC_PRODUCE_WAITING, 1);
     wait_for_flush(partition, append);
 }
 

@@ -46,12 +46,6 @@ void partition_delete(struct partition *partition, struct partition_deletion *de
 
 /* Does this node still lead? Who is cut off from the controllers cannot know but by its followers. NONE:
  * nobody else had committed anything when it was asked; else the codes of an append with acks=all. roll_call.c */
-struct partition_roll_call {
-    void (*done)(struct partition_roll_call *call); /* perhaps inside the call */
-    int16_t error;
-    int64_t _number;
-    struct list _link;
-};
 void partition_call_roll(struct partition *partition, struct partition_roll_call *call);
 
 /* Where a consumer of that rack shall read from this offset on (KIP-392): of the ISR's members there the one that has

@@ -131,6 +131,14 @@ struct partition {
 
 /* ---- append ----------------------------------------------------------------------------------------------------- */
 
+/* Of partition_call_roll (lead.h). */
+struct partition_roll_call {
+    void (*done)(struct partition_roll_call *call); /* perhaps inside the call */
+    int16_t error;
+    int64_t _number;
+    struct list _link;
+};
+
 struct partition_append {
     /* Set by the caller: */
     void (*done)(struct partition_append *append);
@@ -159,6 +167,7 @@ struct partition_append {
     struct list link;         /* the caller's until partition_append and from done() on */
     bool _waits;              /* in the log: may be cancelled */
     struct metrics *_metrics; /* of its shard, while it waits */
+    struct partition_roll_call _roll_call; /* while it waits with an error */
 };
 
 /* Everything about a batch that needs no state: sizes, CRC, magic, counts, deltas, timestamps (LogValidator's checks,

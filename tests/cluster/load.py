@@ -39,7 +39,7 @@ class Load:
         try:
             _, errors = self.process.communicate(timeout=60)
             if self.process.returncode != 0:
-                problems.append(f"the producer reports: {errors[-300:]}")
+                problems.append(f"the producer reports: {errors[-600:]}")
         except subprocess.TimeoutExpired:
             self.process.kill()
             self.process.wait()

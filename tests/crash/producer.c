@@ -74,6 +74,8 @@ int main(int argc, char **argv)
             rd_kafka_poll(rk, 1);
     }
     rd_kafka_resp_err_t flushed = rd_kafka_flush(rk, 60000);
+    if (rd_kafka_fatal_error(rk, why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        fprintf(stderr, "fatal: %s\n", why);
     fclose(acked);
     printf("acknowledged=%ld refused=%ld flushed=%s\n", acknowledged, refused, rd_kafka_err2name(flushed));
     return refused != 0 || flushed != 0 || acknowledged == 0;

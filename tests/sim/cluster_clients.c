@@ -171,13 +171,6 @@ static void ask_producer_id(struct writer *writer)
     asker_ask(&writer->asker, cluster_between(cluster, 1, cluster->count), API_INIT_PRODUCER_ID, &writer->id_request);
 }
 
-static int32_t epoch_at_node(const struct writer *writer)
-{
-    const struct image *image = cluster_image_of(writer->asker.cluster, writer->node - 1);
-    const struct image_topic *topic = image == NULL ? NULL : image_topic_by_name(image, SLICE_LITERAL(TOPIC));
-    return topic == NULL ? -1 : topic->partitions[writer->partition].leader_epoch;
-}
-
 static void write_step(struct asker *asker)
 {
     struct writer *writer = CONTAINER_OF(asker, struct writer, asker);
@@ -203,7 +196,6 @@ static void write_step(struct asker *asker)
                                                .transactional_id = SLICE_NULL,
                                                .topic_data = {&writer->topic, 1}};
     writer->node = leader;
-    writer->went_back = epoch_at_node(writer) < writer->acked_epoch;
     asker_ask(asker, leader, API_PRODUCE, &writer->request);
 }
 
@@ -228,7 +220,6 @@ static void confirmed(struct writer *writer, int64_t base_offset)
     for (int i = 0; i < writer->count && writer->acks == -1; i++)
         cluster_know(cluster, writer->partition, base_offset + i, writer->next_id + (uint64_t)i, "acknowledged");
     writer->acked++;
-    writer->acked_epoch = epoch_at_node(writer);
     cluster->acked += writer->count;
     writer->producer.base_sequence += writer->count;
     writer->next_id += (uint64_t)writer->count;
@@ -241,9 +232,6 @@ static void refused(struct writer *writer, int16_t error)
 {
     struct cluster *cluster = writer->asker.cluster;
     cluster->unknown++;
-    /* Produce carries no leader epoch: a leader that was replaced and does not know misses what its successor took. */
-    if (error == KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER && writer->went_back)
-        error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (!kafka_error_retriable(error) && !cluster->may_lose)
         cluster_broke(cluster, "K4: writer %d, partition %d, sequence %d: %s", writer->number, writer->partition,
                       writer->producer.base_sequence, kafka_error_name(error));

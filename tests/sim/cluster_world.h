@@ -67,9 +67,7 @@ struct writer {
     uint64_t next_id;
     int count; /* records of the batch that has no answer yet; 0: there is none */
     int acked;
-    int32_t node;        /* asked last */
-    int32_t acked_epoch; /* the leader epoch that who acknowledged last knew of */
-    bool went_back;      /* `node` knew only an earlier one */
+    int32_t node; /* asked last */
     uint8_t bytes[BATCH_BYTES];
     struct produce_request_partition_produce_data data;
     struct produce_request_topic_produce_data topic;

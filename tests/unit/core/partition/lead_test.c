@@ -320,6 +320,31 @@ static void a_roll_call_fails_with_too_few_in_sync_and_under_another_leader(void
     assert_int_equal(roll_calls_done, 2);
 }
 
+/* A leader that was replaced lacks what its successor took, and librdkafka's producer ends at this error. */
+static void only_the_true_leader_says_that_a_batch_is_missing(void **state)
+{
+    struct sent known, confirmed, late, replaced;
+    led_by(1, 5, 2, 2);
+    send_batch(&known, 1, 7, 0, 1);
+    await(&known);
+    send_batch(&confirmed, -1, 7, 9, 1);
+    send_batch(&late, -1, 7, 10, 1);
+    machine_turn(machine, false);
+    assert_int_equal(confirmed.answers, 0);
+    assert_true(partition_cancel_append(&late.append));
+    fetched(2, 1);
+    fetched(2, 1);
+    await(&confirmed);
+    assert_int_equal(confirmed.append.error, KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_int_equal(confirmed.append.log_start_offset, 0);
+    assert_int_equal(late.answers, 0);
+    send_batch(&replaced, -1, 7, 9, 1);
+    machine_turn(machine, false);
+    led_by(2, 6, 2, 2);
+    await(&replaced);
+    assert_int_equal(replaced.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +361,7 @@ int main(void)
         ON_DISK(who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic),
         ON_DISK(a_roll_call_is_answered_by_fetches_that_were_sent_after_it),
         ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),
+        ON_DISK(only_the_true_leader_says_that_a_batch_is_missing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
