@@ -129,6 +129,16 @@ static void check_replayed(int image, int64_t floor, int64_t offset)
     log_close(log);
 }
 
+static void close_room(struct log *log, struct journal *journal)
+{
+    settle_log(node, log);
+    log_close(log);
+    while (journal_is_busy(journal))
+        step(node);
+    journal_close(journal);
+    sim_close(sim);
+}
+
 static void the_journal_does_not_bring_back_what_was_cut(void **state)
 {
     static struct sim_disk_watch watch = {.before = before_operation};
@@ -165,12 +175,7 @@ static void the_journal_does_not_bring_back_what_was_cut(void **state)
         sim_disk_set_watch(sim_node_disk(node), NULL);
         for (int k = 0; k < image_count; k++)
             check_replayed(k, floor, cut_end);
-        settle_log(node, log);
-        log_close(log);
-        while (journal_is_busy(journal))
-            step(node);
-        journal_close(journal);
-        sim_close(sim);
+        close_room(log, journal);
     }
 }
 
@@ -199,12 +204,7 @@ static void nothing_is_durable_before_what_lies_in_front_of_it(void **state)
             assert_true(log_recovery_point(log) >= left_out || log_durable_offset(log) == log_recovery_point(log));
         }
         joined += is_flushing && log_recovery_point(log) == left_out; /* the last one was in the journal */
-        settle_log(node, log);
-        log_close(log);
-        while (journal_is_busy(journal))
-            step(node);
-        journal_close(journal);
-        sim_close(sim);
+        close_room(log, journal);
     }
     assert_true(joined > 5);
 }
@@ -294,12 +294,7 @@ static void a_recovered_log_goes_on_in_the_journal_without_a_flush(void **state)
     append(log, 1, 1);
     assert_true(log_is_journaled(log));
     flush(node, log);
-    settle_log(node, log);
-    log_close(log);
-    while (journal_is_busy(journal))
-        step(node);
-    journal_close(journal);
-    sim_close(sim);
+    close_room(log, journal);
 }
 
 static void a_log_that_was_left_out_of_the_journal_is_flushed(void **state)
@@ -317,12 +312,7 @@ static void a_log_that_was_left_out_of_the_journal_is_flushed(void **state)
     assert_false(log_is_flushing(log));
     log_commit(log);
     assert_true(log_is_flushing(log));
-    settle_log(node, log);
-    log_close(log);
-    while (journal_is_busy(journal))
-        step(node);
-    journal_close(journal);
-    sim_close(sim);
+    close_room(log, journal);
 }
 
 /* After a kill the names of new segments may be in the page cache alone. */
