@@ -164,6 +164,17 @@ static bool has_replica(const struct image_partition *partition, int32_t node_id
     return partition->leader == node_id;
 }
 
+/* A follower's fetch moves the high watermark. Brokers come to another listener than theirs only while
+ * inter.broker.listener.name is being changed, and name their epoch, which clients are not told. */
+static bool poses_as_follower(const struct fetch *fetch)
+{
+    const struct image *image = fetch->request->shard->image;
+    if (fetch->replica_id < 0 || fetch->request->listener == image->config->inter_broker_listener)
+        return false;
+    const struct image_broker *broker = image_broker_by_id(image, fetch->replica_id);
+    return broker != NULL && broker->epoch != fetch->message.replica_state.replica_epoch;
+}
+
 static void resolve(struct fetch *fetch, struct fetch_part *part)
 {
     const struct image *image = fetch->request->shard->image;
@@ -175,7 +186,8 @@ static void resolve(struct fetch *fetch, struct fetch_part *part)
         part->read.error = by_id ? KAFKA_ERROR_UNKNOWN_TOPIC_ID : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     else if (image_partition_at(topic, part->position.partition) == NULL)
         part->read.error = KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    else if (!has_replica(image_partition_at(topic, part->position.partition), fetch->request->shard->broker->node_id))
+    else if (poses_as_follower(fetch) ||
+             !has_replica(image_partition_at(topic, part->position.partition), fetch->request->shard->broker->node_id))
         part->read.error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     else
         part->topic_id = topic->id;

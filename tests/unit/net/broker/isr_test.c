@@ -69,11 +69,16 @@ static int close_all(void **state)
     return result;
 }
 
-static int open_all(void **state)
+static int open_with(const char *between_brokers)
 {
     static int32_t replicas[] = {1, FOLLOWER};
     static struct uuid directories[2]; /* nobody has said yet */
-    const char *const settings[] = {"replica.lag.time.max.ms=600", "broker.session.timeout.ms=600000"};
+    const char *const settings[] = {"replica.lag.time.max.ms=600",
+                                    "broker.session.timeout.ms=600000",
+                                    "listeners=PLAINTEXT://0.0.0.0:9092,INSIDE://0.0.0.0:9094",
+                                    "advertised.listeners=PLAINTEXT://" SIM_BROKER_ADDRESS ",INSIDE://10.0.0.1:9094",
+                                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT",
+                                    between_brokers};
     sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
     handler_connect();
     arena_init(&handler.arena, test_mem(), 64 << 20);
@@ -93,6 +98,32 @@ static int open_all(void **state)
     assert_int_equal(handler_fetch(&topic, 0, 0, 2000)->high_watermark, 1);
     assert_int_equal(in_sync(), 1);
     return 0;
+}
+
+static int open_all(void **state)
+{
+    return open_with("inter.broker.listener.name=PLAINTEXT");
+}
+
+static int open_apart(void **state)
+{
+    return open_with("inter.broker.listener.name=INSIDE");
+}
+
+static void on_the_brokers_listener_its_id_makes_a_follower(void **state)
+{
+    assert_int_equal(fetch_as(-1, 1)->error_code, KAFKA_ERROR_NONE);
+}
+
+static void on_a_listener_of_clients_it_takes_the_brokers_epoch_too(void **state)
+{
+    assert_int_equal(fetch_as(follower_epoch, 1)->error_code, KAFKA_ERROR_NONE);
+    pass(50);
+    assert_int_equal(in_sync(), 2);
+    handler_produce(&topic, 0, handler_text("v"), 1);
+    assert_int_equal(fetch_as(-1, 2)->error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(fetch_as(follower_epoch + 1, 2)->error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(handler_fetch(&topic, 0, 1, 100)->high_watermark, 1);
 }
 
 static void who_has_caught_up_joins_and_who_lags_leaves(void **state)
@@ -205,6 +236,8 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
     const struct CMUnitTest tests[] = {
         TEST(who_has_caught_up_joins_and_who_lags_leaves),
+        TEST(on_the_brokers_listener_its_id_makes_a_follower),
+        cmocka_unit_test_setup_teardown(on_a_listener_of_clients_it_takes_the_brokers_epoch_too, open_apart, close_all),
         TEST(one_of_an_earlier_life_does_not_join),
         TEST(one_that_is_started_anew_meanwhile_joins_with_its_next_life),
         TEST(a_follower_that_has_more_to_ask_does_not_wait),
