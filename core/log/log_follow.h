@@ -75,7 +75,9 @@ void log_restart_at(struct log *log, struct log_cut *cut);
 bool log_is_being_cut(const struct log *log);
 /* For promise 1, of recovery point and start offset: where the segment begins that a cut to `offset` ends in. */
 int64_t log_cut_floor(const struct log *log, int64_t offset, bool restarts);
-/* Where the first damage lies that any start has found, with has_replicas, and no cut has taken away; -1: none. */
+/* For damage found since the start; blocks, once for a log as a rule. True: log_mend_offset() has moved there. */
+bool log_mark_for_mending(struct log *log, int64_t offset);
+/* The first damage that was marked so, or by any start with has_replicas, and that no cut has taken away; -1: none. */
 int64_t log_mend_offset(const struct log *log);
 bool log_mends_without_loss(const struct log *log); /* it is known that no record stands behind it */
 

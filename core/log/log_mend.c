@@ -1,4 +1,4 @@
-/* A replica's log in which a start has found damage stays marked until it was cut back to there. The mark is an empty
+/* A replica's log in which damage was found stays marked until it was cut back to there. The mark is an empty
  * file, <offset>.damaged: a later start does not read those bytes again, and would take the log for whole. */
 #include "core/log/log_follow.h"
 #include "core/log/log_internal.h"
@@ -24,6 +24,14 @@ enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset)
     remove_mark(log, fs);
     log->mend_offset = offset;
     return ERR_OK;
+}
+
+bool log_mark_for_mending(struct log *log, int64_t offset)
+{
+    int64_t before = log->mend_offset;
+    if (log->sealed || log->retired || log->is_renamed || log->cut != NULL)
+        return false;
+    return log_mark_damaged(log, io_fs(log->io), offset) == ERR_OK && log->mend_offset != before;
 }
 
 void log_unmark_behind(struct log *log, int64_t offset)

@@ -10,6 +10,7 @@
  */
 #include "core/partition/partition.h"
 
+#include "core/log/log_follow.h"
 #include "core/partition/lead.h"
 #include "core/partition/shard_data_internal.h"
 #include "core/wire/error.h"
@@ -161,6 +162,10 @@ void partition_log_damaged(struct log_listener *listener, const struct log_damag
 {
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
     struct shard_data_events *events = partition->_data->options.events;
+    /* For the next start: only then is it sure that no leader counts on what this replica has fetched. A hole may
+     * be of a compaction in earlier days, and the leader's too. */
+    if (partition->replica_count > 1 && !damage->is_hole && log_mark_for_mending(partition->log, damage->offset))
+        partition->_has_fetched = true;
     if (events != NULL)
         events->damaged(events, partition, damage);
 }

@@ -336,7 +336,10 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     struct log_dirs_place place;
     char path[FS_PATH_MAX];
     enum err err = log_dirs_find(data->options.dirs, topic_of(partition), partition->index, partition->topic_id,
-                                 data->image != NULL || comes_from_leader(partition), &place);
+                                 data->image != NULL, &place);
+    if (err == ERR_NOT_FOUND && comes_from_leader(partition))
+        err = log_dirs_find(data->options.dirs, topic_of(partition), partition->index, partition->topic_id, true,
+                            &place);
     if (err == ERR_OK && !place.exists && partition->_is_leaderless && is_missed(partition, &place))
         err = ERR_NOT_FOUND;
     if (err != ERR_OK)

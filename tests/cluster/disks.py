@@ -93,3 +93,22 @@ def s53_last_replica_in_sync_has_lost_its_folder(cluster: Cluster) -> list[str]:
     cluster.wait_for_isr("folder", 2)
     read = cluster.run("consume", "folder", "--beginning", "--count", "1", seconds=20).stdout
     return problems + ([] if read == "kept\n" else [f"its record is {read!r}"]) + compare(cluster, "folder")
+
+
+@scenario
+def s55_damaged_replica_is_mended_by_a_restart(cluster: Cluster) -> list[str]:
+    """A reader meets the damage, in a segment that no start looks at."""
+    node, other = cluster.brokers[:2]
+    if node.plan.kind != "R":
+        return []
+    cluster.assign("rot", [node.id, other.id], "--config", "segment.bytes=1048576", "--config", "min.insync.replicas=1")
+    cluster.run("produce", "rot", text=("x" * 1000 + "\n") * 20000)
+    home = next(node.folder.glob("*/rot-0"))
+    with min(home.glob("*.log")).open("r+b") as segment:
+        segment.write(b"\xff" * 20)
+    cluster.run("consume", "rot", "--exit", "--timeout", "2000")
+    problems = [] if any(home.glob("*.damaged")) else ["the damage is not marked"]
+    node.stop()
+    node.start()
+    cluster.wait_for_isr("rot", 2)
+    return problems + compare(cluster, "rot") + [f"{mark.name} is left" for mark in home.glob("*.damaged")]

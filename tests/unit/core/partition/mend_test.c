@@ -106,6 +106,31 @@ static void good_records_behind_damage_stay_while_somebody_may_count_on_them(voi
     assert_mended_from(1);
 }
 
+static void a_follower_that_was_stopped_cleanly_reads_nothing_at_its_start(void **state)
+{
+    restart_after("true");
+    be_out_of_sync(2);
+    assert_true(log_was_described(first()->log));
+}
+
+static void damage_that_a_reader_has_met_is_mended_at_the_next_start(void **state)
+{
+    restart_after("true");
+    led_by(1, EPOCH, 3, 3);
+    struct partition_read read = {
+        .fetch_offset = 1, .max_bytes = 1000, .replica_id = -1, .current_leader_epoch = -1, .last_fetched_epoch = -1};
+    assert_int_equal(run_there("printf x | dd of=" SEGMENT " bs=1 seek=85 conv=notrunc status=none"), 0);
+    read_partition(first(), &read);
+    assert_int_equal(read.error, KAFKA_ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(run_there("test -e orders-0/00000000000000000001.damaged"), 0);
+    be_out_of_sync(2);
+    assert_int_equal(partition_follow_mend_offset(first()), -1);
+    close_all();
+    open_all();
+    be_out_of_sync(2);
+    assert_mended_from(1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +140,8 @@ int main(void)
         ON_DISK(a_lost_end_is_remembered_until_it_is_fetched),
         ON_DISK(lost_segments_are_fetched_again),
         ON_DISK(good_records_behind_damage_stay_while_somebody_may_count_on_them),
+        ON_DISK(a_follower_that_was_stopped_cleanly_reads_nothing_at_its_start),
+        ON_DISK(damage_that_a_reader_has_met_is_mended_at_the_next_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
