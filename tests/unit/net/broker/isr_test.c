@@ -76,7 +76,7 @@ static int open_with(const char *between_brokers)
     const char *const settings[] = {"replica.lag.time.max.ms=600",
                                     "broker.session.timeout.ms=600000",
                                     "listeners=PLAINTEXT://0.0.0.0:9092,INSIDE://0.0.0.0:9094",
-                                    "advertised.listeners=PLAINTEXT://" SIM_BROKER_ADDRESS ",INSIDE://10.0.0.1:9094",
+                                    "advertised.listeners=PLAINTEXT://10.0.0.1:9092,INSIDE://10.0.0.1:9094",
                                     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT",
                                     between_brokers};
     sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
