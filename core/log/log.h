@@ -60,6 +60,7 @@ struct log_options {
     bool may_be_journaled; /* what that has of the partition is another log's: log_restart_at comes first, voids it */
     int64_t recovery_point; /* bytes below are durable and not read again; 0: all are */
     int64_t flushed_offset; /* durable up to here, but to be read; what is missing below was no power cut's */
+    int64_t replayed_offset; /* from there to here this start has written and flushed it */
     int64_t start_offset;   /* from the log-start checkpoint; 0: none */
     bool has_replicas;      /* others have what is damaged here: log_mend_offset() */
     bool refuses_rot;       /* an end that no crash can have left so is not cut off: ERR_CORRUPT */
@@ -284,6 +285,7 @@ void log_spare_descriptors(struct log *log);
 /* Periodic, with the recovery point: writes the growing segment's indexes by a job, when they have grown. After a crash
  * only what lies behind them and the recovery point is read. */
 void log_checkpoint_index(struct log *log);
+int64_t log_grown_bytes(const struct log *log); /* appended since that was called */
 /* Periodic, likewise: makes the aborted index durable, so that the recovery point can move on. */
 void log_save_aborted(struct log *log);
 /* Moves the start as retention.ms and retention.bytes say, up to `below`, over so many segments as is returned. They go

@@ -138,6 +138,7 @@ static void take_in(struct log *log, const struct log_piece *pieces, int count)
         segment->size += (int64_t)header->size;
         log->size_bytes += (int64_t)header->size;
         log->unflushed_bytes += (int64_t)header->size;
+        log->grown_bytes += (int64_t)header->size;
         if (log->budget != NULL)
             log->budget->dirty_bytes += (int64_t)header->size;
         log->end_offset = pieces[i].base_offset + header->last_offset_delta + 1;

@@ -234,9 +234,15 @@ void log_save_indexes(struct log *log)
     }
 }
 
+int64_t log_grown_bytes(const struct log *log)
+{
+    return log->grown_bytes;
+}
+
 void log_checkpoint_index(struct log *log)
 {
     struct segment *segment = log_active(log);
+    log->grown_bytes = 0;
     log_save_indexes(log);
     if (log->sealed || log->retired || log->cut != NULL || log->index_jobs > 0 || !segment->index_loaded ||
         segment->index_count == segment->index_written_count)

@@ -80,10 +80,10 @@ struct log {
     const struct topic_config *config;
     struct list segments; /* by base offset; the last one grows */
     struct list removed;  /* out of the log, files still there */
-    int32_t segment_count;
+    int32_t segment_count, index_jobs;
     int64_t start_offset, end_offset, durable_offset;
     int64_t unflushed_bytes, awaited_ns; /* whether the journal is worth writing: log_journal.c */
-    int64_t size_bytes;
+    int64_t size_bytes, grown_bytes;
     int64_t cut_bytes; /* by recovery */
     int64_t epochs_offset;        /* at the open: where the checkpoint's first epoch began; 0: it has none */
     int64_t missing_front_offset; /* -1: nothing is, or it is among the damages */
@@ -95,7 +95,6 @@ struct log {
     bool torn;    /* behind the growing segment's end are bytes of a write that failed: they go before the next one */
     bool retired; /* its directory goes */
     bool is_renamed; /* a job gives its directory another name (log_move.h) */
-    int32_t index_jobs;
     bool retain_waits; /* for what an index says */
     bool directory_dirty, epochs_dirty;
     bool epochs_written; /* at a stop: as leader-epoch-checkpoint.tmp */
@@ -153,6 +152,7 @@ void log_hold(struct segment *segment);
 struct log_scan {
     bool crc, note;
     bool from_device; /* not from a cache that may show what a failed flush has lost */
+    int64_t sure_offset; /* but for batches below */
     int64_t from_pos;
     int64_t damage_below; /* 0: none is passed */
     int64_t below_offset; /* the next segment's base offset; 0: there is none */

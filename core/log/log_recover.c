@@ -48,12 +48,31 @@ static enum err tell(struct log *log, struct segment *segment, struct log_scan *
     return err;
 }
 
+/* The next batch as the device has it. A read from there for each of thousands of logs takes seconds, so the cache is
+ * believed as far as it is known to have been written without an error. */
+static enum err next_lasting(struct log_scan *scan, struct walk *walk, struct batch_header *header, int64_t *pos)
+{
+    const struct walk before = *walk;
+    if (!scan->from_device || walk->pos >= walk->size)
+        return walk_next(walk, header, pos);
+    if (walk->next_offset < scan->sure_offset) {
+        enum err err = walk_next(walk, header, pos);
+        if (err != ERR_CORRUPT && walk->next_offset <= scan->sure_offset)
+            return err;
+    }
+    *walk = before;
+    walk->_length = 0;
+    scan->from_device = false;
+    enum err err = fs_drop_cache(walk->fs, walk->file, walk->pos);
+    return err == ERR_OK ? walk_next(walk, header, pos) : err;
+}
+
 static enum err scan_walk(struct log *log, struct segment *segment, struct log_scan *scan, struct walk *walk)
 {
     for (;;) {
         struct batch_header header;
         int64_t pos;
-        enum err err = walk_next(walk, &header, &pos);
+        enum err err = next_lasting(scan, walk, &header, &pos);
         /* When there is no good batch where the index has sent us, the index was wrong: the caller knows. */
         if (err == ERR_CORRUPT && walk->next_offset < scan->damage_below &&
             (walk->pos > scan->from_pos || walk->pos == 0)) {
@@ -76,8 +95,6 @@ static enum err scan_walk(struct log *log, struct segment *segment, struct log_s
 enum err log_scan_segment(struct log *log, struct fs *fs, struct segment *segment, struct log_scan *scan)
 {
     enum err err = log_segment_file(log, segment);
-    if (err == ERR_OK && scan->from_device)
-        err = fs_drop_cache(fs, segment->file, scan->from_pos);
     if (err != ERR_OK)
         return err;
     struct walk walk = {.fs = fs,
@@ -227,6 +244,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
     }
     struct log_scan scan = {.crc = next_base > look_from,
                             .from_device = next_base > look_from,
+                            .sure_offset = options->replayed_offset > known ? options->replayed_offset : known,
                             .note = true,
                             .next_offset = segment->base_offset,
                             .damage_below = options->clean ? INT64_MAX : known,

@@ -155,6 +155,7 @@ void partition_log_moved(struct log_listener *listener)
     if (log_is_sealed(partition->log))
         partition_offline(partition);
     follow_log_moved(partition);
+    round_log_moved(partition);
     life_retire(partition);
 }
 

@@ -1,10 +1,17 @@
 /* The round that each checkpoint makes over a shard's partitions, so that a start after a crash has less to read:
  * index, aborted transactions and producers are written down. That is several flushes for each partition that has
  * grown. The first few get them at once, the others one by one: thousands together would have device and slow lane for
- * seconds. */
+ * seconds. A partition that grows fast does not wait for the round.
+ *
+ * A start reads what follows the newest snapshot that is not above the recovery point. */
 #include "core/partition/shard_data_internal.h"
 
-enum { AT_ONCE = 16, PAUSE_MAX_NS = 20000000 };
+enum { AT_ONCE = 16, PAUSE_MAX_NS = 20000000, GROWN_BYTES = 64 << 20, JOBS_MAX = 2 };
+
+static bool snapshot_is_usable(const struct partition *partition)
+{
+    return partition->_snapshot_offset <= partition->_told_point;
+}
 
 /* False: it has not grown since the last round. */
 static bool write_down(struct shard_data *data, struct partition *partition)
@@ -17,8 +24,31 @@ static bool write_down(struct shard_data *data, struct partition *partition)
         return false; /* the rest spares a start some work, and what is left is for the metadata */
     log_checkpoint_index(partition->log);
     log_save_aborted(partition->log);
-    snapshot_checkpoint(data, partition);
+    if (snapshot_is_usable(partition)) /* else the one that is would go, and a start would read all of the log */
+        snapshot_checkpoint(data, partition);
     return has_grown;
+}
+
+static bool has_grown_much(const struct partition *partition)
+{
+    int64_t grown = log_grown_bytes(partition->log);
+    return grown >= GROWN_BYTES || grown >= partition->config->segment_bytes;
+}
+
+void round_log_moved(struct partition *partition)
+{
+    struct shard_data *data = partition->_data;
+    bool is_copy = list_empty(&partition->_in_shard); /* of a move */
+    if (partition->state != PARTITION_ONLINE || is_copy || data->stop != NULL)
+        return;
+    if (!snapshot_is_usable(partition)) {
+        if (!io_timer_running(&data->watermark_timer) &&
+            log_recovery_point(partition->log) >= partition->_snapshot_offset)
+            shard_data_checkpoint_at_leisure(data);
+    } else if (has_grown_much(partition) && data->jobs < JOBS_MAX && !data->reporting &&
+               snapshot_can_begin(partition)) {
+        write_down(data, partition);
+    }
 }
 
 /* Without memory for the timer the next checkpoint goes on where this one is. */

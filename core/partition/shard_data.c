@@ -391,6 +391,12 @@ void shard_data_checkpoint_later(struct shard_data *data)
     hurry_timer(data, &data->watermark_timer, LATER_MS);
 }
 
+void shard_data_checkpoint_at_leisure(struct shard_data *data)
+{
+    enum { LEAST_MS = 1000 };
+    hurry_timer(data, &data->watermark_timer, LEAST_MS + (int64_t)data->partitions.count / 2);
+}
+
 static void producer_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, producer_timer);

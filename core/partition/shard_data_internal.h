@@ -130,6 +130,7 @@ bool snapshot_describe(struct shard_data *data, const struct partition *partitio
                        struct checkpoint_text *text) MUST_CHECK;
 enum err snapshot_store(struct shard_data *data, struct partition *partition) MUST_CHECK; /* blocking: the stop */
 void snapshot_checkpoint(struct shard_data *data, struct partition *partition);
+bool snapshot_can_begin(const struct partition *partition);
 /* The next start begins with none below it, and replays what is behind; INT64_MAX: it replays everything. */
 int64_t snapshot_oldest(const struct partition *partition);
 bool life_may_be_elected(const struct partition *partition); /* its log may become the one that the others follow */
@@ -182,6 +183,7 @@ enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset
 void shard_data_watermark_moved(struct shard_data *data);
 /* round.c: what a checkpoint writes down of each partition, spread over its interval. */
 void round_begin(struct shard_data *data, int64_t interval_ms);
+void round_log_moved(struct partition *partition); /* or its snapshot was written */
 void round_forget(struct partition *partition); /* before it leaves in_order */
 /* flush.c: what nobody waits for becomes durable by time, bytes and messages. */
 void partition_flush_later(struct partition *partition, uint64_t bytes); /* so many were appended */
@@ -221,6 +223,7 @@ void life_describe_partition(struct shard_data *data, const struct partition *pa
 void life_retire(struct partition *partition);
 /* shard_data.c */
 void shard_data_checkpoint(struct shard_data *data); /* soon */
+void shard_data_checkpoint_at_leisure(struct shard_data *data); /* the later, the more partitions it has to name */
 void shard_data_checkpoint_later(struct shard_data *data); /* in a moment, with what comes meanwhile */
 /* What all partitions have, to the control shard's checkpoints; NULL: nobody waits. */
 void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data));

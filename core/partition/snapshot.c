@@ -21,6 +21,8 @@ bool snapshot_path(const char *directory, int64_t offset, char path[FS_PATH_MAX]
 struct search {
     int64_t most;
     int64_t best; /* -1: none */
+    int count;    /* of all that are there */
+    bool has_later;
 };
 
 static bool parse_name(const char *name, int64_t *offset)
@@ -39,7 +41,11 @@ static bool visit(void *context, const char *name, bool is_directory)
 {
     struct search *search = context;
     int64_t offset;
-    if (!is_directory && parse_name(name, &offset) && offset <= search->most && offset > search->best)
+    if (is_directory || !parse_name(name, &offset))
+        return true;
+    search->count++;
+    search->has_later |= offset > search->most;
+    if (offset <= search->most && offset > search->best)
         search->best = offset;
     return true;
 }
@@ -104,6 +110,11 @@ enum err snapshot_load(struct shard_data *data, struct partition *partition, con
             *offset = partition->_snapshot_offset = search.best;
         else
             search.best = -1; /* as good as none: everything is replayed */
+    }
+    /* Older ones go with the next that is written: removing thousands of files can take seconds. */
+    if (err == ERR_OK && !search.has_later) {
+        partition->_snapshots_known = search.count <= 1;
+        return ERR_OK;
     }
     err = sweep_others(fs, directory, search.best, search.best);
     partition->_snapshots_known = err == ERR_OK;
@@ -278,15 +289,21 @@ static void write_done(struct io_job *job)
     MEM_DELETE(data->mem, snapshot);
     partition->_snapshot_running = false;
     data->jobs--;
+    round_log_moved(partition);
     life_retire(partition);
+}
+
+/* While a write is on its way the producers are ahead of the log. */
+bool snapshot_can_begin(const struct partition *partition)
+{
+    return partition->_write == NULL && follow_is_calm(partition) && !partition->_snapshot_running &&
+           partition->_task == NULL;
 }
 
 void snapshot_checkpoint(struct shard_data *data, struct partition *partition)
 {
     int64_t end = log_end_offset(partition->log);
-    /* While a write is on its way the producers are ahead of the log. */
-    if (partition->_write != NULL || !follow_is_calm(partition) || partition->_snapshot_running ||
-        partition->_task != NULL || end == 0 || end == partition->_snapshot_offset)
+    if (!snapshot_can_begin(partition) || end == 0 || end == partition->_snapshot_offset)
         return;
     struct snapshot_job *snapshot = MEM_NEW(data->mem, struct snapshot_job);
     if (snapshot == NULL)

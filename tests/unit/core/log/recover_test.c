@@ -1,6 +1,7 @@
 /* Goal: recovery keeps what is whole and in its place, and what it cuts off does not come back, whenever the power goes
  * next. Method: logs on the simulated disk, damaged and recovered, and many draws of what a power cut then leaves. */
 #include "core/log/log.h"
+#include "io/reactor/backend.h"
 #include "io/sim/sim.h"
 #include "tests/support/test.h"
 
@@ -319,7 +320,9 @@ static void what_a_failed_flush_has_lost_is_not_taken_for_durable_after_a_restar
         assert_true(log_is_sealed(log));
         close_when_quiet(sim, node, log);
 
-        log = open_log(sim_node_io(node, 0));
+        struct log_options options = {
+            .directory = "/log", .topic_id = {{1}}, .config = &config, .replayed_offset = (int64_t)(seed % 2)};
+        assert_int_equal(log_open(sim_node_io(node, 0), io_fs(sim_node_io(node, 0)), &options, &log), ERR_OK);
         assert_true(log_end_offset(log) >= 1);
         append(log);
         flush(sim, node, log);
@@ -360,6 +363,42 @@ static void an_epoch_begins_where_its_first_batch_is_after_a_cut(void **state)
     sim_close(sim);
 }
 
+static int64_t dropped_pos;
+
+static enum err note_drop(struct fs *fs, io_file file, int64_t pos)
+{
+    dropped_pos = pos;
+    return ERR_OK;
+}
+
+static void the_device_is_asked_only_behind_what_is_known_to_be_on_it(void **state)
+{
+    struct sim *sim = sim_open(&(struct sim_options){.seed = 3});
+    struct sim_node *node = sim_node_open(sim, &(struct sim_node_options){0});
+    sim_node_start(node, 0);
+    struct io *io = sim_node_io(node, 0);
+    struct log *log = open_log(io);
+    for (int i = 0; i < 10; i++)
+        append(log);
+    flush(sim, node, log);
+    int64_t batch_bytes = log_size_bytes(log) / 10;
+    struct fs_backend noting = *io_fs(io)->backend;
+    noting.drop_cache = note_drop;
+    io_fs(io)->backend = &noting;
+    for (int64_t known = 0; known <= 10; known++) {
+        struct log_options options = {.directory = "/log", .topic_id = {{1}}, .config = &config};
+        int64_t *const sources[] = {&options.recovery_point, &options.replayed_offset, &options.flushed_offset};
+        *sources[known % 3] = known;
+        close_when_quiet(sim, node, log);
+        dropped_pos = -1;
+        assert_int_equal(log_open(io, io_fs(io), &options, &log), ERR_OK);
+        assert_int_equal(log_end_offset(log), 10);
+        assert_int_equal(dropped_pos, known < 10 ? known * batch_bytes : -1);
+    }
+    close_when_quiet(sim, node, log);
+    sim_close(sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -371,6 +410,7 @@ int main(void)
         cmocka_unit_test(an_epoch_begins_where_its_first_batch_is_after_a_cut),
         cmocka_unit_test(a_log_that_retention_empties_keeps_its_end),
         cmocka_unit_test(what_a_failed_flush_has_lost_is_not_taken_for_durable_after_a_restart),
+        cmocka_unit_test(the_device_is_asked_only_behind_what_is_known_to_be_on_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -51,11 +51,54 @@ static void partitions_may_go_before_their_turn(void **state)
     assert_ptr_equal(data->round_next, &data->in_order);
 }
 
+static void finish_jobs(void)
+{
+    while (data->jobs > 0 || data->reporting)
+        machine_turn(machine, true);
+}
+
+static int64_t snapshot_after_a_record_and_a_round(void)
+{
+    struct sent sent;
+    send_batch(&sent, -1, -1, -1, 1);
+    await(&sent);
+    round_begin(data, INTERVAL_MS);
+    finish_jobs();
+    return shard_data_find(data, topic.id, 0)->_snapshot_offset;
+}
+
+static void no_snapshot_is_taken_until_a_start_could_use_the_one_before(void **state)
+{
+    assert_int_equal(snapshot_after_a_record_and_a_round(), 1);
+    assert_true(io_timer_running(&data->watermark_timer)); /* the recovery point follows it soon */
+    io_timer_stop(io, &data->watermark_timer);
+    assert_int_equal(snapshot_after_a_record_and_a_round(), 1);
+    shard_data_checkpoint(data);
+    finish_jobs();
+    assert_int_equal(snapshot_after_a_record_and_a_round(), 3);
+}
+
+static void a_partition_that_grows_fast_does_not_wait_for_the_round(void **state)
+{
+    static struct sent sent[2000];
+    const struct partition *partition = shard_data_find(data, topic.id, 0);
+    topic.config.segment_bytes = 1 << 30;
+    while (partition->_snapshot_offset == 0 && log_size_bytes(partition->log) < 80 << 20) {
+        for (size_t i = 0; i < COUNT_OF(sent); i++)
+            send_batch(&sent[i], -1, -1, -1, 50);
+        await(&sent[COUNT_OF(sent) - 1]);
+        finish_jobs();
+    }
+    assert_in_range(log_size_bytes(partition->log), 64 << 20, 66 << 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(all_are_visited_but_not_together, set_up, tear_down),
         cmocka_unit_test_setup_teardown(partitions_may_go_before_their_turn, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(no_snapshot_is_taken_until_a_start_could_use_the_one_before, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_partition_that_grows_fast_does_not_wait_for_the_round, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

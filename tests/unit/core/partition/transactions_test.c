@@ -223,12 +223,14 @@ static void compaction_leaves_what_ends_a_transaction_of_a_snapshot(void **state
         assert_int_equal(end_with_epoch(producer, epoch, true, 5), KAFKA_ERROR_NONE);
         if (variant == OLDER_OF_TWO)
             take_snapshot();
+        data->jobs += 10; /* a busy shard takes no newer ones by itself */
         for (int i = 0; i < 3; i++) {
             fill();
             if (variant >= GOES_ON && i == 2) /* nobody needs the marker for its epoch then */
                 stable = write_batch(producer, epoch, SLICE_LITERAL("key"), 1);
             compact();
         }
+        data->jobs -= 10;
         if (stable < 0)
             stable = partition_log_end(first());
         assert_int_equal(partition_last_stable(first()), stable);
