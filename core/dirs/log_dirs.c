@@ -288,6 +288,8 @@ static enum err list_partitions(struct log_dirs *dirs, struct fs *fs, int dir, c
         err = fs_list(fs, listing.path, visit, &listing);
     if (err == ERR_OK && (listing.names.failed || dirs->deleted.failed || dirs->futures.failed))
         err = ERR_NO_MEMORY;
+    if (err == ERR_OK && dirs->dirs[dir].manifest == NULL)
+        log_dirs_warm(dirs, fs, dir, &listing.names);
     for (size_t at = 0; err == ERR_OK && at < listing.names.length; at += strlen(listing.names.data + at) + 1)
         err = add_partition(dirs, fs, dir, listing.names.data + at, why);
     mark_unlisted(dirs, dir);
@@ -746,6 +748,7 @@ enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partit
         place->flushed = dirs->dirs[found->dir].flushed;
         place->knows_start = dirs->dirs[found->dir].clean;
         place->flushed_offset = found->flushed_offset;
+        place->replayed_offset = found->replayed_offset;
         place->recovery_point = found->offsets[CHECKPOINT_RECOVERY_POINT];
         place->start_offset = found->offsets[CHECKPOINT_LOG_START];
         place->high_watermark = found->offsets[CHECKPOINT_HIGH_WATERMARK];

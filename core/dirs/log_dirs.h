@@ -106,6 +106,7 @@ struct log_dirs_place {
     bool knows_start; /* start_offset is of a clean stop, whatever has changed in its directory since */
     int64_t recovery_point, start_offset, high_watermark, cleaned_offset; /* 0: no checkpoint has it */
     int64_t flushed_offset; /* from the journal: it was on the device up to here */
+    int64_t replayed_offset; /* and the replay has written what follows, up to here */
     struct slice description; /* at the start after a clean stop: what the shard said of it then; empty: nothing */
 };
 /* is_new: the partition came into being after the start. One that should exist is not made anew: ERR_NOT_FOUND where
@@ -128,7 +129,8 @@ enum err log_dirs_sort_ids(struct log_dirs *dirs) MUST_CHECK;
 void log_dirs_forget_ids(struct log_dirs *dirs);
 bool log_dirs_find_id(const struct log_dirs *dirs, int dir, struct uuid topic_id, int32_t partition,
                       char path[FS_PATH_MAX]) MUST_CHECK;
-void log_dirs_note_flushed(struct log_dirs *dirs, int dir, struct uuid topic_id, int32_t partition, int64_t offset);
+void log_dirs_note_flushed(struct log_dirs *dirs, int dir, struct uuid topic_id, int32_t partition, int64_t offset,
+                           int64_t replayed_offset);
 /* Blocking, after a crash and before a log is opened: what the page cache has of directories with many partitions goes
  * to the device, with one call for all of them. One that fails is offline. */
 void log_dirs_flush(struct log_dirs *dirs, struct fs *fs);

@@ -60,11 +60,14 @@ bool log_dirs_find_id(const struct log_dirs *dirs, int dir, struct uuid topic_id
 }
 
 /* Another shard had the partition before a restart with other shards: its journal may say less. */
-void log_dirs_note_flushed(struct log_dirs *dirs, int dir, struct uuid topic_id, int32_t partition, int64_t offset)
+void log_dirs_note_flushed(struct log_dirs *dirs, int dir, struct uuid topic_id, int32_t partition, int64_t offset,
+                           int64_t replayed_offset)
 {
     struct log_dirs_found *found = find(dirs, dir, topic_id, partition);
     if (found != NULL && found->flushed_offset < offset)
         found->flushed_offset = offset;
+    if (found != NULL)
+        found->replayed_offset = replayed_offset;
 }
 
 bool log_dirs_was_clean(const struct log_dirs *dirs, int dir)

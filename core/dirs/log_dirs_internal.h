@@ -35,7 +35,7 @@ struct log_dirs_found {
     int dir;
     int32_t partition;
     int64_t offsets[CHECKPOINT_KINDS];
-    int64_t flushed_offset; /* as the journal says */
+    int64_t flushed_offset, replayed_offset; /* as the journal says */
     _Atomic(bool) reported; /* a shard has told of it since, or has given its name to another log */
     bool listed;
     bool is_gone;     /* its directory is not here any more */
@@ -122,6 +122,9 @@ enum err log_dirs_write_manifest(struct log_dirs *dirs, struct fs *fs, int dir) 
 /* log_dirs_newest.c: of two directories with one partition; 0: neither counts more than the other. */
 int log_dirs_compare_newest(struct fs *fs, const char *path, const char *other);
 void log_dirs_settle_futures(struct log_dirs *dirs); /* everything is listed */
+
+/* log_dirs_warm.c: what recovery reads comes into memory. names: of the partitions' directories, a NUL behind each. */
+void log_dirs_warm(struct log_dirs *dirs, struct fs *fs, int dir, const struct checkpoint_text *names);
 
 /* log_dirs_room.c: a start, before it writes anything; and now and then. Both block. */
 void log_dirs_make_way(struct fs *fs, struct log_dir *dir);

@@ -111,9 +111,10 @@ enum err journal_clear(struct journal *journal, struct fs *fs) MUST_CHECK;
 struct journal_replay {
     /* Where a partition lies, without the name of a file. False: it is not here any more. */
     bool (*find)(struct journal_replay *replay, struct uuid topic_id, int32_t partition, char path[FS_PATH_MAX]);
-    /* What lies below is in the segments since before the crash; whatever is missing, no power cut took it. May be
-     * NULL. */
-    void (*flushed)(struct journal_replay *replay, struct uuid topic_id, int32_t partition, int64_t offset);
+    /* What lies below `offset` is in the segments since before the crash; whatever is missing, no power cut took it.
+     * From there to replayed_offset the replay writes every byte. May be NULL. */
+    void (*flushed)(struct journal_replay *replay, struct uuid topic_id, int32_t partition, int64_t offset,
+                    int64_t replayed_offset);
     struct fs *fs;
     struct mem *mem;
     const char *directory;

@@ -173,27 +173,24 @@ static int by_place(const void *one, const void *other)
     return order != 0 ? order : (a->order > b->order) - (a->order < b->order);
 }
 
-struct segments {
-    int64_t lowest; /* base offset; INT64_MAX: there are none */
-};
-
-static bool visit_segment(void *context, const char *name, bool is_directory)
-{
-    struct segments *segments = context;
-    long long base;
-    int end = 0;
-    if (!is_directory && strlen(name) == 24 && sscanf(name, "%20lld.log%n", &base, &end) == 1 && end == 24 &&
-        base < segments->lowest)
-        segments->lowest = base;
-    return true;
-}
-
 struct output {
     const char *directory;
     io_file file;
     int64_t segment_offset;
-    int64_t lowest;
+    int64_t lowest;       /* base offset of its segments; INT64_MAX: there are none; -1: not looked for yet */
+    int64_t whole_offset; /* up to here all was flushed before, or is written now */
 };
+
+static bool visit_segment(void *context, const char *name, bool is_directory)
+{
+    struct output *output = context;
+    long long base;
+    int end = 0;
+    if (!is_directory && strlen(name) == 24 && sscanf(name, "%20lld.log%n", &base, &end) == 1 && end == 24 &&
+        base < output->lowest)
+        output->lowest = base;
+    return true;
+}
 
 /* One flush of the file system for many segments and their names, as thousands of files may have a few batches each. */
 static enum err flush_written(struct reading *reading)
@@ -222,6 +219,18 @@ static enum err end_segment(struct reading *reading, io_file file)
 }
 
 /* What retention took lies before the first segment that is there; any other that is missing had no durable name. */
+static enum err make_missing(struct fs *fs, struct output *output, const char *path)
+{
+    if (output->lowest < 0) {
+        output->lowest = INT64_MAX;
+        enum err err = fs_list(fs, output->directory, visit_segment, output);
+        if (err != ERR_OK)
+            return err;
+    }
+    bool is_retained = output->segment_offset > output->lowest || output->lowest == INT64_MAX;
+    return is_retained ? fs_open(fs, path, FS_WRITE | FS_CREATE, &output->file) : ERR_NOT_FOUND;
+}
+
 static enum err open_segment(struct reading *reading, struct output *output, int64_t segment_offset)
 {
     struct journal_replay *replay = reading->replay;
@@ -238,13 +247,9 @@ static enum err open_segment(struct reading *reading, struct output *output, int
     int length = snprintf(path, sizeof(path), "%s/%020lld.log", output->directory, (long long)segment_offset);
     if (length < 0 || length >= (int)sizeof(path))
         return ERR_INVALID;
-    err = fs_open(replay->fs, path, FS_WRITE, &output->file);
-    if (err == ERR_NOT_FOUND && (segment_offset > output->lowest || output->lowest == INT64_MAX))
-        err = fs_open(replay->fs, path, FS_WRITE | FS_CREATE, &output->file);
-    if (err != ERR_OK)
-        output->file = IO_NONE;
     output->segment_offset = segment_offset;
-    return err;
+    err = fs_open(replay->fs, path, FS_WRITE, &output->file);
+    return err == ERR_NOT_FOUND ? make_missing(replay->fs, output, path) : err;
 }
 
 static enum err write_ref(struct reading *reading, struct output *output, const struct ref *ref)
@@ -258,45 +263,59 @@ static enum err write_ref(struct reading *reading, struct output *output, const 
     if (err == ERR_OK)
         err = fs_write(replay->fs, output->file, reading->bytes, ref->item.length, ref->item.entry.pos);
     if (err == ERR_OK) {
+        /* A batch begins with its offset. */
+        if (ref->item.length >= sizeof(int64_t) && get_i64(reading->bytes) == output->whole_offset)
+            output->whole_offset = ref->item.entry.end_offset;
         replay->entries++;
         replay->bytes += ref->item.length;
     }
     return err;
 }
 
-/* All of one partition, oldest first. What a later entry calls flushed is left out: its place may hold other bytes. */
-static enum err write_partition(struct reading *reading, struct ref *refs, size_t count)
+/* What a later entry calls flushed is left out: its place may hold other bytes. False: that is all of it. */
+static bool leave_out_flushed(struct ref *refs, size_t count)
 {
-    struct journal_replay *replay = reading->replay;
-    char path[FS_PATH_MAX];
-    struct segments segments = {.lowest = INT64_MAX};
-    struct output output = {.directory = path, .file = IO_NONE};
     int64_t flushed = 0;
-    size_t wanted = 0;
+    bool has_rest = false;
     for (size_t i = count; i-- > 0;) {
         struct journal_item *item = &refs[i].item;
         if (item->entry.end_offset <= flushed)
             item->length = 0;
         if (item->entry.flushed_offset > flushed)
             flushed = item->entry.flushed_offset;
-        wanted += item->length > 0;
+        has_rest |= item->length > 0;
     }
-    int64_t last_flushed = refs[count - 1].item.entry.flushed_offset;
-    if (last_flushed > 0 && last_flushed != JOURNAL_VOID && replay->flushed != NULL)
-        replay->flushed(replay, refs[0].item.topic_id, refs[0].item.partition, last_flushed);
-    if (wanted == 0 || !replay->find(replay, refs[0].item.topic_id, refs[0].item.partition, path))
-        return ERR_OK;
-    enum err err = fs_list(replay->fs, path, visit_segment, &segments);
-    output.lowest = segments.lowest;
+    return has_rest;
+}
+
+static enum err write_refs(struct reading *reading, struct output *output, const struct ref *refs, size_t count)
+{
+    enum err err = ERR_OK;
     for (size_t i = 0; i < count && err == ERR_OK; i++)
         if (refs[i].item.length > 0)
-            err = write_ref(reading, &output, &refs[i]);
-    enum err ended = open_segment(reading, &output, -1);
+            err = write_ref(reading, output, &refs[i]);
+    enum err ended = open_segment(reading, output, -1);
     err = err == ERR_OK ? ended : err;
-    if (err == ERR_OK &&
-        reading->one_by_one) /* a segment that is there may be so in the page cache only, if the process was killed */
-        err = fs_sync_directory(replay->fs, path);
-    replay->partitions += err == ERR_OK;
+    /* A segment that is there may be so in the page cache only, if the process was killed. */
+    if (err == ERR_OK && reading->one_by_one)
+        err = fs_sync_directory(reading->replay->fs, output->directory);
+    reading->replay->partitions += err == ERR_OK;
+    return err;
+}
+
+/* All of one partition, oldest first. */
+static enum err write_partition(struct reading *reading, struct ref *refs, size_t count)
+{
+    struct journal_replay *replay = reading->replay;
+    const struct journal_item *last = &refs[count - 1].item;
+    int64_t flushed = last->entry.flushed_offset;
+    char path[FS_PATH_MAX];
+    struct output output = {.directory = path, .file = IO_NONE, .lowest = -1, .whole_offset = flushed};
+    enum err err = ERR_OK;
+    if (leave_out_flushed(refs, count) && replay->find(replay, last->topic_id, last->partition, path))
+        err = write_refs(reading, &output, refs, count);
+    if (flushed != JOURNAL_VOID && replay->flushed != NULL)
+        replay->flushed(replay, last->topic_id, last->partition, flushed, output.whole_offset);
     return err;
 }
 

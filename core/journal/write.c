@@ -17,9 +17,18 @@ static struct journal_write *write_of(struct journal *journal, uint64_t number)
 
 static void send_block(struct journal *journal);
 
-/* Memory comes with the first use: most shards write little into most directories. */
+/* Memory comes when no block that is over has any: most shards write little into most directories. */
 static bool has_memory(struct journal *journal, struct journal_write *write)
 {
+    for (int i = 0; i < JOURNAL_WRITES && write->data == NULL && write->marks == NULL; i++) {
+        struct journal_write *other = &journal->writes[i];
+        if (other->state != WRITE_FREE)
+            continue;
+        write->data = other->data;
+        write->marks = other->marks;
+        other->data = NULL;
+        other->marks = NULL;
+    }
     if (write->data == NULL)
         write->data = mem_alloc_pages(journal->mem, journal->block_bytes);
     if (write->marks == NULL)

@@ -94,10 +94,11 @@ static bool find(struct journal_replay *journal, struct uuid topic_id, int32_t p
     return log_dirs_find_id(replay->dirs, replay->dir, topic_id, partition, path);
 }
 
-static void flushed(struct journal_replay *journal, struct uuid topic_id, int32_t partition, int64_t offset)
+static void flushed(struct journal_replay *journal, struct uuid topic_id, int32_t partition, int64_t offset,
+                    int64_t replayed_offset)
 {
     struct replay *replay = CONTAINER_OF(journal, struct replay, journal);
-    log_dirs_note_flushed(replay->dirs, replay->dir, topic_id, partition, offset);
+    log_dirs_note_flushed(replay->dirs, replay->dir, topic_id, partition, offset, replayed_offset);
 }
 
 static void tell(struct io *io, const struct replay *replay)

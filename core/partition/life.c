@@ -144,6 +144,7 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
                                   .journal = data->journals[partition->_dir],
                                   .recovery_point = place->recovery_point,
                                   .flushed_offset = place->flushed_offset,
+                                  .replayed_offset = place->replayed_offset,
                                   .start_offset = place->start_offset,
                                   .knows_start = place->knows_start,
                                   .has_replicas = partition->replica_count > 1,

@@ -156,6 +156,8 @@ struct fs_backend {
     enum err (*lock)(struct fs *fs, io_file file);
     enum err (*space)(struct fs *fs, const char *path, int64_t *total_bytes, int64_t *free_bytes);
     enum err (*list)(struct fs *fs, const char *path, fs_visit visit, void *context);
+    void (*read_ahead)(struct fs *fs, io_file file, int64_t pos, int64_t length); /* NULL: no hints are taken */
+    void (*in_lanes)(struct fs *fs, fs_lane_work work, void *context);            /* NULL: one after the other */
 };
 
 /* First member of the backend's own struct. */

@@ -42,6 +42,23 @@ enum err fs_drop_cache(struct fs *fs, io_file file, int64_t pos)
     return fs->backend->drop_cache(fs, file, pos);
 }
 
+void fs_read_ahead(struct fs *fs, io_file file, int64_t pos, int64_t length)
+{
+    ASSERT(pos >= 0 && length > 0);
+    if (fs->backend->read_ahead != NULL)
+        fs->backend->read_ahead(fs, file, pos, length);
+}
+
+void fs_in_lanes(struct fs *fs, fs_lane_work work, void *context)
+{
+    if (fs->backend->in_lanes != NULL) {
+        fs->backend->in_lanes(fs, work, context);
+        return;
+    }
+    for (int lane = 0; lane < FS_LANES; lane++)
+        work(context, fs, lane);
+}
+
 enum err fs_truncate(struct fs *fs, io_file file, int64_t size)
 {
     ASSERT(size >= 0);

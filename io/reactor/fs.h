@@ -39,6 +39,8 @@ enum err fs_check_written(struct fs *fs, io_file file) MUST_CHECK;
 /* Behind fs_sync or fs_sync_all: the next read from pos on asks the device. After a failed flush the page cache shows
  * what never got there, and calls it clean. Bytes that nobody has flushed stay. */
 enum err fs_drop_cache(struct fs *fs, io_file file, int64_t pos) MUST_CHECK;
+/* A hint: these bytes are wanted soon. Does not wait for them. */
+void fs_read_ahead(struct fs *fs, io_file file, int64_t pos, int64_t length);
 enum err fs_truncate(struct fs *fs, io_file file, int64_t size) MUST_CHECK;
 enum err fs_allocate(struct fs *fs, io_file file, int64_t pos, int64_t length) MUST_CHECK; /* size is kept */
 enum err fs_file_info(struct fs *fs, io_file file, struct fs_info *info) MUST_CHECK;
@@ -59,6 +61,12 @@ enum err fs_space(struct fs *fs, const char *path, int64_t *total_bytes, int64_t
 /* Calls visit for every entry but "." and ".."; a false stops. Order is not defined on the real machine (sort!). */
 typedef bool (*fs_visit)(void *context, const char *name, bool is_directory);
 enum err fs_list(struct fs *fs, const char *path, fs_visit visit, void *context) MUST_CHECK;
+
+/* Calls work once for each lane below FS_LANES and returns when all have. On the real machine they run side by side, so
+ * that a device has more than one request at a time: they may share nothing that changes, no mem either. */
+enum { FS_LANES = 16 };
+typedef void (*fs_lane_work)(void *context, struct fs *fs, int lane);
+void fs_in_lanes(struct fs *fs, fs_lane_work work, void *context);
 
 /* Built from the above, in fs_util.c: */
 enum err fs_read_file(struct fs *fs, struct mem *mem, const char *path, size_t limit, void **data,

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -289,6 +290,44 @@ static enum err posix_list(struct fs *fs, const char *path, fs_visit visit, void
     return err;
 }
 
+/* posix_fadvise(2): "initiates a nonblocking read". */
+static void posix_read_ahead(struct fs *fs, io_file file, int64_t pos, int64_t length)
+{
+    (void)posix_fadvise(file, pos, length, POSIX_FADV_WILLNEED);
+}
+
+struct lane {
+    struct fs *fs;
+    fs_lane_work work;
+    void *context;
+    pthread_t thread;
+    int number;
+    bool has_thread;
+};
+
+static void *run_lane(void *argument)
+{
+    struct lane *lane = argument;
+    lane->work(lane->context, lane->fs, lane->number);
+    return NULL;
+}
+
+/* A lane that gets no thread runs on the caller's. */
+static void posix_in_lanes(struct fs *fs, fs_lane_work work, void *context)
+{
+    struct lane lanes[FS_LANES];
+    for (int i = 0; i < FS_LANES; i++) {
+        lanes[i] = (struct lane){.fs = fs, .work = work, .context = context, .number = i};
+        lanes[i].has_thread = pthread_create(&lanes[i].thread, NULL, run_lane, &lanes[i]) == 0;
+    }
+    for (int i = 0; i < FS_LANES; i++) {
+        if (lanes[i].has_thread)
+            pthread_join(lanes[i].thread, NULL);
+        else
+            run_lane(&lanes[i]);
+    }
+}
+
 const struct fs_backend fs_posix_backend = {
     .open = posix_open,
     .close = posix_close,
@@ -310,4 +349,6 @@ const struct fs_backend fs_posix_backend = {
     .lock = posix_lock,
     .space = posix_space,
     .list = posix_list,
+    .read_ahead = posix_read_ahead,
+    .in_lanes = posix_in_lanes,
 };

@@ -23,7 +23,7 @@ struct fake {
     io_file file;
     struct part parts[SEGMENTS];
     int part_count;
-    int64_t end, durable, flushed, marked, flush_target;
+    int64_t end, durable, flushed, marked, flush_target, replayed;
     bool flushing, deleted;
     bool in_part; /* the flush takes other files of the log, not the one that grows */
     struct io_op sync;
@@ -219,10 +219,12 @@ static void check_log(struct fs *fs, const struct fake *log, int number)
     }
 }
 
-static void was_flushed(struct journal_replay *replay, struct uuid topic_id, int32_t partition, int64_t offset)
+static void was_flushed(struct journal_replay *replay, struct uuid topic_id, int32_t partition, int64_t offset,
+                        int64_t replayed_offset)
 {
     struct world *world = CONTAINER_OF(replay, struct world, replay);
     assert_true(offset <= world->logs[partition].flushed);
+    world->logs[partition].replayed = replayed_offset;
 }
 
 static struct journal_replay replay_on(struct world *world, struct fs *fs, struct mem *mem)
@@ -570,6 +572,49 @@ static void logs_that_came_together_are_flushed_one_by_one(void **state)
     close_world(&world, true);
 }
 
+static void write_now(struct world *world)
+{
+    journal_hurry(world->journal);
+    sim_node_wake(world->node);
+    while (journal_is_busy(world->journal))
+        assert_true(sim_step(world->sim));
+}
+
+/* The flush that was to take what is missing may have failed. */
+static void a_replay_vouches_for_nothing_behind_a_gap(void **state)
+{
+    static const int64_t offsets[] = {16, 24, 40};
+    struct world world;
+    open_world(&world, 1, 4 << 20);
+    for (size_t i = 0; i < COUNT_OF(offsets); i++) {
+        uint8_t bytes[8];
+        const struct slice batch = slice_of(bytes, sizeof(bytes));
+        const struct journal_entry entry = {.pos = offsets[i], .end_offset = offsets[i] + 8, .flushed_offset = 16};
+        put_i64(bytes, offsets[i]);
+        assert_true(journal_add(world.journal, &world.logs[0].source, &entry, &batch, 1));
+    }
+    world.logs[0].flushed = 16;
+    write_now(&world);
+    assert_int_equal(replay_on(&world, sim_disk_fs(sim_node_disk(world.node)), test_mem()).entries, 3);
+    assert_int_equal(world.logs[0].replayed, 32);
+    close_world(&world, false);
+}
+
+static void blocks_that_follow_each_other_share_their_memory(void **state)
+{
+    struct world world;
+    open_world(&world, 1, 4 << 20);
+    append(&world, &world.logs[0], 100);
+    write_now(&world);
+    size_t used = io_mem(world.io)->used;
+    for (int i = 0; i < 20; i++) {
+        append(&world, &world.logs[0], 100);
+        write_now(&world);
+    }
+    assert_int_equal(io_mem(world.io)->used, used);
+    close_world(&world, false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -583,6 +628,8 @@ int main(void)
         cmocka_unit_test(one_that_ends_for_want_of_room_is_void_when_all_is_flushed),
         cmocka_unit_test(its_file_is_made_when_it_is_told_to_and_not_before),
         cmocka_unit_test(logs_that_came_together_are_flushed_one_by_one),
+        cmocka_unit_test(a_replay_vouches_for_nothing_behind_a_gap),
+        cmocka_unit_test(blocks_that_follow_each_other_share_their_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,131 @@
+/* After a power cut nothing is in memory, and recovery would wait for the device ten times for each partition, one
+ * request after the other. So what it is going to read is asked for first, many at a time. Errors are left to recovery.
+ */
+#include "core/dirs/log_dirs_internal.h"
+
+enum {
+    PARTITIONS_MIN = 128, /* fewer are not worth the threads */
+    SAMPLES = 32,
+    HEAD_BYTES = 4096,      /* a segment's first batch says when it is rolled */
+    STEP_BYTES = 128 << 10, /* of a larger hint Linux may take only so much (force_page_cache_ra) */
+    MOST_BYTES = 1 << 20,   /* of a file; for longer reads the kernel looks ahead by itself */
+    INDEX_ENTRY_BYTES = 8,  /* offset, position */
+    DIGITS = 20,            /* of a base offset in a name */
+};
+
+struct partitions {
+    const char *directory;
+    const struct checkpoint_text *names;
+};
+
+struct folder {
+    struct fs *fs;
+    char path[FS_PATH_MAX];
+    char newest[DIGITS + sizeof(".timeindex")]; /* a name of the last segment's; empty: it has none */
+};
+
+static size_t next_name(const struct checkpoint_text *names, size_t at)
+{
+    return at + strlen(names->data + at) + 1;
+}
+
+static bool open_in(const struct folder *folder, const char *name, io_file *file)
+{
+    char path[FS_PATH_MAX];
+    return log_dirs_path_of(folder->path, name, path) && fs_open(folder->fs, path, FS_READ, file) == ERR_OK;
+}
+
+static void ask_for(const struct folder *folder, const char *name, int64_t from)
+{
+    struct fs_info info;
+    io_file file;
+    if (!open_in(folder, name, &file))
+        return;
+    int64_t size = fs_file_info(folder->fs, file, &info) == ERR_OK ? info.size : 0;
+    for (int64_t pos = from; pos < size && pos - from < MOST_BYTES; pos += STEP_BYTES)
+        fs_read_ahead(folder->fs, file, pos, STEP_BYTES);
+    if (from > 0)
+        fs_read_ahead(folder->fs, file, 0, HEAD_BYTES);
+    fs_close(folder->fs, file);
+}
+
+static const char *newest_with(struct folder *folder, const char *suffix)
+{
+    memcpy(folder->newest + DIGITS, suffix, strlen(suffix) + 1);
+    return folder->newest;
+}
+
+/* Where recovery begins, as a rule: index and snapshot are written together. */
+static int64_t last_indexed_pos(struct folder *folder)
+{
+    struct fs_info info;
+    uint8_t entry[INDEX_ENTRY_BYTES];
+    size_t got = 0;
+    io_file file;
+    if (!open_in(folder, newest_with(folder, ".index"), &file))
+        return 0;
+    enum err err = fs_file_info(folder->fs, file, &info);
+    if (err == ERR_OK && info.size >= INDEX_ENTRY_BYTES)
+        err = fs_read(folder->fs, file, entry, sizeof(entry), info.size - INDEX_ENTRY_BYTES, &got);
+    fs_close(folder->fs, file);
+    return err == ERR_OK && got == sizeof(entry) ? get_u32(entry + 4) : 0;
+}
+
+static bool visit(void *context, const char *name, bool is_directory)
+{
+    struct folder *folder = context;
+    const char *suffix = strlen(name) > DIGITS ? name + DIGITS : "";
+    if (strcmp(suffix, ".log") == 0 && strncmp(name, folder->newest, DIGITS) > 0)
+        memcpy(folder->newest, name, DIGITS);
+    else if (strcmp(suffix, ".snapshot") == 0 || strcmp(suffix, ".txnindex") == 0 ||
+             strcmp(name, "partition.metadata") == 0 || strcmp(name, "leader-epoch-checkpoint") == 0)
+        ask_for(folder, name, 0);
+    return true;
+}
+
+static void warm_partition(struct fs *fs, const char *directory, const char *name)
+{
+    struct folder folder = {.fs = fs};
+    if (!log_dirs_path_of(directory, name, folder.path) || fs_list(fs, folder.path, visit, &folder) != ERR_OK ||
+        folder.newest[0] == '\0')
+        return;
+    ask_for(&folder, newest_with(&folder, ".timeindex"), 0);
+    int64_t from = last_indexed_pos(&folder);
+    ask_for(&folder, newest_with(&folder, ".log"), from);
+}
+
+static void warm_lane(void *context, struct fs *fs, int lane)
+{
+    const struct partitions *partitions = context;
+    int number = 0;
+    for (size_t at = 0; at < partitions->names->length; at = next_name(partitions->names, at))
+        if (number++ % FS_LANES == lane)
+            warm_partition(fs, partitions->directory, partitions->names->data + at);
+}
+
+static bool is_cold(struct io *io, struct fs *fs, const char *directory, const char *name)
+{
+    struct folder folder = {.fs = fs};
+    io_file file;
+    uint8_t byte;
+    size_t got;
+    if (!log_dirs_path_of(directory, name, folder.path) || !open_in(&folder, "partition.metadata", &file))
+        return false;
+    enum err err = io_read_now(io, file, &byte, 1, 0, &got);
+    fs_close(fs, file);
+    return err == ERR_AGAIN;
+}
+
+void log_dirs_warm(struct log_dirs *dirs, struct fs *fs, int dir, const struct checkpoint_text *names)
+{
+    struct partitions partitions = {.directory = dirs->dirs[dir].path, .names = names};
+    int count = 0, cold = 0;
+    for (size_t at = 0; at < names->length; at = next_name(names, at))
+        count++;
+    if (count < PARTITIONS_MIN)
+        return;
+    for (size_t at = 0, i = 0; i < SAMPLES; at = next_name(names, at), i++)
+        cold += is_cold(dirs->io, fs, partitions.directory, names->data + at);
+    if (cold > SAMPLES / 8) /* after a kill it is all there, and a second look would only cost */
+        fs_in_lanes(fs, warm_lane, &partitions);
+}
