@@ -105,6 +105,8 @@ static void follow(struct fetchers *fetchers, struct partition *partition, int32
     following->partition = partition;
     following->leader_epoch = partition->leader_epoch;
     if (following->leader != leader) {
+        if (following->leader != NULL)
+            seek_give_up(following);
         if (following->leader != NULL && following->is_busy) { /* it is counted there */
             following->leader->busy_count--;
             leader_look(following->leader);

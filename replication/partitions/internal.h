@@ -86,6 +86,8 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 
 /* seek.c: where the leader's log ends and begins, for one whose offsets it does not have. */
 void seek_start(struct following *following);
+/* Before it gets another leader, whose partitions would all wait for the answer of one that may be dead. */
+void seek_give_up(struct following *following);
 bool seek_is_open(const struct leader *leader);
 
 #endif

@@ -11,8 +11,8 @@ enum { LATEST = -1, EARLIEST_LOCAL = -4, ANSWER_BYTES = 1 << 20, TOPIC_NAME_SIZE
 
 struct seek {
     struct node_call call;
-    struct following *following;
-    struct leader *leader; /* that is asked: the partition may get another one meanwhile */
+    struct following *following; /* NULL: it has another leader by now */
+    struct leader *leader;
     struct arena arena;
     int32_t leader_epoch;
     char name[TOPIC_NAME_SIZE]; /* the partition may go before it is asked for */
@@ -35,7 +35,10 @@ static void finish(struct seek *seek)
     leader->seek = NULL;
     arena_fini(&seek->arena);
     MEM_DELETE(leader->fetchers->mem, seek);
-    following_done(following, true);
+    if (following != NULL)
+        following_done(following, true);
+    else
+        leader_look(leader);
 }
 
 /* Goes on with a cut; following_done comes from there. */
@@ -66,8 +69,8 @@ static void told(struct node_call *call)
     bool is_good = call->err == ERR_OK && peer_decode(&call->got, &response) == ERR_OK && response.topics.count == 1 &&
                    response.topics.items[0].partitions.count == 1 &&
                    response.topics.items[0].partitions.items[0].error_code == KAFKA_ERROR_NONE;
-    if (!is_good || following->partition == NULL || !partition_follow_position(following->partition, &position) ||
-        position.leader_epoch != seek->leader_epoch) {
+    if (!is_good || following == NULL || following->partition == NULL ||
+        !partition_follow_position(following->partition, &position) || position.leader_epoch != seek->leader_epoch) {
         finish(seek);
         return;
     }
@@ -124,6 +127,15 @@ void seek_start(struct following *following)
     seek->request.topics.items = &seek->topic;
     seek->request.topics.count = 1;
     ask(seek, LATEST);
+}
+
+void seek_give_up(struct following *following)
+{
+    struct seek *seek = following->leader->seek;
+    if (seek == NULL || seek->following != following)
+        return;
+    seek->following = NULL;
+    following_done(following, false);
 }
 
 bool seek_is_open(const struct leader *leader)

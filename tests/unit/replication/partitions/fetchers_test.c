@@ -24,7 +24,7 @@ static struct fetch_seen {
     int64_t offsets[PARTITIONS]; /* -1: not named */
 } fetches[FETCHES_MAX];
 static int fetch_count, list_count;
-static int64_t far_end;
+static int64_t far_end; /* -1: it does not say */
 
 static void note_fetch(const struct fetch_request *request)
 {
@@ -90,7 +90,7 @@ static bool far_tells_offset(const struct sim_far_question *asked, struct list_o
     response->topics.items = of;
     response->topics.count = 1;
     list_count++;
-    return true;
+    return far_end >= 0;
 }
 
 static bool far_answer(struct sim_far *of, const struct sim_far_question *asked, void *response)
@@ -135,14 +135,14 @@ static const struct fetch_seen *last_fetch(void)
     return &fetches[fetch_count - 1];
 }
 
-static void register_far(void)
+static void register_far(int32_t id)
 {
     static struct meta_record record;
     struct register_broker_record_broker_endpoint endpoint = {
         .name = SLICE_LITERAL("PLAINTEXT"), .host = SLICE_LITERAL("10.0.0.2"), .port = 9092};
     const struct metadata *metadata = broker_control(handler.host.broker)->control->metadata;
     meta_record_init(&record, META_REGISTER_BROKER);
-    record.register_broker.broker_id = FAR;
+    record.register_broker.broker_id = id;
     record.register_broker.broker_epoch = metadata_latest(metadata)->offset + 1;
     record.register_broker.fenced = false;
     record.register_broker.end_points.items = &endpoint;
@@ -159,7 +159,7 @@ static int open_all(void **state)
     far_end = 0;
     far = (struct sim_far){.answer = far_answer};
     sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
-    register_far();
+    register_far(FAR);
     return 0;
 }
 
@@ -287,7 +287,7 @@ static void a_fetch_at_an_earlier_life_of_the_leader_is_given_up(void **state)
     lead(0, FAR);
     pass(100);
     int before = fetch_count;
-    register_far();
+    register_far(FAR);
     lead(0, FAR);
     pass(100);
     assert_true(fetch_count > before);
@@ -315,6 +315,22 @@ static void a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_agai
     assert_int_equal(partition_log_start(follower(1)), START);
 }
 
+static void a_new_leader_is_asked_while_the_old_one_owes_its_end(void **state)
+{
+    enum { NEXT = 4 };
+    far_end = -1;
+    register_far(NEXT);
+    due(0, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, -1);
+    lead(0, FAR);
+    pass(100);
+    assert_int_equal(list_count, 1);
+    far_end = 1;
+    due(0, KAFKA_ERROR_NONE, 0);
+    lead(0, NEXT);
+    pass(200);
+    assert_int_equal(partition_log_end(follower(0)), 1);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -327,6 +343,7 @@ int main(void)
         TEST(what_the_leader_does_not_have_is_given_up),
         TEST(a_fetch_at_an_earlier_life_of_the_leader_is_given_up),
         TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
+        TEST(a_new_leader_is_asked_while_the_old_one_owes_its_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
