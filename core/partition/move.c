@@ -463,7 +463,7 @@ void move_end(struct partition *partition, struct shard_data_apply *apply)
     }
     move->partition = NULL; /* the topic may come again under its name */
     partition->_move = NULL;
-    partition->_is_held = false;
+    move_release(partition);
     move->apply = apply;
     apply->_pending++;
 }

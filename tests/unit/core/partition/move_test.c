@@ -169,6 +169,27 @@ static void a_copy_that_has_outrun_the_cut_is_cut_once_more(void **state)
     assert_int_equal(partition_log_end(first()), 7);
 }
 
+static void who_waits_for_the_new_name_hears_that_the_partition_has_gone(void **state)
+{
+    static struct sent sent;
+    struct shard_data_apply removal = {.done = apply_done, .image = &empty};
+    assert_int_equal(partition_move(first(), other_dir()), KAFKA_ERROR_NONE);
+    const struct partition_move *move = first()->_move;
+    while (!move->is_naming)
+        machine_turn(machine, true);
+    send_batch(&sent, 1, -1, -1, 1);
+    data->append_hook.run(&data->append_hook); /* without a turn, in which the job might end */
+    assert_int_equal(sent.answers, 0);
+    applied = false;
+    shard_data_apply(data, &removal);
+    io_hook_stop(&data->apply_hook);
+    data->apply_hook.run(&data->apply_hook);
+    while (!applied)
+        machine_turn(machine, true);
+    assert_int_equal(sent.answers, 1);
+    assert_int_not_equal(sent.append.error, KAFKA_ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +197,7 @@ int main(void)
         ON_DISK(a_copy_is_cut_with_its_log),
         ON_DISK(a_stop_in_the_middle_begins_the_copy_anew),
         ON_DISK(a_copy_that_has_outrun_the_cut_is_cut_once_more),
+        ON_DISK(who_waits_for_the_new_name_hears_that_the_partition_has_gone),
     };
     directory_count = 2;
     return cmocka_run_group_tests(tests, NULL, NULL);
