@@ -9,17 +9,21 @@ static void look_done(struct log_holes *holes)
 {
     struct shard_data *data = CONTAINER_OF(holes, struct shard_data, holes);
     data->jobs--;
+    data->looks_for_holes = false;
     missing_look(data);
 }
 
 void missing_look(struct shard_data *data)
 {
     struct list *link = NULL;
+    if (data->looks_for_holes) /* its end goes on with the next */
+        return;
     data->holes.done = look_done;
     while (data->stop == NULL && (link = list_pop_front(&data->unlooked)) != NULL) {
         struct partition *partition = CONTAINER_OF(link, struct partition, _unlooked);
         if (partition->state == PARTITION_ONLINE && log_look_for_holes(partition->log, &data->holes)) {
             data->jobs++;
+            data->looks_for_holes = true;
             return;
         }
     }

@@ -38,8 +38,7 @@ static bool has_grown_much(const struct partition *partition)
 void round_log_moved(struct partition *partition)
 {
     struct shard_data *data = partition->_data;
-    bool is_copy = list_empty(&partition->_in_shard); /* of a move */
-    if (partition->state != PARTITION_ONLINE || is_copy || data->stop != NULL)
+    if (partition->state != PARTITION_ONLINE || partition->_is_copy || data->stop != NULL)
         return;
     if (!snapshot_is_usable(partition)) {
         if (!io_timer_running(&data->watermark_timer) &&

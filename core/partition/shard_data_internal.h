@@ -44,6 +44,7 @@ struct shard_data {
     int64_t round_pause_ns;
     struct list unlooked; /* partitions whose logs may have holes (missing.c) */
     struct log_holes holes;
+    bool looks_for_holes;
     struct list queued; /* partitions with appends of this turn */
     struct io_hook append_hook, apply_hook;
     struct list making; /* partition_task of directories to be made (making.c) */

@@ -1,4 +1,5 @@
 /* Goal: a replica that has lost records gets them from its leader, and never passes for whole without them. */
+#include "core/partition/shard_data_internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
 enum { RECORDS = 4, EPOCH = 5 };
@@ -131,6 +132,23 @@ static void damage_that_a_reader_has_met_is_mended_at_the_next_start(void **stat
     assert_mended_from(1);
 }
 
+/* A log may be opened long after the start, when its partition is given back to this node. */
+static void holes_are_looked_for_in_one_log_at_a_time(void **state)
+{
+    topic.config.segment_bytes = 100;
+    led_by(2, EPOCH, 3, 3);
+    fetch_the_rest();
+    int jobs = data->jobs;
+    for (int opened = 0; opened < 2; opened++) {
+        missing_tell(first());
+        missing_look(data);
+        assert_int_equal(data->jobs, jobs + 1);
+    }
+    while (data->jobs > 0)
+        machine_turn(machine, true);
+    assert_true(list_empty(&data->unlooked));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +160,7 @@ int main(void)
         ON_DISK(good_records_behind_damage_stay_while_somebody_may_count_on_them),
         ON_DISK(a_follower_that_was_stopped_cleanly_reads_nothing_at_its_start),
         ON_DISK(damage_that_a_reader_has_met_is_mended_at_the_next_start),
+        ON_DISK(holes_are_looked_for_in_one_log_at_a_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
