@@ -36,6 +36,7 @@ void partition_check(const struct partition *partition)
     ASSERT(partition->state != PARTITION_CREATING || partition->log == NULL);
     ASSERT(list_empty(&partition->_queued) || !list_empty(&partition->_queue_link) || partition->_write != NULL ||
            partition->_waits_for_index || partition->_follow != NULL || partition->_is_held);
+    rest_check(partition);
     if (partition->log != NULL)
         log_check(partition->log);
 }

@@ -60,6 +60,11 @@ int64_t partition_follow_mend_offset(struct partition *partition)
     return -1;
 }
 
+bool partition_follow_is_throttled(const struct partition *partition)
+{
+    return partition->_takes_slowly;
+}
+
 int64_t partition_follow_wait_ns(const struct partition *partition)
 {
     struct shard_data *data = partition->_data;

@@ -61,6 +61,7 @@ bool partition_follow_position(const struct partition *partition, struct partiti
 int64_t partition_follow_mend_offset(struct partition *partition);
 /* So long until more may be taken over of it (follower.replication.throttled.rate); 0: now. */
 int64_t partition_follow_wait_ns(const struct partition *partition);
+bool partition_follow_is_throttled(const struct partition *partition); /* else that is always 0 */
 bool partition_follow_is_busy(const struct partition *partition);
 
 struct partition_follow {

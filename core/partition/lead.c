@@ -136,6 +136,7 @@ static void lead_others(struct partition *partition)
 void partition_take_role(struct partition *partition)
 {
     struct shard_data_events *events = partition->_data->options.events;
+    rest_stir(partition);
     bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);
     if (partition->state == PARTITION_ONLINE && partition->_follow == NULL) { /* the end of what is under way calls */
         if (!partition->leads || partition->replica_count == 1)
@@ -177,6 +178,8 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
     const struct replicas_leader leader = leader_now(partition);
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     struct shard_data_events *events = partition->_data->options.events;
+    if (read->fetch_offset != replica->end_offset)
+        rest_stir(partition);
     replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
                      &leader);
     read->is_called = replicas_meet_call(partition->replicas, replica, !read->_was_noted);
@@ -251,6 +254,7 @@ void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int3
         return;
     partition->partition_epoch = partition_epoch;
     partition->isr_count = isr_count;
+    rest_stir(partition);
     take_isr(partition, partition_epoch, isr, isr_count);
     lead_advance(partition);
 }

@@ -42,6 +42,7 @@ void partition_moved(struct partition *partition)
 {
     wait_queue_move(&partition->waits);
     wait_queue_move(&partition->replica_waits);
+    rest_stir(partition);
 }
 
 int16_t partition_check_access(const struct partition *partition, int32_t current_leader_epoch)

@@ -91,6 +91,12 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
     replica->broker_epoch = broker_epoch;
 }
 
+void replicas_stayed(struct replica *replica, int64_t until_ns)
+{
+    if (until_ns > replica->fetched_ns)
+        replica->caught_up_ns = replica->fetched_ns = until_ns;
+}
+
 static bool is_caught_up(const struct replica *replica, const struct replicas_leader *leader)
 {
     return replica->end_offset == leader->end_offset ||

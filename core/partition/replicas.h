@@ -23,6 +23,8 @@
 #include "io/base/bytes.h"
 #include "io/base/check.h"
 
+struct resting;
+
 struct replica {
     int32_t id;
     bool in_isr;                     /* committed */
@@ -35,6 +37,7 @@ struct replica {
     int64_t fetched_ns;              /* last fetch */
     int64_t leader_end_then;         /* the leader's end at that time */
     int64_t call_met, call_answered; /* roll calls, by their numbers */
+    struct resting *resting;         /* the caller's (rest.h); NULL: its fetches look at the partition */
 };
 
 struct replicas {
@@ -69,6 +72,8 @@ struct replica *replicas_find(struct replicas *replicas, int32_t id); /* NULL: n
 /* A good fetch has come: position, its log start, its broker epoch. Then ask for the high watermark. */
 void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_t offset, int64_t start_offset,
                       int64_t broker_epoch, const struct replicas_leader *leader);
+/* At the log's end it has fetched until then, and nobody has told these rules. */
+void replicas_stayed(struct replica *replica, int64_t until_ns);
 /* Where it may be now; never below what it was. Remembers it. */
 int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader);
 

@@ -14,6 +14,7 @@ void partition_call_roll(struct partition *partition, struct partition_roll_call
     if (partition->replicas != NULL) {
         call->_number = ++partition->replicas->call;
         wait_queue_move(&partition->replica_waits);
+        rest_stir(partition);
     }
     partition_answer_roll_calls(partition);
 }

@@ -421,6 +421,7 @@ static void tick_fire(struct io_timer *timer)
             partition_offline(partition);
     }
     moves_tick(data, now_ms);
+    rests_tick(data);
     spare_descriptors(data);
     repair(data);
     start_timer(data, timer, INTERVAL_MS);
@@ -470,6 +471,8 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->mem = mem;
     data->options = *options;
     map_init(&data->partitions, mem);
+    map_init(&data->rests, mem);
+    list_init(&data->rests_by_use);
     checkpoint_text_init(&data->described, mem);
     list_init(&data->in_order);
     list_init(&data->deleting);
@@ -542,6 +545,7 @@ void shard_data_close(struct shard_data *data)
     io_check_stop(&data->check);
     moves_close(data);
     wishes_close(data);
+    rests_close(data);
     close_all(data, &data->in_order);
     close_all(data, &data->deleting);
     journals_close(data);

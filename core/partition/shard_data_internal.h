@@ -74,6 +74,8 @@ struct shard_data {
     struct list follows_unreported, follows_reported;
     struct follow_room *follow_room; /* scratch that nobody uses now; NULL: none */
     struct io_timer watermark_timer; /* checkpoints are wanted before their interval: watermarks, segments */
+    struct map rests;                /* rest.c, by session */
+    struct list rests_by_use;
     struct throttle gives, takes; /* of throttled replicas */
     struct throttle moves_pace;   /* of copies in other log directories */
     struct list moves;            /* of partition_move, as they were asked for */
@@ -160,6 +162,11 @@ void partition_refuse_deletions(struct partition *partition, int16_t error);
 /* roll_call.c */
 void partition_answer_roll_calls(struct partition *partition);
 void partition_refuse_roll_calls(struct partition *partition, int16_t error);
+/* rest.c */
+void rest_stir(struct partition *partition); /* its followers have something to hear, or `replicas` is about to change */
+void rest_check(const struct partition *partition);
+void rests_tick(struct shard_data *data);
+void rests_close(struct shard_data *data);
 /* lead.c */
 /* After an image, when the log is open, and when what follow.c did is over: becomes what the image says. */
 void partition_take_role(struct partition *partition);

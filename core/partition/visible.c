@@ -42,6 +42,7 @@ void partition_show_appended(struct partition *partition, uint64_t bytes, bool h
     partition_show(partition);
     if (partition->replica_count > 1) {
         wait_queue_add(&partition->replica_waits, bytes);
+        rest_stir(partition);
         if (partition_counted_end(partition) == log_end_offset(partition->log))
             return;
     }

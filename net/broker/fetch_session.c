@@ -61,12 +61,14 @@ void fetch_session_cache_fini(struct fetch_session_cache *cache)
 static void partition_free(struct fetch_session *session, struct fetch_session_partition *partition)
 {
     list_remove(&partition->_order);
+    session->order_count -= !partition->_rests;
     session->_cache->partition_count--;
     mem_free(session->_cache->mem, partition, sizeof(*partition) + partition->position.topic.length);
 }
 
 static void session_free(struct fetch_session *session)
 {
+    list_splice(&session->order, &session->_resting);
     LIST_EACH(link, &session->order)
     partition_free(session, FETCH_SESSION_PARTITION(link));
     map_fini(&session->partitions);
@@ -178,6 +180,7 @@ struct fetch_session *fetch_session_create(struct fetch_session_cache *cache, bo
                                       .epoch = fetch_session_next_epoch(FETCH_SESSION_EPOCH_INITIAL),
                                       .by_topic_id = by_topic_id,
                                       .privileged = privileged,
+                                      .number = ++cache->created_count,
                                       .created_ms = now_ms,
                                       .last_used_ms = now_ms,
                                       ._cache = cache,
@@ -188,6 +191,7 @@ struct fetch_session *fetch_session_create(struct fetch_session_cache *cache, bo
     }
     map_init(&session->partitions, cache->mem);
     list_init(&session->order);
+    list_init(&session->_resting);
     list_init(&session->_by_use);
     list_push_back(&cache->by_use, &session->_by_use);
     return session;
@@ -195,6 +199,16 @@ struct fetch_session *fetch_session_create(struct fetch_session_cache *cache, bo
 
 /* ---- its partitions
  * --------------------------------------------------------------------------------------------------- */
+
+static void set_rests(struct fetch_session *session, struct fetch_session_partition *partition, bool rests)
+{
+    if (partition->_rests == rests)
+        return;
+    partition->_rests = rests;
+    session->order_count += rests ? -1 : 1;
+    list_remove(&partition->_order);
+    list_push_back(rests ? &session->_resting : &session->order, &partition->_order);
+}
 
 struct fetch_session_partition *fetch_session_put(struct fetch_session *session, const struct fetch_position *position)
 {
@@ -204,6 +218,8 @@ struct fetch_session_partition *fetch_session_put(struct fetch_session *session,
         struct slice topic = partition->position.topic;
         partition->position = *position;
         partition->position.topic = topic;
+        partition->is_calm = false;
+        set_rests(session, partition, false);
         return partition;
     }
     struct mem *mem = session->_cache->mem;
@@ -223,6 +239,7 @@ struct fetch_session_partition *fetch_session_put(struct fetch_session *session,
     }
     list_init(&partition->_order);
     list_push_back(&session->order, &partition->_order);
+    session->order_count++;
     session->_cache->partition_count++;
     return partition;
 }
@@ -256,5 +273,28 @@ bool fetch_session_answer(struct fetch_session *session, struct fetch_session_pa
         list_remove(&partition->_order);
         list_push_back(&session->order, &partition->_order);
     }
+    partition->is_calm = !must;
+    set_rests(session, partition, answer->rests);
     return must;
+}
+
+struct fetch_session_partition *fetch_session_wake(struct fetch_session *session, const struct fetch_position *position)
+{
+    struct fetch_session_partition *partition =
+        map_find(&session->partitions, position_hash(position), position_equal, position);
+    if (partition == NULL || !partition->_rests)
+        return NULL;
+    set_rests(session, partition, false);
+    return partition;
+}
+
+void fetch_session_note_rest(struct fetch_session *session, int shard)
+{
+    ASSERT(shard < FETCH_SESSION_SHARDS);
+    session->_rest_shards[shard / 64] |= (uint64_t)1 << shard % 64;
+}
+
+bool fetch_session_rests_on(const struct fetch_session *session, int shard)
+{
+    return (session->_rest_shards[shard / 64] >> shard % 64 & 1) != 0;
 }

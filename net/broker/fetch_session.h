@@ -12,6 +12,7 @@
  *   2. A session in use by a request (pinned) that is evicted or replaced stays valid until released.
  *   3. epoch is what the next request must carry; it moves when a request is accepted.
  *   4. Order of partitions: as first named; those that returned bytes go to the end, so that nobody starves.
+ *   5. A follower's partition that rests (core/partition/rest.h) is not in that order, until it is named or woken.
  *
  * Core:    the shard of the cache.
  * Memory:  from the mem given to init; bounded by max_count, by what a request may carry, and by the mem's budget. A
@@ -29,6 +30,7 @@ enum {
     FETCH_SESSION_NONE = 0,          /* session id of no session */
     FETCH_SESSION_EPOCH_INITIAL = 0, /* full request, please make a session */
     FETCH_SESSION_EPOCH_FINAL = -1,  /* full request, no session, or: close it */
+    FETCH_SESSION_SHARDS = 1024,     /* the most that ringmain.shards allows */
 };
 
 /* What a client wants of one partition. */
@@ -47,6 +49,8 @@ struct fetch_session_partition {
     struct fetch_position position; /* position.topic points at name */
     int64_t sent_high_watermark;    /* -1: send again */
     int64_t sent_log_start_offset;
+    bool is_calm; /* its last answer had nothing to say, and it was not named since */
+    bool _rests;
     struct list _order;
     uint64_t _hash;
     char name[];
@@ -59,7 +63,12 @@ struct fetch_session {
     bool privileged; /* a follower's */
     struct map partitions;
     struct list order; /* of fetch_session_partition._order */
+    int32_t order_count;
+    int32_t stirred_count; /* of one shard at once, lately */
+    uint64_t number;       /* no other of this cache has had it */
     int64_t created_ms, last_used_ms;
+    struct list _resting;
+    uint64_t _rest_shards[FETCH_SESSION_SHARDS / 64];
     struct fetch_session_cache *_cache;
     struct list _by_use; /* alone: not in the cache any more */
     int32_t _pins;
@@ -73,7 +82,7 @@ struct fetch_session_cache {
     int32_t max_count;
     int64_t min_evict_ms;
     int64_t partition_count; /* in all sessions, for metrics */
-    uint64_t evicted_count;
+    uint64_t evicted_count, created_count;
 };
 
 void fetch_session_cache_init(struct fetch_session_cache *cache, struct mem *mem, int32_t max_count,
@@ -102,11 +111,18 @@ struct fetch_session_answer {
     int16_t error;
     bool has_bytes;
     bool is_diverging;
+    bool rests;
     int32_t preferred_read_replica; /* -1: none */
     int64_t high_watermark, log_start_offset;
 };
 bool fetch_session_answer(struct fetch_session *session, struct fetch_session_partition *partition,
                           const struct fetch_session_answer *answer);
+
+/* It was stirred, and is the last of the order. NULL: it does not rest, or is not the session's any more. */
+struct fetch_session_partition *fetch_session_wake(struct fetch_session *session, const struct fetch_position *position);
+/* Shards that keep a rest for it. */
+void fetch_session_note_rest(struct fetch_session *session, int shard);
+bool fetch_session_rests_on(const struct fetch_session *session, int shard);
 
 int32_t fetch_session_next_epoch(int32_t epoch);
 

@@ -145,21 +145,27 @@ struct errand { /* there; its memory is that of the control shard */
     struct arena arena;
 };
 
-static struct isr_answer *answer_of(struct isr *isr, struct uuid topic_id, int32_t index)
+/* Mostly it is the one behind the last, which is at *place. */
+static struct isr_answer *answer_of(struct isr *isr, struct uuid topic_id, int32_t index, int *place)
 {
-    for (int i = 0; i < isr->answer_count; i++)
-        if (isr->answers[i].index == index && uuid_equal(isr->answers[i].topic_id, topic_id))
-            return &isr->answers[i];
+    for (int i = 0; i < isr->answer_count; i++) {
+        *place = (*place + 1) % isr->answer_count;
+        struct isr_answer *answer = &isr->answers[*place];
+        if (answer->index == index && uuid_equal(answer->topic_id, topic_id))
+            return answer;
+    }
     return NULL;
 }
 
 static void read_answer(struct isr *isr, const struct alter_partition_response *response)
 {
+    int place = -1;
     isr->error = response->error_code;
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t i = 0; i < response->topics.items[t].partitions.count; i++) {
             const struct alter_partition_response_partition_data *data = &response->topics.items[t].partitions.items[i];
-            struct isr_answer *answer = answer_of(isr, response->topics.items[t].topic_id, data->partition_index);
+            struct isr_answer *answer =
+                answer_of(isr, response->topics.items[t].topic_id, data->partition_index, &place);
             if (answer == NULL)
                 continue;
             answer->error = data->error_code;

@@ -67,7 +67,8 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     leader->id = id;
     leader->timer.fire = time_is_up;
     leader->hook.run = ask_leader;
-    list_init(&leader->followings);
+    list_init(&leader->due);
+    list_init(&leader->settled);
     arena_init(&leader->asked, fetchers->mem, FETCHERS_ARENA_BYTES);
     arena_init(&leader->answer, fetchers->mem, FETCHERS_ARENA_BYTES);
     arena_init(&leader->nudged, fetchers->mem, FETCHERS_ARENA_BYTES);
@@ -77,6 +78,13 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     leader->node.client_id = slice_from_string(leader->client_id);
     list_push_back(&fetchers->leaders, &leader->link);
     return leader;
+}
+
+static void following_look(struct following *following)
+{
+    list_remove(&following->link);
+    list_push_back(&following->leader->due, &following->link);
+    leader_look(following->leader);
 }
 
 static void follow(struct fetchers *fetchers, struct partition *partition, int32_t id)
@@ -112,12 +120,10 @@ static void follow(struct fetchers *fetchers, struct partition *partition, int32
             leader_look(following->leader);
             leader->busy_count++;
         }
-        list_remove(&following->link);
-        list_push_back(&leader->followings, &following->link);
         following->leader = leader;
         following->in_session = following->is_asked = false;
     }
-    leader_look(leader);
+    following_look(following);
 }
 
 void fetchers_role(struct fetchers *fetchers, struct partition *partition)
@@ -135,7 +141,7 @@ void fetchers_role(struct fetchers *fetchers, struct partition *partition)
     if (following == NULL)
         return;
     following->partition = NULL;
-    leader_look(following->leader); /* the session is told to forget it */
+    following_look(following); /* the session is told to forget it */
 }
 
 /* ---- what came -------------------------------------------------------------------------------------------------- */
@@ -160,7 +166,7 @@ void following_done(struct following *following, bool pauses)
         following_pause(following);
     else
         following->pause_ms = 0;
-    leader_look(following->leader);
+    following_look(following);
 }
 
 /* A session tells a high watermark once: where an answer was not taken as it came, the next fetch begins a new one. */
@@ -243,7 +249,8 @@ static void note_session(struct leader *leader, int16_t error, int32_t session_i
 
 static void pause_all(struct leader *leader)
 {
-    LIST_EACH(link, &leader->followings)
+    list_splice(&leader->due, &leader->settled);
+    LIST_EACH(link, &leader->due)
     following_pause(CONTAINER_OF(link, struct following, link));
 }
 
@@ -295,7 +302,7 @@ static int16_t fetch_version(const struct image *image)
 
 static void free_gone(struct leader *leader)
 {
-    LIST_EACH(link, &leader->followings)
+    LIST_EACH(link, &leader->due)
     {
         struct following *following = CONTAINER_OF(link, struct following, link);
         if (following->partition == NULL && !following->is_busy && !following->in_session)
@@ -420,6 +427,27 @@ void fetchers_stop(struct fetchers *fetchers, void (*stopped)(void *context), vo
     io_at_turn_end(fetchers->io, &fetchers->hook);
 }
 
+/* The first few of each leader: a simulation has no more. */
+static void fetchers_check(const struct io_check *check)
+{
+    enum { AT_A_TURN = 64 };
+    const struct fetchers *fetchers = CONTAINER_OF(check, const struct fetchers, check);
+    LIST_EACH(link, &fetchers->leaders)
+    {
+        int count = 0;
+        LIST_EACH(at, &CONTAINER_OF(link, struct leader, link)->settled)
+        {
+            const struct following *following = CONTAINER_OF(at, struct following, link);
+            if (fetchers->is_stopping || count++ == AT_A_TURN)
+                break;
+            ASSERT(following->in_session && following->partition != NULL);
+            ASSERT(following->is_busy || following->partition->state != PARTITION_ONLINE ||
+                   (following->sent.fetch_offset == partition_log_end(following->partition) &&
+                    following->sent.leader_epoch == following->partition->leader_epoch));
+        }
+    }
+}
+
 enum err fetchers_open(struct io *io, const struct fetchers_options *options, struct fetchers **result)
 {
     struct fetchers *fetchers = MEM_NEW(io_mem(io), struct fetchers);
@@ -432,18 +460,22 @@ enum err fetchers_open(struct io *io, const struct fetchers_options *options, st
     fetchers->hook.run = look_whether_stopped;
     list_init(&fetchers->leaders);
     map_init(&fetchers->followings, fetchers->mem);
+    fetchers->check.run = fetchers_check;
+    io_check_start(io, &fetchers->check);
     return ERR_OK;
 }
 
 void fetchers_close(struct fetchers *fetchers)
 {
     io_hook_stop(&fetchers->hook);
+    io_check_stop(&fetchers->check);
     LIST_EACH(link, &fetchers->leaders)
     {
         struct leader *leader = CONTAINER_OF(link, struct leader, link);
         io_hook_stop(&leader->hook);
         io_timer_stop(fetchers->io, &leader->timer);
-        LIST_EACH(at, &leader->followings)
+        list_splice(&leader->due, &leader->settled);
+        LIST_EACH(at, &leader->due)
         free_following(CONTAINER_OF(at, struct following, link));
         node_link_fini(&leader->node);
         arena_fini(&leader->asked);

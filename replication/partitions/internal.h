@@ -13,7 +13,7 @@ struct leader;
 
 /* A partition that another broker leads. */
 struct following {
-    struct list link; /* in the leader's list */
+    struct list link; /* in one of the leader's lists */
     struct leader *leader;
     struct partition *partition; /* NULL: it is gone; freed when nothing is under way */
     struct uuid topic_id;
@@ -32,7 +32,8 @@ struct leader {
     struct list link;
     struct fetchers *fetchers;
     int32_t id;
-    struct list followings;
+    struct list due;     /* followings that the next fetch looks at */
+    struct list settled; /* the session knows where they are, and nothing has happened to them since */
     struct node_link node;
     struct io_timer timer;
     struct io_hook hook;
@@ -59,6 +60,7 @@ struct fetchers {
     void (*stopped)(void *context);
     void *context;
     struct io_hook hook;
+    struct io_check check;
 };
 
 enum { FETCHERS_ARENA_BYTES = 512 << 20 };

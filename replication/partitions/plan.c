@@ -17,7 +17,8 @@ struct plan {
     struct arena *arena;
     asked_partition *partitions; /* one block, taken from the front */
     int32_t *forgotten;
-    int ready, taken, forgotten_taken;
+    int taken, forgotten_taken;
+    bool is_ready;
     int64_t pause_until_ns;
 };
 
@@ -90,13 +91,17 @@ static void look_at(struct plan *plan, struct following *following)
     }
     following->is_asked = may;
     if (may) {
-        plan->ready++;
+        plan->is_ready = true;
         if (!following->in_session || !is_same(&position, &following->sent))
             ask_for(plan, following, &position);
     } else if (following->in_session) {
         forget(plan, following);
     }
     following->in_session = may;
+    if (may && !partition_follow_is_throttled(following->partition)) {
+        list_remove(&following->link);
+        list_push_back(&plan->leader->settled, &following->link);
+    }
 }
 
 /* No longer than until a partition that pauses wants to be asked for. */
@@ -111,7 +116,9 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     const struct broker_config *config = fetchers_image(leader->fetchers)->config;
     struct fetch_request *request = &leader->request;
     size_t count = 0;
-    LIST_EACH(link, &leader->followings)
+    if (leader->session_epoch == 0)
+        list_splice(&leader->due, &leader->settled);
+    LIST_EACH(link, &leader->due)
     count++;
     arena_reset(&leader->asked);
     WIRE_DEFAULTS(fetch_request_schema, request);
@@ -123,7 +130,7 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     if (plan.partitions == NULL || plan.forgotten == NULL || request->topics.items == NULL ||
         request->forgotten_topics_data.items == NULL)
         return -1;
-    LIST_EACH(link, &leader->followings)
+    LIST_EACH(link, &leader->due)
     {
         struct following *following = CONTAINER_OF(link, struct following, link);
         following->in_session = following->in_session && leader->session_epoch > 0;
@@ -138,5 +145,5 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     request->session_id = leader->session_id;
     request->session_epoch = leader->session_epoch;
     *pause_until_ns = plan.pause_until_ns;
-    return plan.ready;
+    return plan.is_ready || !list_empty(&leader->settled);
 }

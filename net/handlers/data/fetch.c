@@ -28,7 +28,7 @@ static void share_bytes(struct fetch *fetch, bool *at_once)
     int64_t left = fetch->message.max_bytes;
     bool first = true;
     fetch->total_bytes = 0;
-    *at_once = fetch->count == 0 || (fetch->replica_id >= 0 && fetch->request->is_in_the_way);
+    *at_once = (fetch->count == 0 && !fetch->incremental) || (fetch->replica_id >= 0 && fetch->request->is_in_the_way);
     for (int32_t i = 0; i < fetch->count; i++) {
         struct fetch_part *part = &fetch->parts[i];
         const struct partition_read *read = &part->read;
@@ -88,15 +88,30 @@ static bool make_room(struct fetch *fetch, bool *has_room)
     return true;
 }
 
+/* The follower begins a new one, with all of its partitions. */
+static void end_session(struct fetch *fetch)
+{
+    fetch->error = fetch->session->epoch == fetch->session_epoch ? KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND
+                                                                 : KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH;
+    fetch_session_drop(fetch->session);
+    fetch_answer(fetch);
+}
+
 static void read_over(struct fetch *fetch)
 {
     struct io *io = fetch->request->io;
     bool at_once, has_room;
+    enum fetch_news news = fetch_rest_collect(fetch);
+    fetch->has_read = true;
+    if (news == FETCH_NEWS_LOST) {
+        end_session(fetch);
+        return;
+    }
     if (!make_room(fetch, &has_room)) {
         give_up(fetch);
         return;
     }
-    if (!has_room) {
+    if (!has_room || news == FETCH_NEWS_PARTS) {
         fetch_read_all(fetch, read_over);
         return;
     }
@@ -127,7 +142,10 @@ static void wait_over(struct fetch *fetch)
     metrics_subtract(metrics, METRIC_FETCH_WAITING, 1);
     metrics_time(metrics, METRIC_TIME_FETCH_WAIT, io_now_ns(fetch->request->io) - fetch->wait_ns);
     io_timer_stop(fetch->request->io, &fetch->timer);
-    fetch_read_all(fetch, read_over);
+    if (fetch_rest_collect(fetch) == FETCH_NEWS_LOST)
+        end_session(fetch);
+    else
+        fetch_read_all(fetch, read_over);
 }
 
 /* ---- what is asked for
@@ -247,6 +265,38 @@ static bool update_session(struct fetch *fetch)
     return true;
 }
 
+static bool grow_parts(struct fetch *fetch, int32_t capacity)
+{
+    struct fetch_part *parts = ARENA_ARRAY(&fetch->request->arena, struct fetch_part, (size_t)capacity);
+    if (parts == NULL)
+        return false;
+    if (fetch->count > 0)
+        memcpy(parts, fetch->parts, (size_t)fetch->count * sizeof(*parts));
+    fetch->parts = parts;
+    fetch->capacity = capacity;
+    return true;
+}
+
+bool fetch_add_part(struct fetch *fetch, struct fetch_session_partition *cached)
+{
+    if (fetch->count == fetch->capacity && !grow_parts(fetch, fetch->capacity * 2))
+        return false;
+    struct fetch_part *part = &fetch->parts[fetch->count];
+    part->cached = cached;
+    part->position = cached->position;
+    part->may_rest = cached->is_calm && fetch->replica_id >= 0 && fetch->session->by_topic_id;
+    /* The session may change while this request waits: the name must not go with it. */
+    if (part->position.topic.length > 0) {
+        part->position.topic.data =
+            arena_copy(&fetch->request->arena, part->position.topic.data, part->position.topic.length);
+        if (part->position.topic.data == NULL)
+            return false;
+    }
+    resolve(fetch, part);
+    fetch->count++;
+    return true;
+}
+
 /* An incremental request: the session's partitions, as changed by this request. False: no memory. */
 static bool parts_of_session(struct fetch *fetch)
 {
@@ -263,25 +313,12 @@ static bool parts_of_session(struct fetch *fetch)
         fetch->error = KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND;
         return true;
     }
-    size_t count = fetch->session->partitions.count;
-    fetch->parts = ARENA_ARRAY(&fetch->request->arena, struct fetch_part, count + 1);
-    if (fetch->parts == NULL)
+    if (!grow_parts(fetch, fetch->session->order_count + 1))
         return false;
     LIST_EACH(link, &fetch->session->order)
-    {
-        struct fetch_part *part = &fetch->parts[fetch->count++];
-        part->cached = FETCH_SESSION_PARTITION(link);
-        part->position = part->cached->position;
-        /* The session may change while this request waits: the name must not go with it. */
-        if (part->position.topic.length > 0) {
-            part->position.topic.data =
-                arena_copy(&fetch->request->arena, part->position.topic.data, part->position.topic.length);
-            if (part->position.topic.data == NULL)
-                return false;
-        }
-        resolve(fetch, part);
-    }
-    if (count == 0) { /* Kafka: an empty session is closed, and the answer has none */
+    if (!fetch_add_part(fetch, FETCH_SESSION_PARTITION(link)))
+        return false;
+    if (fetch->session->partitions.count == 0) { /* Kafka: an empty session is closed, and the answer has none */
         fetch_session_drop(fetch->session);
         fetch_session_release(fetch->session);
         fetch->session = NULL;
@@ -293,11 +330,10 @@ static bool parts_of_session(struct fetch *fetch)
 static bool parts_of_request(struct fetch *fetch)
 {
     const struct fetch_request *message = &fetch->message;
-    size_t count = 0;
+    int32_t count = 0; /* each takes bytes of a frame, which has less than 2 GiB */
     for (int32_t i = 0; i < message->topics.count; i++)
-        count += (size_t)message->topics.items[i].partitions.count;
-    fetch->parts = ARENA_ARRAY(&fetch->request->arena, struct fetch_part, count + 1);
-    if (fetch->parts == NULL)
+        count += message->topics.items[i].partitions.count;
+    if (!grow_parts(fetch, count + 1))
         return false;
     for (int32_t i = 0; i < message->topics.count; i++)
         for (int32_t k = 0; k < message->topics.items[i].partitions.count; k++) {

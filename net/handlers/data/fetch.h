@@ -2,6 +2,7 @@
  *
  *   fetch.c         request -> parts; phases; what may be sent (KIP-74)
  *   fetch_shards.c  parts by owning shard: read, wait, give back
+ *   fetch_rest.c    partitions of a follower's session that become parts only when they have news
  *   fetch_answer.c  parts -> response, session bookkeeping
  *
  *     READ (all shards) -> enough, an error, or no time left? -> answer -> (sent) release
@@ -14,6 +15,7 @@
 #ifndef RINGMAIN_NET_HANDLERS_DATA_FETCH_H
 #define RINGMAIN_NET_HANDLERS_DATA_FETCH_H
 
+#include "core/partition/rest.h"
 #include "core/wire/messages.h"
 #include "io/reactor/scatter.h"
 #include "net/conn/request.h"
@@ -32,6 +34,7 @@ struct fetch_part {
     struct wire_file_range range;
     size_t take;            /* bytes that go into the answer */
     int32_t preferred; /* the replica that the consumer shall ask instead; -1: none */
+    bool may_rest, rests;
 };
 
 /* Gives the segments of a remote slice back; outlives the request, so it has memory of its own. */
@@ -50,7 +53,7 @@ struct fetch_slice {
     struct io_call call, stop; /* stop: ends a wait while the call is away */
     struct fetch *fetch;
     int shard;
-    struct fetch_part *parts, **last;
+    struct fetch_part *parts;
     int32_t count;
     struct wait_group group;
     struct wait_waiter *waiters;
@@ -58,6 +61,9 @@ struct fetch_slice {
     uint64_t missing_bytes;
     bool waiting; /* on the owner's shard: in the waiters' lists */
     bool away;    /* at home: the call is not back */
+    bool has_rest, has_lost_rest;
+    struct rest_key *stirred;
+    int32_t stirred_room, stirred_count, taken_count; /* so many were stirred; so many of them are in `stirred` */
 };
 
 struct fetch {
@@ -69,23 +75,39 @@ struct fetch {
     int32_t session_epoch; /* the session's, when this request was accepted */
     int32_t replica_id;
     struct fetch_part *parts; /* in the order in which they are served */
-    int32_t count;
-    struct fetch_slice *slices; /* by shard */
+    int32_t count, capacity;
+    struct fetch_slice *slices;  /* by shard */
+    struct wait_waiter *waiters; /* of all slices */
+    int32_t waiter_capacity;
+    struct rest_owner rest_owner;
     struct io_scatter scatter;
     void (*all_home)(struct fetch *fetch);
     struct io_timer timer;
     int64_t deadline_ns;
     int64_t wait_ns; /* when the last wait began */
-    bool stopping, timed_out;
+    bool stopping, timed_out, has_read;
     uint64_t total_bytes;
 };
 
+/* fetch.c. False: no memory. Parts may lie elsewhere afterwards: fetch_share_parts. */
+bool fetch_add_part(struct fetch *fetch, struct fetch_session_partition *cached) MUST_CHECK;
+
 /* fetch_shards.c: all_home runs when every slice is back; it may run inside the call. */
-bool fetch_make_slices(struct fetch *fetch);
+bool fetch_make_slices(struct fetch *fetch) MUST_CHECK;
+bool fetch_share_parts(struct fetch *fetch) MUST_CHECK; /* among the slices, anew */
 void fetch_read_all(struct fetch *fetch, void (*all_home)(struct fetch *fetch));
 void fetch_wait_all(struct fetch *fetch, uint64_t missing_bytes, void (*all_home)(struct fetch *fetch));
 void fetch_stop_waiting(struct fetch *fetch);
 void fetch_release_all(struct fetch *fetch); /* now or by message; the fetch may go afterwards */
+
+/* fetch_rest.c */
+void fetch_rest_begin(struct fetch *fetch); /* of an incremental request, when its slices are made */
+bool fetch_rest_make_room(struct fetch *fetch) MUST_CHECK;
+struct rest *fetch_rest_find(struct fetch_slice *slice, struct shard *shard); /* on the owner's shard; NULL: none */
+void fetch_rest_take(struct fetch_slice *slice, struct rest *rest);           /* likewise */
+/* Behind each phase. LOST: the session cannot go on. */
+enum fetch_news { FETCH_NEWS_NONE, FETCH_NEWS_PARTS, FETCH_NEWS_LOST };
+enum fetch_news fetch_rest_collect(struct fetch *fetch);
 
 /* fetch_answer.c */
 void fetch_answer(struct fetch *fetch);

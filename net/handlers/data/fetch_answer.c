@@ -70,6 +70,7 @@ static bool is_shown(struct fetch *fetch, struct fetch_part *part)
     struct fetch_session_answer answer = {.error = part->read.error,
                                           .has_bytes = part->take > 0,
                                           .is_diverging = part->read.diverging_epoch >= 0,
+                                          .rests = part->rests,
                                           .preferred_read_replica = part->preferred,
                                           .high_watermark = part->read.high_watermark,
                                           .log_start_offset = part->read.log_start_offset};

@@ -30,33 +30,74 @@ bool fetch_make_slices(struct fetch *fetch)
     for (int i = 0; i < shards; i++) {
         fetch->slices[i].fetch = fetch;
         fetch->slices[i].shard = i;
-        fetch->slices[i].last = &fetch->slices[i].parts;
     }
+    if (fetch->incremental)
+        fetch_rest_begin(fetch);
+    return fetch_share_parts(fetch) && (!fetch->incremental || fetch_rest_make_room(fetch));
+}
+
+static bool fetch_slice_is_called(const struct fetch_slice *slice)
+{
+    return slice->count > 0 || slice->has_rest;
+}
+
+static bool fetch_make_release(struct fetch_slice *slice)
+{
+    struct mem *mem = io_mem(slice->fetch->request->io);
+    struct fetch_release *before = slice->release;
+    if (fetch_slice_is_local(slice) || slice->count <= (before == NULL ? 0 : before->capacity))
+        return true;
+    struct fetch_release *release = mem_alloc(mem, fetch_release_bytes(slice->count));
+    if (release == NULL)
+        return false;
+    *release = (struct fetch_release){.call = {.run = fetch_release_run, .back = fetch_release_free},
+                                      .capacity = slice->count,
+                                      .replica_id = slice->fetch->replica_id};
+    slice->release = release;
+    if (before != NULL)
+        mem_free(mem, before, fetch_release_bytes(before->capacity));
+    return true;
+}
+
+/* One for each part, and one for each slice's rest. */
+static bool fetch_make_waiters(struct fetch *fetch)
+{
+    int32_t wanted = fetch->capacity + fetch->request->shard->broker->data_shards;
+    if (wanted <= fetch->waiter_capacity)
+        return true;
+    fetch->waiters = ARENA_ARRAY(&fetch->request->arena, struct wait_waiter, (size_t)wanted);
+    fetch->waiter_capacity = wanted;
+    return fetch->waiters != NULL;
+}
+
+/* Memory first: where it fails, slices still lead to the parts that hold segments. */
+bool fetch_share_parts(struct fetch *fetch)
+{
+    int shards = fetch->request->shard->broker->data_shards;
     for (int32_t i = 0; i < fetch->count; i++) {
         struct fetch_part *part = &fetch->parts[i];
-        if (uuid_is_zero(part->topic_id))
+        if (part->slice != NULL || uuid_is_zero(part->topic_id))
             continue;
-        struct fetch_slice *slice = &fetch->slices[partition_shard(part->topic_id, part->position.partition, shards)];
-        part->slice = slice;
-        *slice->last = part;
-        slice->last = &part->next;
-        slice->count++;
+        part->slice = &fetch->slices[partition_shard(part->topic_id, part->position.partition, shards)];
+        part->slice->count++;
     }
+    for (int i = 0; i < shards; i++)
+        if (!fetch_make_release(&fetch->slices[i]))
+            return false;
+    if (!fetch_make_waiters(fetch))
+        return false;
+    struct wait_waiter *waiters = fetch->waiters;
     for (int i = 0; i < shards; i++) {
-        struct fetch_slice *slice = &fetch->slices[i];
-        if (slice->count == 0)
+        fetch->slices[i].parts = NULL;
+        fetch->slices[i].waiters = waiters;
+        waiters += fetch->slices[i].count + 1;
+    }
+    for (int32_t i = fetch->count; i-- > 0;) {
+        struct fetch_part *part = &fetch->parts[i];
+        if (part->slice == NULL)
             continue;
-        slice->waiters = ARENA_ARRAY(&request->arena, struct wait_waiter, (size_t)slice->count);
-        if (slice->waiters == NULL)
-            return false;
-        if (fetch_slice_is_local(slice))
-            continue;
-        slice->release = mem_alloc(io_mem(request->io), fetch_release_bytes(slice->count));
-        if (slice->release == NULL)
-            return false;
-        *slice->release = (struct fetch_release){.call = {.run = fetch_release_run, .back = fetch_release_free},
-                                                 .capacity = slice->count,
-                                                 .replica_id = fetch->replica_id};
+        part->next = part->slice->parts;
+        part->slice->parts = part;
     }
     return true;
 }
@@ -83,7 +124,7 @@ static void fetch_call_all(struct fetch *fetch, void (*run)(struct io_call *call
     io_scatter_begin(&fetch->scatter, fetch_all_home);
     for (int i = 0; i < request->shard->broker->data_shards; i++) {
         struct fetch_slice *slice = &fetch->slices[i];
-        if (slice->count == 0)
+        if (!fetch_slice_is_called(slice))
             continue;
         slice->away = true;
         slice->call.run = run;
@@ -114,6 +155,9 @@ static void fetch_slice_read(struct io_call *call)
     struct fetch_slice *slice = CONTAINER_OF(call, struct fetch_slice, call);
     struct shard *shard = broker_shard(slice->fetch->request->shard->broker, call->io);
     bool may_go = fetch_may_go_elsewhere(slice->fetch, shard);
+    struct rest *rest = fetch_rest_find(slice, shard);
+    if (!slice->fetch->has_read) /* later ones do not, or a fetch would never be done with reading */
+        fetch_rest_take(slice, rest);
     for (struct fetch_part *part = slice->parts; part != NULL; part = part->next) {
         struct partition *partition = shard_data_find(shard->data, part->topic_id, part->position.partition);
         partition_release_read(&part->read);
@@ -121,8 +165,11 @@ static void fetch_slice_read(struct io_call *call)
             part->preferred =
                 partition_near_replica(partition, slice->fetch->message.rack_id, part->position.fetch_offset);
         part->read.done = fetch_part_read;
-        if (!partition_read(partition, &part->read))
+        bool is_answered = partition_read(partition, &part->read);
+        if (!is_answered)
             io_call_hold(call);
+        part->rests = part->may_rest && is_answered && rest_lay(partition, &slice->fetch->rest_owner, &part->read);
+        slice->has_rest |= part->rests;
     }
     io_call_release_here(call);
 }
@@ -143,7 +190,7 @@ void fetch_wait_all(struct fetch *fetch, uint64_t missing_bytes, void (*all_home
     int shards = fetch->request->shard->broker->data_shards;
     uint64_t waiting = 0;
     for (int i = 0; i < shards; i++)
-        waiting += fetch->slices[i].count > 0;
+        waiting += fetch_slice_is_called(&fetch->slices[i]);
     /* If all together have what is missing, one of them has its share: so none needs to know of the others. */
     for (int i = 0; i < shards; i++)
         fetch->slices[i].missing_bytes = waiting == 0 ? 1 : (missing_bytes + waiting - 1) / waiting;
@@ -156,6 +203,7 @@ static void fetch_slice_woken(struct wait_group *group)
 {
     struct fetch_slice *slice = CONTAINER_OF(group, struct fetch_slice, group);
     slice->waiting = false;
+    fetch_rest_take(slice, fetch_rest_find(slice, broker_shard(slice->fetch->request->shard->broker, slice->call.io)));
     io_call_release_here(&slice->call);
 }
 
@@ -165,8 +213,13 @@ static void fetch_slice_wait(struct io_call *call)
     struct shard *shard = broker_shard(slice->fetch->request->shard->broker, call->io);
     int32_t index = 0;
     slice->group.wake = fetch_slice_woken;
-    wait_group_init(&slice->group, slice->waiters, slice->count, slice->missing_bytes);
+    wait_group_init(&slice->group, slice->waiters, slice->count + 1, slice->missing_bytes);
     slice->waiting = true;
+    struct rest *rest = fetch_rest_find(slice, shard);
+    if (rest != NULL)
+        rest_wait(rest, &slice->group, slice->count);
+    else if (slice->has_lost_rest)
+        wait_group_wake(&slice->group, shard_data_waker(shard->data));
     for (struct fetch_part *part = slice->parts; part != NULL; part = part->next, index++) {
         struct partition *partition = shard_data_find(shard->data, part->topic_id, part->position.partition);
         partition_release_read(&part->read);
