@@ -150,7 +150,12 @@ static void flush_start(struct io_hook *hook)
     flush->bytes = log->unflushed_bytes;
     flush->err = err;
     log->directory_dirty = false;
-    if (err == ERR_OK && flush->count == 1 && !flush->directory && flush->epochs == NULL) {
+    bool has_names = flush->directory || flush->epochs != NULL;
+    if (err == ERR_OK && flush->count == 0 && !has_names) { /* the one before has taken it all */
+        flush_finish(log);
+        return;
+    }
+    if (err == ERR_OK && flush->count == 1 && !has_names) {
         flush->op = (struct io_op){.done = flush_op_done};
         io_sync(log->io, &flush->op, flush->segments[0]->file);
         return;

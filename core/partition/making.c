@@ -1,6 +1,6 @@
 /* Directories of new partitions. A topic may have thousands, and each of them needs three flushes: of a file, of the
  * directory, of the one above. Those of an image are made by a few jobs, and one flush of the file system makes them
- * last.
+ * last. One after the other, so that other jobs do not wait for all of them.
  */
 #include "core/log/log.h"
 #include "core/partition/shard_data_internal.h"
@@ -53,6 +53,7 @@ static void making_done(struct io_job *job)
     list_init(&tasks);
     list_splice(&tasks, &making->tasks);
     MEM_DELETE(data->mem, making);
+    making_start(data);
     for (struct list *link; (link = list_pop_front(&tasks)) != NULL;)
         task_of(link)->job.done(&task_of(link)->job);
 }
@@ -83,8 +84,10 @@ void making_start(struct shard_data *data)
             else
                 list_push_back(&making->tasks, link);
         }
-        if (making != NULL)
+        if (making != NULL) {
             io_job_start(data->io, &making->job);
+            return;
+        }
     }
 }
 

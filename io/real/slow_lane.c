@@ -15,8 +15,14 @@ struct shard_jobs {
  * codec's working memory. */
 enum { LANE_MEMORY_BYTES = 256 << 20 };
 
+struct lane_queue {
+    struct list jobs;
+    pthread_cond_t wake;
+};
+
 struct lane_thread {
     struct slow_lane *lane;
+    bool is_for_control;
     struct mem *mem;
     pthread_t thread;
     bool started;
@@ -25,9 +31,9 @@ struct lane_thread {
 struct slow_lane {
     struct slow_lane_options options;
     pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    struct list queue;
-    bool closing;
+    struct lane_queue usual, control;
+    int thread_count;
+    bool closing, control_is_busy; /* the control shard's thread is at a job */
     struct shard_jobs *shards;
     struct lane_thread *threads;
 };
@@ -53,7 +59,13 @@ static void rest(struct slow_lane *lane, struct lane_thread *self, bool *used)
         pthread_mutex_lock(&lane->mutex);
         return; /* look again: jobs may have come */
     }
-    pthread_cond_wait(&lane->wake, &lane->mutex);
+    pthread_cond_wait(self->is_for_control ? &lane->control.wake : &lane->usual.wake, &lane->mutex);
+}
+
+static struct list *next_job(struct slow_lane *lane, const struct lane_thread *self)
+{
+    struct list *link = list_pop_front(&lane->control.jobs);
+    return link != NULL || self->is_for_control ? link : list_pop_front(&lane->usual.jobs);
 }
 
 static void *run(void *argument)
@@ -63,12 +75,14 @@ static void *run(void *argument)
     bool used = false;
     pthread_setname_np(pthread_self(), "slow-lane");
     pthread_mutex_lock(&lane->mutex);
-    for (;;) {
-        while (list_empty(&lane->queue) && !lane->closing)
+    while (!lane->closing) {
+        struct list *link = next_job(lane, self);
+        if (link == NULL) {
             rest(lane, self, &used);
-        if (lane->closing)
-            break;
-        struct io_job *job = CONTAINER_OF(list_pop_front(&lane->queue), struct io_job, _link);
+            continue;
+        }
+        struct io_job *job = CONTAINER_OF(link, struct io_job, _link);
+        lane->control_is_busy |= self->is_for_control;
         pthread_mutex_unlock(&lane->mutex);
         job->_mem = self->mem;
         job->work(job, lane->options.fs);
@@ -76,6 +90,7 @@ static void *run(void *argument)
         used = true;
         finish(lane, job);
         pthread_mutex_lock(&lane->mutex);
+        lane->control_is_busy &= !self->is_for_control;
     }
     pthread_mutex_unlock(&lane->mutex);
     return NULL;
@@ -84,6 +99,7 @@ static void *run(void *argument)
 static bool start_thread(struct slow_lane *lane, struct lane_thread *thread)
 {
     thread->lane = lane;
+    thread->is_for_control = thread - lane->threads == lane->options.threads;
     thread->mem = mem_real_open(size_min(lane->options.thread_memory, LANE_MEMORY_BYTES));
     if (thread->mem == NULL)
         return false;
@@ -108,15 +124,18 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    list_init(&lane->queue);
+    lane->thread_count = options->threads + (options->shards > 1);
+    list_init(&lane->usual.jobs);
+    list_init(&lane->control.jobs);
     pthread_mutex_init(&lane->mutex, NULL);
-    pthread_cond_init(&lane->wake, NULL);
+    pthread_cond_init(&lane->usual.wake, NULL);
+    pthread_cond_init(&lane->control.wake, NULL);
     lane->shards = mem_alloc_zero(options->mem, (size_t)options->shards * sizeof(*lane->shards));
-    lane->threads = mem_alloc_zero(options->mem, (size_t)options->threads * sizeof(*lane->threads));
+    lane->threads = mem_alloc_zero(options->mem, (size_t)lane->thread_count * sizeof(*lane->threads));
     bool ok = lane->shards != NULL && lane->threads != NULL;
     for (int i = 0; ok && i < options->shards; i++)
         list_init(&lane->shards[i].done);
-    for (int i = 0; ok && i < options->threads; i++)
+    for (int i = 0; ok && i < lane->thread_count; i++)
         ok = start_thread(lane, &lane->threads[i]);
     if (!ok) {
         slow_lane_close(lane);
@@ -131,27 +150,31 @@ void slow_lane_close(struct slow_lane *lane)
     struct mem *mem = lane->options.mem;
     pthread_mutex_lock(&lane->mutex);
     lane->closing = true;
-    pthread_cond_broadcast(&lane->wake);
+    pthread_cond_broadcast(&lane->usual.wake);
+    pthread_cond_broadcast(&lane->control.wake);
     pthread_mutex_unlock(&lane->mutex);
-    for (int i = 0; lane->threads != NULL && i < lane->options.threads; i++) {
+    for (int i = 0; lane->threads != NULL && i < lane->thread_count; i++) {
         struct lane_thread *thread = &lane->threads[i];
         if (thread->started)
             pthread_join(thread->thread, NULL);
         if (thread->mem != NULL)
             mem_real_close(thread->mem);
     }
-    pthread_cond_destroy(&lane->wake);
+    pthread_cond_destroy(&lane->usual.wake);
+    pthread_cond_destroy(&lane->control.wake);
     pthread_mutex_destroy(&lane->mutex);
     mem_free(mem, lane->shards, (size_t)lane->options.shards * sizeof(*lane->shards));
-    mem_free(mem, lane->threads, (size_t)lane->options.threads * sizeof(*lane->threads));
+    mem_free(mem, lane->threads, (size_t)lane->thread_count * sizeof(*lane->threads));
     MEM_DELETE(mem, lane);
 }
 
 void slow_lane_submit(struct slow_lane *lane, struct io_job *job)
 {
+    bool is_of_control = lane->options.shards > 1 && job->_io->shard == lane->options.shards - 1;
     pthread_mutex_lock(&lane->mutex);
-    list_push_back(&lane->queue, &job->_link);
-    pthread_cond_signal(&lane->wake);
+    bool needs_help = !is_of_control || lane->control_is_busy || !list_empty(&lane->control.jobs);
+    list_push_back(is_of_control ? &lane->control.jobs : &lane->usual.jobs, &job->_link);
+    pthread_cond_signal(needs_help ? &lane->usual.wake : &lane->control.wake);
     pthread_mutex_unlock(&lane->mutex);
 }
 

@@ -1,5 +1,8 @@
 /* io/real/slow_lane.h -- a few threads of one machine that run blocking jobs in order of submission.
  *
+ * Those of the control shard go first, and have one more thread for themselves: a vote or a flush of the metadata log
+ * behind thousands of partitions' jobs would cost the quorum its leader.
+ *
  * A finished job waits in its shard's list until that shard takes it: `finished` is called on the slow-lane thread to
  * wake the shard. Closing waits for the jobs that run and forgets those that wait.
  */

@@ -5,6 +5,9 @@
 #include "io/real/machine.h"
 #include "tests/unit/io/reactor/turning.h"
 
+#include <stdatomic.h>
+#include <unistd.h>
+
 enum { WINDOW = 256, SHARDS_MAX_TEST = 4 };
 
 struct test;
@@ -233,6 +236,67 @@ static void jobs_of_all_shards_come_back_to_their_shard(void **state)
     machine_close(test.machine);
 }
 
+/* The data shard's jobs end only when that of the control shard, which came behind them, has run. */
+enum { BLOCKERS = 4 };
+static struct io_job blockers[BLOCKERS], overtaker;
+static _Atomic(bool) has_overtaken;
+static _Atomic(int) overtaken_count;
+
+static void block(struct io_job *job, struct fs *fs)
+{
+    for (int ms = 0; ms < 2000 && !atomic_load(&has_overtaken); ms++)
+        usleep(1000);
+    atomic_fetch_add(&overtaken_count, atomic_load(&has_overtaken));
+}
+
+static void blocked(struct io_job *job)
+{
+    if (++test.finished < BLOCKERS)
+        return;
+    for (int i = 0; i < 2; i++) {
+        test.starts[i].run = stop_here;
+        io_post(job->_io, i, &test.starts[i]);
+    }
+}
+
+static void overtake(struct io_job *job, struct fs *fs)
+{
+    atomic_store(&has_overtaken, true);
+}
+
+static void overtaken(struct io_job *job)
+{
+}
+
+static void start_overtaker(struct io_msg *msg, struct io *io)
+{
+    overtaker = (struct io_job){.work = overtake, .done = overtaken};
+    io_job_start(io, &overtaker);
+}
+
+static void start_blockers(struct io_msg *msg, struct io *io)
+{
+    for (int i = 0; i < BLOCKERS; i++) {
+        blockers[i] = (struct io_job){.work = block, .done = blocked};
+        io_job_start(io, &blockers[i]);
+    }
+    msg->run = start_overtaker;
+    io_post(io, io_control_shard(io), msg);
+}
+
+static void a_job_of_the_control_shard_waits_for_none_of_a_data_shard(void **state)
+{
+    char why[512];
+    const struct machine_options options = {.data_shards = 1, .memory_limit = (size_t)64 << 20};
+    memset(&test, 0, sizeof(test));
+    assert_int_equal(machine_open(&options, &test.machine, why), ERR_OK);
+    test.starts[2].run = start_blockers;
+    io_post(machine_io(test.machine, 0), 0, &test.starts[2]);
+    machine_run(test.machine);
+    machine_close(test.machine);
+    assert_int_equal(atomic_load(&overtaken_count), BLOCKERS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +305,7 @@ int main(void)
         cmocka_unit_test(it_is_the_same_when_shards_spin_before_they_sleep),
         cmocka_unit_test(a_sleeping_shard_is_woken_for_every_single_message),
         cmocka_unit_test(jobs_of_all_shards_come_back_to_their_shard),
+        cmocka_unit_test(a_job_of_the_control_shard_waits_for_none_of_a_data_shard),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
