@@ -4,7 +4,7 @@
 
 enum broker_state { BROKER_FENCED, BROKER_SERVING, BROKER_STOPPING, BROKER_MAY_STOP /* fenced, and told so */ };
 
-enum { QUICK_COUNT = 4, STEADY_MAX = 1024, DOUBT_PART = 5 /* of quick_timeout_ms */ };
+enum { QUICK_COUNT = 4, STEADY_MAX = 1024, DOUBT_PART = 8 /* of quick_timeout_ms */ };
 
 void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t quick_timeout_ms)
 {

@@ -483,11 +483,14 @@ static bool has_room_for(const struct partition *partition, const struct partiti
                                   : !log_dirs_is_full(dirs, partition->_dir);
 }
 
-static int16_t check_replicas(const struct partition *partition, const struct partition_append *append)
+static int16_t check_replicas(const struct partition *partition, struct partition_append *append)
 {
     if (partition->replica_count <= 1)
         return KAFKA_ERROR_NONE;
     if (partition->replicas == NULL) /* no memory yet to lead them */
+        return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    append->is_stranded = append->acks == -1 && !append->by_coordinator && partition_is_stranded(partition);
+    if (append->is_stranded)
         return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     bool is_enough =
         append->acks != -1 || replicas_may_append(partition->replicas, partition->config->min_insync_replicas);

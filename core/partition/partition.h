@@ -151,6 +151,7 @@ struct partition_append {
 
     /* The answer. error: a Kafka code. */
     int16_t error;
+    bool is_stranded;                         /* its client had better ask another node (lead.h) */
     int64_t base_offset;                      /* -1 on error */
     int64_t log_append_time_ms;               /* -1 with CreateTime */
     int64_t log_start_offset;                 /* -1 when not known */
@@ -168,6 +169,7 @@ struct partition_append {
     bool _waits;              /* in the log: may be cancelled */
     struct metrics *_metrics; /* of its shard, while it waits */
     struct partition_roll_call _roll_call; /* while it waits with an error */
+    int64_t _last_call;                    /* of partition_strand; 0 at first */
 };
 
 /* Everything about a batch that needs no state: sizes, CRC, magic, counts, deltas, timestamps (LogValidator's checks,

@@ -40,6 +40,7 @@ void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids
     replicas->count = count;
     replicas->epoch_start = epoch_start;
     replicas->high_watermark = high_watermark;
+    replicas->stranded_call = 0;
     replicas->is_changing = false;
     for (int32_t i = 0; i < count; i++) {
         struct replica *replica = &replicas->items[i];
@@ -151,6 +152,16 @@ bool replicas_have_answered(const struct replicas *replicas, int64_t call)
             return false;
     }
     return true;
+}
+
+bool replicas_most_have_answered(const struct replicas *replicas, int64_t call)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        count += replica->in_isr && (replica->id == replicas->own_id || replica->call_answered >= call);
+    }
+    return count * 2 > replicas_committed_count(replicas);
 }
 
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */

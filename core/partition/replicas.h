@@ -46,6 +46,7 @@ struct replicas {
     int64_t epoch_start;    /* first offset of this leader epoch */
     int64_t high_watermark; /* as told last */
     int64_t call;           /* the number of the last roll call */
+    int64_t stranded_call;  /* one that was waited for in vain (stranded.c); 0: none in this leader epoch */
     bool is_changing;       /* a change of the ISR is open */
     struct replica items[];
 };
@@ -80,6 +81,7 @@ int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas
 /* Rule 6, for each read of a follower; is_new: the first one of its fetch. True: its next fetch is waited for. */
 bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new);
 bool replicas_have_answered(const struct replicas *replicas, int64_t call);
+bool replicas_most_have_answered(const struct replicas *replicas, int64_t call); /* of the committed ISR; 0: yes */
 
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */
 

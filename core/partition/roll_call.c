@@ -8,14 +8,18 @@
 
 #define ROLL_CALL_OF(link) CONTAINER_OF(link, struct partition_roll_call, _link)
 
+int64_t roll_call_begin(struct partition *partition)
+{
+    wait_queue_move(&partition->replica_waits);
+    rest_stir(partition);
+    return ++partition->replicas->call;
+}
+
 void partition_call_roll(struct partition *partition, struct partition_roll_call *call)
 {
     list_push_back(&partition->_roll_calls, &call->_link);
-    if (partition->replicas != NULL) {
-        call->_number = ++partition->replicas->call;
-        wait_queue_move(&partition->replica_waits);
-        rest_stir(partition);
-    }
+    if (partition->replicas != NULL)
+        call->_number = roll_call_begin(partition);
     partition_answer_roll_calls(partition);
 }
 

@@ -160,10 +160,11 @@ void partition_resign(struct partition *partition);           /* it is led elsew
 void partition_answer_deletions(struct partition *partition); /* whose offset all replicas begin at by now */
 void partition_refuse_deletions(struct partition *partition, int16_t error);
 /* roll_call.c */
+int64_t roll_call_begin(struct partition *partition); /* its number; it has `replicas` */
 void partition_answer_roll_calls(struct partition *partition);
 void partition_refuse_roll_calls(struct partition *partition, int16_t error);
 /* rest.c */
-void rest_stir(struct partition *partition); /* its followers have something to hear, or `replicas` is about to change */
+void rest_stir(struct partition *partition); /* its followers have news, or `replicas` is about to change */
 void rest_check(const struct partition *partition);
 void rests_tick(struct shard_data *data);
 void rests_close(struct shard_data *data);

@@ -119,7 +119,8 @@ bool fetch_session_answer(struct fetch_session *session, struct fetch_session_pa
                           const struct fetch_session_answer *answer);
 
 /* It was stirred, and is the last of the order. NULL: it does not rest, or is not the session's any more. */
-struct fetch_session_partition *fetch_session_wake(struct fetch_session *session, const struct fetch_position *position);
+struct fetch_session_partition *fetch_session_wake(struct fetch_session *session,
+                                                   const struct fetch_position *position);
 /* Shards that keep a rest for it. */
 void fetch_session_note_rest(struct fetch_session *session, int shard);
 bool fetch_session_rests_on(const struct fetch_session *session, int shard);

@@ -49,11 +49,11 @@ static bool probe_is_wanted(const struct probe *probe)
            sessions_heard_ms(&active->_sessions, probe->broker_id) <= probe->begun_ms;
 }
 
-/* A quarter of the time in which a broker is missed without being asked. A node whose silence has just cost it the
+/* A fifth of the time in which a broker is missed without being asked. A node whose silence has just cost it the
  * controllers' lead has been asked already. */
 static int32_t probe_timeout_ms(const struct active *active, int32_t broker_id)
 {
-    int32_t ms = (int32_t)(active->_sessions.quick_timeout_ms / 4);
+    int32_t ms = (int32_t)(active->_sessions.quick_timeout_ms / 5);
     bool was_asked = quorum_missed(metadata_quorum(active->control->metadata)) == broker_id;
     return ms < PROBE_TIMEOUT_MIN_MS || was_asked ? PROBE_TIMEOUT_MIN_MS : ms;
 }

@@ -411,6 +411,11 @@ static void follower_caught_up(struct shard_data_events *events, struct partitio
     isr_look(&shard_of(events, partition)->isr, partition);
 }
 
+static bool misses_controller(struct shard_data_events *events, const struct partition *partition)
+{
+    return life_misses_controller(shard_of(events, partition));
+}
+
 static void partition_has_moved(struct shard_data_events *events, struct partition *partition)
 {
     replica_dirs_moved(shard_of(events, partition));
@@ -429,6 +434,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
     boot->data_events = (struct shard_data_events){.damaged = say_damaged,
                                                    .role = role_has_changed,
                                                    .caught_up = follower_caught_up,
+                                                   .misses_controller = misses_controller,
                                                    .moved = partition_has_moved};
     enum err err = control_open_gate(&boot->control, boot->config);
     if (err != ERR_OK)

@@ -383,6 +383,11 @@ int32_t quorum_missed(const struct quorum *quorum)
     return quorum->is_alone || quorum->raft.state != RAFT_LEADER ? -1 : quorum->raft.missed;
 }
 
+int64_t quorum_majority_heard_ms(const struct quorum *quorum)
+{
+    return quorum->is_alone ? -1 : raft_majority_heard_ms(&quorum->raft);
+}
+
 int64_t quorum_committed_offset(const struct quorum *quorum)
 {
     return quorum->committed;

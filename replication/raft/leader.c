@@ -149,9 +149,19 @@ bool raft_quorum_is_watched(const struct raft *raft)
     return raft->state == RAFT_LEADER && (raft->voters.count > 1 || !raft_is_voter(raft));
 }
 
+static int64_t quorum_patience_ms(const struct raft *raft)
+{
+    return raft->settings.fetch_timeout_ms * 3 / 2;
+}
+
+int64_t raft_majority_heard_ms(const struct raft *raft)
+{
+    return raft_quorum_is_watched(raft) ? raft->_quorum_ms - quorum_patience_ms(raft) : -1;
+}
+
 void raft_watch_quorum(struct raft *raft)
 {
-    raft->_quorum_ms = raft_quorum_is_watched(raft) ? raft->now_ms + raft->settings.fetch_timeout_ms * 3 / 2 : -1;
+    raft->_quorum_ms = raft_quorum_is_watched(raft) ? raft->now_ms + quorum_patience_ms(raft) : -1;
     for (int32_t i = 0; i < raft->_peer_count; i++)
         raft->_peers[i].counts = false;
 }

@@ -333,6 +333,8 @@ void raft_handle_fetch(struct raft *raft, struct raft_fetch *fetch);
 int16_t raft_refuse_unless_leading(const struct raft *raft, int32_t epoch);
 /* As answers carry it: -1 until a record of the leader's own epoch is committed. */
 int64_t raft_told_watermark(const struct raft *raft);
+/* When a majority had fetched last. -1: this node does not lead, or needs nobody. */
+int64_t raft_majority_heard_ms(const struct raft *raft);
 /* LEADER: what it knows of a voter; NULL: not one of the others. */
 const struct raft_peer *raft_peer_of(const struct raft *raft, struct raft_key key);
 

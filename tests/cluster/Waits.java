@@ -8,7 +8,8 @@ import org.apache.kafka.common.serialization.LongSerializer;
 
 public class Waits {
     public static void main(String[] arguments) throws Exception {
-        Map<String, Object> settings = Map.of("bootstrap.servers", arguments[0], "request.timeout.ms", arguments[3]);
+        Map<String, Object> settings = Map.of("bootstrap.servers", arguments[0], "request.timeout.ms", arguments[3],
+            "socket.connection.setup.timeout.ms", Math.min(Long.parseLong(arguments[3]), 10000));
         KafkaProducer<Long, Long> producer = new KafkaProducer<>(settings, new LongSerializer(), new LongSerializer());
         PrintWriter file = new PrintWriter(new FileWriter(arguments[2]), true);
         while (true) {

@@ -1,5 +1,7 @@
 """Nodes die, hang, are cut off from the controllers and restart, one trouble after the other, for as long as you like, while
-idempotent and transactional clients work: chaos.py BINARY [--nodes Abc,Rbc,Rbc] [--seconds 600] [--seed N]
+idempotent and transactional clients work: chaos.py BINARY [--nodes Abc,Rbc,Rbc] [--seconds 600] [--seed N] [--network]
+
+With --network, which needs root, each node has a network namespace, and its links are cut: to the other nodes, or to everybody.
 
 After each round: nothing acknowledged is lost, moved or there twice, all replicas hold the same bytes."""
 
@@ -13,6 +15,7 @@ import time
 
 import load
 from coordinators import Transactions
+from network import Network
 from nodes import Cluster, Node, Plan, wait_for
 from scenarios import batches, compare, made
 
@@ -33,7 +36,7 @@ def pause(cluster: Cluster, node: Node, chance: random.Random) -> None:
 
 
 def cut_off(cluster: Cluster, node: Node, chance: random.Random) -> None:
-    cluster.cut_off(node)
+    (chance.choice((cluster.isolate, cluster.unplug)) if cluster.network else cluster.cut_off)(node)
     time.sleep(chance.uniform(1, 15))
     cluster.heal(node)
 
@@ -84,16 +87,21 @@ def main() -> int:
     parser.add_argument("--nodes", default="Abc,Rbc,Rbc")
     parser.add_argument("--seconds", type=float, default=600)
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--network", action="store_true")
     arguments = parser.parse_args()
+    network = Network.open() if arguments.network else None
+    if arguments.network and network is None:
+        parser.error("--network needs root and iproute2")
     if not load.build():
         print("SKIP chaos: no librdkafka on this machine")
         return 0
     chance = random.Random(arguments.seed)
     problems: list[str] = []
     rounds, end = 0, time.monotonic() + arguments.seconds
-    with Cluster(arguments.binary, Plan.read(arguments.nodes)) as cluster:
+    with Cluster(arguments.binary, Plan.read(arguments.nodes), network=network) as cluster:
         cluster.settings["metadata.log.max.snapshot.interval.ms"] = "0"  # logs are compared from their beginning
-        cluster.build_doors()
+        if network is None:
+            cluster.build_doors()
         cluster.start()
         while time.monotonic() < end and not problems:
             rounds += 1

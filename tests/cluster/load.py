@@ -6,7 +6,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from nodes import TOP, Cluster, end_with_parent
+from nodes import TOP, Cluster, end_with_parent, wait_for
 
 PRODUCER = TOP / "build/crash/producer"
 
@@ -31,6 +31,10 @@ class Load:
             preexec_fn=end_with_parent,
         )
         cluster.loads.append(self.process)
+
+    def goes_on(self, seconds: float) -> bool:
+        before = self.acked.stat().st_size
+        return wait_for(lambda: self.acked.stat().st_size > before, seconds)
 
     def stop(self) -> list[str]:
         """Waits for the last answers; what is wrong with the topic: nothing."""

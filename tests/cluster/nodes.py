@@ -1,7 +1,7 @@
 """Nodes of a cluster as real processes on this machine, Ringmain's and Apache Kafka's in any mixture.
 
-Each cluster has loopback addresses of its own (127.x.y.1, .2, ...), so several may run side by side. What a node is asked goes
-over the command line, which speaks to both kinds."""
+Each cluster has loopback addresses of its own (127.x.y.1, .2, ...), so several may run side by side; or it is given a network
+(network.py). What a node is asked goes over the command line, which speaks to both kinds."""
 
 from __future__ import annotations
 
@@ -20,6 +20,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+
+from network import Network, enter
 
 TOP = Path(__file__).resolve().parents[2]
 KAFKA = TOP / "build/kafka/libs"
@@ -217,7 +219,12 @@ class Node:
         path = self.write_properties()
         command = [self.cluster.binary, "start", str(path)] if self.plan.kind == "R" else [*JAVA, "kafka.Kafka", str(path)]
         with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder, preexec_fn=end_with_parent)
+            self.process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder, preexec_fn=self._settle)
+
+    def _settle(self) -> None:
+        end_with_parent()
+        if self.cluster.network:
+            enter(self.cluster.network.spaces[self.id])
 
     def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
@@ -295,7 +302,10 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, binary: str, plans: Sequence[Plan], settings: dict[str, str] | None = None) -> None:
+    def __init__(
+        self, binary: str, plans: Sequence[Plan], settings: dict[str, str] | None = None, network: Network | None = None
+    ) -> None:
+        self.network = network
         self.binary = str(Path(binary).resolve())
         self.folder = Path(tempfile.mkdtemp(prefix="ringmain-cluster-"))
         self.settings = {
@@ -316,10 +326,11 @@ class Cluster:
 
     def add(self, plan: Plan) -> Node:
         number = len(self.nodes) + 1
-        host = f"{self.net}.{number}"
+        host = self.network.add(number) if self.network else f"{self.net}.{number}"
+        ports = (9092, 9093) if self.network else (free_port(host), free_port(host))
         folder = self.folder / str(number)
         folder.mkdir()
-        node = Node(self, number, plan, host, free_port(host), free_port(host), folder)
+        node = Node(self, number, plan, host, *ports, folder)
         self.nodes.append(node)
         return node
 
@@ -365,7 +376,18 @@ class Cluster:
         for door in self.doors.values():
             door.shut_for.add(node.id)
 
+    def isolate(self, node: Node) -> None:
+        """From all other nodes, and not from clients; needs a network."""
+        assert self.network
+        self.network.cut(node.id, [n.id for n in self.nodes if n is not node])
+
+    def unplug(self, node: Node) -> None:
+        assert self.network
+        self.network.unplug(node.id)
+
     def heal(self, node: Node) -> None:
+        if self.network:
+            self.network.heal(node.id)
         for door in self.doors.values():
             door.open_for(node.id)
 

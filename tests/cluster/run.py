@@ -15,6 +15,7 @@ import disks  # noqa: F401
 import load
 import racks  # noqa: F401
 import voters  # noqa: F401
+from network import Network
 from nodes import KAFKA, Cluster, Plan
 from scenarios import SCENARIOS
 
@@ -66,12 +67,17 @@ def main() -> int:
     if not has_kafka:  # it moves partitions with Kafka's own tool
         chosen = [name for name in chosen if "partition_moved" not in name]
     cut = [name for name in chosen if "cut_off_from" in name]
+    isolated = [name for name in chosen if "isolated" in name]
     passed = failed = 0
-    for names, has_doors in ((cut, True), ([n for n in chosen if n not in cut], False)):
+    for names in (cut, [n for n in chosen if n not in cut + isolated], isolated):
         if not names:
             continue
-        with Cluster(arguments.binary, Plan.read(arguments.nodes)) as cluster:
-            if has_doors:
+        network = Network.open() if names is isolated else None
+        if names is isolated and network is None:
+            print(f"SKIP {' '.join(names)}: no network namespaces here")
+            continue
+        with Cluster(arguments.binary, Plan.read(arguments.nodes), network=network) as cluster:
+            if names is cut:
                 cluster.build_doors()
             if arguments.tame:
                 cluster.features = ["--release-version", "4.2-IV1"]

@@ -163,6 +163,30 @@ def s27_leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
 
 
 @scenario
+def s56_isolated_leaders_send_their_producers_to_the_others(cluster: Cluster) -> list[str]:
+    """Clients still reach the old leader, which cannot hear that it is replaced. Apache's keeps them for their time-out."""
+    problems = []
+    for node in (n for n in cluster.brokers if n.plan.kind == "R" and cluster.network):
+        topic = f"isolated-{node.id}"
+        cluster.assign(topic, [node.id, *(n.id for n in cluster.brokers if n is not node)][:3])
+        cluster.wait_for_isr(topic, 3)
+        load = Load(cluster, topic)
+        time.sleep(2)
+        cluster.unasked = [node]
+        cluster.isolate(node)
+        try:
+            cluster.wait_for_leader(topic, other_than=node)
+            if not load.goes_on(5):
+                problems.append(f"the producer of node {node.id} still waits 5 s after another one leads")
+        finally:
+            cluster.heal(node)
+        cluster.wait_for_isr(topic, 3)
+        cluster.unasked = []
+        problems += load.stop() + compare(cluster, topic)
+    return problems
+
+
+@scenario
 def s41_old_replica_comes_back_first(cluster: Cluster) -> list[str]:
     """Without the newest records it may not lead."""
     new, old = cluster.brokers[:2]

@@ -1,83 +1,75 @@
-"""How long an acks=all producer with default settings waits when its leader's node is killed, paused or stopped in good order.
-usage: waits.py BINARY [NODES [TIMES [stop|kill|pause|controller]...]]; the producer is librdkafka's, with WAITS_CLIENT=java Kafka's own.
+"""How long an acks=all producer with default settings waits when its leader's node is killed, paused, cut off or stopped in good order.
+usage: waits.py BINARY [NODES [TIMES [stop|kill|isolate|pause|unplug|controller]...]]
+The producer is librdkafka's, with WAITS_CLIENT=java Kafka's own.
 
-A paused node keeps its connections, and a client that has asked it something waits for its own time-out, a minute by default:
-here it is a second, for Java 300 ms. When another node leads is shown beside it.
+"isolate" cuts the node off from the other nodes, "unplug" from the clients, too; both need root. A paused or unplugged node keeps its
+connections, and a client that has asked it something waits for its own time-out, half a minute or more by default: there it is
+WAITS_TIMEOUT_MS, 700. When another node leads is shown beside it.
 
 "controller" pauses the active controller, and shows when the others have a new one and when its partition is led by one of them."""
 
 from __future__ import annotations
 
 import os
+import random
 import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable
+from pathlib import Path
 
+from network import Network
 from nodes import JAVA, TOP, Cluster, Node, Plan, end_with_parent, wait_for
 
 PROGRAM = TOP / "build/crash/waits"
 PRODUCER = [*JAVA, str(TOP / "tests/cluster/Waits.java")] if os.environ.get("WAITS_CLIENT") == "java" else [str(PROGRAM)]
+TROUBLES: dict[str, tuple[Callable[[Node], object], Callable[[Node], None]]] = {
+    "stop": (Node.stop, Node.start),
+    "kill": (Node.kill, Node.start),
+    "isolate": (lambda node: node.cluster.isolate(node), lambda node: node.cluster.heal(node)),
+    "pause": (Node.pause, Node.go_on),
+    "unplug": (lambda node: node.cluster.unplug(node), lambda node: node.cluster.heal(node)),
+}
 
 
-def longest(cluster: Cluster, topic: str, spans: list[tuple[float, float]]) -> list[int]:
-    """Milliseconds that a record of each span has waited; where the waits of more than 200 ms began is printed."""
-    lines = [line.split() for line in (cluster.folder / topic).read_text().splitlines()]
-    pairs = sorted((int(words[0]), int(words[1])) for words in lines if len(words) == 2)
-    found = []
-    for begin, end in spans:
-        most, waits, until = -1, [], 0
-        for sent, acked in pairs:
-            if not begin - 500 <= sent <= end:
-                continue
-            most = max(most, acked - sent)
-            if acked - sent > 200 and sent > until:
-                waits.append(f"{acked - sent} ms, {(sent - begin) / 1000:.1f} s after")
-                until = acked
-        found.append(most)
-        print("   ", "; ".join(waits), flush=True)
-    return found
+def longest_ms(path: Path, since_ms: float) -> int:
+    lines = [line.split() for line in path.read_text().splitlines()]
+    return max(int(words[1]) - int(words[0]) for words in lines if len(words) == 2 and int(words[0]) >= since_ms - 500)
 
 
-def measure(cluster: Cluster, how: str, times: int) -> list[int]:
-    topic = f"waits-{how}"
-    cluster.create(topic, "--config", "min.insync.replicas=2")
-    cluster.wait_for_isr(topic, 3)
-    patience_ms = "60000" if how != "pause" else "300" if "java" in PRODUCER else "1000"
-    words = [*PRODUCER, cluster.bootstrap, topic, str(cluster.folder / topic), patience_ms]
-    process = subprocess.Popen(words, preexec_fn=end_with_parent, text=True)
+def measure(cluster: Cluster, how: str, number: int) -> int:
+    """Every second time the leader is the active controller, too."""
+    topic = f"waits-{how}-{number}"
+    active = cluster.active_controller()
+    brokers = sorted(cluster.brokers, key=lambda node: (node is active) != (number % 2 == 1))
+    leader = brokers[0]
+    cluster.assign(topic, [node.id for node in brokers[:3]], "--config", "min.insync.replicas=2")
+    cluster.create(f"idle-{how}-{number}", partitions=6)  # so every follower has a fetch that waits at every other node
+    default_ms = "30000" if "java" in PRODUCER else "60000"
+    patience_ms = os.environ.get("WAITS_TIMEOUT_MS", "700") if how in ("pause", "unplug") else default_ms
+    path = cluster.folder / topic
+    process = subprocess.Popen([*PRODUCER, cluster.bootstrap, topic, str(path), patience_ms], preexec_fn=end_with_parent, text=True)
     cluster.loads.append(process)
-    found = []
-    wait_for((cluster.folder / topic).exists, 30)
-    time.sleep(2)
-    for number in range(times):
-        cluster.create(f"idle-{how}-{number}", partitions=6)  # so every follower has a fetch that waits at every other node
-        time.sleep(1)
-        leader: Node = cluster.wait_for_leader(topic)
-        was_active = leader is cluster.active_controller()
-        began = time.time() * 1000
-        if how == "kill":
-            leader.kill()
-        elif how == "pause":
-            leader.pause()
-        else:
-            leader.stop()
-        cluster.unasked = [leader]
-        cluster.wait_for_leader(topic, other_than=leader)
-        led = time.time() * 1000 - began
-        time.sleep(5)
-        if how == "pause":
-            leader.go_on()
-        else:
-            leader.start()
-        cluster.unasked = []
-        cluster.wait_for_isr(topic, 3, seconds=90)
-        time.sleep(1)
-        found.append((began, time.time() * 1000))
-        print(f"  {how} of node {leader.id}{', the active controller' if was_active else ''}: led after {led:.0f} ms", flush=True)
+    wait_for(path.exists, 30)
+    time.sleep(random.uniform(4, 5))  # clients look at their time-outs once a second
+    trouble, relief = TROUBLES[how]
+    began_ms = time.time() * 1000
+    trouble(leader)
+    cluster.unasked = [leader]
+    cluster.wait_for_leader(topic, other_than=leader)
+    led_ms = time.time() * 1000 - began_ms
+    time.sleep(5)
+    relief(leader)
+    cluster.unasked = []
+    cluster.wait_for_isr(topic, 3, seconds=90)
+    time.sleep(1)
     process.terminate()
     process.wait(40)
-    return longest(cluster, topic, found)
+    waited_ms = longest_ms(path, began_ms)
+    role = ", the active controller" if leader is active else ""
+    print(f"  {how} of node {leader.id}{role}: led after {led_ms:.0f} ms, waited {waited_ms} ms", flush=True)
+    return waited_ms
 
 
 def pause_controller(cluster: Cluster, topic: str) -> tuple[float, float]:
@@ -120,13 +112,16 @@ def main() -> int:
         return 0
     nodes = sys.argv[2] if len(sys.argv) > 2 else "Rbc,Rbc,Rbc"
     times = int(sys.argv[3]) if len(sys.argv) > 3 else 5
-    with Cluster(sys.argv[1], Plan.read(nodes)) as cluster:
+    with Cluster(sys.argv[1], Plan.read(nodes), network=Network.open()) as cluster:
         cluster.start()
-        for how in sys.argv[4:] or ("stop", "kill", "pause", "controller"):
+        for how in sys.argv[4:] or (*TROUBLES, "controller"):
+            if how in ("isolate", "unplug") and not cluster.network:
+                print(f"SKIP {how}: no network namespaces here")
+                continue
             if how == "controller":
                 replace_controllers(cluster, times)
                 continue
-            waits = measure(cluster, how, times)
+            waits = [measure(cluster, how, number) for number in range(times)]
             print(f"{nodes} {how}: median {statistics.median(waits):.0f} ms, most {max(waits)} ms, all {waits}", flush=True)
     return 0
 

@@ -14,6 +14,7 @@
  * Frame, arena and everything in it stay this shard's memory; a slice belongs to the owner's shard from its message
  * until it comes back. Rules: Kafka's KafkaApis.handleProduceRequest; KIP-98, KIP-467, KIP-516, KIP-951.
  */
+#include "core/partition/lead.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "core/wire/produce_codec.h"
@@ -42,7 +43,8 @@ struct produce_part {
 
 struct produce_slice {
     struct io_call call;
-    struct io_timer timer; /* the client's timeout, on the owner's shard */
+    struct io_timer timer; /* on the owner's shard: the client's timeout, and looks whether it waits in vain */
+    int64_t until_ns;
     struct produce *produce;
     struct produce_part *parts, **last;
 };
@@ -354,6 +356,15 @@ static void produce_part_done(struct produce_part *part)
     produce_slice_release(part->slice);
 }
 
+/* Without memory for the timer the client waits for the flush. By the second look a stranded leader has a successor. */
+static void produce_slice_wait(struct produce_slice *slice, const struct shard *shard)
+{
+    enum { LOOKS_IN_A_SESSION = 6 };
+    int64_t look_ms = shard->image->config->ringmain_session_timeout_ms / LOOKS_IN_A_SESSION;
+    int64_t look_ns = io_now_ns(shard->io) + look_ms * 1000000;
+    (void)!io_timer_start(shard->io, &slice->timer, look_ns < slice->until_ns ? look_ns : slice->until_ns);
+}
+
 static void produce_slice_run(struct io_call *call)
 {
     struct produce_slice *slice = CONTAINER_OF(call, struct produce_slice, call);
@@ -370,9 +381,9 @@ static void produce_slice_run(struct io_call *call)
         produce_part_done(part);
     }
     int64_t timeout_ms = message->timeout_ms;
-    if (message->acks == -1 && call->held > 1 && timeout_ms >= 0 &&
-        io_timer_start(shard->io, &slice->timer, io_now_ns(shard->io) + timeout_ms * 1000000) != ERR_OK)
-        slice->timer.deadline_ns = INT64_MAX; /* no memory for a timer: the client waits for the flush */
+    slice->until_ns = timeout_ms < 0 ? INT64_MAX : io_now_ns(shard->io) + timeout_ms * 1000000;
+    if (message->acks == -1 && call->held > 1)
+        produce_slice_wait(slice, shard);
     produce_slice_release(slice);
 }
 
@@ -384,10 +395,16 @@ static void produce_appended(struct partition_append *append)
 static void produce_slice_timeout(struct io_timer *timer)
 {
     struct produce_slice *slice = CONTAINER_OF(timer, struct produce_slice, timer);
+    struct shard *shard = broker_shard(slice->produce->request->shard->broker, slice->call.io);
+    bool is_over = io_now_ns(shard->io) >= slice->until_ns;
     io_call_hold(&slice->call); /* while its parts are walked */
     for (struct produce_part *part = slice->parts; part != NULL; part = part->next)
-        if (!part->answered && partition_cancel_append(&part->append))
+        if (!part->answered &&
+            (is_over ? partition_cancel_append(&part->append)
+                     : partition_strand(shard_data_find(shard->data, part->topic_id, part->index), &part->append)))
             produce_part_done(part);
+    if (!is_over)
+        produce_slice_wait(slice, shard);
     produce_slice_release(slice);
 }
 
@@ -448,6 +465,12 @@ static void produce_finish(struct io_scatter *scatter)
 {
     struct produce *produce = CONTAINER_OF(scatter, struct produce, scatter);
     bool failed = false;
+    for (int32_t i = 0; i < produce->part_count; i++)
+        if (produce->parts[i].append.is_stranded) { /* after an answer it would ask this node who leads */
+            request_refuse(produce->request, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER,
+                           "this node hears neither its followers nor a controller, the connection is closed");
+            return;
+        }
     produce_count(produce);
     if (produce->message.acks != 0) {
         produce_answer(produce);

@@ -179,10 +179,10 @@ static void who_is_heard_often_is_missed_early(void **state)
 {
     struct cluster *cluster = *state;
     beat_steadily(cluster, 2, 5);
-    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 400);
-    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 399));
-    assert_int_equal(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 400)->id, 2);
-    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 401)); /* somebody asks it now */
+    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 250);
+    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 249));
+    assert_int_equal(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 250)->id, 2);
+    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 251)); /* somebody asks it now */
     assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 2000);
     cluster->now_ms += 1999;
     unfence(cluster, 2); /* late, but there: it gets the time of the others until it is steady again */

@@ -345,6 +345,51 @@ static void only_the_true_leader_says_that_a_batch_is_missing(void **state)
     assert_int_equal(replaced.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
+static bool is_controller_missed;
+
+static bool misses_controller(struct shard_data_events *events, const struct partition *partition)
+{
+    return is_controller_missed;
+}
+
+static void a_leader_that_hears_nobody_sends_producers_away(void **state)
+{
+    static struct shard_data_events events = {.misses_controller = misses_controller};
+    struct sent waits, refused, quick, again;
+    data->options.events = &events;
+    led_by(1, 5, 3, 3);
+    send_batch(&waits, -1, -1, -1, 1);
+    turns(5);
+    fetched(2, 1); /* one follower was cut off a moment later than the other */
+    is_controller_missed = true;
+    assert_false(partition_strand(first(), &waits.append));
+    is_controller_missed = false;
+    assert_false(partition_strand(first(), &waits.append)); /* its followers will be taken out of the ISR */
+    is_controller_missed = true;
+    assert_true(partition_strand(first(), &waits.append));
+    assert_true(waits.append.is_stranded);
+    send_batch(&refused, -1, -1, -1, 1);
+    await(&refused);
+    assert_true(refused.append.is_stranded);
+    assert_int_equal(refused.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    send_batch(&quick, 1, -1, -1, 1);
+    await(&quick);
+    assert_int_equal(quick.append.base_offset, 1);
+    fetched(2, 1);
+    fetched(2, 2);
+    send_batch(&again, -1, -1, -1, 1);
+    turns(5);
+    until_durable();
+    for (int look = 0; look < 3; look++) { /* the third one is away, not this one */
+        assert_false(partition_strand(first(), &again.append));
+        fetched(2, 3);
+        fetched(2, 3);
+    }
+    fetched(3, 3);
+    assert_int_equal(again.answers, 1);
+    assert_int_equal(again.append.error, KAFKA_ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -362,6 +407,7 @@ int main(void)
         ON_DISK(a_roll_call_is_answered_by_fetches_that_were_sent_after_it),
         ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),
         ON_DISK(only_the_true_leader_says_that_a_batch_is_missing),
+        ON_DISK(a_leader_that_hears_nobody_sends_producers_away),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
