@@ -71,16 +71,25 @@ static int64_t last_indexed_pos(struct folder *folder)
     return err == ERR_OK && got == sizeof(entry) ? get_u32(entry + 4) : 0;
 }
 
-static bool visit(void *context, const char *name, bool is_directory)
+static const char *suffix_of(const char *name)
+{
+    return strlen(name) > DIGITS ? name + DIGITS : "";
+}
+
+static bool note_newest(void *context, const char *name, bool is_directory)
 {
     struct folder *folder = context;
-    const char *suffix = strlen(name) > DIGITS ? name + DIGITS : "";
-    if (strcmp(suffix, ".log") == 0 && strncmp(name, folder->newest, DIGITS) > 0)
+    if (strcmp(suffix_of(name), ".log") == 0 && strncmp(name, folder->newest, DIGITS) > 0)
         memcpy(folder->newest, name, DIGITS);
-    else if (strcmp(suffix, ".snapshot") == 0 || strcmp(suffix, ".txnindex") == 0 ||
-             strcmp(name, "partition.metadata") == 0 || strcmp(name, "leader-epoch-checkpoint") == 0)
-        ask_for(folder, name, 0);
     return true;
+}
+
+static bool visit(void *context, const char *name, bool is_directory)
+{
+    if (strcmp(suffix_of(name), ".snapshot") == 0 || strcmp(suffix_of(name), ".txnindex") == 0 ||
+        strcmp(name, "partition.metadata") == 0 || strcmp(name, "leader-epoch-checkpoint") == 0)
+        ask_for(context, name, 0);
+    return note_newest(context, name, is_directory);
 }
 
 static void warm_partition(struct fs *fs, const char *directory, const char *name)
@@ -103,17 +112,27 @@ static void warm_lane(void *context, struct fs *fs, int lane)
             warm_partition(fs, partitions->directory, partitions->names->data + at);
 }
 
+static bool file_is_cold(struct io *io, const struct folder *folder, const char *name)
+{
+    io_file file;
+    uint8_t byte;
+    size_t got = 0;
+    if (!open_in(folder, name, &file))
+        return false;
+    enum err err = io_read_now(io, file, &byte, 1, 0, &got);
+    fs_close(folder->fs, file);
+    return err == ERR_AGAIN;
+}
+
+/* The process before may have read the one at its own start, and has not the other's first bytes for long. */
 static bool is_cold(struct io *io, struct fs *fs, const char *directory, const char *name)
 {
     struct folder folder = {.fs = fs};
-    io_file file;
-    uint8_t byte;
-    size_t got;
-    if (!log_dirs_path_of(directory, name, folder.path) || !open_in(&folder, "partition.metadata", &file))
+    if (!log_dirs_path_of(directory, name, folder.path))
         return false;
-    enum err err = io_read_now(io, file, &byte, 1, 0, &got);
-    fs_close(fs, file);
-    return err == ERR_AGAIN;
+    return file_is_cold(io, &folder, "partition.metadata") ||
+           (fs_list(fs, folder.path, note_newest, &folder) == ERR_OK && folder.newest[0] != '\0' &&
+            file_is_cold(io, &folder, newest_with(&folder, ".log")));
 }
 
 void log_dirs_warm(struct log_dirs *dirs, struct fs *fs, int dir, const struct checkpoint_text *names)

@@ -24,7 +24,7 @@ struct refs {
     size_t count, capacity;
 };
 
-enum { WRITTEN_MAX = 64 };
+enum { WRITTEN_MAX = 4096 };
 
 struct reading {
     struct journal_replay *replay;
@@ -196,7 +196,13 @@ static bool visit_segment(void *context, const char *name, bool is_directory)
 static enum err flush_written(struct reading *reading)
 {
     struct fs *fs = reading->replay->fs;
-    enum err err = reading->written_count == 0 ? ERR_OK : fs_sync_all(fs, reading->replay->directory);
+    if (reading->written_count == 0)
+        return ERR_OK;
+    io_file last = reading->written[--reading->written_count]; /* by itself: the flush may need its descriptor */
+    enum err err = fs_sync(fs, last);
+    fs_close(fs, last);
+    if (err == ERR_OK)
+        err = fs_sync_all(fs, reading->replay->directory);
     for (int i = 0; i < reading->written_count; i++) {
         enum err checked = fs_check_written(fs, reading->written[i]);
         err = err == ERR_OK ? checked : err;
@@ -219,13 +225,18 @@ static enum err end_segment(struct reading *reading, io_file file)
 }
 
 /* What retention took lies before the first segment that is there; any other that is missing had no durable name. */
-static enum err make_missing(struct fs *fs, struct output *output, const char *path)
+static enum err open_or_make(struct fs *fs, struct output *output, const char *path)
 {
+    enum err err = fs_open(fs, path, FS_WRITE, &output->file);
+    if (err != ERR_NOT_FOUND)
+        return err;
     if (output->lowest < 0) {
         output->lowest = INT64_MAX;
-        enum err err = fs_list(fs, output->directory, visit_segment, output);
-        if (err != ERR_OK)
+        err = fs_list(fs, output->directory, visit_segment, output);
+        if (err != ERR_OK) {
+            output->lowest = -1;
             return err;
+        }
     }
     bool is_retained = output->segment_offset > output->lowest || output->lowest == INT64_MAX;
     return is_retained ? fs_open(fs, path, FS_WRITE | FS_CREATE, &output->file) : ERR_NOT_FOUND;
@@ -248,8 +259,11 @@ static enum err open_segment(struct reading *reading, struct output *output, int
     if (length < 0 || length >= (int)sizeof(path))
         return ERR_INVALID;
     output->segment_offset = segment_offset;
-    err = fs_open(replay->fs, path, FS_WRITE, &output->file);
-    return err == ERR_NOT_FOUND ? make_missing(replay->fs, output, path) : err;
+    err = open_or_make(replay->fs, output, path);
+    if (err != ERR_NO_DESCRIPTOR || reading->written_count == 0)
+        return err;
+    err = flush_written(reading);
+    return err == ERR_OK ? open_or_make(replay->fs, output, path) : err;
 }
 
 static enum err write_ref(struct reading *reading, struct output *output, const struct ref *ref)

@@ -3,6 +3,7 @@
  * end. Method: logs that are only files with offsets of one byte, on a simulated disk that is cut again and again. */
 #include "core/journal/journal.h"
 #include "core/journal/format.h"
+#include "io/reactor/backend.h"
 #include "io/sim/sim.h"
 #include "tests/support/test.h"
 
@@ -362,6 +363,52 @@ static void so_it_is_with_1_to_500_logs(void **state)
     }
 }
 
+static const struct fs_backend *plenty;
+static int descriptors_left;
+
+static enum err open_scarcely(struct fs *fs, const char *path, int flags, io_file *file)
+{
+    enum err err = descriptors_left == 0 ? ERR_NO_DESCRIPTOR : plenty->open(fs, path, flags, file);
+    descriptors_left -= err == ERR_OK;
+    return err;
+}
+
+static void close_scarcely(struct fs *fs, io_file file)
+{
+    descriptors_left++;
+    plenty->close(fs, file);
+}
+
+static enum err sync_all_scarcely(struct fs *fs, const char *path)
+{
+    return descriptors_left == 0 ? ERR_NO_DESCRIPTOR : plenty->sync_all(fs, path);
+}
+
+static void a_replay_needs_few_descriptors(void **state)
+{
+    static struct world world;
+    open_many(&world, 1, 8 << 20, 20);
+    for (int i = 0; i < world.log_count; i++)
+        append(&world, &world.logs[i], 100);
+    journal_hurry(world.journal);
+    sim_node_wake(world.node);
+    sim_run_for(world.sim, 100000000);
+    struct sim_disk *after = sim_disk_after_cut(sim_node_disk(world.node), sim_prng(world.sim));
+    struct fs *fs = sim_disk_fs(after);
+    struct fs_backend scarce = *(plenty = fs->backend);
+    scarce.open = open_scarcely;
+    scarce.close = close_scarcely;
+    scarce.sync_all = sync_all_scarcely;
+    fs->backend = &scarce;
+    descriptors_left = 4;
+    assert_int_equal(replay_on(&world, fs, test_mem()).partitions, world.log_count);
+    fs->backend = plenty;
+    for (int i = 0; i < world.log_count; i++)
+        check_log(fs, &world.logs[i], i);
+    sim_disk_free(after);
+    close_world(&world, true);
+}
+
 /* The process is killed, its page cache stays: bytes and names that were never flushed are there for the replay, and
  * the power may go as soon as the journal is empty. */
 static void what_a_replay_has_written_survives_a_power_cut_behind_it(void **state)
@@ -621,6 +668,7 @@ int main(void)
         cmocka_unit_test(what_was_called_durable_is_there_after_a_power_cut),
         cmocka_unit_test(so_it_is_with_1_to_500_logs),
         cmocka_unit_test(what_a_replay_has_written_survives_a_power_cut_behind_it),
+        cmocka_unit_test(a_replay_needs_few_descriptors),
         cmocka_unit_test(many_logs_get_more_room_before_they_have_to_be_flushed),
         cmocka_unit_test(a_full_ring_refuses_and_takes_again_when_logs_were_flushed),
         cmocka_unit_test(damage_is_said_and_costs_only_what_it_hit),
