@@ -48,9 +48,10 @@ void partition_delete(struct partition *partition, struct partition_deletion *de
  * nobody else had committed anything when it was asked; else the codes of an append with acks=all. roll_call.c */
 void partition_call_roll(struct partition *partition, struct partition_roll_call *call);
 
-/* Now and then, for an append with acks=all that waits long: each time the roll is called. True: neither has most of
- * the ISR answered the last one, nor is a controller heard of; it is answered here, as by partition_cancel_append, with
- * `is_stranded`. While both stay so, others with acks=all get that answer at once and are not appended. stranded.c */
+/* Now and then, for an append with acks=all that waits long: each time the roll is called. True: most of the ISR has
+ * not answered the last one, and this node is left out (shard_data.h); it is answered here, as by
+ * partition_cancel_append, with `is_stranded`. While both stay so, others with acks=all get that answer at once and are
+ * not appended. stranded.c */
 bool partition_strand(struct partition *partition, struct partition_append *append) MUST_CHECK;
 bool partition_is_stranded(const struct partition *partition);
 

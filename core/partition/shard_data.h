@@ -37,8 +37,8 @@ struct shard_data_events {
     void (*role)(struct shard_data_events *events, struct partition *partition);
     /* A follower outside of the ISR has fetched so far that it may join: partition_isr_open. */
     void (*caught_up)(struct shard_data_events *events, struct partition *partition);
-    /* No controller has answered this node for a while. */
-    bool (*misses_controller)(struct shard_data_events *events, const struct partition *partition);
+    /* Asked: has the cluster gone on without this node, as far as that can be known here? */
+    bool (*is_left_out)(struct shard_data_events *events);
     /* It lies in another log directory (move.h). */
     void (*moved)(struct shard_data_events *events, struct partition *partition);
 };

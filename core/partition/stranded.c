@@ -4,17 +4,17 @@
 #include "core/partition/shard_data_internal.h"
 #include "core/wire/error.h"
 
-static bool misses_controller(const struct partition *partition)
+static bool is_left_out(const struct partition *partition)
 {
     struct shard_data_events *events = partition->_data->options.events;
-    return events != NULL && events->misses_controller != NULL && events->misses_controller(events, partition);
+    return events != NULL && events->is_left_out != NULL && events->is_left_out(events);
 }
 
 bool partition_is_stranded(const struct partition *partition)
 {
     const struct replicas *replicas = partition->replicas;
     return replicas != NULL && replicas->stranded_call > 0 &&
-           !replicas_most_have_answered(replicas, replicas->stranded_call) && misses_controller(partition);
+           !replicas_most_have_answered(replicas, replicas->stranded_call) && is_left_out(partition);
 }
 
 bool partition_strand(struct partition *partition, struct partition_append *append)
@@ -25,7 +25,7 @@ bool partition_strand(struct partition *partition, struct partition_append *appe
         append->_last_call = roll_call_begin(partition);
         return false;
     }
-    if (!misses_controller(partition) || !partition_cancel_append(append))
+    if (!is_left_out(partition) || !partition_cancel_append(append))
         return false;
     partition->replicas->stranded_call = append->_last_call;
     append->error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;

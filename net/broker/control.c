@@ -115,6 +115,7 @@ static void control_published(struct io_scatter *scatter)
     groups_apply(control->groups, image);
     txns_apply(control->txns, image);
     neighbours_apply(&control->txn_asks.away, image);
+    neighbours_apply(&control->witnesses.others, image);
     conn_gate_configure(&control->gate, image->config);
     life_look(&control->life, image);
     enrol_look(&control->enrol, image);
@@ -157,6 +158,7 @@ void control_begin(struct control *control)
     active_init(&control->active, control);
     txn_asks_init(&control->txn_asks, control);
     life_init(&control->life, control);
+    witnesses_init(&control->witnesses, control);
     control->enrol.control = control;
     control->replica_dirs.control = control;
 }
@@ -164,6 +166,7 @@ void control_begin(struct control *control)
 void control_stop(struct control *control)
 {
     life_stop(&control->life);
+    witnesses_stop(&control->witnesses);
     active_stop(&control->active);
     uplink_stop(&control->uplink);
 }
@@ -171,7 +174,8 @@ void control_stop(struct control *control)
 bool control_is_stopped(const struct control *control)
 {
     return active_is_idle(&control->active) && uplink_is_stopped(&control->uplink) &&
-           replica_dirs_is_idle(&control->replica_dirs) && forwardable_is_idle(&control->forwardable);
+           replica_dirs_is_idle(&control->replica_dirs) && forwardable_is_idle(&control->forwardable) &&
+           neighbours_is_idle(&control->witnesses.others);
 }
 
 void control_fini(struct control *control)
@@ -179,6 +183,7 @@ void control_fini(struct control *control)
     if (control->uplink.control != NULL) {
         uplink_fini(&control->uplink);
         neighbours_fini(&control->txn_asks.away);
+        neighbours_fini(&control->witnesses.others);
     }
     active_fini(&control->active);
     conn_gate_fini(&control->gate);

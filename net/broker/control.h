@@ -17,6 +17,7 @@
 #include "net/broker/shard.h"
 #include "net/broker/txn_ask.h"
 #include "net/broker/uplink.h"
+#include "net/broker/witnesses.h"
 #include "replication/quorum/metadata.h"
 
 struct groups;
@@ -38,6 +39,7 @@ struct control {
     struct active active;
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
     struct life life;
+    struct witnesses witnesses;
     struct enrol enrol;
     struct replica_dirs replica_dirs;
     char client_name[12]; /* as other nodes know this one: Kafka's brokers say their id */

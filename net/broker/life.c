@@ -132,13 +132,6 @@ void life_look(struct life *life, const struct image *image)
     life_ask_in(life, 0);
 }
 
-bool life_misses_controller(const struct shard *shard)
-{
-    enum { SILENT_PART = 4 }; /* of a session: two heartbeats and a half */
-    int64_t heard_ms = atomic_load_explicit(&shard->broker->heard_ms, memory_order_relaxed);
-    return io_now_ns(shard->io) / 1000000 - heard_ms > shard->image->config->ringmain_session_timeout_ms / SILENT_PART;
-}
-
 void life_stop(struct life *life)
 {
     life->_is_stopped = true;
@@ -236,20 +229,12 @@ static void life_note_stale(struct life *life)
     life->_was_told_stale = true;
 }
 
-/* The controller in this very process counts for as long as the other voters follow it. */
-static void life_hear(struct life *life)
-{
-    int64_t followed_ms = quorum_majority_heard_ms(metadata_quorum(life->control->metadata));
-    life->_heard_ms = life_now_ms(life);
-    atomic_store_explicit(&life->control->shard->broker->heard_ms, followed_ms < 0 ? life->_heard_ms : followed_ms,
-                          memory_order_relaxed);
-}
-
 /* What the answer means for the state, and when the next heartbeat is due. */
 static int64_t life_take_answer(struct life *life, const struct broker_heartbeat_response *response)
 {
     int64_t usual_ms = life_interval_ms(life);
-    life_hear(life);
+    life->_heard_ms = life_now_ms(life);
+    witnesses_hear(&life->control->witnesses);
     /* The last registration of the process before this one may have arrived behind ours. */
     if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH && life->state == LIFE_CATCHING_UP)
         life_move(life, LIFE_REGISTERING);

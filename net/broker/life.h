@@ -18,8 +18,6 @@
 #include "core/wire/messages.h"
 #include "net/broker/uplink.h"
 
-struct shard;
-
 enum life_state {
     LIFE_NONE,
     LIFE_REGISTERING,
@@ -59,6 +57,5 @@ void life_serve(struct life *life); /* the logs are there */
 bool life_leave(struct life *life, void (*moved)(struct life *life));
 void life_look(struct life *life, const struct image *image); /* every shard has applied it */
 void life_stop(struct life *life);                            /* says nothing any more */
-bool life_misses_controller(const struct shard *shard);       /* for any shard of a broker with others around it */
 
 #endif

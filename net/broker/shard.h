@@ -1,8 +1,8 @@
 /* net/broker/shard.h -- what a handler can reach: its shard, and the unchanging facts of the broker.
  *
  * Core: a struct shard belongs to its thread; another shard may read only `io` and `index` of it, to send a message.
- * struct broker does not change once the listeners are open, but for its one atomic. `image` is what this shard has
- * applied: handlers use it within one turn, or hold what they need of it in their arena.
+ * struct broker does not change once the listeners are open. `image` is what this shard has applied: handlers use it
+ * within one turn, or hold what they need of it in their arena.
  */
 #ifndef RINGMAIN_NET_BROKER_SHARD_H
 #define RINGMAIN_NET_BROKER_SHARD_H
@@ -15,8 +15,6 @@
 #include "net/broker/isr.h"
 #include "net/broker/produce_convert.h"
 #include "net/broker/producer_ids.h"
-
-#include <stdatomic.h>
 
 struct fetchers;
 struct control; /* the control shard's: quorum, controller; net/broker/control.h */
@@ -54,7 +52,6 @@ struct broker {
     int32_t node_id;
     int data_shards;
     int64_t epoch; /* of this incarnation: the offset of its registration */
-    _Atomic(int64_t) heard_ms; /* when a controller has answered last; written by the control shard (life.c) */
     struct uuid incarnation;
     const char *cluster_id; /* any text */
     struct log_dirs *dirs;

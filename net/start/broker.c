@@ -411,9 +411,9 @@ static void follower_caught_up(struct shard_data_events *events, struct partitio
     isr_look(&shard_of(events, partition)->isr, partition);
 }
 
-static bool misses_controller(struct shard_data_events *events, const struct partition *partition)
+static bool is_left_out(struct shard_data_events *events)
 {
-    return life_misses_controller(shard_of(events, partition));
+    return witnesses_miss_us(&CONTAINER_OF(events, struct boot, data_events)->control.witnesses);
 }
 
 static void partition_has_moved(struct shard_data_events *events, struct partition *partition)
@@ -434,7 +434,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
     boot->data_events = (struct shard_data_events){.damaged = say_damaged,
                                                    .role = role_has_changed,
                                                    .caught_up = follower_caught_up,
-                                                   .misses_controller = misses_controller,
+                                                   .is_left_out = is_left_out,
                                                    .moved = partition_has_moved};
     enum err err = control_open_gate(&boot->control, boot->config);
     if (err != ERR_OK)

@@ -468,7 +468,7 @@ static void produce_finish(struct io_scatter *scatter)
     for (int32_t i = 0; i < produce->part_count; i++)
         if (produce->parts[i].append.is_stranded) { /* after an answer it would ask this node who leads */
             request_refuse(produce->request, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER,
-                           "this node hears neither its followers nor a controller, the connection is closed");
+                           "this node is cut off from the others, the connection is closed");
             return;
         }
     produce_count(produce);

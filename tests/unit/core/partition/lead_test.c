@@ -345,27 +345,27 @@ static void only_the_true_leader_says_that_a_batch_is_missing(void **state)
     assert_int_equal(replaced.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
-static bool is_controller_missed;
+static bool is_alone;
 
-static bool misses_controller(struct shard_data_events *events, const struct partition *partition)
+static bool is_left_out(struct shard_data_events *events)
 {
-    return is_controller_missed;
+    return is_alone;
 }
 
 static void a_leader_that_hears_nobody_sends_producers_away(void **state)
 {
-    static struct shard_data_events events = {.misses_controller = misses_controller};
+    static struct shard_data_events events = {.is_left_out = is_left_out};
     struct sent waits, refused, quick, again;
     data->options.events = &events;
     led_by(1, 5, 3, 3);
     send_batch(&waits, -1, -1, -1, 1);
     turns(5);
     fetched(2, 1); /* one follower was cut off a moment later than the other */
-    is_controller_missed = true;
+    is_alone = true;
     assert_false(partition_strand(first(), &waits.append));
-    is_controller_missed = false;
+    is_alone = false;
     assert_false(partition_strand(first(), &waits.append)); /* its followers will be taken out of the ISR */
-    is_controller_missed = true;
+    is_alone = true;
     assert_true(partition_strand(first(), &waits.append));
     assert_true(waits.append.is_stranded);
     send_batch(&refused, -1, -1, -1, 1);
