@@ -23,6 +23,7 @@ struct control; /* the control shard's: quorum, controller; net/broker/control.h
 struct api_versions_answer {
     struct wire_writer body; /* no data: not made yet */
     int64_t image_offset;
+    int16_t kraft_version; /* is in no image */
 };
 
 enum { API_VERSIONS_ANSWERS = 6 }; /* versions 0 to 5 */

@@ -74,11 +74,16 @@ static bool fill_keys(struct request *request, struct api_versions_response *res
     return true;
 }
 
+static const struct quorum *quorum_of(const struct request *request)
+{
+    return metadata_quorum(broker_control(request->shard->broker)->control->metadata);
+}
+
 static bool fill_features(struct request *request, struct api_versions_response *response)
 {
     const struct image *image = request->shard->image;
     int count, finalized_max = image->feature_count + 1;
-    const struct quorum *quorum = metadata_quorum(broker_control(request->shard->broker)->control->metadata);
+    const struct quorum *quorum = quorum_of(request);
     const struct feature *list = quorum_cluster_id(quorum) != NULL ? features_to_join(&count) : features(&count);
     response->supported_features.items =
         ARENA_ARRAY(&request->arena, struct api_versions_response_supported_feature_key, (size_t)count);
@@ -126,6 +131,7 @@ static bool make_usual(struct request *request, struct api_versions_answer *answ
         wire_writer_fini(&answer->body);
     wire_writer_init(&answer->body, io_mem(request->io));
     WIRE_DEFAULTS(api_versions_response_schema, &response);
+    answer->kraft_version = quorum_kraft_version(quorum_of(request));
     bool made = fill_keys(request, &response) && fill_features(request, &response) &&
                 wire_encode(request->api->response, request->header.version, &response, &answer->body) == ERR_OK &&
                 !answer->body.failed;
@@ -142,7 +148,8 @@ static void answer_usual(struct request *request)
     int16_t version = request->header.version;
     ASSERT(version >= 0 && version < API_VERSIONS_ANSWERS);
     struct api_versions_answer *kept = &request->shard->api_versions[request_is_for_controller(request)][version];
-    bool fresh = kept->body.data != NULL && kept->image_offset == request->shard->image->offset;
+    bool fresh = kept->body.data != NULL && kept->image_offset == request->shard->image->offset &&
+                 kept->kraft_version == quorum_kraft_version(quorum_of(request));
     if (fresh || make_usual(request, kept))
         request_answer_encoded(request, slice_of(kept->body.data, kept->body.length), KAFKA_ERROR_NONE);
     else

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+import socket
 
-from nodes import Cluster, wait_for
+from nodes import Cluster, Node, wait_for
 from scenarios import made, scenario
 
 
@@ -13,6 +14,13 @@ def voters(cluster: Cluster) -> dict[int, str]:
     said = cluster.kafka("MetadataQuorumCommand", "describe", "--status").stdout
     line = next((line for line in said.splitlines() if line.startswith("CurrentVoters")), "")
     return {int(i): directory for i, directory in re.findall(r'"id": (\d+), "directoryId": "([^"]+)"', line)}
+
+
+def tells_level(node: Node) -> bool:
+    """ApiVersions 3 names kraft.version only when it is above 0."""
+    with socket.create_connection((node.host, node.port), 3) as s:
+        s.sendall(bytes([0, 0, 0, 17, 0, 18, 0, 3, 0, 0, 0, 1, 0, 1, 120, 0, 2, 120, 2, 49, 0]))
+        return b"kraft.version" in s.recv(65536)
 
 
 @scenario
@@ -24,12 +32,16 @@ def s61_voters_move_into_the_log(cluster: Cluster) -> list[str]:
 
     def upgraded() -> bool:
         nonlocal last
+        for node in cluster.brokers:
+            tells_level(node)  # an answer that is kept for the next one
         done = cluster.kafka("FeatureCommand", "upgrade", "--feature", "kraft.version=1")
         last = done.stdout + done.stderr
         return done.returncode == 0
 
     if not wait_for(upgraded, 30, 1):  # every voter has to tell the leader its directory first
         return ["the level stays 0: " + last]
+    if not wait_for(lambda: all(map(tells_level, cluster.brokers)), 5):
+        return ["not every broker tells the new level"]
     shown = cluster.kafka("FeatureCommand", "describe").stdout
     problems = [] if re.search(r"kraft.version.*FinalizedVersionLevel: 1", shown) else ["not shown: " + shown]
     before = voters(cluster)
