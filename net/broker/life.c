@@ -97,18 +97,20 @@ void life_serve(struct life *life)
     life_ask_in(life, 0);
 }
 
-static bool is_last(const struct image *image)
+/* Its quorum has gone with the other nodes, as a rule. A broker alone tells its controllers, or it would go on leading.
+ */
+static bool is_last_controller(const struct image *image)
 {
     for (int32_t i = 0; i < image->broker_count; i++)
         if (image->brokers[i].id != image->node_id && !image->brokers[i].fenced)
             return false;
-    return true;
+    return image->config->is_controller;
 }
 
 bool life_leave(struct life *life, void (*moved)(struct life *life))
 {
     if (life->state != LIFE_SERVING || !life_config(life)->controlled_shutdown_enable ||
-        is_last(metadata_latest(life->control->metadata)))
+        is_last_controller(metadata_latest(life->control->metadata)))
         return false;
     life->moved = moved;
     life->state = LIFE_LEAVING;

@@ -53,7 +53,7 @@ void life_init(struct life *life, struct control *control);
 void life_enter(struct life *life, const struct broker_registration_request *request, void (*moved)(struct life *life));
 void life_begin(struct life *life, int64_t epoch);
 void life_serve(struct life *life); /* the logs are there */
-/* False: there is nobody to take over what this broker leads, or it leads nothing yet. Else LEFT follows. */
+/* False: there is nobody to tell, or it leads nothing yet. Else LEFT follows. */
 bool life_leave(struct life *life, void (*moved)(struct life *life));
 void life_look(struct life *life, const struct image *image); /* every shard has applied it */
 void life_stop(struct life *life);                            /* says nothing any more */
