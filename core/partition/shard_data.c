@@ -334,8 +334,10 @@ static void retention_fire(struct io_timer *timer)
         struct partition *partition = PARTITION_OF(link);
         if (partition->state != PARTITION_ONLINE)
             continue;
-        if (log_retain(partition->log, now_ms, partition->high_watermark) > 0)
+        if (log_retain(partition->log, now_ms, partition->high_watermark) > 0) {
             partition_moved(partition);
+            partition_take_role(partition); /* a follower tells its leader where it begins */
+        }
         waits |= log_retain_waits(partition->log);
     }
     int64_t interval_ms = data->options.config->log_retention_check_interval_ms;

@@ -443,6 +443,7 @@ static void fetchers_check(const struct io_check *check)
             ASSERT(following->in_session && following->partition != NULL);
             ASSERT(following->is_busy || following->partition->state != PARTITION_ONLINE ||
                    (following->sent.fetch_offset == partition_log_end(following->partition) &&
+                    following->sent.log_start_offset == partition_log_start(following->partition) &&
                     following->sent.leader_epoch == following->partition->leader_epoch));
         }
     }

@@ -152,7 +152,10 @@ static void register_far(int32_t id)
 
 static int open_all(void **state)
 {
-    handler_open(state);
+    const char *const settings[] = {"log.retention.check.interval.ms=1000"};
+    sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
+    handler_connect();
+    arena_init(&handler.arena, test_mem(), 64 << 20);
     topic = handler_topic("followed", PARTITIONS, NULL); /* before there is another broker that could get it */
     memset(sayings, 0, sizeof sayings);
     fetch_count = list_count = 0;
@@ -331,6 +334,23 @@ static void a_new_leader_is_asked_while_the_old_one_owes_its_end(void **state)
     assert_int_equal(partition_log_end(follower(0)), 1);
 }
 
+/* Or its leader would send consumers of that rack to records that are gone here. */
+static void what_retention_has_taken_is_told(void **state)
+{
+    struct meta_record record;
+    meta_record_init(&record, META_CONFIG);
+    record.config.resource_type = 2; /* a topic */
+    record.config.resource_name = topic.name;
+    record.config.name = SLICE_LITERAL("retention.bytes");
+    record.config.value = SLICE_LITERAL("0");
+    handler_commit(&record);
+    far_end = 1;
+    due(0, KAFKA_ERROR_NONE, 0);
+    lead(0, FAR);
+    pass(1500);
+    assert_int_equal(partition_log_start(follower(0)), 1); /* fetchers_check has the rest: the next fetch names it */
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -344,6 +364,7 @@ int main(void)
         TEST(a_fetch_at_an_earlier_life_of_the_leader_is_given_up),
         TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
         TEST(a_new_leader_is_asked_while_the_old_one_owes_its_end),
+        TEST(what_retention_has_taken_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
