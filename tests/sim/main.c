@@ -14,7 +14,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { REPORT_SIZE = 400, TWICE_EVERY = 10, HANGS_AFTER_S = 60 /* of its own, not of the wall */ };
+enum {
+    REPORT_SIZE = 400,
+    TWICE_EVERY = 10,
+    HANGS_AFTER_S = 60,    /* of its own, not of the wall */
+    SEEDS_PER_WORKER = 500 /* every seed leaves mappings of its destroyed arenas, and a process may have 65,530 */
+};
 
 static bool is_cluster;
 
@@ -52,7 +57,7 @@ static void start_worker(struct board *board, struct worker_place *place)
         place->pid = pid;
         return;
     }
-    while ((place->seed = board->next++) < board->end) {
+    for (int taken = 0; taken < SEEDS_PER_WORKER && (place->seed = board->next++) < board->end; taken++) {
         setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = HANGS_AFTER_S}, NULL);
         run_one(place->seed);
         board->passed++;
@@ -73,11 +78,14 @@ static int run_many(uint64_t first, uint64_t count, const char *program)
     int status;
     for (pid_t pid; (pid = wait(&status)) > 0;)
         for (struct worker_place *place = board->places; place < board->places + workers; place++) {
-            if (place->pid != pid || (WIFEXITED(status) && WEXITSTATUS(status) == 0))
+            if (place->pid != pid)
                 continue;
-            printf("FAIL seed %" PRIu64 "; again: %s%s --seed %" PRIu64 "\n", place->seed, program,
-                   is_cluster ? " --cluster" : "", place->seed);
-            start_worker(board, place);
+            if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
+                printf("FAIL seed %" PRIu64 "; again: %s%s --seed %" PRIu64 "\n", place->seed, program,
+                       is_cluster ? " --cluster" : "", place->seed);
+            fflush(stdout);
+            if (board->next < board->end)
+                start_worker(board, place);
         }
     uint64_t passed = board->passed;
     printf("simulation: %" PRIu64 " passed, %" PRIu64 " failed\n", passed, count - passed);
