@@ -38,6 +38,8 @@ done
         s/(topicname, )replication_factor(, partition_cnt\);)/$1'"$one"'$2/' tests/test.c
     # Without an authorizer there are no ACLs; SCRAM users have no listener to log in at.
     perl -pi -e 's/^ +do_test_((Create|Describe|Delete)Acls|UserScramCredentials)\(.*\);\n//' tests/0081-admin.c
+    # Told of version 3.9 (below), it expects that the settings of groups cannot be described.
+    perl -pi -e 's/^ +do_test_DescribeConfigs_groups\(.*\);\n//' tests/0081-admin.c
     perl -pi -e 's/^ +do_test_consumer\(\w+, \w+, true\);\n//' tests/0109-auto_create_topics.cpp
     make -s -j"$(nproc)" libs && make -s -j"$(nproc)" -C tests build
 ) >"$checkout/build.log" 2>&1 || { tail -20 "$checkout/build.log"; exit 1; }
