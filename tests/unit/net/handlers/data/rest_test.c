@@ -107,15 +107,34 @@ static void produce(int32_t index)
 }
 
 /* On a connection of its own. */
-static void produce_beside(int32_t index)
+static void send_beside(int32_t index)
 {
     struct produce_request_partition_produce_data part = {.index = index, .records.data = handler_text("v")};
     struct produce_request_topic_produce_data of = {
         .name = topic.name, .topic_id = topic.id, .partition_data = {&part, 1}};
     struct produce_request request = {.transactional_id = SLICE_NULL, .acks = 1, .topic_data = {&of, 1}};
-    struct produce_response response;
     assert_int_equal(client_know(&handler.client, 1, SLICE_LITERAL("10.0.0.1"), 9092), ERR_OK);
-    assert_int_equal(client_call(&handler.client, 1, API_PRODUCE, &request, &response, &handler.arena), ERR_OK);
+    assert_int_equal(client_send(&handler.client, 1, API_PRODUCE, &request), ERR_OK);
+}
+
+/* A fetch that may wait for seconds, and so many turns later a record. */
+static void assert_record_ends_wait(int32_t index, int turns)
+{
+    struct fetch_request request;
+    struct fetch_response fetch;
+    struct produce_response answer;
+    int64_t end = follower.ends[index];
+    make_fetch(&follower, 5000, &request);
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &request), ERR_OK);
+    for (int i = 0; i < turns; i++)
+        sim_broker_turn(&handler.host);
+    int64_t begin_ms = now_ms();
+    send_beside(index);
+    assert_int_equal(client_receive(&handler.client, 1, &answer, &handler.arena), ERR_OK);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &fetch, &handler.arena), ERR_OK);
+    assert_int_equal(take_answer(&follower, &fetch), KAFKA_ERROR_NONE);
+    assert_in_range(now_ms() - begin_ms, 0, 1000);
+    assert_int_equal(follower.ends[index], end + 1);
 }
 
 static bool far_answer(struct sim_far *of, const struct sim_far_question *asked, void *response)
@@ -175,21 +194,19 @@ static int close_all(void **state)
 static void a_record_ends_the_wait_and_only_its_partition_is_looked_at(void **state)
 {
     for (int32_t i = 0; i < 8; i++) { /* of both shards */
-        struct fetch_request request;
-        struct fetch_response response;
         uint64_t before = parts_looked_at();
-        int64_t begin_ms = now_ms();
-        make_fetch(&follower, 5000, &request);
-        assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &request), ERR_OK);
-        pass(20);
-        produce_beside(i);
-        assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
-        assert_int_equal(take_answer(&follower, &response), KAFKA_ERROR_NONE);
-        assert_in_range(now_ms() - begin_ms, 20, 1000);
-        assert_int_equal(follower.ends[i], 1);
+        assert_record_ends_wait(i, 30);
         assert_int_equal(parts_looked_at(), before + 1);
         assert_all_rest();
         assert_int_equal(follower.watermarks[i], 1);
+    }
+}
+
+static void a_record_between_the_look_and_the_wait_is_not_missed(void **state)
+{
+    for (int i = 0; i < 400; i++) {
+        assert_record_ends_wait(i % PARTITIONS, i % 3);
+        fetch_times(&follower, 4);
     }
 }
 
@@ -265,6 +282,7 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
     const struct CMUnitTest tests[] = {
         TEST(a_record_ends_the_wait_and_only_its_partition_is_looked_at),
+        TEST(a_record_between_the_look_and_the_wait_is_not_missed),
         TEST(records_of_all_partitions_between_two_fetches_come),
         TEST(a_new_start_is_told),
         TEST(a_resting_replica_is_as_recent_as_its_sessions_last_fetch),
