@@ -275,7 +275,8 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
                                                             .topic_id = partition->topic_id,
                                                             .modified_ms = info.modified_ms};
     }
-    *count += moves_describe(data, data->entries + *count);
+    if (needed > 0) /* else there may be no array */
+        *count += moves_describe(data, data->entries + *count);
     return true;
 }
 

@@ -114,8 +114,9 @@ static bool put_record(struct txn_machine *machine, struct txn_append *append, c
                          &arena);
     arena_fini(&arena);
     append->record.key = slice_of(append->bytes.data, key_length);
-    append->record.value =
-        value == NULL ? SLICE_NULL : slice_of(append->bytes.data + key_length, append->bytes.length - key_length);
+    append->record.value = SLICE_NULL;
+    if (made && value != NULL)
+        append->record.value = slice_of(append->bytes.data + key_length, append->bytes.length - key_length);
     return made;
 }
 

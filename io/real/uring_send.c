@@ -109,7 +109,7 @@ static enum err gather(struct uring *uring, const struct io_send *send, struct b
         const struct io_piece *piece = &send->pieces[i];
         size_t left = piece->length - skip;
         size_t got = left;
-        const uint8_t *from = piece->data + (piece->data == NULL ? 0 : skip);
+        const uint8_t *from = piece->data == NULL ? NULL : piece->data + skip;
         if (left == 0)
             continue;
         if (piece->data == NULL) {

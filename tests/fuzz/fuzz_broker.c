@@ -133,6 +133,18 @@ static void serves_others(void)
     hang_up(&caller);
 }
 
+int LLVMFuzzerInitialize(int *argc, char ***argv);
+
+/* Shards without a partition are stopped in every run, not only when the inputs happen to make none. */
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc;
+    (void)argv;
+    boot();
+    halt();
+    return 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static uint8_t out[OUT_MAX];

@@ -39,6 +39,7 @@ fuzz() { # TARGET
         echo "ok   $name: $(sed -n 's/stat::number_of_executed_units: *//p' "$build/$name.log") inputs"
     else
         echo "FAIL $name: see $build/$name.log"
+        grep -a -m 12 -E 'runtime error|ERROR:|SUMMARY:|assert|^ +#[0-9] ' "$build/$name.log" | sed 's/^/     /'
     fi
 }
 export -f fuzz

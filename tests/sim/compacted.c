@@ -63,10 +63,12 @@ static void check_key(const struct model_audit *audit, int key, int64_t acked_of
 {
     const struct world *world = audit->world;
     const struct topic *topic = &world->topics[audit->topic];
+    if (seen_offset >= acked_offset)
+        return;
     const struct known *last = &topic->parts[audit->partition].known[acked_offset];
     /* Who reads more slowly than tombstones go may meet what they stood for and not them, as with Kafka. */
     bool fast = sim_now_ns(world->sim) - audit->began_ns < topic->delete_retention_ms * MS;
-    if (seen_offset >= acked_offset || ((seen_offset < 0 || !fast) && may_be_over(audit, last, key)))
+    if ((seen_offset < 0 || !fast) && may_be_over(audit, last, key))
         return;
     if (seen_offset < 0)
         world_fail(world, "K11: %s-%d: nothing of key %d, but record %" PRIx64 " was acknowledged at %" PRId64,
