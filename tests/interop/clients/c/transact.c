@@ -14,6 +14,7 @@ enum { BATCH = 37, PARTITIONS_MAX = 64, TIMEOUT_MS = 20000 };
 
 static rd_kafka_t *producer, *consumer;
 static int64_t committed[PARTITIONS_MAX]; /* by partition of IN, as last heard */
+static int64_t position[PARTITIONS_MAX];  /* the offset that is to be read next */
 static int went_back;
 
 static void set(rd_kafka_conf_t *conf, const char *key, const char *value)
@@ -87,7 +88,7 @@ static void rewind_all(void)
             went_back = 1;
         }
         if (at->partition < PARTITIONS_MAX)
-            committed[at->partition] = offset;
+            committed[at->partition] = position[at->partition] = offset;
         if (at->offset < 0)
             at->offset = RD_KAFKA_OFFSET_BEGINNING;
     }
@@ -139,6 +140,18 @@ static void assign_anew(void)
     rd_kafka_topic_partition_list_destroy(list);
 }
 
+/* A ListOffsets that librdkafka has kept for a dead broker is answered after a seek; it then starts from the beginning
+ * by itself ("outdated offset response"). */
+static int is_new(const rd_kafka_message_t *m)
+{
+    if (m->partition >= PARTITIONS_MAX)
+        return 1;
+    if (m->offset < position[m->partition])
+        return 0;
+    position[m->partition] = m->offset + 1;
+    return 1;
+}
+
 static int collect(rd_kafka_message_t **messages)
 {
     int count = 0;
@@ -148,7 +161,7 @@ static int collect(rd_kafka_message_t **messages)
             break;
         if (m->err == RD_KAFKA_RESP_ERR_NOT_COORDINATOR && count == 0)
             assign_anew();
-        if (m->err)
+        if (m->err || !is_new(m))
             rd_kafka_message_destroy(m);
         else
             messages[count++] = m;
@@ -184,6 +197,7 @@ static int transact(char **a)
             rd_kafka_message_destroy(messages[i]);
         if (result == 0 && !abort) {
             done += count;
+            memcpy(committed, position, sizeof committed);
             continue;
         }
         if (result == 2)
