@@ -75,6 +75,7 @@ static void begin_anew(const char *bootstrap, const char *id)
 static void rewind_all(void)
 {
     rd_kafka_topic_partition_list_t *list;
+    memcpy(position, committed, sizeof position); /* of partitions that are not assigned now, too */
     if (rd_kafka_assignment(consumer, &list) != 0)
         return;
     while (rd_kafka_committed(consumer, list, TIMEOUT_MS) != 0)
