@@ -42,7 +42,7 @@ class Transactions:
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
-            env={**os.environ, "TRANSACT_COUNTS_OFFSETS": "1"},
+            env={**os.environ, "TRANSACT_COUNTS_OFFSETS": "1", "TRANSACT_VERBOSE": "1"},
         )
 
     def is_running(self) -> bool:

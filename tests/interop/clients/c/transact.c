@@ -99,6 +99,15 @@ static void rewind_all(void)
     rd_kafka_topic_partition_list_destroy(list);
 }
 
+/* A commit that has timed out goes on, and librdkafka takes no other call until it was asked for again. */
+static int commit(void)
+{
+    rd_kafka_error_t *error;
+    while ((error = rd_kafka_commit_transaction(producer, TIMEOUT_MS)) != NULL && rd_kafka_error_is_retriable(error))
+        (void)note(error, "commit");
+    return note(error, "commit");
+}
+
 /* 0: committed (or aborted on purpose), else as note. */
 static int one_transaction(const char *out, rd_kafka_message_t **messages, int count, int abort)
 {
@@ -122,7 +131,7 @@ static int one_transaction(const char *out, rd_kafka_message_t **messages, int c
         rd_kafka_consumer_group_metadata_destroy(group);
     }
     if (result == 0 && !abort)
-        result = note(rd_kafka_commit_transaction(producer, TIMEOUT_MS), "commit");
+        result = commit();
     if (result == 1 || (result == 0 && abort)) {
         int ended = note(rd_kafka_abort_transaction(producer, TIMEOUT_MS), "abort");
         result = ended > result ? ended : result;
