@@ -4,7 +4,7 @@
 #include "core/wire/old_messages.h"
 #include "core/wire/error.h"
 #include "net/cli/consumer.h"
-#include "net/cli/format.h"
+#include "net/cli/print.h"
 
 enum { PARTITION_BYTES = 4 << 20, UNPACKED_MAX_BYTES = 512 << 20, WAIT_MS = 500, PAUSE_MS = 200 };
 bool consumer_find_leaders(struct consumer *consumer)

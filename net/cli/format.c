@@ -1,152 +1,230 @@
-#include "net/cli/format.h"
-
+/* ringmain format: gives the data directories of a node of a cluster their identity, with the options of
+ * kafka-storage.sh, and makes the same files. */
+#include "io/real/own_name.h"
 #include "net/cli/cli.h"
+#include "net/start/format_dirs.h"
+#include "net/start/settings.h"
 
-#include <inttypes.h>
+#include <stdlib.h>
 
-static int hex_digit(char c)
+struct storage {
+    struct cli cli;
+    struct format_dirs format;
+    struct config_settings settings;
+    const char *config_file, *cluster_id, *initial, *release;
+    const char *features[CLI_REPEAT_MAX];
+    int feature_count;
+    bool standalone, no_initial, ignore_formatted;
+};
+
+static bool complain(const char *text)
 {
-    return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;
+    fprintf(stderr, "ringmain: %s\n", text);
+    return false;
 }
 
-const char *format_check(const char *format)
+/* id@host:port:directory */
+static bool read_voter(struct slice item, struct arena *arena, struct formatted_voter *voter)
 {
-    for (const char *at = format; *at != '\0'; at++) {
-        if (*at == '%' && (at[1] == '\0' || strchr("kvsKStpoTh%", *++at) == NULL))
-            return "after % must come one of k v s K S t p o T h %";
-        if (*at == '\\' && at[1] == 'x') {
-            if (hex_digit(at[2]) < 0 || hex_digit(at[3]) < 0)
-                return "after \\x must come two hexadecimal digits";
-            at += 3;
-        } else if (*at == '\\' && (at[1] == '\0' || strchr("ntr\\0", *++at) == NULL)) {
-            return "after \\ must come one of n t r \\ 0 or xHH";
+    char *text = arena_string(arena, item.data, item.length);
+    char *at = text == NULL ? NULL : strchr(text, '@');
+    char *last = at == NULL ? NULL : strrchr(at, ':'), *end;
+    if (last == NULL || last == at + 1)
+        return false;
+    *at = *last = '\0';
+    char *colon = strrchr(at + 1, ':');
+    if (colon == NULL || !uuid_parse(last + 1, &voter->directory))
+        return false;
+    *colon = '\0';
+    long id = strtol(text, &end, 10);
+    bool has_id = *text >= '0' && *text <= '9' && *end == '\0' && id <= INT32_MAX;
+    long port = strtol(colon + 1, &end, 10);
+    bool has_port = colon[1] >= '0' && colon[1] <= '9' && *end == '\0' && port > 0 && port <= 65535;
+    char *host = at + 1;
+    if (host[0] == '[' && host[strlen(host) - 1] == ']') {
+        host[strlen(host) - 1] = '\0';
+        host++;
+    }
+    voter->id = (int32_t)id;
+    voter->port = (uint16_t)port;
+    voter->host = slice_from_string(host);
+    return has_id && has_port && host[0] != '\0';
+}
+
+static bool read_voters(struct storage *storage)
+{
+    int capacity = 1, count = 0;
+    for (const char *c = storage->initial; *c != '\0'; c++)
+        capacity += *c == ',';
+    struct formatted_voter *voters = ARENA_ARRAY(&storage->cli.arena, struct formatted_voter, (size_t)capacity);
+    if (voters == NULL)
+        return cli_out_of_memory();
+    for (const char *at = storage->initial; at != NULL;) {
+        size_t length = strcspn(at, ",");
+        if (!read_voter(slice_of(at, length), &storage->cli.arena, &voters[count++])) {
+            fprintf(stderr, "ringmain: --initial-controllers: '%.*s' is not of the form id@host:port:directory\n",
+                    (int)length, at);
+            return false;
         }
+        for (int i = 0; i < count - 1; i++)
+            if (voters[i].id == voters[count - 1].id || uuid_equal(voters[i].directory, voters[count - 1].directory))
+                return complain("--initial-controllers names an id or a directory twice");
+        at = at[length] == ',' ? at + length + 1 : NULL;
     }
-    return NULL;
+    storage->format.voters = voters;
+    storage->format.voter_count = count;
+    return true;
 }
 
-static void put_slice(FILE *out, struct slice bytes)
+/* This node votes alone, under the address that its controller's listener is told by. */
+static bool stand_alone(struct storage *storage)
 {
-    for (size_t i = 0; i < bytes.length; i++)
-        putc_unlocked(bytes.data[i], out);
+    const struct broker_config *config = storage->format.config;
+    struct formatted_voter *voter = ARENA_NEW(&storage->cli.arena, struct formatted_voter);
+    char *own = arena_alloc(&storage->cli.arena, OWN_NAME_SIZE);
+    if (voter == NULL || own == NULL)
+        return cli_out_of_memory();
+    if (!config->is_controller || config->controller_listener < 0)
+        return complain("--standalone: this node is no controller (process.roles, controller.listener.names)");
+    const struct config_listener *listener = &config->listeners_parsed[config->controller_listener];
+    if (listener->advertised_host[0] == '\0')
+        own_name(own);
+    uint64_t high = io_random(storage->format.io);
+    *voter = (struct formatted_voter){
+        .id = config->node,
+        .directory = uuid_from_random(high, io_random(storage->format.io)),
+        .host = slice_from_string(listener->advertised_host[0] == '\0' ? own : listener->advertised_host),
+        .port = listener->advertised_port};
+    if (voter->port == 0)
+        return complain("--standalone: the controller's listener needs a port that stays the same");
+    storage->format.voters = voter;
+    storage->format.voter_count = 1;
+    return true;
 }
 
-static void put_headers(FILE *out, const struct batch_record *record)
+static bool choose_voters(struct storage *storage)
 {
-    struct slice left = record->headers, key, value;
-    for (int32_t i = 0; i < record->header_count && batch_next_header(&left, &key, &value); i++) {
-        if (i > 0)
-            putc_unlocked(',', out);
-        put_slice(out, key);
-        putc_unlocked('=', out);
-        put_slice(out, value);
+    const struct broker_config *config = storage->format.config;
+    int ways = storage->standalone + storage->no_initial + (storage->initial != NULL);
+    if (ways > 1)
+        return complain("--standalone, --initial-controllers and --no-initial-controllers exclude each other");
+    if (config->voter_count > 0 && (storage->standalone || storage->initial != NULL))
+        return complain(
+            "controller.quorum.voters is set and says who votes: --standalone and --initial-controllers are "
+            "for a quorum that controller.quorum.bootstrap.servers finds");
+    if (storage->standalone)
+        return stand_alone(storage);
+    if (storage->initial != NULL)
+        return read_voters(storage);
+    if (config->voter_count == 0 && config->is_controller && !storage->no_initial)
+        return complain(
+            "controller.quorum.voters is not set on this controller: say who votes with one of --standalone, "
+            "--initial-controllers and --no-initial-controllers");
+    return true;
+}
+
+static bool choose_levels(struct storage *storage)
+{
+    struct meta_records levels = {0};
+    char why[512];
+    int16_t version = storage->release == NULL ? 0 : format_release(storage->release);
+    if (storage->release != NULL && version == 0) {
+        fprintf(stderr, "ringmain: --release-version: '%s' is no release that is known here\n", storage->release);
+        return false;
     }
-}
-
-static int64_t length_of(struct slice bytes)
-{
-    return slice_is_null(bytes) ? -1 : (int64_t)bytes.length;
-}
-
-static void put_field(FILE *out, char letter, const struct format_record *record)
-{
-    switch (letter) {
-    case 'k':
-        put_slice(out, record->record->key);
-        break;
-    case 'v':
-    case 's':
-        put_slice(out, record->record->value);
-        break;
-    case 'K':
-        fprintf(out, "%" PRId64, length_of(record->record->key));
-        break;
-    case 'S':
-        fprintf(out, "%" PRId64, length_of(record->record->value));
-        break;
-    case 't':
-        put_slice(out, record->topic);
-        break;
-    case 'p':
-        fprintf(out, "%" PRId32, record->partition);
-        break;
-    case 'o':
-        fprintf(out, "%" PRId64, record->offset);
-        break;
-    case 'T':
-        fprintf(out, "%" PRId64, record->timestamp);
-        break;
-    case 'h':
-        put_headers(out, record->record);
-        break;
-    default:
-        putc_unlocked('%', out);
+    int count = 0;
+    bool is_dynamic = storage->format.voter_count > 0 || storage->no_initial;
+    const char *wanted[CLI_REPEAT_MAX];
+    for (int i = 0; i < storage->feature_count; i++) {
+        if (strncmp(storage->features[i], "kraft.version=", 14) != 0)
+            wanted[count++] = storage->features[i];
+        else if (strcmp(storage->features[i] + 14, is_dynamic ? "1" : "0") != 0)
+            return complain("--feature kraft.version: it is 0 with controller.quorum.voters, else 1");
     }
+    if (!format_levels(version, wanted, count, &storage->cli.arena, &levels, why))
+        return complain(why);
+    storage->format.levels = levels.items;
+    storage->format.level_count = levels.count;
+    return true;
 }
 
-/* The character that an escape stands for; *length: of the escape, 0: it is none. */
-static char escaped(const char *at, size_t *length)
+static bool format(struct storage *storage)
 {
-    static const char letters[] = "ntr\\0", meant[] = "\n\t\r\\";
-    *length = 0;
-    if (at[0] != '\\' || at[1] == '\0')
-        return '\0';
-    if (at[1] == 'x' && hex_digit(at[2]) >= 0 && hex_digit(at[3]) >= 0) {
-        *length = 4;
-        return (char)(hex_digit(at[2]) * 16 + hex_digit(at[3]));
-    }
-    const char *letter = strchr(letters, at[1]);
-    *length = letter == NULL ? 0 : 2;
-    return letter == NULL ? '\0' : meant[letter - letters];
-}
-
-size_t format_unescape(char *text)
-{
-    size_t to = 0, length;
-    for (const char *at = text; *at != '\0'; at += length) {
-        char meant = escaped(at, &length);
-        text[to++] = length == 0 ? *at : meant;
-        length = size_max(length, 1);
-    }
-    text[to] = '\0';
-    return to;
-}
-
-void format_print(FILE *out, const char *format, const struct format_record *record)
-{
-    size_t length;
-    for (const char *at = format; *at != '\0'; at += length) {
-        char meant = escaped(at, &length);
-        if (*at == '%') {
-            put_field(out, at[1], record);
-            length = 2;
+    struct format_dirs *format = &storage->format;
+    const char *overrides[1];
+    const struct settings_source source = {.file = storage->config_file, .overrides = overrides, .is_for_files = true};
+    char why[512];
+    format->io = storage->cli.client.io;
+    format->arena = &storage->cli.arena;
+    format->cluster_id = storage->cluster_id;
+    if (settings_load(format->io, &source, format->arena, &storage->settings, &format->config) > 0 ||
+        !choose_voters(storage) || !choose_levels(storage))
+        return false;
+    if (format_dirs_look(format, why) != ERR_OK)
+        return complain(why);
+    int left = 0;
+    for (int i = 0; i < format->count; i++) {
+        left += !format->is_formatted[i];
+        if (!format->is_formatted[i] || storage->ignore_formatted)
             continue;
-        }
-        putc_unlocked(length == 0 ? *at : meant, out);
-        length = size_max(length, 1);
+        fprintf(stderr, "ringmain: %s is formatted already; --ignore-formatted passes over it and formats the others\n",
+                format->paths[i]);
+        return false;
     }
+    if (format_dirs_write(format, why) != ERR_OK)
+        return complain(why);
+    for (int i = 0; i < format->count; i++)
+        if (!format->is_formatted[i])
+            printf("formatted %s for node %d of cluster %s, metadata.version %s\n", format->paths[i],
+                   format->config->node, format->cluster_id,
+                   format_release_name(format->levels[0].feature_level.feature_level));
+    if (left == 0)
+        printf("all directories are formatted already\n");
+    return true;
 }
 
-static json_t *json_headers(const struct batch_record *record)
+static int random_uuid(struct cli *cli)
 {
-    json_t *list = json_array();
-    struct slice left = record->headers, key, value;
-    for (int32_t i = 0; i < record->header_count && batch_next_header(&left, &key, &value); i++)
-        json_array_append_new(list, json_pack("{s:o,s:o}", "key", cli_json_text(key), "value", cli_json_text(value)));
-    return list;
+    char text[UUID_TEXT_SIZE];
+    uint64_t high = io_random(cli->client.io);
+    uuid_format(uuid_from_random(high, io_random(cli->client.io)), text);
+    puts(text);
+    return CLI_OK;
 }
 
-bool format_print_json(FILE *out, const struct format_record *record)
+int format_command(int argc, char **argv)
 {
-    json_t *line = json_pack("{s:o,s:i,s:I,s:I,s:o,s:o,s:o}", "topic", cli_json_text(record->topic), "partition",
-                             record->partition, "offset", (json_int_t)record->offset, "timestamp",
-                             (json_int_t)record->timestamp, "key", cli_json_text(record->record->key), "value",
-                             cli_json_text(record->record->value), "headers", json_headers(record->record));
-    char *text = line == NULL ? NULL : json_dumps(line, JSON_COMPACT | JSON_PRESERVE_ORDER);
-    bool is_whole = text != NULL && !console_was_refused_memory();
-    if (is_whole)
-        fprintf(out, "%s\n", text);
-    console_free(text);
-    json_decref(line);
-    return is_whole;
+    struct storage storage = {0};
+    const struct cli_option options[] = {
+        {"-c, --config", "FILE", "the node's configuration", .texts = &storage.config_file},
+        {"-t, --cluster-id", "ID", "the same for every node", .texts = &storage.cluster_id},
+        {"-s, --standalone", NULL, "this controller votes alone until others are added", .flag = &storage.standalone},
+        {"-I, --initial-controllers", "LIST", "who votes first: id@host:port:directory,...", .texts = &storage.initial},
+        {"-N, --no-initial-controllers", NULL, "this controller is added to others later", .flag = &storage.no_initial},
+        {"-g, --ignore-formatted", NULL, "pass over directories that are formatted", .flag = &storage.ignore_formatted},
+        {"-f, --feature", "NAME=LEVEL", "level that a feature begins with", .texts = storage.features,
+         .count = &storage.feature_count},
+        {"-r, --release-version", "NAME", "begin with the features of this release, as 4.1", .texts = &storage.release},
+    };
+    storage.cli = (struct cli){.usage = "ringmain format --cluster-id ID --config FILE [OPTION]...\n"
+                                        "       ringmain format random-uuid\n\n"
+                                        "Gives the data directories of a node of a cluster their identity, as Kafka's\n"
+                                        "kafka-storage.sh does. A node that is alone does not need it.",
+                               .examples = "  ringmain format random-uuid\n"
+                                           "  ringmain format -t vZ0kXXP2SAuK0O5qMYFJLw -c node1.properties\n",
+                               .options = options,
+                               .option_count = COUNT_OF(options),
+                               .local = true};
+    int code = cli_parse(&storage.cli, argc, argv);
+    if (code >= 0)
+        return code;
+    bool is_uuid = storage.cli.word_count == 1 && strcmp(storage.cli.words[0], "random-uuid") == 0;
+    if (!is_uuid && (storage.cli.word_count > 0 || storage.config_file == NULL || storage.cluster_id == NULL ||
+                     storage.cluster_id[0] == '\0' || strlen(storage.cluster_id) >= CHECKPOINT_CLUSTER_ID_SIZE))
+        return cli_misused(&storage.cli);
+    if (!cli_connect(&storage.cli)) /* connects to nothing */
+        return CLI_FAILED;
+    code = is_uuid ? random_uuid(&storage.cli) : format(&storage) ? CLI_OK : CLI_FAILED;
+    cli_disconnect(&storage.cli);
+    return code;
 }

@@ -3,7 +3,7 @@
 #include "core/wire/error.h"
 #include "io/real/console.h"
 #include "net/cli/cli.h"
-#include "net/cli/format.h"
+#include "net/cli/print.h"
 #include "net/client/sender.h"
 
 /* Who types, or a pipe that comes to rest, does not wait for a full batch. */

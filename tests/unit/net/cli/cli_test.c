@@ -1,6 +1,6 @@
 /* The command line's arguments, and how records are printed. */
 #include "net/cli/cli.h"
-#include "net/cli/format.h"
+#include "net/cli/print.h"
 #include "tests/support/test.h"
 
 struct parsed {

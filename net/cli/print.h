@@ -1,12 +1,12 @@
-/* net/cli/format.h -- how `consume` prints a record: kcat's format strings, and JSON lines.
+/* net/cli/print.h -- how `consume` prints a record: kcat's format strings, and JSON lines.
  *
  *   %k key  %v or %s value  %K %S their lengths (-1: null)  %t topic  %p partition  %o offset  %T timestamp
  *   %h headers as name=value,...  %% a percent sign; \n \t \r \\ \0 as in C
  *
  * Core: the command line's one thread. Memory: nothing is kept. Errors: format_check says what is wrong.
  */
-#ifndef RINGMAIN_NET_CLI_FORMAT_H
-#define RINGMAIN_NET_CLI_FORMAT_H
+#ifndef RINGMAIN_NET_CLI_PRINT_H
+#define RINGMAIN_NET_CLI_PRINT_H
 
 #include "core/wire/batch.h"
 
