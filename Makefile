@@ -54,7 +54,6 @@ endif
 UNIT_BIN := $(patsubst %.c,$(BUILD)/%,$(UNIT))
 SIM_SRC  := $(sort $(shell find tests/sim -name '*.c' 2>/dev/null))
 SIM_BIN  := $(if $(SIM_SRC),$(BUILD)/tests/sim/sim)
-LOAD     := $(patsubst %.c,$(BUILD)/%.o,$(sort $(wildcard bench/load/*.c)))
 SUPPORT  := $(patsubst %.c,$(BUILD)/%.o,$(sort $(shell find tests/support -name '*.c' 2>/dev/null)))
 
 # Builds for tests share the library, so that a change of one file links it alone and none of the programs.
@@ -83,15 +82,11 @@ $(BUILD)/libringmain.so: $(OBJECTS)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -shared -Wl,-soname,$(@F) -o $@ $^ $(LIBS)
 
-$(BUILD)/ringmain: $(BUILD)/net/cli/main.o $(LOAD) $(NEEDS) $(LIBRARY)
+$(BUILD)/ringmain: $(BUILD)/net/cli/main.o $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) $(LIBS)
 
 $(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(SUPPORT) $(NEEDS) $(LIBRARY)
-	@echo "  LD   $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) -lcmocka $(LIBS)
-
-$(BUILD)/tests/unit/bench/%_test: $(BUILD)/tests/unit/bench/%_test.o $(LOAD) $(SUPPORT) $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) -lcmocka $(LIBS)
 
@@ -164,7 +159,7 @@ $(BUILD)/bench/micro/micro: bench/micro/main.cc $(patsubst %.c,$(BUILD)/%.o,$(wi
 	@echo "  LD   $@"
 	$(Q)$(CXX) $(CPPFLAGS) -O2 -g $(LDFLAGS) -o $@ $^ -lbenchmark $(LIBS)
 
-LIMIT := $(patsubst %,$(BUILD)/bench/limits/%.o,limit serve work disk) $(BUILD)/bench/load/hdr.o
+LIMIT := $(patsubst %,$(BUILD)/bench/limits/%.o,limit serve work disk)
 $(BUILD)/bench/limits/limit: $(LIMIT) $(LIBRARY)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)

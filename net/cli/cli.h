@@ -93,6 +93,6 @@ int dump_command(int argc, char **argv);
 int recover_command(int argc, char **argv);
 int format_command(int argc, char **argv);
 int demo_command(int argc, char **argv);
-int bench_command(int argc, char **argv); /* bench/load/command.c, which only the binary is linked with */
+int bench_command(int argc, char **argv);
 
 #endif

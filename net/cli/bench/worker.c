@@ -1,5 +1,5 @@
 /* One thread: its share of every group's connections behind one epoll. */
-#include "bench/load/load.h"
+#include "net/cli/bench/load.h"
 #include "io/real/mem_real.h"
 
 #include <errno.h>

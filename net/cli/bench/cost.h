@@ -1,6 +1,6 @@
-/* bench/load/cost.h -- what a process has cost so far, from /proc: any broker on this machine. */
-#ifndef RINGMAIN_BENCH_LOAD_COST_H
-#define RINGMAIN_BENCH_LOAD_COST_H
+/* net/cli/bench/cost.h -- what a process has cost so far, from /proc: any broker on this machine. */
+#ifndef RINGMAIN_NET_CLI_BENCH_COST_H
+#define RINGMAIN_NET_CLI_BENCH_COST_H
 
 #include <stdbool.h>
 #include <stdint.h>

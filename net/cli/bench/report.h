@@ -1,9 +1,9 @@
-/* bench/load/report.h -- a run in numbers, for people or as one JSON document. */
-#ifndef RINGMAIN_BENCH_LOAD_REPORT_H
-#define RINGMAIN_BENCH_LOAD_REPORT_H
+/* net/cli/bench/report.h -- a run in numbers, for people or as one JSON document. */
+#ifndef RINGMAIN_NET_CLI_BENCH_REPORT_H
+#define RINGMAIN_NET_CLI_BENCH_REPORT_H
 
-#include "bench/load/cost.h"
-#include "bench/load/load.h"
+#include "net/cli/bench/cost.h"
+#include "net/cli/bench/load.h"
 
 struct report {
     const char *workload;

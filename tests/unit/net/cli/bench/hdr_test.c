@@ -1,5 +1,5 @@
 /* The histogram that every latency of the benchmark comes from, against sorted samples. */
-#include "bench/load/hdr.h"
+#include "net/cli/bench/hdr.h"
 #include "io/base/bytes.h"
 #include "io/base/prng.h"
 #include "tests/support/test.h"

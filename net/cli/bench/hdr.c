@@ -1,4 +1,4 @@
-#include "bench/load/hdr.h"
+#include "net/cli/bench/hdr.h"
 
 static unsigned bucket_of(uint64_t value)
 {

@@ -1,6 +1,6 @@
 /* `ringmain bench`: options into groups, the run, the report. */
-#include "bench/load/report.h"
-#include "bench/load/topics.h"
+#include "net/cli/bench/report.h"
+#include "net/cli/bench/topics.h"
 #include "core/wire/compress.h"
 
 #include <arpa/inet.h>

@@ -1,6 +1,6 @@
-#include "bench/load/topics.h"
+#include "net/cli/bench/topics.h"
 
-#include "bench/load/load.h"
+#include "net/cli/bench/load.h"
 #include "core/wire/error.h"
 
 #include <stdlib.h>

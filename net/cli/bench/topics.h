@@ -1,7 +1,7 @@
-/* bench/load/topics.h -- before and after a run: topics made and removed, the ends of partitions. One call at a time
+/* net/cli/bench/topics.h -- before and after a run: topics made and removed, the ends of partitions. One call at a time
  * through net/client; failures end the process. */
-#ifndef RINGMAIN_BENCH_LOAD_TOPICS_H
-#define RINGMAIN_BENCH_LOAD_TOPICS_H
+#ifndef RINGMAIN_NET_CLI_BENCH_TOPICS_H
+#define RINGMAIN_NET_CLI_BENCH_TOPICS_H
 
 #include "net/cli/cli.h"
 

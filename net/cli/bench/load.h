@@ -1,4 +1,4 @@
-/* bench/load/load.h -- the load generator: many connections per thread, requests encoded once and patched in place.
+/* net/cli/bench/load.h -- the load generator: many connections per thread, requests encoded once and patched in place.
  *
  * A run is a few groups; all connections of a group do the same (a role: produce, fetch, tail, ping, idle). Each thread
  * owns its share of every group's connections, an epoll and its counters; nothing is shared but the phase. Answers that
@@ -8,10 +8,10 @@
  * Latency runs from the intended time of sending (open loop: the schedule, whether or not the connection was free) to
  * the answer's last byte. Memory: malloc, before the run; the steady path allocates nothing.
  */
-#ifndef RINGMAIN_BENCH_LOAD_LOAD_H
-#define RINGMAIN_BENCH_LOAD_LOAD_H
+#ifndef RINGMAIN_NET_CLI_BENCH_LOAD_H
+#define RINGMAIN_NET_CLI_BENCH_LOAD_H
 
-#include "bench/load/hdr.h"
+#include "net/cli/bench/hdr.h"
 #include "io/base/arena.h"
 #include "io/base/bytes.h"
 

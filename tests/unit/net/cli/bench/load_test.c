@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-int bench_command(int argc, char **argv); /* bench/load/command.c */
+int bench_command(int argc, char **argv); /* net/cli/bench/command.c */
 
 enum { CONNS_MAX = 16, FRAME_MAX = 1 << 20, BATCH_RECORDS = 10, READ_BATCHES = 4, STORED = 1000, HONEST_ANSWERS = 20 };
 

@@ -1,5 +1,5 @@
 /* What a connection sends next, and what an answer means: here everything that a broker says is checked. */
-#include "bench/load/load.h"
+#include "net/cli/bench/load.h"
 #include "core/wire/api.h"
 #include "core/wire/batch.h"
 #include "core/wire/crc32c.h"

@@ -1,4 +1,4 @@
-#include "bench/load/report.h"
+#include "net/cli/bench/report.h"
 
 #include "net/cli/cli.h"
 

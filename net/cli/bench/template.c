@@ -1,5 +1,5 @@
 /* Requests encoded once. Where the changing fields lie is found by encoding a value that occurs nowhere else. */
-#include "bench/load/load.h"
+#include "net/cli/bench/load.h"
 #include "core/wire/api.h"
 #include "core/wire/batch.h"
 #include "core/wire/compress.h"

@@ -1,4 +1,4 @@
-#include "bench/load/cost.h"
+#include "net/cli/bench/cost.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* An epoll loop of its own and not core/peer: it measures the broker from outside, with nothing of io/ in between. */
-#include "bench/load/load.h"
+#include "net/cli/bench/load.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
