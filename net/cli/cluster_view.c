@@ -12,6 +12,14 @@ bool cluster_has(struct cluster_ids ids, int32_t id)
     return false;
 }
 
+json_t *cluster_json_ids(struct cluster_ids ids)
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < ids.count; i++)
+        json_array_append_new(list, json_integer(ids.items[i]));
+    return list;
+}
+
 struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int32_t id)
 {
     for (int32_t i = 0; i < view->broker_count; i++)

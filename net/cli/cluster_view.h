@@ -55,5 +55,6 @@ bool cluster_look_at_moves(struct cluster_view *view);
 struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int32_t id); /* NULL: none */
 struct cluster_partition *cluster_find_partition(const struct cluster_view *view, struct slice topic, int32_t index);
 bool cluster_has(struct cluster_ids ids, int32_t id);
+json_t *cluster_json_ids(struct cluster_ids ids);
 
 #endif

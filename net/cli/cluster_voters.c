@@ -1,7 +1,9 @@
-#include "net/cli/cluster_voters.h"
-
+/* `ringmain cluster voters|upgrade-voters|add-voter|remove-voter`: the voters of the controller quorum (KIP-853).
+ * Directory ids and the listener name come from the active controller, so the operator only gives a node id. */
 #include "core/config/config.h"
 #include "core/wire/error.h"
+#include "net/cli/cluster.h"
+#include "net/cli/cluster_view.h"
 
 enum { SILENT_MS = 3000, ADDRESS_SIZE = 300 };
 
@@ -80,7 +82,7 @@ static void show_member(const struct cluster_view *view, const member *leader, c
                                               at == NULL ? json_null() : cli_json_word(address)));
 }
 
-int cluster_show_voters(const struct cluster_view *view)
+static int voters_show(const struct cluster_view *view)
 {
     const member *leader = find_leader(view);
     if (leader == NULL)
@@ -102,7 +104,7 @@ int cluster_show_voters(const struct cluster_view *view)
 
 /* ---- changing ---------------------------------------------------------------------------------------------------- */
 
-int cluster_upgrade_voters(const struct cluster_view *view)
+static int voters_upgrade(const struct cluster_view *view)
 {
     struct update_features_request_feature_update_key update = {
         .feature = SLICE_LITERAL("kraft.version"), .max_version_level = 1, .upgrade_type = 1};
@@ -152,7 +154,7 @@ static int tell_change(struct cli *cli, int32_t id, const char *done, int16_t er
     return error == KAFKA_ERROR_NONE ? CLI_OK : CLI_FAILED;
 }
 
-int cluster_add_voter(const struct cluster_view *view, int32_t id, const char *address)
+static int voters_add(const struct cluster_view *view, int32_t id, const char *address)
 {
     struct add_raft_voter_request_listener listener;
     if (config_parse_address(slice_from_string(address), &listener.host, &listener.port) != NULL ||
@@ -184,7 +186,7 @@ int cluster_add_voter(const struct cluster_view *view, int32_t id, const char *a
     return tell_change(view->cli, id, "added", response.error_code, response.error_message);
 }
 
-int cluster_remove_voter(const struct cluster_view *view, int32_t id)
+static int voters_remove(const struct cluster_view *view, int32_t id)
 {
     const member *leader = find_leader_of_dynamic(view);
     if (leader == NULL)
@@ -203,4 +205,28 @@ int cluster_remove_voter(const struct cluster_view *view, int32_t id)
     if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_REMOVE_RAFT_VOTER, &request, &response))
         return CLI_FAILED;
     return tell_change(view->cli, id, "removed", response.error_code, response.error_message);
+}
+
+int cluster_show_voters(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) ? voters_show(&view) : CLI_FAILED;
+}
+
+int cluster_upgrade_voters(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) ? voters_upgrade(&view) : CLI_FAILED;
+}
+
+int cluster_add_voter(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) ? voters_add(&view, options->node, cli->words[2]) : CLI_FAILED;
+}
+
+int cluster_remove_voter(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) ? voters_remove(&view, options->node) : CLI_FAILED;
 }

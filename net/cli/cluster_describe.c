@@ -1,0 +1,137 @@
+/* `ringmain cluster describe`: the brokers, the controller quorum and the partitions that need attention. */
+#include "net/cli/cluster.h"
+#include "net/cli/cluster_view.h"
+
+static const char *const state_names[] = {"up", "fenced", "gone"};
+
+static bool lacks_replicas(const struct cluster_partition *partition)
+{
+    return partition->isr.count < partition->replicas.count - partition->adding.count;
+}
+
+static bool is_offline(const struct cluster_partition *partition)
+{
+    return partition->leader < 0;
+}
+
+static bool moves(const struct cluster_partition *partition)
+{
+    return partition->adding.count + partition->removing.count > 0;
+}
+
+static json_t *json_bytes(int64_t bytes)
+{
+    return bytes < 0 ? json_null() : json_integer(bytes);
+}
+
+static json_t *json_partitions(const struct cluster_view *view, bool (*is_one)(const struct cluster_partition *))
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < view->partition_count; i++) {
+        const struct cluster_partition *p = &view->partitions[i];
+        if (is_one(p))
+            json_array_append_new(list,
+                                  json_pack("{s:o,s:i,s:i,s:o,s:o,s:o,s:o}", "topic", cli_json_text(p->topic),
+                                            "partition", p->index, "leader", p->leader, "replicas",
+                                            cluster_json_ids(p->replicas), "isr", cluster_json_ids(p->isr), "adding",
+                                            cluster_json_ids(p->adding), "removing", cluster_json_ids(p->removing)));
+    }
+    return list;
+}
+
+static void print_json(const struct cluster_view *view)
+{
+    json_t *brokers = json_array();
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        const struct cluster_broker *b = &view->brokers[i];
+        json_array_append_new(
+            brokers, json_pack("{s:i,s:o,s:i,s:o,s:s,s:i,s:i,s:o,s:o,s:o}", "id", b->id, "host", cli_json_text(b->host),
+                               "port", b->port, "rack", cli_json_text(b->rack), "state", state_names[b->state],
+                               "replicas", b->replicas, "leads", b->leads, "bytes", json_bytes(b->bytes), "disk_bytes",
+                               json_bytes(b->disk_bytes), "free_bytes", json_bytes(b->free_bytes)));
+    }
+    json_t *quorum = view->quorum_leader < 0 ? json_null()
+                                             : json_pack("{s:i,s:i,s:o}", "leader", view->quorum_leader, "epoch",
+                                                         view->quorum_epoch, "voters", cluster_json_ids(view->voters));
+    cli_print_json(json_pack("{s:o,s:i,s:o,s:o,s:o,s:o,s:o}", "cluster_id", cli_json_text(view->id), "controller",
+                             view->controller, "brokers", brokers, "quorum", quorum, "offline",
+                             json_partitions(view, is_offline), "under_replicated",
+                             json_partitions(view, lacks_replicas), "moving", json_partitions(view, moves)));
+}
+
+static void print_ids(const char *before, struct cluster_ids ids)
+{
+    printf("%s", before);
+    for (int32_t i = 0; i < ids.count; i++)
+        printf("%s%d", i == 0 ? "" : ",", ids.items[i]);
+}
+
+static void print_partitions(const struct cluster_view *view, const char *what,
+                             bool (*is_one)(const struct cluster_partition *))
+{
+    enum { SHOWN = 20 };
+    int32_t count = 0;
+    for (int32_t i = 0; i < view->partition_count; i++)
+        count += is_one(&view->partitions[i]);
+    if (count == 0)
+        return;
+    printf("%d partition%s %s:\n", count, count == 1 ? "" : "s", what);
+    int32_t left = count;
+    for (int32_t i = 0; i < view->partition_count && left > count - SHOWN; i++) {
+        const struct cluster_partition *p = &view->partitions[i];
+        if (!is_one(p))
+            continue;
+        printf("  %.*s-%d  leader %d", SLICE_ARG(p->topic), p->index, p->leader);
+        print_ids("  replicas ", p->replicas);
+        print_ids("  in sync ", p->isr);
+        if (p->adding.count > 0)
+            print_ids("  adding ", p->adding);
+        if (p->removing.count > 0)
+            print_ids("  removing ", p->removing);
+        printf("\n");
+        left--;
+    }
+    if (left > 0)
+        printf("  and %d more, which --json shows\n", left);
+}
+
+static void print_table(const struct cluster_view *view)
+{
+    int host_width = 7, rack_width = 4;
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        host_width = (int)size_max((size_t)host_width, view->brokers[i].host.length + 6);
+        rack_width = (int)size_max((size_t)rack_width, view->brokers[i].rack.length);
+    }
+    printf("cluster %.*s, controller %d", SLICE_ARG(view->id), view->controller);
+    if (view->quorum_leader >= 0)
+        print_ids(", voters ", view->voters);
+    printf("\n  broker  %-*s  %-*s  state   replicas  leads     data MB  disk free\n", host_width, "address",
+           rack_width, "rack");
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        const struct cluster_broker *b = &view->brokers[i];
+        char address[300], data[32] = "?", disk[32] = "?";
+        snprintf(address, sizeof address, "%.*s:%d", (int)size_min(b->host.length, 280), (const char *)b->host.data,
+                 b->port);
+        if (b->bytes >= 0)
+            snprintf(data, sizeof data, "%.1f", (double)b->bytes / 1e6);
+        if (b->disk_bytes > 0)
+            snprintf(disk, sizeof disk, "%.0f %%", 100.0 * (double)b->free_bytes / (double)b->disk_bytes);
+        printf("  %6d  %-*s  %-*.*s  %-6s  %8d  %5d  %10s  %9s\n", b->id, host_width, address, rack_width,
+               SLICE_ARG(b->rack), state_names[b->state], b->replicas, b->leads, data, disk);
+    }
+    print_partitions(view, "without a leader", is_offline);
+    print_partitions(view, "with too few replicas in sync", lacks_replicas);
+    print_partitions(view, "moving", moves);
+}
+
+int cluster_describe(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    if (!cluster_look(&view, cli))
+        return CLI_FAILED;
+    if (cli->json)
+        print_json(&view);
+    else
+        print_table(&view);
+    return view.is_whole ? CLI_OK : CLI_FAILED;
+}
