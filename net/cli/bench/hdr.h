@@ -1,5 +1,5 @@
-/* net/cli/bench/hdr.h -- latencies in nanoseconds, counted in buckets of 1/128 of their power of two (HDR histogram): the
- * relative error is below 0.8 % from 1 ns to hours, whatever the distribution. Memory: the struct itself. */
+/* net/cli/bench/hdr.h -- latencies in nanoseconds, counted in buckets of 1/128 of their power of two (HDR histogram):
+ * the relative error is below 0.8 % from 1 ns to hours, whatever the distribution. Memory: the struct itself. */
 #ifndef RINGMAIN_NET_CLI_BENCH_HDR_H
 #define RINGMAIN_NET_CLI_BENCH_HDR_H
 
