@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/cluster"))
-import nodes
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+from tests.harness import nodes
 from servers import RINGMAIN, cpu_seconds
 
 PARTITIONS = 4

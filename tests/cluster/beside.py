@@ -17,7 +17,9 @@ import sys
 import threading
 from pathlib import Path
 
-from nodes import Cluster, Plan, free_port
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.nodes import Cluster, Plan, free_port
 
 SOCKET = "RINGMAIN_CLUSTER_SOCKET"
 DEEDS = ("stop", "start", "kill", "pause", "go_on")

@@ -12,11 +12,14 @@ import random
 import shutil
 import sys
 import time
+from pathlib import Path
 
-import load
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness import load
 from coordinators import Transactions
-from network import Network
-from nodes import Cluster, Node, Plan, wait_for
+from tests.harness.network import Network
+from tests.harness.nodes import Cluster, Node, Plan, wait_for
 from scenarios import batches, compare, made
 
 TROUBLES_A_ROUND = 5

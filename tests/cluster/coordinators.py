@@ -7,7 +7,7 @@ import os
 import subprocess
 import time
 
-from nodes import TOP, Cluster, Node, wait_for
+from tests.harness.nodes import TOP, Cluster, Node, wait_for
 from scenarios import scenario
 
 TRANSACT = TOP / "build/crash/transact"

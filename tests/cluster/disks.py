@@ -6,8 +6,8 @@ import json
 import time
 from pathlib import Path
 
-from load import Load
-from nodes import Cluster, Node, wait_for
+from tests.harness.load import Load
+from tests.harness.nodes import Cluster, Node, wait_for
 from scenarios import compare, scenario
 
 

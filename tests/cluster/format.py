@@ -5,8 +5,11 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from pathlib import Path
 
-from nodes import JAVA, KAFKA, Cluster, Node, Plan
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.nodes import JAVA, KAFKA, Cluster, Node, Plan
 
 
 def format_with(node: Node, kind: str, *options: str) -> str:

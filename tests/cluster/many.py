@@ -10,7 +10,9 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from nodes import Cluster, Node, Plan, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.nodes import Cluster, Node, Plan, wait_for
 
 REST_SECONDS = 20
 

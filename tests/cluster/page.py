@@ -12,7 +12,9 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from nodes import TOP, end_with_parent, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.nodes import TOP, end_with_parent, wait_for
 
 NET = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
 HOSTS = ",".join(f"{NET}.{i}" for i in (1, 2, 3))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from nodes import TOP, Cluster, end_with_parent, wait_for
+from tests.harness.nodes import TOP, Cluster, end_with_parent, wait_for
 from scenarios import produce, scenario
 
 PROGRAM = TOP / "build/crash/reader"

@@ -9,14 +9,17 @@ import shutil
 import sys
 import time
 import traceback
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 import coordinators  # noqa: F401  (its scenarios)
 import disks  # noqa: F401
-import load
+from tests.harness import load
 import racks  # noqa: F401
 import voters  # noqa: F401
-from network import Network
-from nodes import KAFKA, Cluster, Plan
+from tests.harness.network import Network
+from tests.harness.nodes import KAFKA, Cluster, Plan
 from scenarios import SCENARIOS
 
 

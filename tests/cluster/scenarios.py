@@ -9,8 +9,8 @@ import subprocess
 import time
 from collections.abc import Callable
 
-from load import Load, read
-from nodes import Cluster, Node, Plan, wait_for
+from tests.harness.load import Load, read
+from tests.harness.nodes import Cluster, Node, Plan, wait_for
 
 SCENARIOS: dict[str, Callable[[Cluster], list[str]]] = {}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import socket
 
-from nodes import Cluster, Node, wait_for
+from tests.harness.nodes import Cluster, Node, wait_for
 from scenarios import made, scenario
 
 

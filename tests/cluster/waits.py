@@ -19,8 +19,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from network import Network
-from nodes import JAVA, TOP, Cluster, Node, Plan, end_with_parent, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.network import Network
+from tests.harness.nodes import JAVA, TOP, Cluster, Node, Plan, end_with_parent, wait_for
 
 PROGRAM = TOP / "build/crash/waits"
 PRODUCER = [*JAVA, str(TOP / "tests/cluster/Waits.java")] if os.environ.get("WAITS_CLIENT") == "java" else [str(PROGRAM)]

@@ -8,9 +8,9 @@ import sys
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "tests/cluster"))
+sys.path.insert(0, str(TOP))
 
-from nodes import KAFKA, Cluster, Plan, end_with_parent  # noqa: E402
+from tests.harness.nodes import KAFKA, Cluster, Plan, end_with_parent
 
 SETTINGS = {
     "auto.create.topics.enable": "false",

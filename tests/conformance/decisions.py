@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import Any
 
 TOP = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "tests/cluster"))
+sys.path.insert(0, str(TOP))
 
-from nodes import Cluster, Plan, wait_for  # noqa: E402
+from tests.harness.nodes import Cluster, Plan, wait_for
 
 PROGRAM = TOP / "build/conformance/conformance"
 STORIES, EVENTS = 60, 40  # each story has brokers and a topic of its own; their ids fit a byte

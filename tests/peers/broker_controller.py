@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import time
 
-import wire
-from nodes import Node
+from tests.harness import wire
+from tests.harness.nodes import Node
 from quorum import change, holds, in_step, leader_among, leads, led_by, register, tell
 from stage import Stage, beside, same, test, until, within
 from tap import Exchange, Gate
 from topic import Topic, call
-from wire import Code, Fields
+from tests.harness.wire import Code, Fields
 
 
 def image(broker: Node) -> list[Fields]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import time
 
 from logs import TRANSACTIONAL, batch, log_of
-from nodes import Node
+from tests.harness.nodes import Node
 from stage import Stage, same, test, until
 from tap import Gate, lose
 from topic import SHORT_SESSIONS, Topic, call
-from wire import Code, Fields
+from tests.harness.wire import Code, Fields
 
 ONE_PARTITION = {"transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1"}
 COMPACT = ("cleanup.policy=compact",)

@@ -8,7 +8,7 @@ from logs import log_of
 from stage import Stage, beside, same, test, until, within
 from tap import Gate
 from topic import EARLIEST, SHORT_SESSIONS, UNCLEAN, Topic, call
-from wire import Code
+from tests.harness.wire import Code
 
 
 @test

@@ -9,7 +9,7 @@ from logs import batch, log_of
 from stage import Stage, same, test, until, within
 from tap import Gate
 from topic import Topic, call
-from wire import Code
+from tests.harness.wire import Code
 
 
 @test

@@ -6,14 +6,14 @@ import io
 import shutil
 import time
 
-import wire
+from tests.harness import wire
 from logs import log_of
-from nodes import Node
+from tests.harness.nodes import Node
 from quorum import leader_among, led_by, tell
 from stage import Stage, beside, directory_of, same, test, until, within
 from tap import Gate, lose
 from topic import SHORT_SESSIONS, Topic, call
-from wire import Code, Fields
+from tests.harness.wire import Code, Fields
 
 
 def registration(stage: Stage, broker: Node) -> Fields:

@@ -7,9 +7,9 @@ import struct
 import time
 from dataclasses import dataclass
 
-from nodes import Node
+from tests.harness.nodes import Node
 from scenarios import batches
-from wire import Codec, Fields, read_varint, varint
+from tests.harness.wire import Codec, Fields, read_varint, varint
 
 METADATA = "__cluster_metadata"
 LEADER_CHANGE, KRAFT_VERSION, VOTERS = 2, 5, 6  # types of control records

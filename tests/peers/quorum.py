@@ -7,12 +7,12 @@ import json
 import time
 from typing import Any
 
-import wire
+from tests.harness import wire
 from logs import METADATA, log_of, snapshots
-from nodes import Node
+from tests.harness.nodes import Node
 from stage import Stage, directory_of, same, until
 from tap import Exchange
-from wire import Fields
+from tests.harness.wire import Fields
 
 QUIET = {"metadata.max.idle.interval.ms": "0"}
 PATIENT = {"controller.quorum.fetch.timeout.ms": "60000"}

@@ -8,10 +8,10 @@ import subprocess
 import time
 
 from logs import KRAFT_VERSION, LEADER_CHANGE, METADATA, VOTERS, log_of, snapshots
-from nodes import Node
+from tests.harness.nodes import Node
 from quorum import QUIET, SNAPSHOTS, change, epoch, fetch, in_step, leads, led_by, make_snapshot, members, play, vote
 from stage import Stage, id_text, same, test, until
-from wire import Fields
+from tests.harness.wire import Fields
 
 
 def refuses_to_start(node: Node) -> None:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import time
 
-import wire
+from tests.harness import wire
 from logs import LEADER_CHANGE, METADATA, log_of, snapshots
-from nodes import Node
+from tests.harness.nodes import Node
 from quorum import PATIENT, QUIET, SNAPSHOTS, about_log, ask, change, epoch, holds, in_step, leader_among, leads, led_by
 from quorum import make_snapshot, members, play, state, tell, vote
 from stage import Stage, beside, directory_of, same, test, until, within
 from tap import Exchange, Gate
-from wire import Code
+from tests.harness.wire import Code
 
 
 @test

@@ -6,14 +6,14 @@ import socket
 import subprocess
 import time
 
-import wire
+from tests.harness import wire
 from logs import METADATA, log_of
-from nodes import JAVA
+from tests.harness.nodes import JAVA
 from quorum import PATIENT, QUIET, SNAPSHOTS, about_log, change, describe, epoch, fetch, in_step, leads, led_by, play
 from quorum_follower import load_snapshot_twice
 from stage import Stage, beside, same, test, until, within
 from tap import Gate
-from wire import Code
+from tests.harness.wire import Code
 
 
 @test

@@ -6,10 +6,10 @@ import threading
 import time
 
 from logs import voter_sets
-from nodes import Node
+from tests.harness.nodes import Node
 from quorum import ask, change, in_step, leader_among, leads, led_by, members, play, state, tell, voter
 from stage import Stage, beside, directory_of, id_text, same, test, until
-from wire import Code, Fields
+from tests.harness.wire import Code, Fields
 
 OTHER_DISK = {"VoterDirectoryId": b"o" * 16}
 

@@ -15,10 +15,10 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "cluster"))
+sys.path += [str(HERE.parents[1]), str(HERE.parent / "cluster")]
 
-from nodes import KAFKA  # noqa: E402
-from stage import TESTS, Stage  # noqa: E402
+from tests.harness.nodes import KAFKA
+from stage import TESTS, Stage
 
 ENDED_BY_US = (None, 0, -signal.SIGKILL, 128 + signal.SIGTERM)
 

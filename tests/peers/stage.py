@@ -10,7 +10,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TypeVar
 
-from nodes import Cluster, Node, Plan, process_of
+from tests.harness.nodes import Cluster, Node, Plan, process_of
 from tap import Tap, Traffic, hang_up, lose
 
 T = TypeVar("T")

@@ -10,8 +10,8 @@ import threading
 import time
 from collections.abc import Callable
 
-import wire
-from wire import Fields
+from tests.harness import wire
+from tests.harness.wire import Fields
 
 
 class Exchange:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-import wire
+from tests.harness import wire
 from logs import batch, log_of
-from nodes import Node
+from tests.harness.nodes import Node
 from stage import Stage, same, until
-from wire import Fields
+from tests.harness.wire import Fields
 
 SHORT_SESSIONS = {"broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms": "500"}
 PREFERRED, UNCLEAN = 0, 1

@@ -12,7 +12,7 @@ import struct
 import zipfile
 from typing import Any
 
-from nodes import KAFKA
+from tests.harness.nodes import KAFKA
 
 Fields = dict[str, Any]
 NUMBERS = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q", "float64": "d"}

@@ -6,7 +6,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from nodes import TOP, Cluster, end_with_parent, wait_for
+from tests.harness.nodes import TOP, Cluster, end_with_parent, wait_for
 
 PRODUCER = TOP / "build/crash/producer"
 

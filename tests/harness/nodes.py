@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from network import Network, enter
+from tests.harness.network import Network, enter
 
 TOP = Path(__file__).resolve().parents[2]
 KAFKA = TOP / "build/kafka/libs"
