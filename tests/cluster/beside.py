@@ -3,7 +3,7 @@
   beside.py build/ringmain -- sh -c 'build/ringmain topic list --bootstrap $BROKERS'
   unshare -rn sh -c 'ip link set lo up; tests/cluster/beside.py build/ringmain --ports 9092,9093,9094 -- ./their-tests'
 
-BROKERS is where the command finds the nodes. While it runs, `beside.py do stop 2` (or start, kill, pause, go_on) in its environment
+BROKERS is where the command finds the nodes. While it runs, `beside.py do stop 2` (or start, kill, pause, resume) in its environment
 does that to node 2. Tests that want certain ports get a network of their own, as in the second line."""
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tests.harness.nodes import Cluster, Plan, free_port
 
 SOCKET = "RINGMAIN_CLUSTER_SOCKET"
-DEEDS = ("stop", "start", "kill", "pause", "go_on")
+DEEDS = ("stop", "start", "kill", "pause", "resume")
 REPLICATED = {"default.replication.factor": 3, "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3}
 
 

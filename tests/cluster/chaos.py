@@ -17,10 +17,10 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness import load
-from coordinators import Transactions
 from tests.harness.network import Network
 from tests.harness.nodes import Cluster, Node, Plan, wait_for
-from scenarios import batches, compare, made
+from tests.harness.topics import batches, compare, try_create
+from tests.harness.transactions import Transactions
 
 TROUBLES_A_ROUND = 5
 TRANSACTED = 2000
@@ -35,7 +35,7 @@ def kill(cluster: Cluster, node: Node, chance: random.Random) -> None:
 def pause(cluster: Cluster, node: Node, chance: random.Random) -> None:
     node.pause()
     time.sleep(chance.uniform(0.5, 12))
-    node.go_on()
+    node.resume()
 
 
 def cut_off(cluster: Cluster, node: Node, chance: random.Random) -> None:
@@ -74,10 +74,10 @@ def one_round(cluster: Cluster, number: int, chance: random.Random) -> list[str]
     for count in range(TROUBLES_A_ROUND):
         trouble, node = chance.choice(TROUBLES), chance.choice(cluster.nodes)
         print(f"  {trouble.__name__} node {node.id} ({node.plan.kind}{node.plan.roles})", flush=True)
-        cluster.unasked = [node]
+        cluster.excluded = [node]
         trouble(cluster, node, chance)
-        cluster.unasked = []
-        if not wait_for(lambda name=f"{topic}-made-{count}": made(cluster, name), 60, 0.5):  # type: ignore[misc]
+        cluster.excluded = []
+        if not wait_for(lambda name=f"{topic}-made-{count}": try_create(cluster, name), 60, 0.5):  # type: ignore[misc]
             problems.append(f"no topic can be made a minute after {trouble.__name__} of node {node.id}")
         for partition in range(3):
             cluster.wait_for_isr(topic, 3, partition, 90)
@@ -95,16 +95,13 @@ def main() -> int:
     network = Network.open() if arguments.network else None
     if arguments.network and network is None:
         parser.error("--network needs root and iproute2")
-    if not load.build():
-        print("SKIP chaos: no librdkafka on this machine")
-        return 0
     chance = random.Random(arguments.seed)
     problems: list[str] = []
     rounds, end = 0, time.monotonic() + arguments.seconds
     with Cluster(arguments.binary, Plan.read(arguments.nodes), network=network) as cluster:
         cluster.settings["metadata.log.max.snapshot.interval.ms"] = "0"  # logs are compared from their beginning
         if network is None:
-            cluster.build_doors()
+            cluster.add_proxies()
         cluster.start()
         while time.monotonic() < end and not problems:
             rounds += 1

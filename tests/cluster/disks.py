@@ -8,7 +8,8 @@ from pathlib import Path
 
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster, Node, wait_for
-from scenarios import compare, scenario
+from tests.harness.scenario import Need, Skip, Tier, scenario
+from tests.harness.topics import compare
 
 
 def add_disk(node: Node) -> Path:
@@ -35,8 +36,8 @@ def place(cluster: Cluster, node: Node, topic: str) -> tuple[str, str]:
     return home, copy
 
 
-@scenario
-def s52_partition_moved_between_disks_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA])
+def replica_moves_between_log_dirs_under_load(cluster: Cluster) -> list[str]:
     node, other = cluster.brokers[:2]
     more = add_disk(node)
     cluster.assign("disks", [node.id, other.id])
@@ -68,12 +69,12 @@ def s52_partition_moved_between_disks_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + problems + compare(cluster, "disks")
 
 
-@scenario
-def s53_last_replica_in_sync_has_lost_its_folder(cluster: Cluster) -> list[str]:
+@scenario(Tier.CI)
+def last_in_sync_replica_has_lost_its_directory(cluster: Cluster) -> list[str]:
     """It does not lead with an empty log, after a second start neither; with the folder everything is back."""
     node, other = cluster.brokers[:2]
     if node.plan.kind != "R":
-        return []
+        raise Skip("the first broker is not a Ringmain node")
     cluster.assign("folder", [node.id, other.id], "--config", "min.insync.replicas=1")
     other.stop()
     cluster.run("produce", "folder", text="kept\n")
@@ -95,12 +96,12 @@ def s53_last_replica_in_sync_has_lost_its_folder(cluster: Cluster) -> list[str]:
     return problems + ([] if read == "kept\n" else [f"its record is {read!r}"]) + compare(cluster, "folder")
 
 
-@scenario
-def s55_damaged_replica_is_mended_by_a_restart(cluster: Cluster) -> list[str]:
+@scenario(Tier.CI)
+def corrupt_replica_is_repaired_by_a_restart(cluster: Cluster) -> list[str]:
     """A reader meets the damage, in a segment that no start looks at."""
     node, other = cluster.brokers[:2]
     if node.plan.kind != "R":
-        return []
+        raise Skip("the first broker is not a Ringmain node")
     cluster.assign("rot", [node.id, other.id], "--config", "segment.bytes=1048576", "--config", "min.insync.replicas=1")
     cluster.run("produce", "rot", text=("x" * 1000 + "\n") * 20000)
     home = next(node.folder.glob("*/rot-0"))

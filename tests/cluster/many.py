@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
@@ -19,7 +20,7 @@ REST_SECONDS = 20
 
 def wait_for_all(cluster: Cluster, is_so: Callable[[dict[str, Any]], bool]) -> None:
     def look() -> bool:
-        answer = cluster.ask("topic", "describe", "many")
+        answer = cluster.query("topic", "describe", "many")
         return bool(answer) and all(map(is_so, answer[0]["partitions"]))
 
     if not wait_for(look, 120):
@@ -28,7 +29,7 @@ def wait_for_all(cluster: Cluster, is_so: Callable[[dict[str, Any]], bool]) -> N
 
 def kill_and_start(cluster: Cluster, node: Node) -> None:
     role = "the active controller" if node is cluster.active_controller() else "a node"
-    led = [i for i, part in enumerate(cluster.ask("topic", "describe", "many")[0]["partitions"]) if part["leader"] == node.id]
+    led = [i for i, part in enumerate(cluster.query("topic", "describe", "many")[0]["partitions"]) if part["leader"] == node.id]
     began = time.monotonic()
     node.kill()
     wait_for_all(cluster, lambda part: part["leader"] not in (-1, node.id))

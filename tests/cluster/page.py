@@ -1,50 +1,33 @@
-"""The steps of docs/clusters.md as they are written there, on addresses of this machine instead of names. usage: page.py BINARY"""
+"""The steps of docs/clusters.md as they are written there, with loopback addresses in place of host names."""
 
 from __future__ import annotations
 
 import json
-import random
 import re
-import shutil
 import subprocess
-import sys
-import tempfile
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
-
-from tests.harness.nodes import TOP, end_with_parent, wait_for
-
-NET = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
-HOSTS = ",".join(f"{NET}.{i}" for i in (1, 2, 3))
+from tests.harness.nodes import TOP, Cluster, wait_for
+from tests.harness.scenario import Tier, scenario
 
 
 class Page:
-    def __init__(self, binary: str) -> None:
-        self.binary = str(Path(binary).resolve())
-        self.folder = Path(tempfile.mkdtemp(prefix="ringmain-page-"))
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
-        self.passed = self.failed = 0
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.binary, self.folder, self.net = cluster, cluster.binary, cluster.folder, cluster.net
+        self.hosts = ",".join(node.host for node in cluster.nodes[:3])
+        self.problems: list[str] = []
+        cluster.settings = {"ringmain.shards": "1"}
 
-    def start(self, number: int, *words: str) -> None:
-        """On the machine with this number; what tells nodes of one machine apart is added."""
-        extra = [f"log.dirs={self.folder}/{number}", f"ringmain.metrics.host={NET}.{number}", "ringmain.shards=1", "ringmain.pin.threads=false"]
-        if "--join" in words:
-            extra.append(f"listeners=PLAINTEXT://{NET}.{number}:9092")
-        else:
-            extra.append(f"node.id={number}")
-        command = [self.binary, "start", *words] + [w for e in extra for w in ("--override", e)]
-        with (self.folder / f"{number}.log").open("ab") as log:
-            self.processes[number] = subprocess.Popen(command, stdout=log, stderr=log, preexec_fn=end_with_parent)
+    def start(self, number: int, *options: str) -> None:
+        self.cluster.node(number).use_options(*options)
+        self.cluster.node(number).launch()
 
     def stop(self, number: int) -> None:
-        self.processes[number].terminate()
-        self.processes.pop(number).wait(60)
+        self.check(f"node {number} stops", self.cluster.node(number).stop())
 
     def run(self, *words: str, text: str | None = None) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [self.binary, *words, "--bootstrap", f"{NET}.1:9092"], input=text, capture_output=True, text=True, timeout=120
+            [self.binary, *words, "--bootstrap", f"{self.net}.1:9092"], input=text, capture_output=True, text=True, timeout=120
         )
 
     def state(self) -> Any:
@@ -58,10 +41,8 @@ class Page:
         return len(up) == count and not state["under_replicated"] and not state["offline"]
 
     def check(self, what: str, good: bool, detail: object = "") -> None:
-        self.passed += good
-        self.failed += not good
         if not good:
-            print(f"FAILED page: {what} {detail}", flush=True)
+            self.problems.append(f"not true: {what} {detail}")
 
     def replicas_of(self, broker: int) -> int:
         return next((b["replicas"] for b in self.state()["brokers"] if b["id"] == broker), -1)
@@ -76,19 +57,10 @@ class Page:
         done = self.run("cluster", *command.split())
         self.check(f"{command} is refused", done.returncode != 0 and why in done.stderr, done)
 
-    def end(self) -> None:
-        for process in self.processes.values():
-            process.terminate()
-        for process in self.processes.values():
-            try:
-                process.wait(30)
-            except subprocess.TimeoutExpired:
-                process.kill()
-
 
 def three_machines(page: Page) -> None:
     for number in (1, 2, 3):
-        page.start(number, "--cluster", HOSTS)
+        page.start(number, "--cluster", page.hosts)
     page.check("three machines come together", wait_for(lambda: page.is_whole(3), 60, 0.3), page.state())
     page.run("topic", "create", "orders", "--partitions", "8")
     page.run("topic", "create", "notes", "--partitions", "8", "--replication-factor", "2")
@@ -99,7 +71,7 @@ def three_machines(page: Page) -> None:
 
 def add_and_take_away(page: Page) -> None:
     page.check("a broker that is not there is not added", "--join" in page.run("cluster", "add", "4").stderr)
-    page.start(4, "--join", f"{NET}.1:9092")
+    page.start(4, "--join", f"{page.net}.1:9092")
     page.check("a broker joins", wait_for(lambda: page.is_whole(4), 60, 0.3), page.state())
     shown = page.run("cluster", "add", "4")
     page.check("a plan is shown", "--execute" in shown.stdout and page.replicas_of(4) == 0, shown)
@@ -114,12 +86,12 @@ def add_and_take_away(page: Page) -> None:
 
 def replace_and_upgrade(page: Page) -> None:
     page.stop(2)
-    shutil.rmtree(page.folder / "2")
-    page.start(2, "--cluster", HOSTS)
+    page.cluster.node(2).lose_disk()
+    page.start(2, "--cluster", page.hosts)
     page.check("an empty disk is filled", wait_for(lambda: page.is_whole(3), 60, 0.3), page.state())
     for number in (3, 2, 1):
         page.stop(number)
-        page.start(number, "--cluster", HOSTS)
+        page.start(number, "--cluster", page.hosts)
         page.check(f"node {number} is upgraded", wait_for(lambda: page.is_whole(3), 60, 0.3), page.state())
     done = page.run("consume", "orders", "--exit")
     page.check("all records are there", len(done.stdout.split()) == 5000, done.stderr)
@@ -130,48 +102,39 @@ def make_voters_dynamic(page: Page) -> None:
     page.check("voters become dynamic", wait_for(lambda: page.run("cluster", "upgrade-voters").returncode == 0, 20, 1))
     old = page.voters().get(2)
     page.stop(2)
-    shutil.rmtree(page.folder / "2")
+    page.cluster.node(2).lose_disk()
     wait_for(lambda: sorted(page.voters()) == [1, 3], 20, 0.3)
     page.refuses("remove-voter 3", "no majority")
-    top = page.run("top", "--metrics", f"{NET}.1:9404", "--count", "1", "--interval", "100").stdout
+    top = page.run("top", "--metrics", f"{page.net}.1:9404", "--count", "1", "--interval", "100").stdout
     page.check("top shows what is missing", "brokers 2, fenced 1" in top and bool(re.search("under-replicated [1-9]", top)), top)
-    page.start(2, "--cluster", HOSTS)
+    page.start(2, "--cluster", page.hosts)
     page.check("an empty disk is a new voter", wait_for(lambda: page.voters().get(2, old) != old and page.is_whole(3), 60, 0.3))
 
 
 def add_and_remove_a_controller(page: Page) -> None:
-    page.refuses(f"add-voter 5 {NET}.5:9093", "start it first")
-    page.refuses(f"add-voter 2 {NET}.2:9093", "already")
+    page.refuses(f"add-voter 5 {page.net}.5:9093", "start it first")
+    page.refuses(f"add-voter 2 {page.net}.2:9093", "already")
     page.refuses("add-voter 5 nowhere", "HOST:PORT")
     page.refuses("remove-voter 5", "no voter")
     path = page.folder / "controller.properties"
     written = (TOP / "docs/clusters.md").read_text().split("```properties\n")[1].split("```")[0]
-    path.write_text(written.replace("kafka", f"{NET}.").replace("/srv/ringmain-data", f"{page.folder}/5"))
+    path.write_text(written.replace("kafka", f"{page.net}.").replace("/srv/ringmain-data", str(page.cluster.node(5).data)))
     words = ["format", "-t", page.state()["cluster_id"], "-c", str(path), "--no-initial-controllers"]
     subprocess.run([page.binary, *words], check=True, stdout=subprocess.DEVNULL)
     page.start(5, str(path))
-    wait_for(lambda: page.run("cluster", "add-voter", "5", f"{NET}.5:9093").returncode == 0, 20, 1)
+    wait_for(lambda: page.run("cluster", "add-voter", "5", f"{page.net}.5:9093").returncode == 0, 20, 1)
     page.check("a controller is added", sorted(page.voters()) == [1, 2, 3, 5], page.voters())
     page.stop(5)
     done = page.run("cluster", "remove-voter", "5")
     page.check("it is removed", done.returncode == 0 and sorted(page.state()["quorum"]["voters"]) == [1, 2, 3], done)
 
 
-def main() -> int:
-    page = Page(sys.argv[1])
-    try:
-        three_machines(page)
-        add_and_take_away(page)
-        replace_and_upgrade(page)
-        make_voters_dynamic(page)
-        add_and_remove_a_controller(page)
-    finally:
-        page.end()
-    if page.failed == 0:
-        shutil.rmtree(page.folder)
-    print(f"page: {page.passed} passed, {page.failed} failed")
-    return 1 if page.failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rb,Rc", start=False)
+def steps_of_the_cluster_manual(cluster: Cluster) -> list[str]:
+    page = Page(cluster)
+    three_machines(page)
+    add_and_take_away(page)
+    replace_and_upgrade(page)
+    make_voters_dynamic(page)
+    add_and_remove_a_controller(page)
+    return page.problems

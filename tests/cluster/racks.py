@@ -5,17 +5,18 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from tests.harness.nodes import TOP, Cluster, end_with_parent, wait_for
-from scenarios import produce, scenario
+from tests.harness.nodes import Cluster, end_with_parent, wait_for
+from tests.harness.programs import compiled
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.topics import produce
 
-PROGRAM = TOP / "build/crash/reader"
 SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
 
 class Reader:
     def __init__(self, cluster: Cluster, topic: str, rack: str) -> None:
         self.path = Path(cluster.folder / f"{topic}-{rack}")
-        words = [str(PROGRAM), cluster.bootstrap, topic, rack]
+        words = [compiled("tests/cluster/reader.c", "-lrdkafka"), cluster.bootstrap, topic, rack]
         with self.path.open("w") as out:
             self.process = subprocess.Popen(words, stdout=out, text=True, preexec_fn=end_with_parent)
         cluster.loads.append(self.process)
@@ -34,12 +35,10 @@ class Reader:
         return wait_for(lambda: len(self.values()) >= count and self.brokers()[-1:] == [broker], 30, 0.1)
 
 
-@scenario
-def s33_consumer_reads_in_its_rack(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+def consumer_fetches_from_its_rack(cluster: Cluster) -> list[str]:
     """It is told to read from the follower there, and gets everything, also what came while that one was gone: librdkafka waits for
     it, with Apache's brokers, too."""
-    command = ["gcc", "-O2", "-o", str(PROGRAM), str(TOP / "tests/cluster/reader.c"), "-lrdkafka"]
-    subprocess.run(command, check=True, capture_output=True)
     cluster.settings["replica.selector.class"] = SELECTOR
     for node in cluster.brokers:
         node.settings["broker.rack"] = f"rack-{node.id}"

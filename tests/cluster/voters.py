@@ -6,7 +6,8 @@ import re
 import socket
 
 from tests.harness.nodes import Cluster, Node, wait_for
-from scenarios import made, scenario
+from tests.harness.scenario import Need, Skip, Tier, scenario
+from tests.harness.topics import try_create
 
 
 def voters(cluster: Cluster) -> dict[int, str]:
@@ -23,11 +24,11 @@ def tells_level(node: Node) -> bool:
         return b"kraft.version" in s.recv(65536)
 
 
-@scenario
-def s61_voters_move_into_the_log(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.KAFKA])
+def static_voters_become_dynamic(cluster: Cluster) -> list[str]:
     """kraft.version 1; then one of them leaves the quorum, and the others go on without it."""
     if sum(n.is_controller for n in cluster.nodes) < 3:
-        return []
+        raise Skip("it needs three controllers")
     last = ""
 
     def upgraded() -> bool:
@@ -58,6 +59,6 @@ def s61_voters_move_into_the_log(cluster: Cluster) -> list[str]:
         node.start()
     if set(voters(cluster)) != set(before) - {leaving.id}:
         problems.append(f"after a restart of each node: {voters(cluster)}")
-    if not wait_for(lambda: made(cluster, "after-voters"), 30, 0.2):
+    if not wait_for(lambda: try_create(cluster, "after-voters"), 30, 0.2):
         problems.append("no topic can be made any more")
     return problems

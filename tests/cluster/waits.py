@@ -23,14 +23,14 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.network import Network
 from tests.harness.nodes import JAVA, TOP, Cluster, Node, Plan, end_with_parent, wait_for
+from tests.harness.programs import compiled
 
-PROGRAM = TOP / "build/crash/waits"
-PRODUCER = [*JAVA, str(TOP / "tests/cluster/Waits.java")] if os.environ.get("WAITS_CLIENT") == "java" else [str(PROGRAM)]
+USES_JAVA = os.environ.get("WAITS_CLIENT") == "java"
 TROUBLES: dict[str, tuple[Callable[[Node], object], Callable[[Node], None]]] = {
     "stop": (Node.stop, Node.start),
     "kill": (Node.kill, Node.start),
     "isolate": (lambda node: node.cluster.isolate(node), lambda node: node.cluster.heal(node)),
-    "pause": (Node.pause, Node.go_on),
+    "pause": (Node.pause, Node.resume),
     "unplug": (lambda node: node.cluster.unplug(node), lambda node: node.cluster.heal(node)),
 }
 
@@ -48,22 +48,23 @@ def measure(cluster: Cluster, how: str, number: int) -> int:
     leader = brokers[0]
     cluster.assign(topic, [node.id for node in brokers[:3]], "--config", "min.insync.replicas=2")
     cluster.create(f"idle-{how}-{number}", partitions=6)  # so every follower has a fetch that waits at every other node
-    default_ms = "30000" if "java" in PRODUCER else "60000"
+    default_ms = "30000" if USES_JAVA else "60000"
     patience_ms = os.environ.get("WAITS_TIMEOUT_MS", "700") if how in ("pause", "unplug") else default_ms
     path = cluster.folder / topic
-    process = subprocess.Popen([*PRODUCER, cluster.bootstrap, topic, str(path), patience_ms], preexec_fn=end_with_parent, text=True)
+    producer = [*JAVA, str(TOP / "tests/cluster/Waits.java")] if USES_JAVA else [compiled("tests/cluster/waits.c", "-lrdkafka")]
+    process = subprocess.Popen([*producer, cluster.bootstrap, topic, str(path), patience_ms], preexec_fn=end_with_parent, text=True)
     cluster.loads.append(process)
     wait_for(path.exists, 30)
     time.sleep(random.uniform(4, 5))  # clients look at their time-outs once a second
     trouble, relief = TROUBLES[how]
     began_ms = time.time() * 1000
     trouble(leader)
-    cluster.unasked = [leader]
+    cluster.excluded = [leader]
     cluster.wait_for_leader(topic, other_than=leader)
     led_ms = time.time() * 1000 - began_ms
     time.sleep(5)
     relief(leader)
-    cluster.unasked = []
+    cluster.excluded = []
     cluster.wait_for_isr(topic, 3, seconds=90)
     time.sleep(1)
     process.terminate()
@@ -82,7 +83,7 @@ def pause_controller(cluster: Cluster, topic: str) -> tuple[float, float]:
     cluster.assign(topic, [old.id, *(n.id for n in others if n.is_broker)][:3])
     cluster.wait_for_isr(topic, 3)
     time.sleep(2)
-    cluster.unasked = [old]
+    cluster.excluded = [old]
     began = time.monotonic()
     old.pause()
     if not wait_for(lambda: any(n.known_controller() not in (-1, old.id) for n in others if n.is_controller), 30, 0.01):
@@ -93,8 +94,8 @@ def pause_controller(cluster: Cluster, topic: str) -> tuple[float, float]:
     led = (time.monotonic() - began) * 1000
     print(f"  pause of controller {old.id}: replaced after {replaced:.0f} ms, its partition led after {led:.0f} ms", flush=True)
     time.sleep(5)
-    old.go_on()
-    cluster.unasked = []
+    old.resume()
+    cluster.excluded = []
     cluster.wait_for_isr(topic, 3, seconds=90)
     return replaced, led
 
@@ -107,11 +108,6 @@ def replace_controllers(cluster: Cluster, times: int) -> None:
 
 
 def main() -> int:
-    PROGRAM.parent.mkdir(parents=True, exist_ok=True)
-    source = TOP / "tests/cluster/waits.c"
-    if subprocess.run(["gcc", "-O2", "-o", str(PROGRAM), str(source), "-lrdkafka"], capture_output=True).returncode != 0:
-        print("SKIP waits: no librdkafka on this machine")
-        return 0
     nodes = sys.argv[2] if len(sys.argv) > 2 else "Rbc,Rbc,Rbc"
     times = int(sys.argv[3]) if len(sys.argv) > 3 else 5
     with Cluster(sys.argv[1], Plan.read(nodes), network=Network.open()) as cluster:

@@ -1,1 +1,14 @@
-"""Code that the Python tests share."""
+"""Code that the Python tests share.
+
+  nodes         Ringmain and Apache Kafka nodes as processes, and clusters of them
+  network       a network namespace for each node, with links that can be cut
+  frames        request frames and record batches as bytes
+  wire          any Kafka message as a dictionary, encoded with the schemas in Apache Kafka's jar
+  topics, load  producing, consuming and comparing replicas; an idempotent load that verifies its records
+  programs      test clients and released versions of Ringmain, built on demand
+  requirements  what a test needs from the machine
+  results       the counts of passed, failed and skipped checks
+  runner        selects tests by name and tier, and runs each in its own process
+  scenario      the decorator that declares a scenario in tests/cluster
+
+A script that is run directly puts the root of the repository on sys.path before it imports `tests.harness`."""

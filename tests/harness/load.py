@@ -1,4 +1,4 @@
-"""An idempotent load that knows what was acknowledged, and what must be true of the topic afterwards."""
+"""An idempotent acks=all producer that records what was acknowledged and verifies the topic afterwards. Needs Need.LIBRDKAFKA."""
 
 from __future__ import annotations
 
@@ -6,15 +6,8 @@ import signal
 import subprocess
 from pathlib import Path
 
-from tests.harness.nodes import TOP, Cluster, end_with_parent, wait_for
-
-PRODUCER = TOP / "build/crash/producer"
-
-
-def build() -> bool:
-    PRODUCER.parent.mkdir(parents=True, exist_ok=True)
-    command = ["gcc", "-O2", "-o", str(PRODUCER), str(TOP / "tests/crash/producer.c"), "-lrdkafka"]
-    return subprocess.run(command, capture_output=True).returncode == 0
+from tests.harness.nodes import Cluster, end_with_parent, wait_for
+from tests.harness.programs import compiled
 
 
 class Load:
@@ -23,8 +16,9 @@ class Load:
     def __init__(self, cluster: Cluster, topic: str, partitions: int = 1) -> None:
         self.cluster, self.topic, self.partitions = cluster, topic, partitions
         self.acked = cluster.folder / f"{topic}.acked"
+        self.acked.touch()
         self.process = subprocess.Popen(
-            [str(PRODUCER), cluster.bootstrap, topic, str(partitions), str(self.acked)],
+            [compiled("tests/crash/producer.c", "-lrdkafka"), cluster.bootstrap, topic, str(partitions), str(self.acked)],
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,
             text=True,
@@ -32,12 +26,12 @@ class Load:
         )
         cluster.loads.append(self.process)
 
-    def goes_on(self, seconds: float) -> bool:
+    def makes_progress(self, seconds: float) -> bool:
         before = self.acked.stat().st_size
         return wait_for(lambda: self.acked.stat().st_size > before, seconds)
 
     def stop(self) -> list[str]:
-        """Waits for the last answers; what is wrong with the topic: nothing."""
+        """Waits for the last responses, reads the topic and returns the problems found."""
         self.process.send_signal(signal.SIGTERM)
         problems = []
         try:

@@ -1,7 +1,7 @@
-"""Nodes of a cluster as real processes on this machine, Ringmain's and Apache Kafka's in any mixture.
+"""Nodes of a cluster as real processes on this machine: Ringmain, Apache Kafka, or any mixture.
 
-Each cluster has loopback addresses of its own (127.x.y.1, .2, ...), so several may run side by side; or it is given a network
-(network.py). What a node is asked goes over the command line, which speaks to both kinds."""
+Each cluster has its own loopback addresses (127.x.y.1, .2, ...), so that several can run in parallel, or it is given a Network.
+Tests query the cluster through Ringmain's command line, which works with both kinds of node."""
 
 from __future__ import annotations
 
@@ -22,15 +22,17 @@ from pathlib import Path
 from typing import Any
 
 from tests.harness.network import Network, enter
+from tests.harness.results import Skip
 
 TOP = Path(__file__).resolve().parents[2]
 KAFKA = TOP / "build/kafka/libs"
 JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{KAFKA}/*"]
 START_SECONDS = 180
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
 
 
 def end_with_parent() -> None:
-    """Of a child that has just begun: it ends when the test does, however that ends."""
+    """Called in a new child process: the kernel kills it when the thread that started it ends."""
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
 
 
@@ -59,7 +61,7 @@ class Plan:
 
     @staticmethod
     def read(text: str) -> list[Plan]:
-        plans = [Plan(word[0], word[1:] or "bc") for word in text.split(",")]
+        plans = [Plan(word[0], word[1:] or "bc") for word in text.split(",") if word]
         for plan in plans:
             if plan.kind not in "RA" or plan.roles not in ("b", "c", "bc"):
                 raise SystemExit(f"nodes are written as Rbc,Ab,Ac: {text}")
@@ -67,7 +69,7 @@ class Plan:
 
 
 def process_of(near: int, far: int, among: Iterable[int]) -> int:
-    """Whose socket has this port and is connected to that one; 0: nobody's any more."""
+    """The process whose socket has local port `near` and remote port `far`, or 0."""
     for table in ("/proc/net/tcp", "/proc/net/tcp6"):
         for line in Path(table).read_text().splitlines()[1:]:
             words = line.split()
@@ -82,14 +84,14 @@ def process_of(near: int, far: int, among: Iterable[int]) -> int:
     return 0
 
 
-class Door:
-    """The way to a controller's port, which can be shut for single nodes while the others go through."""
+class Proxy:
+    """A TCP proxy in front of a controller that can block the traffic of single nodes."""
 
     def __init__(self, cluster: Cluster, host: str, port: int) -> None:
         self.cluster, self.target = cluster, (host, port)
         self.server = socket.create_server((host, 0))
         self.port: int = self.server.getsockname()[1]
-        self.shut_for: set[int] = set()
+        self.blocked: set[int] = set()
         self.sockets: list[tuple[int, socket.socket]] = []
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -117,7 +119,7 @@ class Door:
     def _carry(self, who: int, one: socket.socket, other: socket.socket) -> None:
         try:
             while data := one.recv(65536):
-                while who in self.shut_for:  # as a network that swallows all: no answer, no refusal
+                while who in self.blocked:  # like dropped packets: neither a response nor a reset
                     time.sleep(0.05)
                 other.sendall(data)
         except OSError:
@@ -128,16 +130,16 @@ class Door:
             except OSError:
                 pass
 
-    def open_for(self, who: int) -> None:
-        """What was under way is gone."""
+    def unblock(self, who: int) -> None:
+        """Closes the node's connections, so that the data held back is lost."""
         for whose, s in self.sockets:
             if whose == who:
                 s.close()
-        self.shut_for.discard(who)
+        self.blocked.discard(who)
 
     def close(self) -> None:
         self.server.close()
-        self.shut_for.clear()
+        self.blocked.clear()
         for _, s in self.sockets:
             s.close()
 
@@ -153,16 +155,20 @@ class Node:
     folder: Path
     process: subprocess.Popen[bytes] | None = None
     settings: dict[str, str] = field(default_factory=dict)
+    binary: str = ""  # another Ringmain binary than the cluster's
+    options: list[str] | None = None  # see use_options
+    environment: dict[str, str] = field(default_factory=dict)
+    prefix: list[str] = field(default_factory=list)  # a command that executes the node, such as prlimit
 
     @property
     def address(self) -> str:
         return f"{self.host}:{self.port}"
 
     @property
-    def told_port(self) -> int:
-        """Where others find the controller."""
-        door = self.cluster.doors.get(self.id)
-        return door.port if door else self.controller_port
+    def advertised_port(self) -> int:
+        """The controller port that other nodes connect to."""
+        proxy = self.cluster.proxies.get(self.id)
+        return proxy.port if proxy else self.controller_port
 
     @property
     def is_broker(self) -> bool:
@@ -185,7 +191,7 @@ class Node:
         if self.is_controller:
             roles.append("controller")
             listeners.append(f"CONTROLLER://{self.host}:{self.controller_port}")
-            told.append(f"CONTROLLER://{self.host}:{self.told_port}")
+            told.append(f"CONTROLLER://{self.host}:{self.advertised_port}")
         values = {
             "process.roles": ",".join(roles),
             "node.id": str(self.id),
@@ -199,7 +205,7 @@ class Node:
             **self.settings,
         }
         if self.plan.kind == "R":
-            values |= {"ringmain.metrics.port": "0", "ringmain.pin.threads": "false"}
+            values = {"ringmain.metrics.port": "0", "ringmain.pin.threads": "false"} | values
         path = self.folder / "server.properties"
         path.write_text("".join(f"{key}={value}\n" for key, value in values.items() if value != ""))
         return path
@@ -208,18 +214,37 @@ class Node:
         path = self.write_properties()
         words = ["-t", self.cluster.id, "-c", str(path), *options]
         if self.plan.kind == "R":
-            command = [self.cluster.binary, "format", *words]
+            command = [self.binary or self.cluster.binary, "format", *words]
         else:
-            command = [*JAVA, "kafka.tools.StorageTool", "format", *words, *self.cluster.features]
+            command = [*JAVA, "kafka.tools.StorageTool", "format", *words]
         done = subprocess.run(command, capture_output=True, text=True, timeout=60)
         if done.returncode != 0:
             raise RuntimeError(f"node {self.id} was not formatted: {done.stderr[-400:]}")
 
+    def use_options(self, *options: str) -> None:
+        """From now on the node starts with these options (--cluster HOSTS, --join ADDRESS) instead of a generated properties file.
+
+        It listens on the default ports of its own address, with metrics on 9404. Settings are passed with --override."""
+        self.options = list(options)
+        self.port, self.controller_port = 9092, 9093
+
+    def command(self) -> list[str]:
+        if self.plan.kind == "A":
+            return [*JAVA, "kafka.Kafka", str(self.write_properties())]
+        start = [self.binary or self.cluster.binary, "start"]
+        if self.options is None:
+            return [*start, str(self.write_properties())]
+        values = {"log.dirs": str(self.data), "ringmain.metrics.host": self.host, "ringmain.pin.threads": "false"}
+        values |= {"listeners": f"PLAINTEXT://{self.address}"} if "--join" in self.options else {"node.id": str(self.id)}
+        values |= self.cluster.settings | self.settings
+        return [*start, *self.options, *(word for key, value in values.items() if value for word in ("--override", f"{key}={value}"))]
+
     def launch(self) -> None:
-        path = self.write_properties()
-        command = [self.cluster.binary, "start", str(path)] if self.plan.kind == "R" else [*JAVA, "kafka.Kafka", str(path)]
+        """Starts the process without waiting for it."""
+        command, environment = self.prefix + self.command(), os.environ | self.environment
         with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder, preexec_fn=self._settle)
+            self.process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder, env=environment, preexec_fn=self._settle)
+        self.cluster.processes.append((self.id, self.process))
 
     def _settle(self) -> None:
         end_with_parent()
@@ -234,8 +259,8 @@ class Node:
         fields = Path(f"/proc/{self.process.pid}/stat").read_text().split()
         return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
 
-    def answers(self) -> bool:
-        """To ApiVersions, on the broker's port or else the controller's."""
+    def responds(self) -> bool:
+        """Whether the node responds to ApiVersions, on its broker port if it has one."""
         try:
             with socket.create_connection((self.host, self.port if self.is_broker else self.controller_port), 1) as s:
                 s.settimeout(3)
@@ -245,7 +270,7 @@ class Node:
             return False
 
     def known_controller(self) -> int:
-        """The active one, as this controller knows it by itself: DescribeCluster of the controllers; -1: none, or no answer."""
+        """The active controller according to this controller (DescribeCluster), or -1."""
         try:
             with socket.create_connection((self.host, self.controller_port), 1) as s:
                 s.settimeout(1)
@@ -259,8 +284,8 @@ class Node:
         return int.from_bytes(answer[at : at + 4], "big", signed=True)
 
     def wait_until_ready(self) -> None:
-        if not wait_for(lambda: self.answers() or not self.is_running(), START_SECONDS) or not self.is_running():
-            raise RuntimeError(f"node {self.id} did not start: {self.said()}")
+        if not wait_for(lambda: self.responds() or not self.is_running(), START_SECONDS) or not self.is_running():
+            raise RuntimeError(f"node {self.id} did not start: {self.log_tail()}")
 
     def start(self) -> None:
         self.launch()
@@ -271,7 +296,6 @@ class Node:
             self.process.send_signal(number)
 
     def kill(self) -> None:
-        """As a power cut does, but for the page cache."""
         self.signal(signal.SIGKILL)
         if self.process is not None:
             self.process.wait(30)
@@ -279,11 +303,11 @@ class Node:
     def pause(self) -> None:
         self.signal(signal.SIGSTOP)
 
-    def go_on(self) -> None:
+    def resume(self) -> None:
         self.signal(signal.SIGCONT)
 
     def stop(self, seconds: float = 60) -> bool:
-        """In good order; False: it had to be killed."""
+        """A controlled shutdown. Returns False if the node had to be killed."""
         self.signal(signal.SIGTERM)
         try:
             if self.process is not None:
@@ -296,9 +320,13 @@ class Node:
     def lose_disk(self) -> None:
         shutil.rmtree(self.data)
 
-    def said(self) -> str:
+    def log(self) -> str:
+        """The output of all of the node's runs."""
         path = self.folder / "log"
-        return path.read_text(errors="replace")[-1500:] if path.exists() else ""
+        return path.read_text(errors="replace") if path.exists() else ""
+
+    def log_tail(self) -> str:
+        return self.log()[-1500:]
 
 
 class Cluster:
@@ -315,11 +343,12 @@ class Cluster:
             **(settings or {}),
         }
         self.id = "AAAAAAAAAAAAAAAAAAAAAg"
-        self.features: list[str] = []  # what Apache's nodes are formatted with
-        self.unasked: list[Node] = []  # what they know may be old
+        self.keeps_folder = False  # it is also kept after an exception
+        self.processes: list[tuple[int, subprocess.Popen[bytes]]] = []  # every process that a node has had, with the node's id
+        self.excluded: list[Node] = []  # left out of `bootstrap`, because their metadata may be stale
         self.net = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
         self.loads: list[subprocess.Popen[str]] = []
-        self.doors: dict[int, Door] = {}  # by controller
+        self.proxies: dict[int, Proxy] = {}  # by controller
         self.nodes: list[Node] = []
         for plan in plans:
             self.add(plan)
@@ -342,18 +371,30 @@ class Cluster:
             process.kill()
         for node in self.nodes:
             node.kill()
-        for door in self.doors.values():
-            door.close()
-        if kind is None:
+        for proxy in self.proxies.values():
+            proxy.close()
+        if isinstance(error, BaseException) and not isinstance(error, Skip):
+            error.add_note(f"logs and data are in {self.folder}")
+        elif not self.keeps_folder:
             shutil.rmtree(self.folder, ignore_errors=True)
 
-    def voters(self) -> str:
-        return ",".join(f"{n.id}@{n.host}:{n.told_port}" for n in self.nodes if n.is_controller)
+    def crashes(self) -> list[str]:
+        """A line for each process of a node that has crashed, for example on an assertion."""
+        ended = [(number, -(process.poll() or 0)) for number, process in self.processes]
+        return [f"node {number} crashed with {signal.Signals(cause).name}" for number, cause in ended if cause in CRASH_SIGNALS]
 
-    def build_doors(self) -> None:
+    @property
+    def hosts(self) -> str:
+        """The argument of --cluster."""
+        return ",".join(n.host for n in self.nodes if n.is_controller)
+
+    def voters(self) -> str:
+        return ",".join(f"{n.id}@{n.host}:{n.advertised_port}" for n in self.nodes if n.is_controller)
+
+    def add_proxies(self) -> None:
         for node in self.nodes:
             if node.is_controller:
-                self.doors[node.id] = Door(self, node.host, node.controller_port)
+                self.proxies[node.id] = Proxy(self, node.host, node.controller_port)
 
     def node(self, number: int) -> Node:
         return self.nodes[number - 1]
@@ -363,18 +404,18 @@ class Cluster:
         return [n for n in self.nodes if n.is_broker]
 
     def expendable(self) -> list[Node]:
-        """Brokers, and last the one without which nobody decides: the only controller."""
+        """The brokers. One that is also the only controller comes last."""
         is_alone = sum(n.is_controller for n in self.nodes) == 1
         return sorted(self.brokers, key=lambda node: is_alone and node.is_controller)
 
     @property
     def bootstrap(self) -> str:
-        return ",".join(n.address for n in self.brokers if n not in self.unasked and n.is_running())
+        return ",".join(n.address for n in self.brokers if n not in self.excluded and n.is_running())
 
     def cut_off(self, node: Node) -> None:
-        """From all controllers; needs doors."""
-        for door in self.doors.values():
-            door.shut_for.add(node.id)
+        """From all controllers; needs proxies."""
+        for proxy in self.proxies.values():
+            proxy.blocked.add(node.id)
 
     def isolate(self, node: Node) -> None:
         """From all other nodes, and not from clients; needs a network."""
@@ -388,32 +429,33 @@ class Cluster:
     def heal(self, node: Node) -> None:
         if self.network:
             self.network.heal(node.id)
-        for door in self.doors.values():
-            door.open_for(node.id)
+        for proxy in self.proxies.values():
+            proxy.unblock(node.id)
 
     def start(self) -> None:
         for node in self.nodes:
-            node.format()
+            if node.options is None:
+                node.format()
             node.launch()
         for node in self.nodes:
             node.wait_until_ready()
         if not wait_for(lambda: len(self.alive()) == len(self.brokers), START_SECONDS, 0.2):
-            raise RuntimeError(f"only brokers {self.alive()} came together: {self.nodes[0].said()}")
+            raise RuntimeError(f"only brokers {self.alive()} came together: {self.nodes[0].log_tail()}")
 
     def active_controller(self) -> Node | None:
-        answer = self.ask("cluster", "describe")
+        answer = self.query("cluster", "describe")
         quorum = answer["quorum"] if answer else None
         return self.node(quorum["leader"]) if quorum else None
 
-    # ---- questions -----------------------------------------------------------------------------------------------------
+    # ---- commands ------------------------------------------------------------------------------------------------------
 
     def run(self, *words: str, text: str | None = None, seconds: float = 60) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             [self.binary, *words, "--bootstrap", self.bootstrap], input=text, capture_output=True, text=True, timeout=seconds
         )
 
-    def ask(self, *words: str) -> Any:
-        """None: no answer. One that says less than all, as of a cluster with a dead broker, is one."""
+    def query(self, *words: str) -> Any:
+        """The JSON output of a command, even if its exit status reports a problem; None if it printed nothing."""
         done = self.run(*words, "--json", "--timeout", "3000")
         return json.loads(done.stdout) if done.stdout.strip() else None
 
@@ -425,12 +467,12 @@ class Cluster:
         return subprocess.run(command, capture_output=True, text=True, timeout=seconds)
 
     def alive(self) -> list[int]:
-        """Brokers that take part, as one that answers sees them."""
-        answer = self.ask("cluster", "describe")
+        """The ids of the unfenced brokers."""
+        answer = self.query("cluster", "describe")
         return [] if answer is None else sorted(b["id"] for b in answer["brokers"] if b["state"] == "up")
 
     def partition(self, topic: str, number: int = 0) -> dict[str, Any]:
-        answer = self.ask("topic", "describe", topic)
+        answer = self.query("topic", "describe", topic)
         found: dict[str, Any] = answer[0]["partitions"][number] if answer else {"leader": -1, "isr": [], "replicas": []}
         return found
 
@@ -463,7 +505,7 @@ class Cluster:
             raise RuntimeError(f"{topic} was not created: {done.stderr[-400:]}")
 
     def assign(self, topic: str, replicas: Sequence[int], *options: str, partitions: int = 1) -> None:
-        """Makes a topic on these nodes, the first of them its preferred leader."""
+        """Creates a topic on these brokers. The first is the preferred leader."""
         places = ",".join([":".join(map(str, replicas))] * partitions)
         done = self.run("topic", "create", topic, "--replica-assignment", places, *options)
         if done.returncode != 0:

@@ -12,6 +12,7 @@ import struct
 import zipfile
 from typing import Any
 
+from tests.harness.frames import receive, send, varint
 from tests.harness.nodes import KAFKA
 
 Fields = dict[str, Any]
@@ -62,10 +63,6 @@ def apis() -> dict[int, str]:
 def newest(api: str) -> int:
     schema = schemas()[api + "Request"]
     return int(schema["validVersions"].split("-")[-1]) - bool(schema.get("latestVersionUnstable"))
-
-
-def varint(number: int) -> bytes:
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
 
 
 def read_varint(source: io.BytesIO) -> int:
@@ -195,24 +192,7 @@ def unpack(api: str, side: str, version: int, frame: bytes) -> Fields:
     return flat(Codec(api + side, version).decode(source))
 
 
-def send(connection: socket.socket, frame: bytes) -> None:
-    connection.sendall(len(frame).to_bytes(4, "big") + frame)
-
-
-def receive(connection: socket.socket) -> bytes:
-    def exactly(count: int) -> bytes:
-        data = bytearray()
-        while len(data) < count:
-            piece = connection.recv(count - len(data))
-            if not piece:
-                raise ConnectionError("the other side has closed")
-            data += piece
-        return bytes(data)
-
-    return exactly(int.from_bytes(exactly(4), "big"))
-
-
-def ask(address: tuple[str, int], api: str, body: Fields, version: int | None = None, source: str = "") -> Fields:
+def call(address: tuple[str, int], api: str, body: Fields, version: int | None = None, source: str = "") -> Fields:
     version = newest(api) if version is None else version
     with socket.create_connection(address, 40, (source, 0) if source else None) as connection:
         send(connection, pack(api, "Request", version, 1, body))

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import time
 
-from tests.harness import wire
-from tests.harness.nodes import Node
 from quorum import change, holds, in_step, leader_among, leads, led_by, register, tell
-from stage import Stage, beside, same, test, until, within
+from stage import Stage, Tier, beside, same, test, until, within
 from tap import Exchange, Gate
 from topic import Topic, call
+
+from tests.harness import wire
+from tests.harness.nodes import Node
 from tests.harness.wire import Code, Fields
 
 
@@ -19,8 +20,8 @@ def image(broker: Node) -> list[Fields]:
     return [*topics, *sorted(brokers, key=lambda each: each["BrokerId"])]
 
 
-@test
-def b35_b38_apache_reads_our_log_from_its_beginning(stage: Stage) -> None:
+@test(Tier.ALL)
+def kafka_replays_our_metadata_log(stage: Stage) -> None:
     ours, other, theirs = stage.cast("Rbc,Rb,Abc", dynamic=1)
     stage.up(ours, other)
     topic = Topic(stage, ours, other, partitions=5, configs=("min.insync.replicas=2",))
@@ -41,8 +42,8 @@ def b35_b38_apache_reads_our_log_from_its_beginning(stage: Stage) -> None:
     within(next(e.answered for e in beats if e.answer["ShouldShutDown"]) - beats[0].asked, 0, 2.5)
 
 
-@test
-def b39_large_topic_is_whole_or_not_there(stage: Stage) -> None:
+@test(Tier.ALL)
+def large_topic_is_created_atomically(stage: Stage) -> None:
     *controllers, broker = stage.cast("Rc,Rc,Rc,Ab")
     stage.up()
 
@@ -62,8 +63,8 @@ def b39_large_topic_is_whole_or_not_there(stage: Stage) -> None:
     broker.kill()
 
 
-@test
-def b40_answered_change_of_the_isr_is_known_to_the_successor(stage: Stage) -> None:
+@test(Tier.ALL)
+def acknowledged_isr_change_survives_failover(stage: Stage) -> None:
     *controllers, leader, follower = stage.cast("Rc,Rc,Rc,Ab,Rb")
     stage.up()
     topic = Topic(stage, leader)
@@ -79,8 +80,8 @@ def b40_answered_change_of_the_isr_is_known_to_the_successor(stage: Stage) -> No
     same((stage.control.codes("AlterPartition"), topic.state(follower)["IsrNodes"]), ([0], [leader.id, follower.id]))
 
 
-@test
-def b43_move_that_is_called_off_leaves_nothing(stage: Stage) -> None:
+@test(Tier.ALL)
+def cancelled_reassignment_leaves_nothing(stage: Stage) -> None:
     leader, quick, slow = stage.cast("Rbc,Ab,Rb")
     stage.up()
     topic = Topic(stage, leader)
@@ -96,8 +97,8 @@ def b43_move_that_is_called_off_leaves_nothing(stage: Stage) -> None:
     until(lambda: not any((node.data / "t-0").exists() for node in (quick, slow)), 15)
 
 
-@test
-def b44_fenced_old_broker_holds_a_feature_back(stage: Stage) -> None:
+@test(Tier.ALL)
+def fenced_old_broker_blocks_a_feature_upgrade(stage: Stage) -> None:
     (controller,) = stage.cast("Rc")
     controller.lose_disk()
     stage.format(controller, "--feature", "transaction.version=1")
@@ -110,8 +111,8 @@ def b44_fenced_old_broker_holds_a_feature_back(stage: Stage) -> None:
     assert leads(controller)
 
 
-@test
-def b50_lead_returns_to_the_preferred_replica(stage: Stage) -> None:
+@test(Tier.ALL)
+def leadership_returns_to_the_preferred_replica(stage: Stage) -> None:
     ours, theirs = stage.cast("Rbc,Ab", {"leader.imbalance.check.interval.seconds": "2"})
     stage.up()
     topic = Topic(stage, theirs, ours)
@@ -122,8 +123,8 @@ def b50_lead_returns_to_the_preferred_replica(stage: Stage) -> None:
     until(lambda: topic.state(ours)["LeaderId"] == theirs.id, 5)
 
 
-@test
-def b51_node_that_gave_up_its_broker_misses_it_at_once(stage: Stage) -> None:
+@test(Tier.CI)
+def node_that_drops_its_broker_role_is_fenced_at_once(stage: Stage) -> None:
     node, other = stage.cast("Rbc,Rb")
     del node.settings["advertised.listeners"]  # a tap would not refuse
     stage.up()

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 
-from logs import TRANSACTIONAL, batch, log_of
-from tests.harness.nodes import Node
-from stage import Stage, same, test, until
+from logs import TRANSACTIONAL, log_of
+from stage import Stage, Tier, same, test, until
 from tap import Gate, lose
 from topic import SHORT_SESSIONS, Topic, call
+
+from tests.harness.frames import batch
+from tests.harness.nodes import Node
 from tests.harness.wire import Code, Fields
 
 ONE_PARTITION = {"transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1"}
@@ -73,8 +75,8 @@ def committed_view(topic: Topic, leader: Node) -> tuple[int, list[int]]:
     return told["LastStableOffset"], [aborted["FirstOffset"] for aborted in told["AbortedTransactions"] or []]
 
 
-@test
-def b31_open_transaction_moves_with_the_lead(stage: Stage) -> None:
+@test(Tier.CI)
+def open_transaction_moves_with_the_leader(stage: Stage) -> None:
     theirs, ours = pair(stage, "Abc,Rb")
     topic = Topic(stage, ours, theirs)
     producer = Producer(theirs, topic)
@@ -89,8 +91,8 @@ def b31_open_transaction_moves_with_the_lead(stage: Stage) -> None:
         same(committed_view(topic, new), (aborted[-1] + 4, aborted))
 
 
-@test
-def b46_b48_markers_reach_a_restarted_broker_and_a_deleted_topic(stage: Stage) -> None:
+@test(Tier.ALL)
+def markers_reach_a_restarted_broker_and_a_deleted_topic(stage: Stage) -> None:
     theirs, ours = pair(stage, "Abc,Rb")
     topic = Topic(stage, ours)
     producer = Producer(theirs, topic)
@@ -127,18 +129,18 @@ def refuse_late_writes(stage: Stage, coordinator: Node, leader: Node) -> None:
     same(committed_view(topic, leader), (4, [0, 2]))
 
 
-@test
-def b47_we_verify_writes_to_apache(stage: Stage) -> None:
+@test(Tier.CI)
+def we_verify_writes_to_kafka(stage: Stage) -> None:
     refuse_late_writes(stage, *pair(stage, "Rbc,Ab"))
 
 
-@test
-def b47_apache_verifies_writes_to_us(stage: Stage) -> None:
+@test(Tier.CI)
+def kafka_verifies_writes_to_us(stage: Stage) -> None:
     refuse_late_writes(stage, *pair(stage, "Abc,Rb"))
 
 
-@test
-def b49_thousand_groups_move_between_the_kinds(stage: Stage) -> None:
+@test(Tier.ALL)
+def thousand_groups_move_between_the_kinds(stage: Stage) -> None:
     theirs, ours = pair(stage, "Abc,Rb")
     offsets, topic = Topic(stage, theirs, ours, name="__consumer_offsets", configs=COMPACT), Topic(stage, ours)
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 import time
 
 from logs import log_of
-from stage import Stage, beside, same, test, until, within
+from stage import Stage, Tier, beside, same, test, until, within
 from tap import Gate
 from topic import EARLIEST, SHORT_SESSIONS, UNCLEAN, Topic, call
+
 from tests.harness.wire import Code
 
 
-@test
-def b14_follower_behind_the_leaders_start_begins_anew(stage: Stage) -> None:
+@test(Tier.ALL)
+def follower_below_the_log_start_offset_truncates_fully(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb", SHORT_SESSIONS)
     stage.up()
     topic = Topic(stage, theirs, ours, configs=("segment.bytes=1048576",))
@@ -27,8 +28,8 @@ def b14_follower_behind_the_leaders_start_begins_anew(stage: Stage) -> None:
     same(topic.offset(ours, EARLIEST)["Offset"], 35)
 
 
-@test
-def b16_idle_partition_changes_hands(stage: Stage) -> None:
+@test(Tier.ALL)
+def idle_partition_changes_its_leader(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
     topic = Topic(stage, theirs, ours)
@@ -45,8 +46,8 @@ def b16_idle_partition_changes_hands(stage: Stage) -> None:
     same(log_of(ours, topic.name), before)
 
 
-@test
-def b17_unclean_election_cuts_below_the_watermark(stage: Stage) -> None:
+@test(Tier.CI)
+def unclean_election_truncates_below_the_high_watermark(stage: Stage) -> None:
     _, theirs, ours = stage.cast("Rc,Ab,Rb")
     stage.up()
     topic = Topic(stage, ours, theirs)
@@ -62,8 +63,8 @@ def b17_unclean_election_cuts_below_the_watermark(stage: Stage) -> None:
     same(len(log_of(ours, topic.name)), 4)
 
 
-@test
-def b18_answer_of_an_earlier_epoch_is_dropped(stage: Stage) -> None:
+@test(Tier.CI)
+def response_of_an_earlier_epoch_is_dropped(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
     topic = Topic(stage, theirs, ours)
@@ -81,8 +82,8 @@ def b18_answer_of_an_earlier_epoch_is_dropped(stage: Stage) -> None:
     same([(batch.offset, batch.epoch) for batch in log_of(ours, topic.name)], [(0, 0), (1, 2)])
 
 
-@test
-def b19_deletion_waits_for_the_follower(stage: Stage) -> None:
+@test(Tier.ALL)
+def deletion_waits_for_the_follower(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
     topic = Topic(stage, theirs, ours)
@@ -97,8 +98,8 @@ def b19_deletion_waits_for_the_follower(stage: Stage) -> None:
     same(topic.offset(ours, EARLIEST)["Offset"], 7)
 
 
-@test
-def b20_leader_that_forgot_its_epochs_is_not_pestered(stage: Stage) -> None:
+@test(Tier.CI)
+def follower_backs_off_from_a_leader_without_epochs(stage: Stage) -> None:
     """KAFKA-20961: a move between directories loses the epochs of a partition that has no records left."""
     theirs, ours = stage.cast("Abc,Rb")
     theirs.settings["log.dirs"] = f"{theirs.data},{theirs.folder}/more"

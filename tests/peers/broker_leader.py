@@ -5,15 +5,17 @@ from __future__ import annotations
 import time
 
 from broker_life import registration
-from logs import batch, log_of
-from stage import Stage, same, test, until, within
+from logs import log_of
+from stage import Stage, Tier, same, test, until, within
 from tap import Gate
 from topic import Topic, call
+
+from tests.harness.frames import batch
 from tests.harness.wire import Code
 
 
-@test
-def b21_full_answers_list_every_partition(stage: Stage) -> None:
+@test(Tier.ALL)
+def full_fetch_responses_list_every_partition(stage: Stage) -> None:
     ours, theirs = stage.cast("Rbc,Ab")
     stage.up()
     topic = Topic(stage, ours, theirs, partitions=300)
@@ -31,8 +33,8 @@ def b21_full_answers_list_every_partition(stage: Stage) -> None:
     within(len(stage.data.seen("Fetch", theirs.id, began)), 4, 10)
 
 
-@test
-def b22_follower_knows_of_the_new_leader_first(stage: Stage) -> None:
+@test(Tier.ALL)
+def follower_knows_of_the_new_leader_first(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
     topic = Topic(stage, theirs, ours)
@@ -47,8 +49,8 @@ def b22_follower_knows_of_the_new_leader_first(stage: Stage) -> None:
     topic.in_step(ours, theirs)
 
 
-@test
-def b23_slow_follower_leaves_the_isr_and_returns(stage: Stage) -> None:
+@test(Tier.ALL)
+def slow_follower_leaves_the_isr_and_returns(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb", {"replica.lag.time.max.ms": "6000", "replica.fetch.max.bytes": "1"})
     stage.up()
     topic = Topic(stage, ours, theirs)
@@ -63,8 +65,8 @@ def b23_slow_follower_leaves_the_isr_and_returns(stage: Stage) -> None:
     same(topic.state(ours)["LeaderEpoch"], 0)
 
 
-@test
-def b24_follower_that_restarted_meanwhile_is_not_taken(stage: Stage) -> None:
+@test(Tier.CI)
+def restarted_follower_is_not_added_with_its_old_epoch(stage: Stage) -> None:
     _, ours, theirs = stage.cast("Rc,Rb,Ab")
     stage.up()
     topic = Topic(stage, ours)
@@ -85,8 +87,8 @@ def b24_follower_that_restarted_meanwhile_is_not_taken(stage: Stage) -> None:
     assert {"BrokerId": theirs.id, "BrokerEpoch": registration(stage, theirs)["BrokerEpoch"]} in taken
 
 
-@test
-def b29_latest_offset_never_falls(stage: Stage) -> None:
+@test(Tier.CI)
+def latest_offset_never_falls(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
     topic = Topic(stage, theirs, ours)
@@ -103,8 +105,8 @@ def b29_latest_offset_never_falls(stage: Stage) -> None:
     until(lambda: topic.offset(ours)["Offset"] == 5)
 
 
-@test
-def b30_follower_catches_up_with_a_thousand_segments(stage: Stage) -> None:
+@test(Tier.ALL)
+def follower_catches_up_with_a_thousand_segments(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     del ours.settings["advertised.listeners"]  # a tap would keep the gigabyte
     stage.up()
@@ -117,8 +119,8 @@ def b30_follower_catches_up_with_a_thousand_segments(stage: Stage) -> None:
     assert all(path.read_bytes() == (theirs.data / "t-0" / path.name).read_bytes() for path in paths)
 
 
-@test
-def b32_batch_that_is_repeated_at_the_next_leader_is_known(stage: Stage) -> None:
+@test(Tier.ALL)
+def retry_at_the_next_leader_is_deduplicated(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
     topic = Topic(stage, ours, theirs)

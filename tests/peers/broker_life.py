@@ -6,13 +6,14 @@ import io
 import shutil
 import time
 
-from tests.harness import wire
 from logs import log_of
-from tests.harness.nodes import Node
 from quorum import leader_among, led_by, tell
-from stage import Stage, beside, directory_of, same, test, until, within
+from stage import Stage, Tier, beside, directory_of, same, test, until, within
 from tap import Gate, lose
 from topic import SHORT_SESSIONS, Topic, call
+
+from tests.harness import wire
+from tests.harness.nodes import Node
 from tests.harness.wire import Code, Fields
 
 
@@ -22,8 +23,8 @@ def registration(stage: Stage, broker: Node) -> Fields:
     return taken[-1].request | taken[-1].answer
 
 
-@test
-def b01_b02_nobody_is_served_before_the_fence_is_lifted(stage: Stage) -> None:
+@test(Tier.CI)
+def clients_are_not_served_before_unfencing(stage: Stage) -> None:
     controller, broker = stage.cast("Ac,Rb")
     led_by(stage, controller)
     stage.control.after["BrokerRegistration"] = lambda e: len(stage.control.seen(e.api)) > 1 or lose(e)
@@ -33,13 +34,13 @@ def b01_b02_nobody_is_served_before_the_fence_is_lifted(stage: Stage) -> None:
     first, second = stage.control.seen("BrokerRegistration")
     within(gate.held[0].asked - second.asked, 0, 3)
     same({second.answer["BrokerEpoch"], gate.held[0].request["BrokerEpoch"]}, {first.answer["BrokerEpoch"]})
-    assert not broker.answers()
+    assert not broker.responds()
     gate.open()
     until(lambda: stage.alive() == [broker.id], 5)
 
 
-@test
-def b03_b04_one_process_has_a_number_at_a_time(stage: Stage) -> None:
+@test(Tier.ALL)
+def broker_id_belongs_to_one_process_at_a_time(stage: Stage) -> None:
     _, broker, twin = stage.cast("Ac,Rb,Rb")
     stage.up(*stage.nodes[:2])
     topic = Topic(stage, broker)
@@ -60,8 +61,8 @@ def b03_b04_one_process_has_a_number_at_a_time(stage: Stage) -> None:
     same(set(stage.control.codes("BrokerRegistration", broker.id, began)), {Code.DUPLICATE_BROKER_REGISTRATION, 0})
 
 
-@test
-def b05_b06_only_a_clean_stop_keeps_a_broker_eligible(stage: Stage) -> None:
+@test(Tier.ALL)
+def only_a_clean_stop_keeps_a_broker_eligible(stage: Stage) -> None:
     _, leader, follower = stage.cast("Ac,Rb,Rb", SHORT_SESSIONS)
     stage.up()
     topic = Topic(stage, leader, follower, configs=("min.insync.replicas=2",))
@@ -79,8 +80,8 @@ def b05_b06_only_a_clean_stop_keeps_a_broker_eligible(stage: Stage) -> None:
         topic.in_step(leader, follower)
 
 
-@test
-def b07_leader_that_slept_confirms_nothing(stage: Stage) -> None:
+@test(Tier.ALL)
+def paused_leader_acknowledges_nothing(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb", SHORT_SESSIONS)
     stage.up()
     topic = Topic(stage, ours, theirs)
@@ -90,14 +91,14 @@ def b07_leader_that_slept_confirms_nothing(stage: Stage) -> None:
     until(lambda: topic.produce(theirs)["ErrorCode"] == 0)
     late = beside(lambda: topic.produce(ours))
     time.sleep(0.5)
-    ours.go_on()
+    ours.resume()
     same(late.result()["ErrorCode"], Code.NOT_LEADER_OR_FOLLOWER)
     topic.in_step(theirs, ours)
     same((len(log_of(ours, topic.name)), stage.control.codes("BrokerRegistration", ours.id).count(0)), (2, 1))
 
 
-@test
-def b09_change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
+@test(Tier.ALL)
+def change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
     *controllers, leader, follower = stage.cast("Ac,Ac,Ac,Rb,Rb")
     stage.up()
     topic = Topic(stage, leader)
@@ -113,8 +114,8 @@ def b09_change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
     same(topic.state(leader)["LeaderEpoch"], 0)
 
 
-@test
-def b10_controller_judges_the_client_and_not_the_broker(stage: Stage) -> None:
+@test(Tier.ALL)
+def controller_authorizes_the_client_of_a_forwarded_request(stage: Stage) -> None:
     """Without security all are ANONYMOUS; the rule tells them apart by their addresses."""
     controller, broker = stage.cast("Ac,Rb")
     controller.settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -125,14 +126,14 @@ def b10_controller_judges_the_client_and_not_the_broker(stage: Stage) -> None:
     rule = {"ResourceType": 2, "ResourceName": "t", "ResourcePatternType": 3, "Principal": "User:ANONYMOUS", "Operation": 2}
     same(tell(controller, "CreateAcls", Creations=[rule | {"Host": trusted, "PermissionType": 3}])["Results"][0]["ErrorCode"], 0)
     grow = wire.one(Name="t", Count=2, Assignments=None, TimeoutMs=5000)
-    answers = [wire.ask((broker.host, broker.port), "CreatePartitions", grow, source=source) for source in (other, trusted)]
+    answers = [wire.call((broker.host, broker.port), "CreatePartitions", grow, source=source) for source in (other, trusted)]
     same([told["Results"][0]["ErrorCode"] for told in answers], [Code.TOPIC_AUTHORIZATION_FAILED, 0])
     principal = io.BytesIO(stage.control.seen("Envelope")[-1].request["RequestPrincipal"][2:])
     same(wire.Codec("DefaultPrincipalData", 0).decode(principal), {"Type": "User", "Name": "ANONYMOUS", "TokenAuthenticated": False})
 
 
-@test
-def b11_failed_directory_takes_only_its_partitions(stage: Stage) -> None:
+@test(Tier.ALL)
+def failed_directory_takes_only_its_partitions(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     ours.settings |= {"log.dirs": f"{ours.data},{ours.folder}/more", "log.flush.offset.checkpoint.interval.ms": "500"}
     stage.format(ours, "--ignore-formatted")
@@ -155,14 +156,14 @@ def b11_failed_directory_takes_only_its_partitions(stage: Stage) -> None:
     topic.write(ours, Index=min(set(range(6)) - lost))
 
 
-@test
-def b12_unregistered_broker_says_what_to_do(stage: Stage) -> None:
+@test(Tier.ALL)
+def unregistered_broker_says_what_to_do(stage: Stage) -> None:
     _, broker = stage.cast("Ac,Rb", SHORT_SESSIONS)
     stage.up()
     epoch = registration(stage, broker)["BrokerEpoch"]
     same(call(broker, "UnregisterBroker", BrokerId=broker.id)["ErrorCode"], 0)
     until(lambda: Code.STALE_BROKER_EPOCH in stage.control.codes("BrokerHeartbeat"))
-    until(lambda: broker.plan.kind == "A" or "restart" in broker.said(), 5)
+    until(lambda: broker.plan.kind == "A" or "restart" in broker.log_tail(), 5)
     broker.kill()
     broker.start()
     assert registration(stage, broker)["BrokerEpoch"] > epoch

@@ -7,7 +7,7 @@ import json
 import re
 import time
 
-from stage import Stage, test
+from stage import Stage, Tier, test
 from topic import Topic
 
 REASSIGN = "reassign.ReassignPartitionsCommand"
@@ -62,8 +62,8 @@ def printed(stage: Stage, plans: str) -> list[str]:
     return lines
 
 
-@test
-def b45_tools_print_the_same(stage: Stage) -> None:
+@test(Tier.ALL)
+def tools_print_the_same(stage: Stage) -> None:
     with Stage(stage.binary, "A") as other:
         theirs = printed(other, "Abc,Abc,Abc")
     differences = list(difflib.unified_diff(theirs, printed(stage, "Rbc,Rbc,Rbc"), "Apache", "Ringmain", n=1))

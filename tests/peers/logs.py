@@ -1,35 +1,18 @@
-"""Record batches: made for a Produce, and read from a node's files."""
+"""Record batches read from a node's files."""
 
 from __future__ import annotations
 
 import io
 import struct
-import time
 from dataclasses import dataclass
 
 from tests.harness.nodes import Node
-from scenarios import batches
-from tests.harness.wire import Codec, Fields, read_varint, varint
+from tests.harness.topics import batches
+from tests.harness.wire import Codec, Fields, read_varint
 
 METADATA = "__cluster_metadata"
 LEADER_CHANGE, KRAFT_VERSION, VOTERS = 2, 5, 6  # types of control records
 HEADER_BYTES, TRANSACTIONAL, CONTROL = 61, 0x10, 0x20
-
-
-def crc32c(data: bytes) -> int:
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-    return crc ^ 0xFFFFFFFF
-
-
-def batch(value: bytes = b"x", producer: tuple[int, int, int] = (-1, -1, -1), attributes: int = 0) -> bytes:
-    """Of one record. A producer is id, epoch and sequence."""
-    record, now = b"\0\0\0\1" + varint(2 * len(value)) + value + b"\0", int(time.time() * 1000)
-    rest = struct.pack(">hiqqqhii", attributes, 0, now, now, *producer, 1) + varint(2 * len(record)) + record
-    return struct.pack(">qiibI", 0, len(rest) + 9, -1, 2, crc32c(rest)) + rest
 
 
 @dataclass

@@ -7,11 +7,12 @@ import json
 import time
 from typing import Any
 
-from tests.harness import wire
 from logs import METADATA, log_of, snapshots
-from tests.harness.nodes import Node
 from stage import Stage, directory_of, same, until
 from tap import Exchange
+
+from tests.harness import wire
+from tests.harness.nodes import Node
 from tests.harness.wire import Fields
 
 QUIET = {"metadata.max.idle.interval.ms": "0"}
@@ -25,7 +26,7 @@ def about_log(**fields: Any) -> Fields:
 
 
 def tell(node: Node, api: str, **fields: Any) -> Fields:
-    return wire.ask((node.host, node.controller_port), api, {"ClusterId": node.cluster.id} | fields)
+    return wire.call((node.host, node.controller_port), api, {"ClusterId": node.cluster.id} | fields)
 
 
 def ask(node: Node, api: str, **fields: Any) -> Fields:

@@ -8,9 +8,10 @@ import subprocess
 import time
 
 from logs import KRAFT_VERSION, LEADER_CHANGE, METADATA, VOTERS, log_of, snapshots
-from tests.harness.nodes import Node
 from quorum import QUIET, SNAPSHOTS, change, epoch, fetch, in_step, leads, led_by, make_snapshot, members, play, vote
-from stage import Stage, id_text, same, test, until
+from stage import Stage, Tier, id_text, same, test, until
+
+from tests.harness.nodes import Node
 from tests.harness.wire import Fields
 
 
@@ -21,8 +22,8 @@ def refuses_to_start(node: Node) -> None:
     node.process = None
 
 
-@test
-def q01_apaches_files_are_taken_over(stage: Stage) -> None:
+@test(Tier.ALL)
+def we_take_over_kafkas_files(stage: Stage) -> None:
     (node,) = stage.cast("Ac", QUIET | SNAPSHOTS, dynamic=1)
     node.lose_disk()
     node.format("--standalone")
@@ -38,8 +39,8 @@ def q01_apaches_files_are_taken_over(stage: Stage) -> None:
     same(tuple(fetch(node)["SnapshotId"].values()), snapshot)
 
 
-@test
-def q02_apache_takes_over_our_files(stage: Stage) -> None:
+@test(Tier.CI)
+def kafka_takes_over_our_files(stage: Stage) -> None:
     (node,) = stage.cast("Rc")
     led_by(stage, node)
     node.kill()
@@ -52,8 +53,8 @@ def q02_apache_takes_over_our_files(stage: Stage) -> None:
     same((epoch(node), log_of(node)[: len(log)]), (before + 1, log))
 
 
-@test
-def q03_first_batch_names_the_voters(stage: Stage) -> None:
+@test(Tier.ALL)
+def first_batch_names_the_voters(stage: Stage) -> None:
     (node,) = stage.cast("Rc", dynamic=1)
     for kind in "RA":
         stage.turn(node, kind)
@@ -64,8 +65,8 @@ def q03_first_batch_names_the_voters(stage: Stage) -> None:
         node.kill()
 
 
-@test
-def q04_torn_end_is_cut_and_rot_is_not(stage: Stage) -> None:
+@test(Tier.CI)
+def torn_tail_is_truncated_and_corruption_is_not(stage: Stage) -> None:
     (node,) = stage.cast("Ac", QUIET)
     led_by(stage, node)
     assert all(change(node) for _ in range(5))
@@ -82,8 +83,8 @@ def q04_torn_end_is_cut_and_rot_is_not(stage: Stage) -> None:
     same([batch for batch in log_of(node) if batch.epoch == log[-1].epoch], log[:-1])
 
 
-@test
-def q04_voter_with_rot_has_no_vote_until_it_has_fetched_anew(stage: Stage) -> None:
+@test(Tier.CI)
+def voter_with_a_corrupt_log_votes_only_after_catching_up(stage: Stage) -> None:
     leader, ours, other = stage.cast("Ac,Rc,Rc", QUIET)
     led_by(stage, leader, ours, other)
     path = ours.data / f"{METADATA}-0/{0:020}.log"
@@ -111,8 +112,8 @@ def stored_state(version: int, leader: int, voted: int) -> Fields:
     return common | {"clusterId": "", "appliedOffset": 0, "currentVoters": [{"voterId": i} for i in (1, 2, 3)]}
 
 
-@test
-def q05_start_goes_on_in_the_stored_state(stage: Stage) -> None:
+@test(Tier.CI)
+def restart_resumes_the_stored_quorum_state(stage: Stage) -> None:
     node, *absent = stage.cast("Rc,Ac,Ac", {"controller.quorum.election.timeout.ms": "20000"})
     play(stage, *absent)
     path = node.data / f"{METADATA}-0/quorum-state"
@@ -142,8 +143,8 @@ def q05_start_goes_on_in_the_stored_state(stage: Stage) -> None:
             refuses_to_start(node)
 
 
-@test
-def q32_both_kinds_drop_old_metadata(stage: Stage) -> None:
+@test(Tier.ALL)
+def both_kinds_delete_old_metadata(stage: Stage) -> None:
     tiny = {"metadata.max.retention.bytes": "1", "metadata.log.segment.ms": "2000"}
     ours, theirs = stage.cast("Rc,Ac", SNAPSHOTS | tiny)
     stage.favour(ours)

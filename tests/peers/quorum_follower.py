@@ -4,18 +4,37 @@ from __future__ import annotations
 
 import time
 
-from tests.harness import wire
 from logs import LEADER_CHANGE, METADATA, log_of, snapshots
-from tests.harness.nodes import Node
-from quorum import PATIENT, QUIET, SNAPSHOTS, about_log, ask, change, epoch, holds, in_step, leader_among, leads, led_by
-from quorum import make_snapshot, members, play, state, tell, vote
-from stage import Stage, beside, directory_of, same, test, until, within
+from quorum import (
+    PATIENT,
+    QUIET,
+    SNAPSHOTS,
+    about_log,
+    ask,
+    change,
+    epoch,
+    holds,
+    in_step,
+    leader_among,
+    leads,
+    led_by,
+    make_snapshot,
+    members,
+    play,
+    state,
+    tell,
+    vote,
+)
+from stage import Stage, Tier, beside, directory_of, same, test, until, within
 from tap import Exchange, Gate
+
+from tests.harness import wire
+from tests.harness.nodes import Node
 from tests.harness.wire import Code
 
 
-@test
-def q06_q07_q09_observer_finds_the_leader_and_follows_quietly(stage: Stage) -> None:
+@test(Tier.ALL)
+def observer_finds_the_leader_and_follows_quietly(stage: Stage) -> None:
     leader, observer = stage.cast("Ac,Rb", dynamic=1)
     led_by(stage, leader)
     observer.start()
@@ -38,18 +57,18 @@ def q06_q07_q09_observer_finds_the_leader_and_follows_quietly(stage: Stage) -> N
     until(lambda: epoch(observer) == epoch(leader), 5)
 
 
-@test
-def q08_uncommitted_records_are_not_shown(stage: Stage) -> None:
+@test(Tier.ALL)
+def uncommitted_records_are_not_applied(stage: Stage) -> None:
     leader, other, broker = stage.cast("Ac,Rc,Rb", PATIENT)
     led_by(stage, leader, other, broker)
     other.pause()
     made = beside(lambda: tell(leader, "CreateTopics", **wire.one(Name="unsure", NumPartitions=1, ReplicationFactor=1)))
     until(lambda: holds(broker, b"unsure"))
     time.sleep(1)
-    same(stage.ask("topic", "list"), [])
-    other.go_on()
+    same(stage.query("topic", "list"), [])
+    other.resume()
     same(made.result()["ErrorCode"], 0)
-    until(lambda: stage.ask("topic", "list") == ["unsure"])
+    until(lambda: stage.query("topic", "list") == ["unsure"])
 
 
 def load_snapshot_twice(stage: Stage, leader: Node, empty: Node) -> Exchange:
@@ -74,16 +93,16 @@ def load_snapshot_twice(stage: Stage, leader: Node, empty: Node) -> Exchange:
     return pieces[2]
 
 
-@test
-def q10_q11_snapshot_comes_in_pieces_and_anew(stage: Stage) -> None:
+@test(Tier.CI)
+def snapshot_is_fetched_in_chunks_and_restarted(stage: Stage) -> None:
     leader, empty = stage.cast("Ac,Rb", QUIET)
     leader.settings |= SNAPSHOTS
     led_by(stage, leader)
     same(load_snapshot_twice(stage, leader, empty).answer["ErrorCode"], Code.UNKNOWN_SERVER_ERROR)
 
 
-@test
-def q12_killed_voter_has_what_was_committed(stage: Stage) -> None:
+@test(Tier.ALL)
+def killed_voter_has_what_was_committed(stage: Stage) -> None:
     leader, ours, _ = stage.cast("Ac,Rc,Ac", PATIENT)
     led_by(stage, leader, ours)
     committed: list[bytes] = []
@@ -103,8 +122,8 @@ def q12_killed_voter_has_what_was_committed(stage: Stage) -> None:
     writer.result()
 
 
-@test
-def q13_killed_leader_is_replaced(stage: Stage) -> None:
+@test(Tier.ALL)
+def killed_leader_is_replaced(stage: Stage) -> None:
     leader, ours, other = stage.cast("Ac,Rc,Ac")
     led_by(stage, leader, ours, other)
     stage.favour(ours, other)
@@ -114,8 +133,8 @@ def q13_killed_leader_is_replaced(stage: Stage) -> None:
     same(sum(LEADER_CHANGE in batch.controls() for batch in log_of(ours) if batch.epoch == now), 1)
 
 
-@test
-def q14_q16_q20_follower_stays_with_its_leader(stage: Stage) -> None:
+@test(Tier.ALL)
+def follower_stays_with_its_leader(stage: Stage) -> None:
     leader, ours = stage.cast("Ac,Rc")
     led_by(stage, leader, ours)
     until(lambda: 0 in stage.control.codes("UpdateRaftVoter"), 10)
@@ -129,8 +148,8 @@ def q14_q16_q20_follower_stays_with_its_leader(stage: Stage) -> None:
     until(lambda: epoch(leader) > before["leaderEpoch"] + 5 and change(leader))
 
 
-@test
-def q15_vote_outlives_the_process(stage: Stage) -> None:
+@test(Tier.CI)
+def vote_outlives_the_process(stage: Stage) -> None:
     node = stage.cast("Rc,Ac,Ac")[0]
     node.start()
     assert vote(node, 2, 5)["VoteGranted"]
@@ -139,8 +158,8 @@ def q15_vote_outlives_the_process(stage: Stage) -> None:
     same([vote(node, candidate, 5)["VoteGranted"] for candidate in (3, 2)], [False, True])
 
 
-@test
-def q17_records_of_a_dead_epoch_are_cut(stage: Stage) -> None:
+@test(Tier.CI)
+def records_of_a_diverging_epoch_are_truncated(stage: Stage) -> None:
     ours, *others = stage.cast("Rc,Ac,Ac", QUIET)
     led_by(stage, ours, *others)
     committed = log_of(ours)
@@ -155,8 +174,8 @@ def q17_records_of_a_dead_epoch_are_cut(stage: Stage) -> None:
     assert any(e.answer["DivergingEpoch"]["Epoch"] > 0 for e in stage.control.seen("Fetch", ours.id) if e.reply)
 
 
-@test
-def q18_second_successor_lets_the_first_go_ahead(stage: Stage) -> None:
+@test(Tier.ALL)
+def second_successor_lets_the_first_go_ahead(stage: Stage) -> None:
     node, *absent = stage.cast("Rc,Ac,Ac", PATIENT | {"controller.quorum.election.timeout.ms": "20000"})
     play(stage, *absent)
     stage.control.before["Fetch"] = gate = Gate()
@@ -170,8 +189,8 @@ def q18_second_successor_lets_the_first_go_ahead(stage: Stage) -> None:
     within(first.asked - began, 0.49, 1)
 
 
-@test
-def q19_peer_without_pre_votes_is_asked_for_real(stage: Stage) -> None:
+@test(Tier.ALL)
+def peer_without_pre_vote_gets_a_standard_vote_request(stage: Stage) -> None:
     node, *absent = stage.cast("Rc,Ac,Ac")
     play(stage, *absent, vote_version=1)
     stage.control.before["Vote"] = lambda e: e.answer_with(about_log(LeaderId=-1, LeaderEpoch=e.request["ReplicaEpoch"], VoteGranted=True))

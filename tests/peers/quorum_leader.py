@@ -6,18 +6,19 @@ import socket
 import subprocess
 import time
 
-from tests.harness import wire
 from logs import METADATA, log_of
-from tests.harness.nodes import JAVA
 from quorum import PATIENT, QUIET, SNAPSHOTS, about_log, change, describe, epoch, fetch, in_step, leads, led_by, play
 from quorum_follower import load_snapshot_twice
-from stage import Stage, beside, same, test, until, within
+from stage import Stage, Tier, beside, same, test, until, within
 from tap import Gate
+
+from tests.harness import frames, wire
+from tests.harness.nodes import JAVA
 from tests.harness.wire import Code
 
 
-@test
-def q21_q22_q26_apache_follows_and_the_absent_are_called(stage: Stage) -> None:
+@test(Tier.ALL)
+def kafka_follows_and_absent_voters_get_begin_quorum_epoch(stage: Stage) -> None:
     leader, follower, absent = stage.cast("Rc,Ac,Ac", QUIET)
     play(stage, absent)
     stage.control.before["BeginQuorumEpoch"] = lambda e: (
@@ -36,8 +37,8 @@ def q21_q22_q26_apache_follows_and_the_absent_are_called(stage: Stage) -> None:
     same((dump.count("| offset:"), "Error" in dump), (log_of(leader)[-1].end, False))
 
 
-@test
-def q23_q24_only_a_majority_commits(stage: Stage) -> None:
+@test(Tier.ALL)
+def only_a_majority_commits(stage: Stage) -> None:
     leader, slow, _ = stage.cast("Rc,Ac,Ac", QUIET)
     leader.settings |= PATIENT
     led_by(stage, leader, slow)
@@ -60,8 +61,8 @@ def q23_q24_only_a_majority_commits(stage: Stage) -> None:
     in_step(leader, slow)
 
 
-@test
-def q25_leader_without_followers_resigns(stage: Stage) -> None:
+@test(Tier.ALL)
+def leader_without_followers_resigns(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac")
     led_by(stage, leader, follower)
     before, began = epoch(leader), time.monotonic()
@@ -72,8 +73,8 @@ def q25_leader_without_followers_resigns(stage: Stage) -> None:
     same(votes[0].request["ReplicaEpoch"], before + 2)
 
 
-@test
-def q27_leader_that_stops_hands_over(stage: Stage) -> None:
+@test(Tier.ALL)
+def leader_that_stops_hands_over(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac", QUIET)
     led_by(stage, leader, follower)
     time.sleep(3)
@@ -89,8 +90,8 @@ def q27_leader_that_stops_hands_over(stage: Stage) -> None:
     within(until(lambda: stage.control.seen("BeginQuorumEpoch", follower.id, began), 5)[0].asked - resigned, 0, 1)
 
 
-@test
-def q28_wrong_fetches_get_their_codes(stage: Stage) -> None:
+@test(Tier.CI)
+def invalid_fetches_get_their_error_codes(stage: Stage) -> None:
     (leader,) = stage.cast("Rc")
     led_by(stage, leader)
     now = epoch(leader)
@@ -103,8 +104,8 @@ def q28_wrong_fetches_get_their_codes(stage: Stage) -> None:
     assert leads(leader) and epoch(leader) == now
 
 
-@test
-def q30_q31_apache_loads_our_snapshot(stage: Stage) -> None:
+@test(Tier.CI)
+def kafka_loads_our_snapshot(stage: Stage) -> None:
     leader, empty = stage.cast("Rc,Abc", QUIET, dynamic=1)
     leader.settings |= SNAPSHOTS | {"metadata.max.retention.bytes": "1"}
     led_by(stage, leader)
@@ -114,8 +115,8 @@ def q30_q31_apache_loads_our_snapshot(stage: Stage) -> None:
     stage.create("after", replicas=1)
 
 
-@test
-def q41_peers_that_ask_without_pause_cost_little(stage: Stage) -> None:
+@test(Tier.ALL)
+def peers_that_fetch_without_pause_cost_little(stage: Stage) -> None:
     """Apache's broker, and beside it the test, up to a thousand times a second on one connection."""
     node, _, _, broker = stage.cast("Rc,Ac,Ac,Ab", {"initial.broker.registration.timeout.ms": "200000"})
     broker.settings["controller.quorum.bootstrap.servers"] = stage.taps[node.id, "CONTROLLER"].address
@@ -126,16 +127,16 @@ def q41_peers_that_ask_without_pause_cost_little(stage: Stage) -> None:
     frame = wire.pack("Fetch", "Request", 18, 1, about_log(CurrentLeaderEpoch=0, LastFetchedEpoch=0, MaxWaitMs=500))
     with socket.create_connection((node.host, node.controller_port)) as connection:
         while time.monotonic() < began + 60:
-            wire.send(connection, frame)
-            wire.receive(connection)
+            frames.send(connection, frame)
+            frames.receive(connection)
             time.sleep(0.001)
     within((node.cpu_seconds() - used) / 60, 0, 0.05)
     same(stage.control.seen("ApiVersions", broker.id, began), [])  # with which each connection begins
     broker.kill()
 
 
-@test
-def q42_apaches_broker_outlives_our_only_controller(stage: Stage) -> None:
+@test(Tier.ALL)
+def kafkas_broker_outlives_our_only_controller(stage: Stage) -> None:
     controller, broker = stage.cast("Rc,Ab")
     stage.up()
     stage.create("before", replicas=1)

@@ -6,9 +6,10 @@ import threading
 import time
 
 from logs import voter_sets
-from tests.harness.nodes import Node
 from quorum import ask, change, in_step, leader_among, leads, led_by, members, play, state, tell, voter
-from stage import Stage, beside, directory_of, id_text, same, test, until
+from stage import Stage, Tier, beside, directory_of, id_text, same, test, until
+
+from tests.harness.nodes import Node
 from tests.harness.wire import Code, Fields
 
 OTHER_DISK = {"VoterDirectoryId": b"o" * 16}
@@ -22,8 +23,8 @@ def remove(leader: Node, who: Fields) -> int:
     return int(tell(leader, "RemoveRaftVoter", **who)["ErrorCode"])
 
 
-@test
-def q29_leader_is_never_named_without_its_address(stage: Stage) -> None:
+@test(Tier.ALL)
+def leader_is_never_named_without_its_address(stage: Stage) -> None:
     leader, ours, broker = stage.cast("Ac,Rc,Ab", dynamic=1)
     broker.settings["controller.quorum.bootstrap.servers"] = stage.taps[ours.id, "CONTROLLER"].address
     ours.start()
@@ -66,18 +67,18 @@ def add_and_remove(stage: Stage, leader: Node, new: Node) -> None:
     in_step(leader, new)
 
 
-@test
-def q33_q34_apache_adds_our_voter(stage: Stage) -> None:
+@test(Tier.CI)
+def kafka_adds_our_voter(stage: Stage) -> None:
     add_and_remove(stage, *stage.cast("Ac,Rc", dynamic=1))
 
 
-@test
-def q35_q36_we_add_apaches_voter_and_leave(stage: Stage) -> None:
+@test(Tier.CI)
+def we_add_kafkas_voter_and_leave(stage: Stage) -> None:
     add_and_remove(stage, *stage.cast("Rc,Ac", dynamic=1))
 
 
-@test
-def q37_wiped_voters_come_back_as_new_ones(stage: Stage) -> None:
+@test(Tier.ALL)
+def wiped_voters_come_back_as_new_ones(stage: Stage) -> None:
     leader, *others = stage.cast("Rc,Ac,Rc", {"controller.quorum.auto.join.enable": "true"}, dynamic=3)
     led_by(stage, leader, *others)
     for node in others:
@@ -89,8 +90,8 @@ def q37_wiped_voters_come_back_as_new_ones(stage: Stage) -> None:
     same([len(voters) for voters in voter_sets(leader)], [3, 2, 3, 2, 3])
 
 
-@test
-def q38_voter_on_another_port_says_so(stage: Stage) -> None:
+@test(Tier.ALL)
+def voter_on_another_port_says_so(stage: Stage) -> None:
     leader, ours, other = stage.cast("Ac,Rc,Rc", dynamic=3)
     led_by(stage, leader, ours, other)
     ours.stop()
@@ -119,18 +120,18 @@ def upgrade_to_dynamic(stage: Stage, leader: Node, *others: Node) -> None:
     same(members(until(lambda: leader_among(*others))), {node.id: directory_of(node) for node in stage.nodes})
 
 
-@test
-def q39_apache_makes_a_static_quorum_dynamic(stage: Stage) -> None:
+@test(Tier.ALL)
+def kafka_makes_a_static_quorum_dynamic(stage: Stage) -> None:
     upgrade_to_dynamic(stage, *stage.cast("Ac,Rc,Ac"))
 
 
-@test
-def q39_we_make_a_static_quorum_dynamic(stage: Stage) -> None:
+@test(Tier.ALL)
+def we_make_a_static_quorum_dynamic(stage: Stage) -> None:
     upgrade_to_dynamic(stage, *stage.cast("Rc,Ac,Ac"))
 
 
-@test
-def q40_voters_that_were_cut_off_count_no_more(stage: Stage) -> None:
+@test(Tier.ALL)
+def voters_of_truncated_records_no_longer_count(stage: Stage) -> None:
     ours, second, third = stage.cast("Rc,Ac,Ac", dynamic=3)
     led_by(stage, ours, second, third)
     stage.control.cut = {ours.id}
@@ -149,8 +150,8 @@ def q40_voters_that_were_cut_off_count_no_more(stage: Stage) -> None:
     same(len(members(ours)), 3)
 
 
-@test
-def q43_three_controllers_are_replaced_and_back(stage: Stage) -> None:
+@test(Tier.ALL)
+def three_controllers_are_replaced_and_back(stage: Stage) -> None:
     """By other nodes with empty disks, with Kafka's tool, while topics are made."""
     *controllers, broker = stage.cast("Ac,Ac,Ac,Rc,Rc,Rc,Rb", dynamic=3)
     stage.up(*controllers[:3], broker)
@@ -182,15 +183,15 @@ def q43_three_controllers_are_replaced_and_back(stage: Stage) -> None:
         over.set()
     maker.result()
     same(sorted(members(until(lambda: leader_among(*controllers)))), [1, 2, 3])
-    assert len(made) > 10 and set(made) <= set(stage.ask("topic", "list"))
+    assert len(made) > 10 and set(made) <= set(stage.query("topic", "list"))
 
 
-@test
-def q45_our_command_line_changes_apaches_voters(stage: Stage) -> None:
+@test(Tier.CI)
+def our_command_line_changes_kafkas_voters(stage: Stage) -> None:
     leader, other = stage.cast("Abc,Ac")
     led_by(stage, leader, other)
-    until(lambda: stage.ask("cluster", "upgrade-voters"), 20)
-    same(until(lambda: stage.ask("cluster", "remove-voter", "2"), 10), {"removed": 2})
-    same([node["role"] for node in stage.ask("cluster", "voters")["nodes"]], ["leader", "observer"])
-    same(stage.ask("cluster", "add-voter", "2", stage.taps[other.id, "CONTROLLER"].address), {"added": 2})
+    until(lambda: stage.query("cluster", "upgrade-voters"), 20)
+    same(until(lambda: stage.query("cluster", "remove-voter", "2"), 10), {"removed": 2})
+    same([node["role"] for node in stage.query("cluster", "voters")["nodes"]], ["leader", "observer"])
+    same(stage.query("cluster", "add-voter", "2", stage.taps[other.id, "CONTROLLER"].address), {"added": 2})
     same(members(leader), {node.id: directory_of(node) for node in stage.nodes})

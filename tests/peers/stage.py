@@ -10,16 +10,24 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TypeVar
 
-from tests.harness.nodes import Cluster, Node, Plan, process_of
 from tap import Tap, Traffic, hang_up, lose
 
+from tests.harness.nodes import Cluster, Node, Plan, process_of
+from tests.harness.runner import Tier
+
 T = TypeVar("T")
-TESTS: dict[str, Callable[[Stage], None]] = {}
+Test = Callable[["Stage"], None]
+TESTS: list[tuple[Test, Tier]] = []
 
 
-def test(function: Callable[[Stage], None]) -> Callable[[Stage], None]:
-    TESTS[function.__name__] = function
-    return function
+def test(tier: Tier) -> Callable[[Test], Test]:
+    """Every test here needs Apache Kafka's jars, and gets a Stage without nodes."""
+
+    def register(function: Test) -> Test:
+        TESTS.append((function, tier))
+        return function
+
+    return register
 
 
 def same(found: object, wanted: object) -> None:

@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import wire
+from tests.harness import frames, wire
 from tests.harness.wire import Fields
 
 
@@ -115,21 +115,21 @@ class Tap:
                 if far.connect_ex(self.target) == 0:
                     threading.Thread(target=self._carry_answers, args=(near, far, waiting), daemon=True).start()
                 while True:
-                    exchange = Exchange(sender, self.node, wire.receive(near))
+                    exchange = Exchange(sender, self.node, frames.receive(near))
                     self.traffic.exchanges.append(exchange)
                     self.traffic.apply(self.traffic.before, exchange)
                     if exchange.reply:
-                        wire.send(near, exchange.reply)
+                        frames.send(near, exchange.reply)
                     else:
                         waiting.append(exchange)
-                        wire.send(far, exchange.frame)
+                        frames.send(far, exchange.frame)
             hang_up(near, far)
 
     def _carry_answers(self, near: socket.socket, far: socket.socket, waiting: list[Exchange]) -> None:
         with contextlib.suppress(OSError):
             while True:
-                reply, exchange = wire.receive(far), waiting.pop(0)
+                reply, exchange = frames.receive(far), waiting.pop(0)
                 exchange.answered, exchange.reply = time.monotonic(), reply
                 self.traffic.apply(self.traffic.after, exchange)
-                wire.send(near, exchange.reply)
+                frames.send(near, exchange.reply)
         hang_up(near, far)

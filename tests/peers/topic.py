@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.harness import wire
-from logs import batch, log_of
-from tests.harness.nodes import Node
+from logs import log_of
 from stage import Stage, same, until
+
+from tests.harness import wire
+from tests.harness.frames import batch
+from tests.harness.nodes import Node
 from tests.harness.wire import Fields
 
 SHORT_SESSIONS = {"broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms": "500"}
@@ -16,7 +18,7 @@ LATEST, EARLIEST = -1, -2
 
 
 def call(broker: Node, api: str, version: int | None = None, **fields: Any) -> Fields:
-    return wire.ask((broker.host, broker.port), api, fields, version)
+    return wire.call((broker.host, broker.port), api, fields, version)
 
 
 class Topic:

@@ -29,7 +29,7 @@ killing() {
     run journal 100 tests/crash/journal.sh "$build/ringmain"
     run stored 100 python3 tests/crash/stored.py "$build/ringmain"
     run transactions 300 tests/crash/transactions.sh "$build/ringmain" "${CRASH_KILLS:-20}"
-    run cluster 300 python3 tests/cluster/run.py "$build/ringmain" s28 s15
+    run cluster 300 python3 tests/cluster/run.py "$build/ringmain" --tier check
 }
 
 bounds() {

@@ -1,5 +1,4 @@
-"""What a cluster promises while nodes die, hang and come back, whoever's nodes they are. The numbers are those of the list that
-they were taken from, the most telling first. Each gives back what was wrong: nothing."""
+"""Replication, failover and reassignment while nodes are killed, paused and restarted."""
 
 from __future__ import annotations
 
@@ -7,60 +6,15 @@ import json
 import signal
 import subprocess
 import time
-from collections.abc import Callable
 
-from tests.harness.load import Load, read
-from tests.harness.nodes import Cluster, Node, Plan, wait_for
-
-SCENARIOS: dict[str, Callable[[Cluster], list[str]]] = {}
-
-
-def scenario(function: Callable[[Cluster], list[str]]) -> Callable[[Cluster], list[str]]:
-    SCENARIOS[function.__name__] = function
-    return function
+from tests.harness.load import Load
+from tests.harness.nodes import Cluster, Plan, wait_for
+from tests.harness.scenario import Need, Skip, Tier, scenario
+from tests.harness.topics import compare, produce, records, try_create
 
 
-def produce(cluster: Cluster, topic: str, lines: str, *options: str, through: Node | None = None) -> bool:
-    """Whether they were acknowledged within some seconds."""
-    words = ["produce", topic, "--timeout", "3000", *options]
-    if through is None:
-        return cluster.run(*words, text=lines, seconds=60).returncode == 0
-    others, cluster.unasked = cluster.unasked, [n for n in cluster.nodes if n is not through]
-    try:
-        return cluster.run(*words, text=lines, seconds=60).returncode == 0
-    finally:
-        cluster.unasked = others
-
-
-def records(cluster: Cluster, topic: str) -> list[str]:
-    done = cluster.run("consume", topic, "--exit", "--timeout", "10000")
-    if done.returncode != 0:
-        raise RuntimeError(f"{topic} cannot be read: {done.stderr[-300:]}")
-    return done.stdout.split()
-
-
-def batches(node: Node, topic: str) -> bytes:
-    """All bytes of partition 0 as they lie in its segments."""
-    found = b""
-    for path in sorted(node.folder.glob(f"*/{topic}-0/*.log")):
-        data = path.read_bytes()
-        at = 0
-        while at + 12 <= len(data) and (size := int.from_bytes(data[at + 8 : at + 12], "big")) > 0:
-            at += 12 + size
-        found += data[:at]
-    return found
-
-
-def compare(cluster: Cluster, topic: str) -> list[str]:
-    """All replicas hold the same bytes, once they have come to rest."""
-    nodes = [cluster.node(i) for i in cluster.partition(topic)["replicas"]]
-    if wait_for(lambda: len({batches(n, topic) for n in nodes}) == 1, 15, 0.3):
-        return []
-    return [f"{topic}: the logs differ: {[len(batches(n, topic)) for n in nodes]} bytes"]
-
-
-@scenario
-def s04_killed_nodes_come_back_by_themselves(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL)
+def killed_nodes_rejoin(cluster: Cluster) -> list[str]:
     problems = []
     for node in cluster.nodes:
         node.kill()
@@ -71,8 +25,9 @@ def s04_killed_nodes_come_back_by_themselves(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario
-def s09_controller_dies_and_topics_are_made(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL)
+@scenario(Tier.CI, nodes="Abc,Rbc,Rbc")
+def topics_are_created_after_controller_failover(cluster: Cluster) -> list[str]:
     """With a single controller: when it is back."""
     problems: list[str] = []
     for number in range(3):
@@ -85,39 +40,36 @@ def s09_controller_dies_and_topics_are_made(cluster: Cluster) -> list[str]:
             controller.start()
         name = f"made-{number}"
         began = time.monotonic()
-        if not wait_for(lambda name=name: made(cluster, name), 30, 0.2):  # type: ignore[misc]
+        if not wait_for(lambda name=name: try_create(cluster, name), 30, 0.2):  # type: ignore[misc]
             problems.append(f"no topic can be made after node {controller.id}, the active controller, was killed")
         elif time.monotonic() - began > 15:
             problems.append(f"a topic is made {time.monotonic() - began:.0f} s after the controller's death")
         if not is_alone:
             controller.start()
-    names = cluster.ask("topic", "list") or []
+    names = cluster.query("topic", "list") or []
     return problems + [f"topic made-{i} is gone" for i in range(3) if f"made-{i}" not in names]
 
 
-def made(cluster: Cluster, topic: str) -> bool:
-    done = cluster.run("topic", "create", topic, "--replication-factor", "1", "--timeout", "3000")
-    return done.returncode == 0 or "TOPIC_ALREADY_EXISTS" in done.stderr
-
-
-@scenario
-def s03_second_node_with_the_same_number(cluster: Cluster) -> list[str]:
-    """It waits, and disturbs nobody."""
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rb")
+def duplicate_broker_id_is_rejected(cluster: Cluster) -> list[str]:
+    """The second process is not registered, and the first stays unfenced."""
     first = cluster.brokers[-1]
-    if first.is_controller:
-        return []  # two voters with one number are two nodes of a quorum: nothing guards against that
     second = cluster.add(first.plan)
     second.id = first.id
     second.format()
     second.launch()
     is_disturbed = wait_for(lambda: first.id not in cluster.alive(), 8, 0.5)
+    problems = ["the second process has replaced the first"] if is_disturbed or not first.is_running() else []
     second.kill()
     cluster.nodes.remove(second)
-    return ["a second process has taken its place"] if is_disturbed or not first.is_running() else []
+    addresses = json.dumps(cluster.query("cluster", "describe")["brokers"])
+    if first.host not in addresses or second.host in addresses:
+        problems.append(f"the registration has changed: {addresses}")
+    return problems
 
 
-@scenario
-def s28_leader_killed_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.CHECK, needs=[Need.LIBRDKAFKA])
+def leader_killed_under_load(cluster: Cluster) -> list[str]:
     replicas = [n.id for n in cluster.expendable()[:3]]  # who comes last does not get to lead
     cluster.assign("killed", replicas, "--config", "min.insync.replicas=2", partitions=3)
     load = Load(cluster, "killed", 3)
@@ -132,18 +84,16 @@ def s28_leader_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop()
 
 
-@scenario
-def s27_leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, proxies=True)
+def leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
     """It may not acknowledge any more, although its followers could still be reached."""
-    if not cluster.doors:
-        return []  # run.py has a cluster of its own for it
     active = cluster.active_controller()
     leader = next(n for n in cluster.brokers if n is not active)
     others = [n.id for n in cluster.brokers if n is not leader][:2]
     cluster.assign("cut", [leader.id, *others])
     cluster.wait_for_isr("cut", len(others) + 1)
     problems = [] if produce(cluster, "cut", "before\n") else ["nothing is taken before the cut"]
-    cluster.unasked = [leader]
+    cluster.excluded = [leader]
     cluster.cut_off(leader)
     try:
         cluster.wait_for_leader("cut", other_than=leader)
@@ -153,7 +103,7 @@ def s27_leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
     finally:
         cluster.heal(leader)
     cluster.wait_for_isr("cut", len(others) + 1)
-    cluster.unasked = []
+    cluster.excluded = []
     found = records(cluster, "cut")
     if taken and "lost" not in found:
         problems.append("a leader that was replaced has acknowledged a record that is gone")
@@ -162,32 +112,35 @@ def s27_leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "cut")
 
 
-@scenario
-def s56_isolated_leaders_send_their_producers_to_the_others(cluster: Cluster) -> list[str]:
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], namespaces=True)
+def isolated_leader_redirects_its_producers(cluster: Cluster) -> list[str]:
     """Clients still reach the old leader, which cannot hear that it is replaced. Apache's keeps them for their time-out."""
     problems = []
-    for node in (n for n in cluster.brokers if n.plan.kind == "R" and cluster.network):
+    ours = [n for n in cluster.brokers if n.plan.kind == "R"]
+    if not ours:
+        raise Skip("no broker is a Ringmain node")
+    for node in ours:
         topic = f"isolated-{node.id}"
         cluster.assign(topic, [node.id, *(n.id for n in cluster.brokers if n is not node)][:3])
         cluster.wait_for_isr(topic, 3)
         load = Load(cluster, topic)
         time.sleep(2)
-        cluster.unasked = [node]
+        cluster.excluded = [node]
         cluster.isolate(node)
         try:
             cluster.wait_for_leader(topic, other_than=node)
-            if not load.goes_on(5):
+            if not load.makes_progress(5):
                 problems.append(f"the producer of node {node.id} still waits 5 s after another one leads")
         finally:
             cluster.heal(node)
         cluster.wait_for_isr(topic, 3)
-        cluster.unasked = []
+        cluster.excluded = []
         problems += load.stop() + compare(cluster, topic)
     return problems
 
 
-@scenario
-def s41_old_replica_comes_back_first(cluster: Cluster) -> list[str]:
+@scenario(Tier.CI)
+def stale_replica_is_not_elected(cluster: Cluster) -> list[str]:
     """Without the newest records it may not lead."""
     new, old = cluster.brokers[:2]
     cluster.assign("old", [new.id, old.id])
@@ -205,8 +158,8 @@ def s41_old_replica_comes_back_first(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "old")
 
 
-@scenario
-def s15_unreplicated_records_are_cut_off(cluster: Cluster) -> list[str]:
+@scenario(Tier.CHECK)
+def unreplicated_records_are_truncated(cluster: Cluster) -> list[str]:
     first, second = cluster.brokers[:2]
     cluster.assign("tail", [first.id, second.id])
     cluster.wait_for_isr("tail", 2)
@@ -214,7 +167,7 @@ def s15_unreplicated_records_are_cut_off(cluster: Cluster) -> list[str]:
     second.pause()
     produce(cluster, "tail", "one\n" * 10, "--acks", "1")
     first.kill()
-    second.go_on()
+    second.resume()
     cluster.wait_for_leader("tail", other_than=first)
     if not produce(cluster, "tail", "after\n"):
         problems.append("the new leader takes nothing")
@@ -226,23 +179,23 @@ def s15_unreplicated_records_are_cut_off(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "tail")
 
 
-@scenario
-def s26_acks_all_waits_for_a_silent_follower(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL)
+def acks_all_waits_for_a_paused_follower(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
     cluster.assign("silent", [leader.id, follower.id])
     cluster.run("config", "alter", "topic", "silent", "--set", "min.insync.replicas=2")
     cluster.wait_for_isr("silent", 2)
-    cluster.unasked = [follower]
+    cluster.excluded = [follower]
     follower.pause()
     taken = produce(cluster, "silent", "x\n")
-    follower.go_on()
-    cluster.unasked = []
+    follower.resume()
+    cluster.excluded = []
     cluster.wait_for_isr("silent", 2)
     return ["acknowledged although the only follower was stopped"] if taken else compare(cluster, "silent")
 
 
-@scenario
-def s06_follower_killed_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+def follower_killed_under_load(cluster: Cluster) -> list[str]:
     cluster.create("follower", "--config", "min.insync.replicas=2")
     cluster.wait_for_isr("follower", 3)
     load = Load(cluster, "follower")
@@ -256,8 +209,8 @@ def s06_follower_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "follower")
 
 
-@scenario
-def s34_follower_with_an_empty_disk(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+def follower_with_an_empty_disk(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
     cluster.assign("empty", [leader.id, follower.id])
     cluster.wait_for_isr("empty", 2)
@@ -275,8 +228,8 @@ def s34_follower_with_an_empty_disk(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "empty")
 
 
-@scenario
-def s25_too_few_replicas(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL)
+def acks_all_fails_below_min_isr(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
     cluster.assign("few", [leader.id, follower.id])
     cluster.run("config", "alter", "topic", "few", "--set", "min.insync.replicas=2")
@@ -294,8 +247,8 @@ def s25_too_few_replicas(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "few")
 
 
-@scenario
-def s40_controllers_killed_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+def controllers_killed_under_load(cluster: Cluster) -> list[str]:
     cluster.create("controllers", "--config", "min.insync.replicas=2", partitions=3)
     load = Load(cluster, "controllers", 3)
     for node in [n for n in cluster.nodes if n.is_controller]:
@@ -307,8 +260,8 @@ def s40_controllers_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "controllers")
 
 
-@scenario
-def s42_partition_moved_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA])
+def reassignment_under_load(cluster: Cluster) -> list[str]:
     first, second, third = cluster.brokers[:3]
     cluster.assign("moved", [first.id, second.id])
     load = Load(cluster, "moved")
@@ -325,24 +278,24 @@ def s42_partition_moved_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "moved")
 
 
-@scenario
-def s18_leader_paused_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+def leader_paused_under_load(cluster: Cluster) -> list[str]:
     cluster.assign("paused", [n.id for n in cluster.expendable()[:3]], "--config", "min.insync.replicas=2")
     load = Load(cluster, "paused")
     for _ in range(2):
         time.sleep(2)
         leader = cluster.wait_for_leader("paused")
-        cluster.unasked = [leader]
+        cluster.excluded = [leader]
         leader.pause()
         cluster.wait_for_leader("paused", other_than=leader)
-        leader.go_on()
-        cluster.unasked = []
+        leader.resume()
+        cluster.excluded = []
         cluster.wait_for_isr("paused", 3)
     return load.stop() + compare(cluster, "paused")
 
 
-@scenario
-def s08_rolling_restart_under_load(cluster: Cluster) -> list[str]:
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
+def rolling_restart_under_load(cluster: Cluster) -> list[str]:
     """In good order each node leads its partitions elsewhere before it goes."""
     cluster.create("rolling", "--config", "min.insync.replicas=2", partitions=20)
     load = Load(cluster, "rolling", 20)
@@ -358,8 +311,9 @@ def s08_rolling_restart_under_load(cluster: Cluster) -> list[str]:
     return problems + load.stop()
 
 
-@scenario
-def s13_replicas_are_equal(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL)
+@scenario(Tier.CI, nodes="Abc,Rbc,Rbc")
+def replicas_are_identical(cluster: Cluster) -> list[str]:
     """Compressed, transactional, in many batches."""
     cluster.create("equal", "--config", "segment.bytes=1048576")
     lines = "".join(f"{i} {'x' * (i % 300)}\n" for i in range(20000))
@@ -373,8 +327,8 @@ def s13_replicas_are_equal(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "equal")
 
 
-@scenario
-def s50_broker_emptied_and_filled_again(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+def broker_is_drained_and_rebalanced(cluster: Cluster) -> list[str]:
     """With `ringmain cluster`, while records come; topics with a replica on every broker stay."""
     cluster.create("spread", partitions=12, replicas=2)
     broker = cluster.brokers[-1]
@@ -384,9 +338,9 @@ def s50_broker_emptied_and_filled_again(cluster: Cluster) -> list[str]:
     for words in (["drain", str(broker.id)], ["rebalance"]):
         shown = cluster.run("cluster", *words)
         done = cluster.run("cluster", *words, "--execute", "--throttle", "20", seconds=240)
-        described = cluster.ask("topic", "describe", "spread")
+        described = cluster.query("topic", "describe", "spread")
         places = [broker.id in p["replicas"] for p in described[0]["partitions"]]
-        counts.append(next(b["replicas"] for b in cluster.ask("cluster", "describe")["brokers"] if b["id"] == broker.id))
+        counts.append(next(b["replicas"] for b in cluster.query("cluster", "describe")["brokers"] if b["id"] == broker.id))
         if any(places) if len(counts) == 1 else counts[1] <= counts[0]:
             problems.append(f"{words}: {shown.stdout} {done.stdout} {done.stderr} {places} {counts}")
         if "throttled" in json.dumps(described):
@@ -394,8 +348,8 @@ def s50_broker_emptied_and_filled_again(cluster: Cluster) -> list[str]:
     return problems + load.stop()
 
 
-@scenario
-def s51_moves_that_were_interrupted_go_on(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL)
+def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
     cluster.create("interrupted", partitions=24, replicas=2)
     produce(cluster, "interrupted", ("x" * 1000 + "\n") * 20000)
     broker = cluster.brokers[-1]
@@ -406,12 +360,13 @@ def s51_moves_that_were_interrupted_go_on(cluster: Cluster) -> list[str]:
     said = process.communicate(timeout=30)[1]
     problems = [] if process.returncode == 1 and "goes on" in said else [f"interrupted: {process.returncode} {said}"]
     cluster.run("cluster", "drain", str(broker.id), "--execute", seconds=240)
-    places = [broker.id in p["replicas"] for p in cluster.ask("topic", "describe", "interrupted")[0]["partitions"]]
+    places = [broker.id in p["replicas"] for p in cluster.query("topic", "describe", "interrupted")[0]["partitions"]]
     return [*problems, f"not all have moved: {places}"] if any(places) else problems
 
 
-@scenario
-def s60_moved_to_the_other_kind_and_back(cluster: Cluster) -> list[str]:
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA])
+@scenario(Tier.CI, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc")
+def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str]:
     """Ringmain's nodes become Apache's and the other way round, one at a time and under load, on the same directories."""
     cluster.create("kind", "--config", "min.insync.replicas=2", partitions=3)
     load = Load(cluster, "kind", 3)
@@ -423,7 +378,7 @@ def s60_moved_to_the_other_kind_and_back(cluster: Cluster) -> list[str]:
                 problems.append(f"node {node.id} does not stop by itself")
             node.plan = Plan("A" if node.plan.kind == "R" else "R", node.plan.roles)
             name = f"kind-{turn}-{node.id}"
-            if not wait_for(lambda name=name: made(cluster, name), 30, 0.2):  # type: ignore[misc]
+            if not wait_for(lambda name=name: try_create(cluster, name), 30, 0.2):  # type: ignore[misc]
                 problems.append(f"no topic can be made while node {node.id} is away")
             node.start()
             for partition in range(3):
@@ -433,6 +388,3 @@ def s60_moved_to_the_other_kind_and_back(cluster: Cluster) -> list[str]:
 
 def read_plain(cluster: Cluster, topic: str) -> list[str]:
     return cluster.run("consume", topic, "--exit", seconds=120).stdout.splitlines()
-
-
-__all__ = ["SCENARIOS", "read"]

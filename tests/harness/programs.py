@@ -1,0 +1,57 @@
+"""Programs that tests build on demand into build/: C clients, and the previous release of Ringmain. A failed build raises an error."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+from tests.harness.nodes import TOP
+
+PREVIOUS_RELEASE = "722165f"
+
+
+@contextlib.contextmanager
+def _locked(target: Path) -> Iterator[None]:
+    """Tests that run in parallel may want the same program."""
+    target.parent.mkdir(parents=True, exist_ok=True)
+    with target.with_name(target.name + ".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def _run(*command: str | Path) -> None:
+    environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "CI", "DEBUG", "SAN", "METRICS")}
+    done = subprocess.run(command, capture_output=True, text=True, cwd=TOP, env=environment)
+    if done.returncode != 0:
+        raise RuntimeError(f"{' '.join(map(str, command))} failed: {done.stderr[-2000:]}")
+
+
+def compiled(source: str, *options: str) -> str:
+    """The path of the program built from one C file, for example compiled("tests/crash/producer.c", "-lrdkafka")."""
+    target = TOP / "build/programs" / source.removesuffix(".c")
+    with _locked(target):
+        if not target.exists() or target.stat().st_mtime < (TOP / source).stat().st_mtime:
+            _run("gcc", "-O2", "-o", target, source, *options)
+    return str(target)
+
+
+def previous_release() -> str:
+    """The path of its binary, built from the git history. RINGMAIN_PREVIOUS names one that exists already."""
+    if "RINGMAIN_PREVIOUS" in os.environ:
+        return str(Path(os.environ["RINGMAIN_PREVIOUS"]).resolve())
+    target = TOP / "build/releases" / f"ringmain-{PREVIOUS_RELEASE}"
+    with _locked(target):
+        if not target.exists():
+            tree = target.with_name(PREVIOUS_RELEASE)
+            tree.mkdir(exist_ok=True)
+            _run("git", "archive", "--output", tree / "source.tar", PREVIOUS_RELEASE)
+            _run("tar", "-xf", tree / "source.tar", "-C", tree)
+            _run("make", "-s", f"-j{os.cpu_count()}", "-C", tree)
+            (tree / "build/ringmain").rename(target)
+            shutil.rmtree(tree)
+    return str(target)

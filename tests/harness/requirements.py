@@ -1,0 +1,49 @@
+"""What a test needs from the machine. Only a missing requirement is a reason to skip: a client that does not compile is a failure."""
+
+from __future__ import annotations
+
+import enum
+import functools
+import os
+import shutil
+import subprocess
+from collections.abc import Iterable
+
+from tests.harness.nodes import KAFKA, TOP
+from tests.harness.programs import PREVIOUS_RELEASE
+
+
+class Need(enum.Enum):
+    KAFKA = "java and Apache Kafka's jars (tests/support/kafka_jars.sh)"
+    LIBRDKAFKA = "librdkafka-dev"
+    KCAT = "kcat"
+    GO = "go"
+    NAMESPACES = "network namespaces (root and iproute2)"
+    PREVIOUS_RELEASE = f"commit {PREVIOUS_RELEASE} in the git history"
+
+
+def succeeds(*command: str, text: str = "") -> bool:
+    if shutil.which(command[0]) is None:
+        return False
+    return subprocess.run(command, input=text, text=True, capture_output=True, cwd=TOP).returncode == 0
+
+
+@functools.cache
+def is_met(need: Need) -> bool:
+    match need:
+        case Need.KAFKA:
+            return succeeds("java", "-version") and ((KAFKA / ".complete").exists() or succeeds(str(TOP / "tests/support/kafka_jars.sh")))
+        case Need.LIBRDKAFKA:
+            return succeeds("gcc", "-E", "-", text="#include <librdkafka/rdkafka.h>\n")
+        case Need.NAMESPACES:
+            return succeeds("unshare", "-n", "ip", "link", "add", "probe", "type", "bridge")
+        case Need.PREVIOUS_RELEASE:
+            return "RINGMAIN_PREVIOUS" in os.environ or succeeds("git", "cat-file", "-e", PREVIOUS_RELEASE + "^{commit}")
+        case Need.KCAT | Need.GO:
+            return shutil.which(need.value) is not None
+
+
+def missing(needs: Iterable[Need]) -> str:
+    """The reason to skip, or an empty string."""
+    absent = sorted(need.value for need in set(needs) if not is_met(need))
+    return "needs " + " and ".join(absent) if absent else ""

@@ -1,0 +1,94 @@
+"""Declares the scenarios of tests/cluster. Its run.py imports every Python file of that folder, so a new file needs no registration.
+
+    @scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
+    def leader_killed_under_load(cluster: Cluster) -> list[str]:
+        ...
+        return problems
+
+Each scenario gets a new cluster. It fails if it returns problems or raises an exception, or if a node crashes. It raises Skip if it
+does not apply to the nodes that `run.py --nodes` chose. Stack the decorator to run one function with several fixtures."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+
+from tests.harness.network import Network
+from tests.harness.nodes import Cluster, Plan
+from tests.harness.requirements import Need
+from tests.harness.results import Skip
+from tests.harness.runner import Case, Tier, name_of
+
+__all__ = ["Need", "Skip", "Tier", "cases", "scenario"]
+
+DEFAULT_NODES = "Rbc,Rbc,Rbc"
+Function = Callable[[Cluster], list[str]]
+
+
+@dataclass(frozen=True)
+class Scenario:
+    function: Function
+    tier: Tier
+    needs: tuple[Need, ...]
+    nodes: str | None
+    settings: Mapping[str, str]
+    start: bool
+    proxies: bool
+    namespaces: bool
+    seconds: int
+
+    def run(self, binary: str) -> list[str]:
+        network = Network.open() if self.namespaces else None
+        if self.namespaces and network is None:
+            raise RuntimeError("cannot create a network namespace")
+        plans = Plan.read(DEFAULT_NODES if self.nodes is None else self.nodes)
+        with Cluster(binary, plans, dict(self.settings), network) as cluster:
+            if self.proxies:
+                cluster.add_proxies()
+            if self.start and plans:
+                cluster.start()
+            problems = self.function(cluster) + cluster.crashes()
+            cluster.keeps_folder = bool(problems)
+            return [*problems, f"logs and data are in {cluster.folder}"] if problems else []
+
+    def case(self, binary: str) -> Case:
+        needs = self.needs + (Need.KAFKA,) * ("A" in (self.nodes or "")) + (Need.NAMESPACES,) * self.namespaces
+        name = name_of(self.function) + (f"[{self.nodes}]" if self.nodes else "")
+        return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary))
+
+
+_SCENARIOS: list[Scenario] = []
+
+
+def scenario(
+    tier: Tier,
+    *,
+    needs: Sequence[Need] = (),
+    nodes: str | None = None,
+    settings: Mapping[str, str] | None = None,
+    start: bool = True,
+    proxies: bool = False,
+    namespaces: bool = False,
+    seconds: int = 400,
+) -> Callable[[Function], Function]:
+    """
+    needs       what the scenario itself uses; Apache Kafka nodes and namespaces add their own requirements
+    nodes       as Plan.read takes them, "" for none; the default is three combined Ringmain nodes, or what --nodes says
+    settings    configuration of all nodes
+    start       False: the scenario formats and starts the nodes, after it has set Node.binary or called Node.use_options
+    proxies     controllers are reached through proxies, for Cluster.cut_off
+    namespaces  each node has a network namespace, for Cluster.isolate and Cluster.unplug
+    """
+
+    def register(function: Function) -> Function:
+        _SCENARIOS.append(Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds))
+        return function
+
+    return register
+
+
+def cases(binary: str, nodes: str | None = None) -> list[Case]:
+    """With `nodes`: the scenarios that do not name their own nodes, on these."""
+    chosen = _SCENARIOS if nodes is None else [dataclasses.replace(each, nodes=nodes) for each in _SCENARIOS if each.nodes is None]
+    return [each.case(binary) for each in chosen]
