@@ -12,7 +12,7 @@
 
 #include "core/log/log_follow.h"
 #include "core/partition/lead.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
@@ -20,15 +20,15 @@ enum { GROUP_MAX = 64 }; /* batches in one write */
 
 void partition_run_later(struct partition *partition)
 {
-    struct shard_data *data = partition->_data;
-    if (list_empty(&partition->_queue_link))
-        list_push_back(&data->queued, &partition->_queue_link);
-    io_at_turn_end(data->io, &data->append_hook);
+    struct partition_context *context = partition->_context;
+    if (list_empty(&partition->_appends.link))
+        list_push_back(&context->appends.queued, &partition->_appends.link);
+    io_at_turn_end(context->io, &context->appends.hook);
 }
 
 void partition_append(struct partition *partition, struct partition_append *append)
 {
-    list_push_back(&partition->_queued, &append->link);
+    list_push_back(&partition->_appends.queued, &append->link);
     partition_run_later(partition);
 }
 
@@ -63,7 +63,7 @@ static void refuse(struct partition *partition, struct partition_append *append,
 static void count_wait(struct partition *partition, struct partition_append *append)
 {
     append->_waits = true;
-    append->_metrics = partition->_data->options.metrics;
+    append->_metrics = partition->_context->metrics;
     metrics_add(append->_metrics, METRIC_PRODUCE_WAITING, 1);
 }
 
@@ -126,49 +126,43 @@ static int16_t confirmed_error(const struct partition *partition)
 void partition_answer_confirmed(struct partition *partition)
 {
     int64_t end = confirmed_end(partition);
-    while (!list_empty(&partition->_append_waiters)) {
-        struct partition_append *append = CONTAINER_OF(partition->_append_waiters.next, struct partition_append, link);
+    while (!list_empty(&partition->_waiting.appends)) {
+        struct partition_append *append = CONTAINER_OF(partition->_waiting.appends.next, struct partition_append, link);
         if (append->last_offset >= end)
             break;
         list_remove(&append->link);
-        metrics_time(append->_metrics, METRIC_TIME_WAIT, io_now_ns(partition->_data->io) - append->waits_ns);
+        metrics_time(append->_metrics, METRIC_TIME_WAIT, io_now_ns(partition->_context->io) - append->waits_ns);
         answer(append, confirmed_error(partition));
     }
 }
 
 void partition_resign(struct partition *partition)
 {
-    answer_all(&partition->_append_waiters, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    answer_all(&partition->_waiting.appends, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     partition_refuse_deletions(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
-    partition_refuse_roll_calls(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    partition_fail_leadership_checks(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
 void partition_log_moved(struct log_listener *listener)
 {
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
     partition_flushed(partition);
-    partition_show(partition);
-    /* What is missing below the recovery point was not taken by a power cut: whole segments get there soon. */
-    if (log_completed_segment(partition->log))
-        shard_data_checkpoint_later(partition->_data);
+    partition_update_high_watermark(partition);
     partition_answer_confirmed(partition);
     if (log_is_sealed(partition->log))
         partition_offline(partition);
     follow_log_moved(partition);
-    round_log_moved(partition);
-    life_retire(partition);
+    partition->_context->listener->persisted(partition);
 }
 
 void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage)
 {
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
-    struct shard_data_events *events = partition->_data->options.events;
     /* For the next start: only then is it sure that no leader counts on what this replica has fetched. A hole may
      * be of a compaction in earlier days, and the leader's too. */
     if (partition->replica_count > 1 && !damage->is_hole && log_mark_for_mending(partition->log, damage->offset))
         partition->_has_fetched = true;
-    if (events != NULL)
-        events->damaged(events, partition, damage);
+    partition->_context->listener->corruption_found(partition, damage);
 }
 
 void partition_offline(struct partition *partition)
@@ -179,14 +173,14 @@ void partition_offline(struct partition *partition)
         partition->state = PARTITION_OFFLINE;
     /* A failed write or flush seals the whole directory; its other partitions hear of it at their next tick. */
     if (partition->log != NULL && log_is_sealed(partition->log)) {
-        DIAG(partition->_data->io, DIAG_ERROR, "a write or flush failed: the log directory goes offline",
+        DIAG(partition->_context->io, DIAG_ERROR, "a write or flush failed: the log directory goes offline",
              "topic=%s partition=%d directory=%s", partition->topic, partition->index, log_directory(partition->log));
-        log_dirs_fail(partition->_data->options.dirs, partition->_dir);
+        log_dirs_fail(partition->_context->dirs, partition->_dir);
     }
     partition_flush_forget(partition);
-    answer_all(&partition->_append_waiters, error);
+    answer_all(&partition->_waiting.appends, error);
     partition_refuse_deletions(partition, error);
-    partition_refuse_roll_calls(partition, error);
+    partition_fail_leadership_checks(partition, error);
     partition_moved(partition);
     follow_log_moved(partition); /* nothing is flushed any more */
 }
@@ -194,7 +188,7 @@ void partition_offline(struct partition *partition)
 /* ---- one group
  * ------------------------------------------------------------------------------------------------------------ */
 
-struct group {
+struct append_group {
     struct partition_append *appends[GROUP_MAX];
     struct log_piece pieces[GROUP_MAX];
     struct producer_entry before[GROUP_MAX]; /* of producers; id -1: none */
@@ -208,12 +202,12 @@ struct group {
 struct partition_write {
     struct log_write write;
     struct partition *partition;
-    struct group group;
+    struct append_group group;
 };
 
 /* Producer checks, in the order of the batches; what is accepted is remembered at once, so that the next batch of the
  * same producer in this group is judged by it. False: the append is answered. */
-static bool admit_producer(struct partition *partition, struct group *group, struct partition_append *append)
+static bool admit_producer(struct partition *partition, struct append_group *group, struct partition_append *append)
 {
     const struct batch_header *header = &append->header;
     const struct producer_batch *duplicate;
@@ -225,7 +219,7 @@ static bool admit_producer(struct partition *partition, struct group *group, str
     struct producer_terms terms = {.by_client = !append->by_coordinator,
                                    .needs_guard =
                                        !append->by_coordinator &&
-                                       partition->_data->options.config->transaction_partition_verification_enable,
+                                       partition->_context->config->transaction_partition_verification_enable,
                                    .guard = append->guard,
                                    .version = append->transaction_version};
     if (header->attributes & BATCH_CONTROL)
@@ -258,8 +252,8 @@ static bool admit_producer(struct partition *partition, struct group *group, str
 /* By offset: a repetition of an older batch goes in front of what has come since. */
 static void wait_for_flush(struct partition *partition, struct partition_append *append)
 {
-    struct list *behind = partition->_append_waiters.prev;
-    while (behind != &partition->_append_waiters &&
+    struct list *behind = partition->_waiting.appends.prev;
+    while (behind != &partition->_waiting.appends &&
            CONTAINER_OF(behind, struct partition_append, link)->last_offset > append->last_offset)
         behind = behind->prev;
     list_insert(behind, &append->link);
@@ -268,7 +262,7 @@ static void wait_for_flush(struct partition *partition, struct partition_append 
 static void begin_wait(struct partition *partition, struct partition_append *append)
 {
     count_wait(partition, append);
-    append->waits_ns = io_recent_ns(partition->_data->io);
+    append->waits_ns = io_recent_ns(partition->_context->io);
     wait_for_flush(partition, append);
 }
 
@@ -288,7 +282,7 @@ static void acknowledge(struct partition *partition, struct partition_append *ap
 {
     bool flushed = partition->config->durability == CONFIG_DURABILITY_FLUSHED;
     if (append->acks == -1 && append->last_offset >= confirmed_end(partition)) {
-        if (partition->replicas != NULL && partition->_data->resigned) {
+        if (partition->replicas != NULL && partition->_context->resigned) {
             answer(append, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
             return;
         }
@@ -300,11 +294,11 @@ static void acknowledge(struct partition *partition, struct partition_append *ap
     answer(append, append->acks == -1 ? confirmed_error(partition) : KAFKA_ERROR_NONE);
 }
 
-static void write_group(struct partition *partition, struct group *group);
-static void add_to_group(struct partition *partition, struct group *group, struct partition_append *append);
+static void write_group(struct partition *partition, struct append_group *group);
+static void add_to_group(struct partition *partition, struct append_group *group, struct partition_append *append);
 
 /* A repetition of a batch that this very group holds is judged again when that one is in the log, or is not. */
-static void repeat(struct partition *partition, struct group *group, struct partition_append *append)
+static void repeat(struct partition *partition, struct append_group *group, struct partition_append *append)
 {
     if (append->last_offset < log_end_offset(partition->log)) {
         acknowledge(partition, append);
@@ -324,7 +318,7 @@ static void repeat(struct partition *partition, struct group *group, struct part
     add_to_group(partition, group, append);
 }
 
-static void add_to_group(struct partition *partition, struct group *group, struct partition_append *append)
+static void add_to_group(struct partition *partition, struct append_group *group, struct partition_append *append)
 {
     append->leader_epoch = partition->leader_epoch;
     append->base_offset = -1;
@@ -349,7 +343,7 @@ static void add_to_group(struct partition *partition, struct group *group, struc
 }
 
 /* What was remembered of batches that did not get into the log. */
-static void undo_producers(struct partition *partition, const struct group *group, int appended)
+static void undo_producers(struct partition *partition, const struct append_group *group, int appended)
 {
     for (int i = group->count - 1; i >= appended; i--)
         if (group->before[i].id != BATCH_NO_PRODUCER_ID)
@@ -359,11 +353,11 @@ static void undo_producers(struct partition *partition, const struct group *grou
 static void count_appended(struct partition *partition, uint64_t bytes, uint64_t records, uint64_t batches)
 {
     enum { TOGETHER_BYTES = 1 << 20 };
-    struct metrics *metrics = partition->_data->options.metrics;
-    int64_t *uncounted = &partition->_data->uncounted_bytes[partition->_dir];
+    struct metrics *metrics = partition->_context->metrics;
+    int64_t *uncounted = &partition->_context->appends.uncounted_bytes[partition->_dir];
     *uncounted += (int64_t)bytes;
     if (*uncounted >= TOGETHER_BYTES) {
-        log_dirs_count_written(partition->_data->options.dirs, partition->_dir, *uncounted);
+        log_dirs_count_written(partition->_context->dirs, partition->_dir, *uncounted);
         *uncounted = 0;
     }
     partition->bytes_in += bytes;
@@ -375,13 +369,13 @@ static void count_appended(struct partition *partition, uint64_t bytes, uint64_t
 }
 
 /* `appended` of the group are in the log; err says why the others are not. */
-static void finish_group(struct partition *partition, struct group *group, int appended, enum err err)
+static void finish_group(struct partition *partition, struct append_group *group, int appended, enum err err)
 {
     uint64_t bytes = 0, records = 0;
     bool has_marker = false;
     undo_producers(partition, group, appended);
     if (err == ERR_NO_SPACE)
-        log_dirs_note_no_space(partition->_data->options.dirs, partition->_dir);
+        log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
     for (int i = 0; i < appended; i++) {
         ASSERT(group->pieces[i].base_offset == group->appends[i]->base_offset);
         bytes += group->appends[i]->length;
@@ -390,7 +384,7 @@ static void finish_group(struct partition *partition, struct group *group, int a
     }
     count_appended(partition, bytes, records, (uint64_t)appended);
     partition_flush_later(partition, bytes);
-    partition_show_appended(partition, bytes, has_marker);
+    partition_appended(partition, bytes, has_marker);
     for (int i = 0; i < group->count; i++) {
         group->appends[i]->log_start_offset = log_start_offset(partition->log);
         if (i < appended)
@@ -417,15 +411,15 @@ static void ring_write_done(struct log_write *log_write)
         for (int i = 0; i < write->group.count; i++)
             answer(write->group.appends[i], error);
     }
-    MEM_DELETE(partition->_data->mem, write);
-    if (!list_empty(&partition->_queued))
+    MEM_DELETE(partition->_context->mem, write);
+    if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
 }
 
 /* Over the shard's budget of dirty bytes. False: no memory; then it is written inline all the same. */
-static bool write_by_ring(struct partition *partition, struct group *group)
+static bool write_by_ring(struct partition *partition, struct append_group *group)
 {
-    struct partition_write *write = mem_alloc(partition->_data->mem, sizeof(*write));
+    struct partition_write *write = mem_alloc(partition->_context->mem, sizeof(*write));
     if (write == NULL)
         return false;
     write->partition = partition;
@@ -436,22 +430,22 @@ static bool write_by_ring(struct partition *partition, struct group *group)
                                       .leader_epoch = partition->leader_epoch};
     group->count = 0;
     partition->_write = write;
-    metrics_add(partition->_data->options.metrics, METRIC_RING_APPENDS, 1);
+    metrics_add(partition->_context->metrics, METRIC_RING_APPENDS, 1);
     log_write(partition->log, &write->write);
     return true;
 }
 
-static void write_group(struct partition *partition, struct group *group)
+static void write_group(struct partition *partition, struct append_group *group)
 {
     int appended = 0;
     if (group->count == 0)
         return;
     if (log_is_over_budget(partition->log) && write_by_ring(partition, group))
         return;
-    struct io *io = partition->_data->io;
+    struct io *io = partition->_context->io;
     int64_t begin_ns = io_recent_ns(io);
     enum err err = log_append(partition->log, group->pieces, group->count, partition->leader_epoch, &appended);
-    metrics_time(partition->_data->options.metrics, METRIC_TIME_APPEND, io_measure_ns(io) - begin_ns);
+    metrics_time(partition->_context->metrics, METRIC_TIME_APPEND, io_measure_ns(io) - begin_ns);
     finish_group(partition, group, appended, err);
 }
 
@@ -478,7 +472,7 @@ static bool wait_for_index(struct partition *partition)
 /* The reserve is there for groups and transactions, which have to go on while an owner makes room. */
 static bool has_room_for(const struct partition *partition, const struct partition_append *append)
 {
-    const struct log_dirs *dirs = partition->_data->options.dirs;
+    const struct log_dirs *dirs = partition->_context->dirs;
     return append->by_coordinator ? !log_dirs_is_exhausted(dirs, partition->_dir)
                                   : !log_dirs_is_full(dirs, partition->_dir);
 }
@@ -500,18 +494,18 @@ static int16_t check_replicas(const struct partition *partition, struct partitio
 /* The shard's turn-end hook calls it for every partition that got appends in this turn. */
 void partition_append_queue(struct partition *partition)
 {
-    struct group *group = partition->_data->group;
+    struct append_group *group = partition->_context->appends.group;
     group->count = 0;
     if (partition->_write != NULL || partition->_follow != NULL || partition->_is_held ||
         wait_for_index(partition)) /* its end calls again */
         return;
-    group->now_ms = io_wall_ms(partition->_data->io);
+    group->now_ms = io_wall_ms(partition->_context->io);
     list_init(&group->queued);
-    list_splice(&group->queued, &partition->_queued);
+    list_splice(&group->queued, &partition->_appends.queued);
     for (struct list *link; partition->_write == NULL && (link = list_pop_front(&group->queued)) != NULL;) {
         struct partition_append *append = CONTAINER_OF(link, struct partition_append, link);
         int16_t error = partition_check_access(partition, -1);
-        if (error == KAFKA_ERROR_NONE && partition->_data->stop != NULL)
+        if (error == KAFKA_ERROR_NONE && partition->_context->is_stopping)
             error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* what the stop has written says where the log ends */
         if (error == KAFKA_ERROR_NONE && !has_room_for(partition, append))
             error = KAFKA_ERROR_KAFKA_STORAGE_ERROR; /* ringmain.disk.reserve.bytes; goes on when space is back */
@@ -538,11 +532,11 @@ void partition_append_queue(struct partition *partition)
             write_group(partition, group);
     }
     write_group(partition, group);
-    list_splice(&group->queued, &partition->_queued); /* what an answer has brought meanwhile comes behind */
-    list_splice(&partition->_queued, &group->queued);
+    list_splice(&group->queued, &partition->_appends.queued); /* what an answer has brought meanwhile comes behind */
+    list_splice(&partition->_appends.queued, &group->queued);
 }
 
 size_t partition_group_bytes(void)
 {
-    return sizeof(struct group);
+    return sizeof(struct append_group);
 }

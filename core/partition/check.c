@@ -1,5 +1,5 @@
 /* What holds of every partition between two turns: the table in partition.h. */
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 
 static void check_online(const struct partition *partition)
 {
@@ -13,9 +13,9 @@ static void check_online(const struct partition *partition)
      * the list of those that will be. */
     ASSERT(partition->replica_count > 1 || !partition->leads || partition->_write != NULL ||
            partition->high_watermark == end || log_becomes_durable(partition->log, end - 1) ||
-           !list_empty(&partition->_unflushed));
+           !list_empty(&partition->_flush.link));
     int64_t before = log_durable_offset(partition->log) - 1;
-    LIST_EACH(link, &partition->_append_waiters)
+    LIST_EACH(link, &partition->_waiting.appends)
     {
         const struct partition_append *append = CONTAINER_OF(link, struct partition_append, link);
         ASSERT(append->_waits && append->last_offset < end);
@@ -27,29 +27,17 @@ static void check_online(const struct partition *partition)
 
 void partition_check(const struct partition *partition)
 {
-    bool flushes = !list_empty(&partition->_unflushed);
+    bool flushes = !list_empty(&partition->_flush.link);
     ASSERT(flushes || !partition->_flushing);
     if (partition->state == PARTITION_ONLINE)
         check_online(partition);
     else
-        ASSERT(list_empty(&partition->_append_waiters) && !flushes);
+        ASSERT(list_empty(&partition->_waiting.appends) && !flushes);
     ASSERT(partition->state != PARTITION_CREATING || partition->log == NULL);
-    ASSERT(list_empty(&partition->_queued) || !list_empty(&partition->_queue_link) || partition->_write != NULL ||
-           partition->_waits_for_index || partition->_follow != NULL || partition->_is_held);
-    rest_check(partition);
+    ASSERT(list_empty(&partition->_appends.queued) || !list_empty(&partition->_appends.link) ||
+           partition->_write != NULL || partition->_waits_for_index || partition->_follow != NULL ||
+           partition->_is_held);
+    idle_followers_check(partition);
     if (partition->log != NULL)
         log_check(partition->log);
-}
-
-/* All of them while they are few, else some in each turn. */
-void shard_data_check(const struct io_check *check)
-{
-    enum { AT_A_TURN = 64 };
-    const struct shard_data *data = CONTAINER_OF(check, const struct shard_data, check);
-    uint32_t step = (uint32_t)(data->partitions.count / AT_A_TURN) + 1, at = (uint32_t)io_now_ns(data->io);
-    LIST_EACH(link, &data->in_order)
-    if (at++ % step == 0)
-        partition_check(PARTITION_OF(link));
-    LIST_EACH(link, &data->deleting)
-    partition_check(PARTITION_OF(link));
 }

@@ -1,6 +1,5 @@
-/* Which partition is compacted next, and how fast: Kafka's LogCleanerManager, a cleaner for each shard.
- *
- * The node's limits (log.cleaner.dedupe.buffer.size, log.cleaner.io.max.bytes.per.second) are shared out evenly. */
+/* Chooses the next partition to compact and throttles the work, like Kafka's LogCleanerManager. Each shard has one
+ * cleaner and an equal share of log.cleaner.dedupe.buffer.size and log.cleaner.io.max.bytes.per.second. */
 #include "core/partition/shard_data_internal.h"
 #include "io/reactor/diag.h"
 
@@ -18,7 +17,7 @@ static void arm(struct shard_data *data, int64_t delay_ns)
 
 static int64_t backoff_ns(const struct shard_data *data)
 {
-    int64_t backoff_ms = data->options.config->log_cleaner_backoff_ms, most_ms = INT64_MAX / MS / 2;
+    int64_t backoff_ms = data->context.config->log_cleaner_backoff_ms, most_ms = INT64_MAX / MS / 2;
     return (backoff_ms < most_ms ? backoff_ms : most_ms) * MS;
 }
 
@@ -26,7 +25,7 @@ void cleaner_configured(struct shard_data *data)
 {
     struct cleaner *cleaner = &data->cleaner;
     const struct io_timer *timer = &cleaner->timer;
-    double rate = data->options.config->log_cleaner_io_max_bytes_per_second;
+    double rate = data->context.config->log_cleaner_io_max_bytes_per_second;
     if (!io_timer_running(timer) || timer->deadline_ns > io_now_ns(data->io) + backoff_ns(data))
         arm(data, backoff_ns(data));
     if (cleaner->partition != NULL && cleaner->bytes_per_second != rate)
@@ -113,14 +112,14 @@ static void free_producers(struct cleaner *cleaner, struct mem *mem)
 static int64_t pause_ns(struct log_clean *clean, int64_t bytes)
 {
     const struct shard_data *data = CONTAINER_OF(clean, struct shard_data, cleaner.clean);
-    double rate = data->options.config->log_cleaner_io_max_bytes_per_second / data->options.data_shards;
+    double rate = data->context.config->log_cleaner_io_max_bytes_per_second / data->context.data_shards;
     double pause = rate > 0 ? (double)bytes / rate * 1e9 : 0;
     return pause < 1e12 ? (int64_t)pause : (int64_t)1e12;
 }
 
 static void tell_left_alone(struct partition *partition, const struct log_clean *clean)
 {
-    struct io *io = partition->_data->io;
+    struct io *io = partition->_context->io;
     if (clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT)
         DIAG(io, DIAG_WARN, "a partition is not compacted any more: it has what cannot be read",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(clean->err));
@@ -140,11 +139,11 @@ static void cleaned(struct log_clean *clean)
     free_producers(&data->cleaner, data->mem);
     if (clean->err == ERR_OK) {
         partition->_cleaned_offset = clean->end_offset;
-        metrics_add(data->options.metrics, METRIC_COMPACTIONS, 1);
+        metrics_add(data->context.metrics, METRIC_COMPACTIONS, 1);
     }
     tell_left_alone(partition, clean);
     partition->_uncleanable |= clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT;
-    life_retire(partition);
+    shard_retire_partition(partition);
     if (data->stop != NULL)
         return;
     if (clean->err == ERR_OK) {
@@ -157,11 +156,11 @@ static void cleaned(struct log_clean *clean)
 
 static bool clean_next(struct shard_data *data)
 {
-    const struct broker_config *config = data->options.config;
+    const struct broker_config *config = data->context.config;
     struct cleaner *cleaner = &data->cleaner;
     struct log_dirt dirt = {0};
     int64_t now_ms = io_wall_ms(data->io),
-            map_bytes = config->log_cleaner_dedupe_buffer_size / data->options.data_shards;
+            map_bytes = config->log_cleaner_dedupe_buffer_size / data->context.data_shards;
     struct partition *partition = find_dirtiest(data, now_ms, &dirt);
     double load = config->log_cleaner_io_buffer_load_factor;
     int32_t step_bytes = config->log_cleaner_io_buffer_size;
@@ -206,7 +205,7 @@ void cleaner_fire(struct io_timer *timer)
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, cleaner.timer);
     data->cleaner.looked_ns = io_now_ns(data->io);
     data->cleaner.awaits_flush = false;
-    if (!data->options.config->log_cleaner_enable || !clean_next(data))
+    if (!data->context.config->log_cleaner_enable || !clean_next(data))
         arm(data, next_look_ns(data));
 }
 

@@ -1,14 +1,14 @@
-/* DeleteRecords of a partition with followers: they learn of the new start with their next fetch, and tell theirs with
- * the one behind it. */
+/* DeleteRecords, like Kafka's DelayedDeleteRecords. A follower learns the new log start offset from one fetch response
+ * and reports its own in the next request; the response to the client waits for that. */
 #include "core/partition/lead.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
 
 enum { MS = 1000000 };
 
 static void answer(struct partition_deletion *deletion, int16_t error, int64_t low_watermark)
 {
-    io_timer_stop(deletion->_partition->_data->io, &deletion->_timer);
+    io_timer_stop(deletion->_partition->_context->io, &deletion->_timer);
     list_remove(&deletion->_link);
     deletion->error = error;
     deletion->low_watermark = low_watermark;
@@ -30,10 +30,10 @@ static void time_is_up(struct io_timer *timer)
 
 void partition_answer_deletions(struct partition *partition)
 {
-    if (list_empty(&partition->_deletions))
+    if (list_empty(&partition->_waiting.deletions))
         return;
     int64_t start = lowest_start(partition);
-    LIST_EACH(link, &partition->_deletions)
+    LIST_EACH(link, &partition->_waiting.deletions)
     {
         struct partition_deletion *deletion = CONTAINER_OF(link, struct partition_deletion, _link);
         if (start >= deletion->offset)
@@ -43,13 +43,13 @@ void partition_answer_deletions(struct partition *partition)
 
 void partition_refuse_deletions(struct partition *partition, int16_t error)
 {
-    while (!list_empty(&partition->_deletions))
-        answer(CONTAINER_OF(partition->_deletions.next, struct partition_deletion, _link), error, -1);
+    while (!list_empty(&partition->_waiting.deletions))
+        answer(CONTAINER_OF(partition->_waiting.deletions.next, struct partition_deletion, _link), error, -1);
 }
 
 static void delete_now(struct partition *partition, struct partition_deletion *deletion)
 {
-    struct io *io = partition->_data->io;
+    struct io *io = partition->_context->io;
     int16_t error = partition_delete_records(partition, deletion->offset, &deletion->low_watermark);
     if (error != KAFKA_ERROR_NONE) {
         answer(deletion, error, deletion->low_watermark);
@@ -60,17 +60,17 @@ static void delete_now(struct partition *partition, struct partition_deletion *d
     int64_t start = lowest_start(partition), at_ns = io_now_ns(io) + (int64_t)deletion->_timeout_ms * MS;
     if (start >= deletion->offset)
         answer(deletion, KAFKA_ERROR_NONE, start);
-    else if (deletion->_timeout_ms <= 0 || partition->_data->resigned ||
+    else if (deletion->_timeout_ms <= 0 || partition->_context->resigned ||
              io_timer_start(io, &deletion->_timer, at_ns) != ERR_OK)
         answer(deletion, KAFKA_ERROR_REQUEST_TIMED_OUT, start);
     else
-        list_push_back(&partition->_deletions, &deletion->_link);
+        list_push_back(&partition->_waiting.deletions, &deletion->_link);
 }
 
 static void deletion_shown(struct partition_append *wait)
 {
     struct partition_deletion *deletion = CONTAINER_OF(wait, struct partition_deletion, _shown);
-    io_timer_stop(deletion->_partition->_data->io, &deletion->_timer);
+    io_timer_stop(deletion->_partition->_context->io, &deletion->_timer);
     if (wait->error == KAFKA_ERROR_NONE)
         delete_now(deletion->_partition, deletion);
     else
@@ -81,7 +81,7 @@ static void deletion_shown(struct partition_append *wait)
 static bool waits_for_shown(struct partition *partition, struct partition_deletion *deletion)
 {
     enum { PATIENCE_MS = 10000 }; /* also where the client has none: it asks for followers, and there are none */
-    struct io *io = partition->_data->io;
+    struct io *io = partition->_context->io;
     int64_t wait_ms = deletion->_timeout_ms > PATIENCE_MS ? deletion->_timeout_ms : PATIENCE_MS;
     bool is_hidden = partition->state == PARTITION_ONLINE && partition->replicas == NULL &&
                      partition->high_watermark < partition_log_end(partition) &&

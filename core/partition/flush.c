@@ -4,7 +4,7 @@
  * A partition with bytes that are not durable is in one of three lists of its shard: `unflushed`, by age, of which only
  * the oldest are looked at; `hasty`, whose flush.ms is shorter than the broker's interval, looked at one by one; or
  * `flushing`. */
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 
 /* At a turn a few only: who shares the core with the workers waits for all that were started with it. */
 enum { FLUSHES_MAX = 16, AT_A_TURN = 4, TURN_NS = 2500000, MS = 1000000 };
@@ -13,23 +13,23 @@ static bool is_due_by_size(const struct partition *partition)
 {
     int64_t records = log_end_offset(partition->log) - log_durable_offset(partition->log);
     return records >= partition->config->flush_messages ||
-           partition->_unflushed_bytes >= (uint64_t)partition->_data->options.config->ringmain_flush_interval_bytes;
+           partition->_flush.dirty_bytes >= (uint64_t)partition->_context->config->ringmain_flush_interval_bytes;
 }
 
 /* INT64_MAX - small would overflow: limits of centuries are cut. */
 static int64_t deadline_ns(const struct partition *partition)
 {
     enum { YEAR_MS = 1471228928 };
-    int64_t wait_ms = partition->_data->options.config->ringmain_flush_interval_ms;
+    int64_t wait_ms = partition->_context->config->ringmain_flush_interval_ms;
     if (partition->config->flush_ms < wait_ms)
         wait_ms = partition->config->flush_ms;
-    return partition->_unflushed_ns + (wait_ms < YEAR_MS ? wait_ms : YEAR_MS) * MS;
+    return partition->_flush.dirty_since_ns + (wait_ms < YEAR_MS ? wait_ms : YEAR_MS) * MS;
 }
 
 static void flush_log(struct partition *partition)
 {
-    if (partition->_flush_ns == 0)
-        partition->_flush_ns = io_recent_ns(partition->_data->io);
+    if (partition->_flush.started_ns == 0)
+        partition->_flush.started_ns = io_recent_ns(partition->_context->io);
     log_commit(partition->log);
 }
 
@@ -41,56 +41,56 @@ void partition_flush(struct partition *partition)
 
 static bool is_hasty(const struct partition *partition)
 {
-    return partition->config->flush_ms < partition->_data->options.config->ringmain_flush_interval_ms;
+    return partition->config->flush_ms < partition->_context->config->ringmain_flush_interval_ms;
 }
 
 static void leave(struct partition *partition)
 {
     if (partition->_flushing)
-        partition->_data->flushing_count--;
+        partition->_context->flush.flushing_count--;
     partition->_flushing = false;
-    list_remove(&partition->_unflushed);
+    list_remove(&partition->_flush.link);
 }
 
 /* One whose flush is over, with newer bytes, comes back among the youngest: later by as long as the flush took. */
 static void enter(struct partition *partition)
 {
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     leave(partition);
-    list_push_back(is_hasty(partition) ? &data->hasty : &data->unflushed, &partition->_unflushed);
+    list_push_back(is_hasty(partition) ? &context->flush.hasty : &context->flush.unflushed, &partition->_flush.link);
 }
 
 static void flush_now(struct partition *partition)
 {
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     leave(partition);
-    list_push_back(&data->flushing, &partition->_unflushed);
-    data->flushing_count++;
+    list_push_back(&context->flush.flushing, &partition->_flush.link);
+    context->flush.flushing_count++;
     partition->_flushing = true;
-    partition->_unflushed_ns = io_now_ns(data->io);
-    partition->_unflushed_bytes = 0;
+    partition->_flush.dirty_since_ns = io_now_ns(context->io);
+    partition->_flush.dirty_bytes = 0;
     flush_log(partition);
     if (!log_is_flushing(partition->log)) /* sealed, or on its way out */
         leave(partition);
 }
 
 /* Without memory for the timer: the checkpoints flush too. */
-static void arm(struct shard_data *data, int64_t at_ns)
+static void arm(struct partition_context *context, int64_t at_ns)
 {
-    if (data->stop == NULL && (!io_timer_running(&data->flush_timer) || data->flush_timer.deadline_ns > at_ns))
-        (void)!io_timer_start(data->io, &data->flush_timer, at_ns);
+    if (!context->is_stopping && (!io_timer_running(&context->flush.timer) || context->flush.timer.deadline_ns > at_ns))
+        (void)!io_timer_start(context->io, &context->flush.timer, at_ns);
 }
 
 void partition_flush_later(struct partition *partition, uint64_t bytes)
 {
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     if (bytes == 0 || partition->state != PARTITION_ONLINE)
         return;
-    partition->_unflushed_bytes += bytes;
-    if (list_empty(&partition->_unflushed)) {
-        partition->_unflushed_ns = io_now_ns(data->io);
+    partition->_flush.dirty_bytes += bytes;
+    if (list_empty(&partition->_flush.link)) {
+        partition->_flush.dirty_since_ns = io_now_ns(context->io);
         enter(partition);
-        arm(data, deadline_ns(partition));
+        arm(context, deadline_ns(partition));
     }
     if (is_due_by_size(partition))
         flush_now(partition);
@@ -98,11 +98,11 @@ void partition_flush_later(struct partition *partition, uint64_t bytes)
 
 void partition_flush_configured(struct partition *partition)
 {
-    if (list_empty(&partition->_unflushed) || partition->state != PARTITION_ONLINE)
+    if (list_empty(&partition->_flush.link) || partition->state != PARTITION_ONLINE)
         return;
     if (!partition->_flushing)
         enter(partition);
-    arm(partition->_data, deadline_ns(partition));
+    arm(partition->_context, deadline_ns(partition));
     if (is_due_by_size(partition))
         flush_now(partition);
 }
@@ -110,21 +110,21 @@ void partition_flush_configured(struct partition *partition)
 void partition_flush_forget(struct partition *partition)
 {
     leave(partition);
-    partition->_unflushed_bytes = 0;
+    partition->_flush.dirty_bytes = 0;
 }
 
 void partition_flushed(struct partition *partition)
 {
-    struct shard_data *data = partition->_data;
-    if (partition->_flush_ns > 0) {
-        metrics_time(data->options.metrics, METRIC_TIME_FLUSH, io_now_ns(data->io) - partition->_flush_ns);
-        partition->_flush_ns = log_is_flushing(partition->log) ? io_now_ns(data->io) : 0;
+    struct partition_context *context = partition->_context;
+    if (partition->_flush.started_ns > 0) {
+        metrics_time(context->metrics, METRIC_TIME_FLUSH, io_now_ns(context->io) - partition->_flush.started_ns);
+        partition->_flush.started_ns = log_is_flushing(partition->log) ? io_now_ns(context->io) : 0;
     }
     if (log_durable_offset(partition->log) == log_end_offset(partition->log)) {
         partition_flush_forget(partition);
     } else if (partition->_flushing && !log_is_flushing(partition->log)) {
         enter(partition);
-        arm(data, deadline_ns(partition));
+        arm(context, deadline_ns(partition));
     }
 }
 
@@ -144,23 +144,23 @@ static bool visit(struct partition *partition, int64_t now_ns, int *left)
 
 void flush_fire(struct io_timer *timer)
 {
-    struct shard_data *data = CONTAINER_OF(timer, struct shard_data, flush_timer);
-    int64_t now_ns = io_now_ns(data->io), next_ns = INT64_MAX;
-    int room = FLUSHES_MAX - data->flushing_count, left = room < AT_A_TURN ? room : AT_A_TURN;
-    LIST_EACH(link, &data->hasty)
+    struct partition_context *context = CONTAINER_OF(timer, struct partition_context, flush.timer);
+    int64_t now_ns = io_now_ns(context->io), next_ns = INT64_MAX;
+    int room = FLUSHES_MAX - context->flush.flushing_count, left = room < AT_A_TURN ? room : AT_A_TURN;
+    LIST_EACH(link, &context->flush.hasty)
     {
-        struct partition *partition = CONTAINER_OF(link, struct partition, _unflushed);
+        struct partition *partition = CONTAINER_OF(link, struct partition, _flush.link);
         if (!visit(partition, now_ns, &left) && deadline_ns(partition) < next_ns)
             next_ns = deadline_ns(partition);
     }
-    LIST_EACH(link, &data->unflushed)
+    LIST_EACH(link, &context->flush.unflushed)
     {
-        struct partition *partition = CONTAINER_OF(link, struct partition, _unflushed);
+        struct partition *partition = CONTAINER_OF(link, struct partition, _flush.link);
         if (visit(partition, now_ns, &left))
             continue;
         next_ns = deadline_ns(partition) < next_ns ? deadline_ns(partition) : next_ns;
         break; /* the others are younger */
     }
     if (next_ns != INT64_MAX)
-        arm(data, next_ns > now_ns + TURN_NS ? next_ns : now_ns + TURN_NS);
+        arm(context, next_ns > now_ns + TURN_NS ? next_ns : now_ns + TURN_NS);
 }

@@ -10,7 +10,7 @@
  * becomes leader goes on to its end; partition_take_role is called then. */
 #include "core/partition/follow.h"
 
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
@@ -54,7 +54,7 @@ int64_t partition_follow_mend_offset(struct partition *partition)
 {
     int64_t offset = log_mend_offset(partition->log);
     if (offset >= 0 && !partition->_has_fetched &&
-        (!life_may_be_elected(partition) || log_mends_without_loss(partition->log)))
+        (!partition_may_be_elected(partition) || log_mends_without_loss(partition->log)))
         return offset;
     partition->_has_fetched = true;
     return -1;
@@ -62,19 +62,19 @@ int64_t partition_follow_mend_offset(struct partition *partition)
 
 bool partition_follow_is_throttled(const struct partition *partition)
 {
-    return partition->_takes_slowly;
+    return partition->_is_follower_throttled;
 }
 
 int64_t partition_follow_wait_ns(const struct partition *partition)
 {
-    struct shard_data *data = partition->_data;
-    if (!partition->_takes_slowly)
+    struct partition_context *context = partition->_context;
+    if (!partition->_is_follower_throttled)
         return 0;
-    throttle_read_part(&data->takes, THROTTLE_TAKES, shard_data_newest_image(data), io_shard(data->io),
-                       data->options.data_shards);
+    throttle_read_part(&context->follower_throttle, THROTTLE_TAKES, context->image, io_shard(context->io),
+                       context->data_shards);
     /* Asked also by one without a lag: a new replica has none before its first fetch, which counts at this rate. */
-    int64_t wait_ns =
-        throttle_wait_ns(&data->takes, data->options.config->follower_replication_throttled_rate, io_now_ns(data->io));
+    int64_t wait_ns = throttle_wait_ns(&context->follower_throttle,
+                                       context->config->follower_replication_throttled_rate, io_now_ns(context->io));
     return partition->lag > 0 ? wait_ns : 0;
 }
 
@@ -112,7 +112,7 @@ static void run_timer(struct io_timer *timer)
 /* Without memory for the timer: in the next turn. */
 static void run_again(struct partition_follow *follow, int64_t delay_ns)
 {
-    struct io *io = follow->_partition->_data->io;
+    struct io *io = follow->_partition->_context->io;
     if (delay_ns == 0 || io_timer_start(io, &follow->_timer, io_now_ns(io) + delay_ns) != ERR_OK)
         io_at_turn_end(io, &follow->_hook);
 }
@@ -121,7 +121,7 @@ static void begin(struct partition *partition, struct partition_follow *follow, 
 {
     ASSERT(partition->_follow == NULL);
     partition->_follow = follow;
-    partition->_data->follow_count++;
+    partition->_context->follows.count++;
     follow->_partition = partition;
     follow->_room = NULL;
     follow->_stage = stage;
@@ -154,31 +154,31 @@ void partition_follow_restart(struct partition *partition, struct partition_foll
  * */
 static bool has_failed(const struct partition *partition)
 {
-    return log_is_sealed(partition->log) || log_dirs_is_offline(partition->_data->options.dirs, partition->_dir);
+    return log_is_sealed(partition->log) || log_dirs_is_offline(partition->_context->dirs, partition->_dir);
 }
 
 static void finish(struct partition_follow *follow, int16_t error)
 {
     struct partition *partition = follow->_partition;
-    struct shard_data *data = partition->_data;
-    if (follow->_room != NULL && data->follow_room == NULL)
-        data->follow_room = follow->_room;
+    struct partition_context *context = partition->_context;
+    if (follow->_room != NULL && context->follows.room == NULL)
+        context->follows.room = follow->_room;
     else if (follow->_room != NULL)
-        mem_free(data->mem, follow->_room, sizeof(struct follow_room));
+        mem_free(context->mem, follow->_room, sizeof(struct follow_room));
     follow->_room = NULL;
     partition->_follow = NULL;
-    data->follow_count--;
+    context->follows.count--;
     follow->error = error;
     list_remove(&follow->_link);
-    io_timer_stop(data->io, &follow->_timer);
+    io_timer_stop(context->io, &follow->_timer);
     io_hook_stop(&follow->_hook);
     if (partition->state == PARTITION_ONLINE && has_failed(partition))
         partition_offline(partition);
     if (partition->state == PARTITION_ONLINE && partition->leads)
         partition_take_role(partition);
-    if (!list_empty(&partition->_queued))
+    if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
-    life_retire(partition);
+    context->listener->follow_ended(partition);
     follow->done(follow);
 }
 
@@ -191,7 +191,7 @@ static int16_t look(const struct partition_follow *follow)
         return KAFKA_ERROR_OFFSET_OUT_OF_RANGE;
     if (partition->state == PARTITION_DELETING)
         return KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (partition->state != PARTITION_ONLINE || partition->_data->stop != NULL || has_failed(partition))
+    if (partition->state != PARTITION_ONLINE || partition->_context->is_stopping || has_failed(partition))
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     return partition->leads || partition->leader_epoch != follow->leader_epoch ? KAFKA_ERROR_FENCED_LEADER_EPOCH
                                                                                : KAFKA_ERROR_NONE;
@@ -235,7 +235,7 @@ void partition_set_watermark(struct partition *partition, int64_t offset)
         partition->high_watermark = offset;
         wait_queue_move(&partition->waits);
     }
-    shard_data_watermark_moved(partition->_data);
+    partition->_context->listener->high_watermark_moved(partition);
 }
 
 static void append_end(struct partition_follow *follow)
@@ -270,13 +270,13 @@ void follow_log_moved(struct partition *partition)
 
 static bool has_room(struct partition_follow *follow)
 {
-    struct shard_data *data = follow->_partition->_data;
+    struct partition_context *context = follow->_partition->_context;
     if (follow->_room == NULL) {
-        follow->_room = data->follow_room;
-        data->follow_room = NULL;
+        follow->_room = context->follows.room;
+        context->follows.room = NULL;
     }
     if (follow->_room == NULL)
-        follow->_room = mem_alloc(data->mem, sizeof(struct follow_room));
+        follow->_room = mem_alloc(context->mem, sizeof(struct follow_room));
     return follow->_room != NULL;
 }
 
@@ -286,7 +286,7 @@ static int admit(struct partition_follow *follow)
 {
     struct producer_state *producers = &follow->_partition->producers;
     struct log_batches *batches = &follow->_room->batches;
-    int64_t now_ms = io_wall_ms(follow->_partition->_data->io);
+    int64_t now_ms = io_wall_ms(follow->_partition->_context->io);
     for (int i = 0; i < batches->count; i++) {
         const struct batch_header *header = &batches->headers[i];
         struct log_piece *piece = &batches->pieces[i];
@@ -324,9 +324,10 @@ static bool written(struct partition_follow *follow, int count, int appended, en
     partition->_hidden_bytes += bytes;
     partition->_hides_marker |= has_marker;
     if (!partition->_is_copy)
-        metrics_add(partition->_data->options.metrics, METRIC_REPLICATION_BYTES_IN, bytes);
-    if (partition->_takes_slowly)
-        throttle_count(&partition->_data->takes, bytes, follow->high_watermark > log_end_offset(partition->log));
+        metrics_add(partition->_context->metrics, METRIC_REPLICATION_BYTES_IN, bytes);
+    if (partition->_is_follower_throttled)
+        throttle_count(&partition->_context->follower_throttle, bytes,
+                       follow->high_watermark > log_end_offset(partition->log));
     partition_flush_later(partition, bytes);
     if (err != ERR_OK)
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
@@ -365,7 +366,7 @@ static bool may_append(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
     int16_t error = look(follow);
-    const struct log_dirs *dirs = partition->_data->options.dirs;
+    const struct log_dirs *dirs = partition->_context->dirs;
     if (error == KAFKA_ERROR_NONE &&
         (partition->internal ? log_dirs_is_exhausted(dirs, partition->_dir) : log_dirs_is_full(dirs, partition->_dir)))
         error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
@@ -436,7 +437,7 @@ static void replayed(struct log_replay *replay)
     int64_t end = log_end_offset(partition->log), start = log_start_offset(partition->log);
     if (start > follow->_from)
         (void)producer_state_forget_below(&partition->producers, start);
-    partition->_cut_floor = INT64_MAX;
+    partition->_checkpoint.cut_floor = INT64_MAX;
     if (partition->_cleaned_offset > end)
         partition->_cleaned_offset = end;
     partition->_hidden_bytes = 0;
@@ -444,7 +445,7 @@ static void replayed(struct log_replay *replay)
         partition_set_watermark(partition, partition->high_watermark < end ? partition->high_watermark : end);
     partition_moved(partition);
     if (replay->err != ERR_OK || follow->_memory_failed) { /* nobody knows its producers: as after a failed open */
-        DIAG(partition->_data->io, DIAG_ERROR, "the producers of a partition cannot be read: it is offline",
+        DIAG(partition->_context->io, DIAG_ERROR, "the producers of a partition cannot be read: it is offline",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(replay->err));
         partition_offline(partition);
         finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
@@ -463,7 +464,7 @@ static bool replay_batch(struct log_observer *observer, const struct batch_heade
 {
     struct partition_follow *follow = CONTAINER_OF(observer, struct partition_follow, _observer);
     bool is_aborted;
-    if (producer_txn_replay(&follow->_partition->producers, header, bytes, io_wall_ms(follow->_partition->_data->io),
+    if (producer_txn_replay(&follow->_partition->producers, header, bytes, io_wall_ms(follow->_partition->_context->io),
                             &is_aborted, aborted) != ERR_OK)
         follow->_memory_failed = true;
     return is_aborted;
@@ -481,12 +482,18 @@ static void replay_producers(struct partition_follow *follow)
     log_replay(partition->log, &follow->_replay);
 }
 
+static void follow_report_truncation(struct partition_follow *follow)
+{
+    struct partition *partition = follow->_partition;
+    partition->_context->listener->truncated(partition, follow->_restarts ? -1 : follow->offset);
+}
+
 static void cut(struct log_cut *cut)
 {
     struct partition_follow *follow = CONTAINER_OF(cut, struct partition_follow, _cut);
     if (cut->err != ERR_OK)
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
-    move_note_cut(follow->_partition, follow->_restarts ? -1 : follow->offset); /* a copy may have read on meanwhile */
+    follow_report_truncation(follow); /* a copy may have read on meanwhile */
     replay_producers(follow);
 }
 
@@ -509,23 +516,23 @@ static void trimmed(struct snapshot_trim *trim)
 /* The checkpoints on disk say nothing above what stays. */
 static void begin_cut(struct partition_follow *follow)
 {
-    io_timer_stop(follow->_partition->_data->io, &follow->_timer);
+    io_timer_stop(follow->_partition->_context->io, &follow->_timer);
     io_hook_stop(&follow->_hook);
     follow->_stage = FOLLOW_CUT;
     follow->_trim.done = trimmed;
-    move_note_cut(follow->_partition, follow->_restarts ? -1 : follow->offset);
+    follow_report_truncation(follow);
     snapshot_trim(follow->_partition, follow->_restarts ? -1 : follow->offset, &follow->_trim);
 }
 
-void follow_reported(struct shard_data *data, enum err err)
+void follow_reported(struct partition_context *context, enum err err)
 {
     struct list reported;
     list_init(&reported);
-    list_splice(&reported, &data->follows_reported);
+    list_splice(&reported, &context->follows.reported);
     for (struct list *link; (link = list_pop_front(&reported)) != NULL;) {
         struct partition_follow *follow = CONTAINER_OF(link, struct partition_follow, _link);
         if (err == ERR_OK && !has_failed(follow->_partition)) {
-            follow->_partition->_told_point = follow->_partition->_cut_floor;
+            follow->_partition->_checkpoint.recovery_point = follow->_partition->_checkpoint.cut_floor;
             begin_cut(follow);
         } else {
             follow->_stage = FOLLOW_TRUNCATE;
@@ -543,7 +550,7 @@ static void epochs_cut(struct log_cut *cut)
 static void say_unclean(const struct partition *partition, int64_t offset)
 {
     if (offset < partition->high_watermark && log_start_offset(partition->log) < log_end_offset(partition->log))
-        DIAG(partition->_data->io, DIAG_WARN, "a log is cut below its high watermark: its leader has lost records",
+        DIAG(partition->_context->io, DIAG_WARN, "a log is cut below its high watermark: its leader has lost records",
              "topic=%s partition=%d high_watermark=%lld offset=%lld", partition->topic, partition->index,
              (long long)partition->high_watermark, (long long)offset);
 }
@@ -551,20 +558,20 @@ static void say_unclean(const struct partition *partition, int64_t offset)
 static void truncate_step(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     int16_t error = look(follow);
     if (error != KAFKA_ERROR_NONE) {
-        partition->_cut_floor = INT64_MAX;
+        partition->_checkpoint.cut_floor = INT64_MAX;
         finish(follow, error);
         return;
     }
-    cleaner_forget(data, partition);
+    context->listener->stop_compaction(partition);
     if (partition->_write != NULL || partition->_snapshot_running || log_is_cleaning(partition->log)) {
         run_again(follow, SOON_NS);
         return;
     }
     if (follow->_stage == FOLLOW_REPORT) { /* there was no memory for the report */
-        shard_data_report(data, NULL);
+        context->listener->checkpoint_needed(partition);
         run_again(follow, LATER_NS);
         return;
     }
@@ -576,14 +583,14 @@ static void truncate_step(struct partition_follow *follow)
     }
     if (follow->offset != log_mend_offset(partition->log))
         say_unclean(partition, follow->offset);
-    partition->_cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
+    partition->_checkpoint.cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
     if (!follow->_restarts && follow->offset > log_start_offset(partition->log) &&
-        partition->_told_point <= partition->_cut_floor) {
+        partition->_checkpoint.recovery_point <= partition->_checkpoint.cut_floor) {
         begin_cut(follow);
         return;
     }
     follow->_stage = FOLLOW_REPORT;
-    list_push_back(&data->follows_unreported, &follow->_link);
-    shard_data_report(data, NULL);
+    list_push_back(&context->follows.unreported, &follow->_link);
+    context->listener->checkpoint_needed(partition);
     run_again(follow, LATER_NS);
 }

@@ -36,7 +36,7 @@
 #include "core/log/log_follow.h"
 #include "core/partition/partition.h"
 
-/* Producer snapshots above an offset go, by a job; the newest of the others is `best`, -1: none (snapshot.c). */
+/* Producer snapshots above an offset go, by a job; the newest of the others is `best`, -1: none. */
 struct snapshot_trim {
     void (*done)(struct snapshot_trim *trim);
     int64_t most, best;
@@ -90,7 +90,7 @@ struct partition_follow {
     int64_t _from;
     uint8_t _stage;
     bool _restarts, _appends_then, _memory_failed;
-    bool _is_parked; /* has not begun: the partition is about to go on in another directory (move.h) */
+    bool _is_parked; /* has not begun: the partition is about to go on in another directory (log_dir_move.h) */
 };
 void partition_follow_append(struct partition *partition, struct partition_follow *follow);
 /* To `offset`, also below the high watermark: after an unclean election that is right, and it is said in the log. */

@@ -1,4 +1,4 @@
-/* The shard's journals, one in each data directory, and what a start does with those that it finds. */
+/* Opens and closes the shard's journals (one in each log directory), and replays them after a crash. */
 #include "core/partition/shard_data_internal.h"
 #include "io/reactor/diag.h"
 
@@ -11,8 +11,8 @@ enum {
 void journals_open(struct io_hook *hook)
 {
     struct shard_data *data = CONTAINER_OF(hook, struct shard_data, journal_hook);
-    struct log_dirs *dirs = data->options.dirs;
-    const struct broker_config *config = data->options.config;
+    struct log_dirs *dirs = data->context.dirs;
+    const struct broker_config *config = data->context.config;
     int64_t room = data->budget.limit_bytes / 2,
             bytes = config->ringmain_journal_bytes < room ? config->ringmain_journal_bytes : room;
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
@@ -24,7 +24,7 @@ void journals_open(struct io_hook *hook)
                                                     (int64_t)config->log_flush_offset_checkpoint_interval_ms * MS};
         if (options.bytes == 0 || log_dirs_is_offline(dirs, dir))
             continue;
-        if (journal_open(data->io, &options, &data->journals[dir]) != ERR_OK)
+        if (journal_open(data->io, &options, &data->context.journals[dir]) != ERR_OK)
             DIAG(data->io, DIAG_WARN, "no memory for a journal: every partition is flushed by itself",
                  "directory=\"%s\"", options.directory);
     }
@@ -33,14 +33,14 @@ void journals_open(struct io_hook *hook)
 void journals_forgo(struct shard_data *data)
 {
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
-        if (data->journals[dir] != NULL)
-            journal_forgo(data->journals[dir]);
+        if (data->context.journals[dir] != NULL)
+            journal_forgo(data->context.journals[dir]);
 }
 
 bool journals_are_busy(const struct shard_data *data)
 {
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
-        if (data->journals[dir] != NULL && journal_is_busy(data->journals[dir]))
+        if (data->context.journals[dir] != NULL && journal_is_busy(data->context.journals[dir]))
             return true;
     return false;
 }
@@ -49,9 +49,9 @@ enum err journals_clear(struct shard_data *data)
 {
     enum err first = ERR_OK;
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++) {
-        if (data->journals[dir] == NULL || log_dirs_is_offline(data->options.dirs, dir))
+        if (data->context.journals[dir] == NULL || log_dirs_is_offline(data->context.dirs, dir))
             continue;
-        enum err err = journal_clear(data->journals[dir], io_fs(data->io));
+        enum err err = journal_clear(data->context.journals[dir], io_fs(data->io));
         first = first == ERR_OK ? err : first;
     }
     return first;
@@ -60,8 +60,8 @@ enum err journals_clear(struct shard_data *data)
 void journals_close(struct shard_data *data)
 {
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
-        if (data->journals[dir] != NULL)
-            journal_close(data->journals[dir]);
+        if (data->context.journals[dir] != NULL)
+            journal_close(data->context.journals[dir]);
 }
 
 void shard_data_read_journals(const struct shard_data *data, struct journal_stats *sum)
@@ -69,9 +69,9 @@ void shard_data_read_journals(const struct shard_data *data, struct journal_stat
     *sum = (struct journal_stats){0};
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++) {
         struct journal_stats stats;
-        if (data->journals[dir] == NULL)
+        if (data->context.journals[dir] == NULL)
             continue;
-        journal_read_stats(data->journals[dir], &stats);
+        journal_read_stats(data->context.journals[dir], &stats);
         sum->writes += stats.writes;
         sum->bytes += stats.bytes;
         sum->bypassed += stats.bypassed;

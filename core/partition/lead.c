@@ -2,18 +2,18 @@
 
 #include "core/log/log_follow.h"
 #include "core/partition/follow.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
 
 enum { MS = 1000000 };
 
 static struct replicas_leader leader_now(const struct partition *partition)
 {
-    const struct shard_data *data = partition->_data;
-    int64_t lag_ms = data->options.config->replica_lag_time_max_ms, most_ms = INT64_MAX / MS / 4;
+    const struct partition_context *context = partition->_context;
+    int64_t lag_ms = context->config->replica_lag_time_max_ms, most_ms = INT64_MAX / MS / 4;
     return (struct replicas_leader){.end_offset = log_end_offset(partition->log),
                                     .counted_offset = partition_counted_end(partition),
-                                    .now_ns = io_now_ns(data->io),
+                                    .now_ns = io_now_ns(context->io),
                                     .lag_ns = (lag_ms < most_ms ? lag_ms : most_ms) * MS,
                                     .min_in_sync = partition->config->min_insync_replicas};
 }
@@ -21,7 +21,7 @@ static struct replicas_leader leader_now(const struct partition *partition)
 /* Whom the image lets into an ISR: Partition.isReplicaIsrEligible. */
 static void look_at_brokers(const struct partition *partition)
 {
-    const struct image *image = shard_data_newest_image(partition->_data);
+    const struct image *image = partition->_context->image;
     for (int32_t i = 0; i < partition->replicas->count; i++) {
         struct replica *replica = &partition->replicas->items[i];
         const struct image_broker *broker = image == NULL ? NULL : image_broker_by_id(image, replica->id);
@@ -34,7 +34,7 @@ static void answer_waiting(struct partition *partition)
 {
     partition_answer_confirmed(partition);
     partition_answer_deletions(partition);
-    partition_answer_roll_calls(partition);
+    partition_complete_leadership_checks(partition);
 }
 
 void lead_advance(struct partition *partition)
@@ -46,7 +46,7 @@ void lead_advance(struct partition *partition)
     int64_t offset = replicas_high_watermark(partition->replicas, &leader);
     if (offset > partition->high_watermark) {
         partition_advance_high_watermark(partition, offset, partition->_hidden_bytes);
-        shard_data_watermark_moved(partition->_data);
+        partition->_context->listener->high_watermark_moved(partition);
         if (partition->_hides_marker)
             wait_queue_move(&partition->waits);
         if (offset == log_end_offset(partition->log)) {
@@ -67,13 +67,13 @@ bool partition_knows_its_end(const struct partition *partition)
 static void forget_replicas(struct partition *partition)
 {
     if (partition->replicas != NULL)
-        mem_free(partition->_data->mem, partition->replicas, replicas_bytes(partition->replicas->capacity));
+        mem_free(partition->_context->mem, partition->replicas, replicas_bytes(partition->replicas->capacity));
     partition->replicas = NULL;
 }
 
 static bool has_room(struct partition *partition, int32_t count)
 {
-    struct mem *mem = partition->_data->mem;
+    struct mem *mem = partition->_context->mem;
     struct replicas *before = partition->replicas;
     if (before != NULL && before->capacity >= count)
         return true;
@@ -95,9 +95,9 @@ static enum err begin_epoch(struct partition *partition, const struct image_part
     if (err != ERR_OK)
         return err;
     bool is_known = log_last_epoch(partition->log) == partition->leader_epoch;
-    replicas_lead(partition->replicas, partition->_data->options.broker_id, now->replicas, now->replica_count, now->isr,
+    replicas_lead(partition->replicas, partition->_context->broker_id, now->replicas, now->replica_count, now->isr,
                   now->isr_count, is_known ? log_last_epoch_start(partition->log) : log_end_offset(partition->log),
-                  partition->high_watermark, io_now_ns(partition->_data->io));
+                  partition->high_watermark, io_now_ns(partition->_context->io));
     partition->_role_epoch = partition->leader_epoch;
     return ERR_OK;
 }
@@ -105,7 +105,7 @@ static enum err begin_epoch(struct partition *partition, const struct image_part
 /* Only a new partition epoch ends a change that is open: until then the controller may still carry it out. */
 static void take_isr(struct partition *partition, int32_t partition_epoch, const int32_t *isr, int32_t isr_count)
 {
-    struct metrics *metrics = partition->_data->options.metrics;
+    struct metrics *metrics = partition->_context->metrics;
     int32_t before = replicas_committed_count(partition->replicas);
     metrics_add(metrics, METRIC_ISR_SHRINKS, partition->replicas->is_changing && isr_count < before);
     metrics_add(metrics, METRIC_ISR_EXPANDS, partition->replicas->is_changing && isr_count > before);
@@ -124,8 +124,8 @@ static void lead_others(struct partition *partition)
         ready = replicas_assign(partition->replicas, now->replicas, now->replica_count);
     if (!ready) {
         forget_replicas(partition);
-        partition_answer_roll_calls(partition);
-        partition->_data->short_of_something = true;
+        partition_complete_leadership_checks(partition);
+        partition->_context->must_retry = true;
         return;
     }
     if (is_new || now->partition_epoch > partition->replicas->isr_epoch)
@@ -135,8 +135,7 @@ static void lead_others(struct partition *partition)
 
 void partition_take_role(struct partition *partition)
 {
-    struct shard_data_events *events = partition->_data->options.events;
-    rest_stir(partition);
+    idle_followers_wake(partition);
     bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);
     if (partition->state == PARTITION_ONLINE && partition->_follow == NULL) { /* the end of what is under way calls */
         if (!partition->leads || partition->replica_count == 1)
@@ -150,8 +149,8 @@ void partition_take_role(struct partition *partition)
     }
     if (has_role && partition_counted_end(partition) < log_end_offset(partition->log))
         log_flush(partition->log); /* what a kill has left in the page cache counts when it is on the device */
-    if ((has_role || partition->_has_role) && events != NULL && events->role != NULL)
-        events->role(events, partition);
+    if (has_role || partition->_has_role)
+        partition->_context->listener->role_changed(partition);
     partition->_has_role = has_role;
 }
 
@@ -167,7 +166,7 @@ int16_t lead_check_follower(struct partition *partition, const struct partition_
     struct replica *replica = partition->replicas == NULL ? NULL : replicas_find(partition->replicas, read->replica_id);
     if (replica == NULL || replica->id == partition->replicas->own_id)
         return read->current_leader_epoch >= 0 ? KAFKA_ERROR_UNKNOWN_LEADER_EPOCH : KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
-    const struct image *image = shard_data_newest_image(partition->_data);
+    const struct image *image = partition->_context->image;
     const struct image_broker *broker = image == NULL ? NULL : image_broker_by_id(image, replica->id);
     bool is_old = broker != NULL && read->replica_epoch >= 0 && read->replica_epoch < broker->epoch;
     return is_old ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : KAFKA_ERROR_NONE;
@@ -177,17 +176,15 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
 {
     const struct replicas_leader leader = leader_now(partition);
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
-    struct shard_data_events *events = partition->_data->options.events;
     if (read->fetch_offset != replica->end_offset)
-        rest_stir(partition);
+        idle_followers_wake(partition);
     replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
                      &leader);
     read->is_called = replicas_meet_call(partition->replicas, replica, !read->_was_noted);
     read->_was_noted = true;
     lead_advance(partition);
-    if (!replica->in_isr && !partition->replicas->is_changing && events != NULL && events->caught_up != NULL &&
-        replicas_catches_up(partition->replicas, replica))
-        events->caught_up(events, partition);
+    if (!replica->in_isr && !partition->replicas->is_changing && replicas_catches_up(partition->replicas, replica))
+        partition->_context->listener->follower_caught_up(partition);
 }
 
 static bool is_in(const struct image_broker *broker, struct slice rack)
@@ -198,7 +195,7 @@ static bool is_in(const struct image_broker *broker, struct slice rack)
 int32_t partition_near_replica(const struct partition *partition, struct slice rack, int64_t offset)
 {
     const struct replicas *replicas = partition->replicas;
-    const struct image *image = shard_data_newest_image(partition->_data);
+    const struct image *image = partition->_context->image;
     const struct replica *best = NULL;
     if (replicas == NULL || rack.length == 0 || is_in(image_broker_by_id(image, replicas->own_id), rack))
         return -1;
@@ -217,14 +214,14 @@ int32_t partition_near_replica(const struct partition *partition, struct slice r
 
 bool lead_holds_back(struct partition *partition, const struct partition_read *read)
 {
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
-    if (!partition->_gives_slowly || replica->in_isr)
+    if (!partition->_is_leader_throttled || replica->in_isr)
         return false;
-    throttle_read_part(&data->gives, THROTTLE_GIVES, shard_data_newest_image(data), io_shard(data->io),
-                       data->options.data_shards);
-    return throttle_wait_ns(&data->gives, data->options.config->leader_replication_throttled_rate,
-                            io_now_ns(data->io)) > 0;
+    throttle_read_part(&context->leader_throttle, THROTTLE_GIVES, context->image, io_shard(context->io),
+                       context->data_shards);
+    return throttle_wait_ns(&context->leader_throttle, context->config->leader_replication_throttled_rate,
+                            io_now_ns(context->io)) > 0;
 }
 
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */
@@ -254,7 +251,7 @@ void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int3
         return;
     partition->partition_epoch = partition_epoch;
     partition->isr_count = isr_count;
-    rest_stir(partition);
+    idle_followers_wake(partition);
     take_isr(partition, partition_epoch, isr, isr_count);
     lead_advance(partition);
 }

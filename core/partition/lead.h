@@ -6,7 +6,7 @@
  *   partition_isr_drop    <--  it has refused; any other answer: the change stays open, ask again or wait for an image
  *   the next image        -->  its replicas are taken over; with a new partition epoch its ISR, which ends the change
  *
- * With one replica there is none of this: `replicas` is NULL, and the high watermark follows the log (visible.c).
+ * With one replica there is none of this: `replicas` is NULL, and the high watermark follows the log.
  * The rules are in replicas.h (pure). An append with acks=all is answered when the high watermark is behind it (and it
  * is on this node's device too, at level `flushed`): NONE, or NOT_ENOUGH_REPLICAS_AFTER_APPEND.
  *
@@ -30,7 +30,7 @@ void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int3
                          int32_t isr_count);
 
 /* DeleteRecords as its client is answered: when every replica that lives begins there as well, or there is no more time
- * (REQUEST_TIMED_OUT; it goes on all the same). Kafka's DelayedDeleteRecords. deletion.c */
+ * (REQUEST_TIMED_OUT; it goes on all the same). Kafka's DelayedDeleteRecords. delete_records.c */
 struct partition_deletion {
     void (*done)(struct partition_deletion *deletion); /* perhaps inside the call */
     int64_t offset;                                    /* -1: the high watermark */
@@ -45,13 +45,14 @@ struct partition_deletion {
 void partition_delete(struct partition *partition, struct partition_deletion *deletion, int32_t timeout_ms);
 
 /* Does this node still lead? Who is cut off from the controllers cannot know but by its followers. NONE:
- * nobody else had committed anything when it was asked; else the codes of an append with acks=all. roll_call.c */
+ * nobody else had committed anything when it was asked; else the codes of an append with acks=all.
+ * leadership_check.c */
 void partition_call_roll(struct partition *partition, struct partition_roll_call *call);
 
 /* Now and then, for an append with acks=all that waits long: each time the roll is called. True: most of the ISR has
  * not answered the last one, and this node is left out (shard_data.h); it is answered here, as by
  * partition_cancel_append, with `is_stranded`. While both stay so, others with acks=all get that answer at once and are
- * not appended. stranded.c */
+ * not appended. isolated_leader.c */
 bool partition_strand(struct partition *partition, struct partition_append *append) MUST_CHECK;
 bool partition_is_stranded(const struct partition *partition);
 

@@ -1,4 +1,5 @@
-/* How a partition comes and goes: its directory by jobs, its log on the shard. */
+/* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
+ * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
 #include "core/controller/controller.h"
 #include "core/partition/shard_data_internal.h"
 #include "core/wire/error.h"
@@ -34,7 +35,7 @@ struct partition *shard_data_find(struct shard_data *data, struct uuid topic_id,
     return map_find(&data->partitions, key_hash(topic_id, index), key_equal, &key);
 }
 
-bool life_remove_from_map(struct shard_data *data, struct partition *partition)
+bool shard_unmap_partition(struct shard_data *data, struct partition *partition)
 {
     struct partition_key key = {partition->topic_id, partition->index};
     return map_remove(&data->partitions, key_hash(key.topic_id, key.index), key_equal, &key) != NULL;
@@ -71,7 +72,7 @@ static enum err open_with_replay(struct shard_data *data, struct partition *part
     /* After a clean stop without a snapshot there is nothing to begin with. */
     enum err err = ERR_OK;
     if (!options->clean || all)
-        err = snapshot_load(data, partition, options->directory, all ? -1 : options->recovery_point,
+        err = snapshot_load(partition, options->directory, all ? -1 : options->recovery_point,
                             &options->replay_from);
     if (err != ERR_OK)
         return err;
@@ -97,9 +98,9 @@ static bool split_description(struct slice description, struct slice *log, struc
     return true;
 }
 
-void life_describe_partition(struct shard_data *data, const struct partition *partition)
+void shard_describe_partition(struct shard_data *data, const struct partition *partition)
 {
-    struct checkpoint_text *text = &data->described;
+    struct checkpoint_text *text = &data->report.manifest;
     size_t begin = text->length;
     static const uint8_t lengths[8] = {0};
     if (partition->log == NULL)
@@ -107,7 +108,7 @@ void life_describe_partition(struct shard_data *data, const struct partition *pa
     checkpoint_add(text, slice_of(lengths, sizeof(lengths)));
     bool described = partition->state == PARTITION_ONLINE && log_describe(partition->log, text);
     size_t log_end = text->length;
-    described = described && snapshot_describe(data, partition, text);
+    described = described && snapshot_describe(partition, text);
     if (text->failed) /* the next start looks into every directory */
         return;
     if (!described)
@@ -141,7 +142,7 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
     struct log_options options = {.directory = path,
                                   .topic_id = partition->topic_id,
                                   .partition = partition->index,
-                                  .journal = data->journals[partition->_dir],
+                                  .journal = data->context.journals[partition->_dir],
                                   .recovery_point = place->recovery_point,
                                   .flushed_offset = place->flushed_offset,
                                   .replayed_offset = place->replayed_offset,
@@ -166,7 +167,7 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
     if (!place->clean || err == ERR_CORRUPT)
         return open_with_replay(data, partition, &options, err == ERR_CORRUPT);
     err = log_open(data->io, io_fs(data->io), &options, &partition->log);
-    if (err == ERR_OK && log_end_offset(partition->log) > 0 && (err = snapshot_load_clean(data, partition)) != ERR_OK) {
+    if (err == ERR_OK && log_end_offset(partition->log) > 0 && (err = snapshot_load_clean(partition)) != ERR_OK) {
         log_close(partition->log);
         partition->log = NULL;
         if (err == ERR_NOT_FOUND)
@@ -181,25 +182,25 @@ static int64_t first_watermark(const struct partition *partition)
     int64_t start = log_start_offset(partition->log), end = log_end_offset(partition->log);
     if (partition->replica_count <= 1)
         return end;
-    int64_t kept = partition->_kept_watermark < end ? partition->_kept_watermark : end;
+    int64_t kept = partition->_checkpoint.high_watermark < end ? partition->_checkpoint.high_watermark : end;
     return kept > start ? kept : start;
 }
 
 static void come_online(struct partition *partition, struct shard_data_apply *apply, enum err err)
 {
     if (err == ERR_NO_SPACE)
-        log_dirs_note_no_space(partition->_data->options.dirs, partition->_dir);
+        log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
     if (err == ERR_NO_DESCRIPTOR)
-        partition->_data->budget.lacks_descriptors = true;
+        shard_of(partition)->budget.lacks_descriptors = true;
     if (err_is_shortage(err)) { /* tried again when there may be some */
-        DIAG(partition->_data->io, DIAG_WARN, "a partition cannot be opened now; it is tried again",
+        DIAG(partition->_context->io, DIAG_WARN, "a partition cannot be opened now; it is tried again",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(err));
-        partition->_data->short_of_something = true;
+        partition->_context->must_retry = true;
         apply->failed_count++;
         return;
     }
     if (err == ERR_NOT_FOUND) {
-        DIAG(partition->_data->io, DIAG_ERROR,
+        DIAG(partition->_context->io, DIAG_ERROR,
              "a partition's directory is missing: it is offline until a start finds it", "topic=%s partition=%d",
              partition->topic, partition->index);
         partition->_is_missing = partition->_dir < 0;
@@ -208,7 +209,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
         return;
     }
     if (err != ERR_OK) {
-        DIAG(partition->_data->io, DIAG_ERROR, "a partition cannot be opened and is offline",
+        DIAG(partition->_context->io, DIAG_ERROR, "a partition cannot be opened and is offline",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
@@ -216,7 +217,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     }
     partition->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_damaged};
     log_listen(partition->log, &partition->_listener);
-    missing_tell(partition);
+    startup_check_log(partition);
     partition->high_watermark = first_watermark(partition);
     partition->state = PARTITION_ONLINE;
     apply->opened_count++;
@@ -224,7 +225,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     move_resume(partition);
 }
 
-void life_free_task(struct shard_data *data, struct partition_task *task)
+void shard_free_task(struct shard_data *data, struct partition_task *task)
 {
     mem_free_string(data->mem, task->path);
     mem_free_string(data->mem, task->newest);
@@ -244,7 +245,7 @@ static struct partition_task *task_new(struct shard_data *data, const char *path
         task->retired = mem_alloc(data->mem, FS_PATH_MAX);
     if (task->path != NULL && (!goes || task->retired != NULL))
         return task;
-    life_free_task(data, task);
+    shard_free_task(data, task);
     return NULL;
 }
 
@@ -269,7 +270,7 @@ static void create_done(struct io_job *job)
 {
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     struct partition *partition = task->partition;
-    struct shard_data *data = partition->_data;
+    struct shard_data *data = shard_of(partition);
     struct shard_data_apply *apply = task->apply;
     struct log_dirs_place fresh = {.clean = true};
     enum err err = task->err;
@@ -279,40 +280,24 @@ static void create_done(struct io_job *job)
     if (err == ERR_OK)
         err = open_log(data, partition, task->path, &fresh);
     if (err == ERR_IO)
-        log_dirs_fail(data->options.dirs, partition->_dir);
+        log_dirs_fail(data->context.dirs, partition->_dir);
     partition->_task = NULL;
     come_online(partition, apply, err);
-    life_free_task(data, task);
-    data->jobs--;
+    shard_free_task(data, task);
+    data->context.jobs--;
     shard_data_apply_part_done(data, apply);
-}
-
-static bool has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
-bool life_may_be_elected(const struct partition *partition)
-{
-    const struct image_partition *image = partition->image;
-    int32_t id = partition->_data->options.broker_id;
-    return image == NULL || partition->replica_count <= 1 || has_id(image->isr, image->isr_count, id) ||
-           has_id(image->elr, image->elr_count, id) || has_id(image->last_known_elr, image->last_known_elr_count, id);
 }
 
 /* The node has died between the partition's creation and that of its log: it still has the directory that the cluster
  * has in mind, and no checkpoint there knows of records. An empty log is all that anybody can have counted on. */
 static bool was_never_made(const struct partition *partition, const struct log_dirs_place *place)
 {
-    const struct shard_data_options *options = &partition->_data->options;
-    struct uuid said = controller_directory_of(partition->image, options->broker_id);
+    const struct partition_context *context = partition->_context;
+    struct uuid said = controller_directory_of(partition->image, context->broker_id);
     bool is_here = uuid_equal(said, CONTROLLER_DIRECTORY_UNASSIGNED);
-    for (int i = 0; i < log_dirs_count(options->dirs); i++)
-        is_here |= !uuid_is_zero(said) && uuid_equal(said, log_dirs_id(options->dirs, i));
-    return is_here && !place->had_watermark && !log_dirs_lack_some(options->dirs);
+    for (int i = 0; i < log_dirs_count(context->dirs); i++)
+        is_here |= !uuid_is_zero(said) && uuid_equal(said, log_dirs_id(context->dirs, i));
+    return is_here && !place->had_watermark && !log_dirs_lack_some(context->dirs);
 }
 
 /* Of a partition without a leader whose log is not here: may it have been? A new one has a leader, if it is the only
@@ -322,24 +307,24 @@ static bool is_missed(const struct partition *partition, const struct log_dirs_p
     if (partition->image != NULL && was_never_made(partition, place))
         return false;
     return partition->replica_count <= 1 || partition->image == NULL ||
-           (partition->_data->image == NULL && life_may_be_elected(partition));
+           (shard_of(partition)->image == NULL && partition_may_be_elected(partition));
 }
 
 /* What was lost here comes again from the leader, if nobody counts on this replica. */
 static bool comes_from_leader(const struct partition *partition)
 {
-    return !partition->_is_leaderless && !life_may_be_elected(partition) &&
-           log_dirs_are_complete(partition->_data->options.dirs);
+    return !partition->_is_leaderless && !partition_may_be_elected(partition) &&
+           log_dirs_are_complete(partition->_context->dirs);
 }
 
 static enum err place_and_open(struct shard_data *data, struct partition *partition, struct shard_data_apply *apply)
 {
     struct log_dirs_place place;
     char path[FS_PATH_MAX];
-    enum err err = log_dirs_find(data->options.dirs, topic_of(partition), partition->index, partition->topic_id,
+    enum err err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id,
                                  data->image != NULL, &place);
     if (err == ERR_NOT_FOUND && comes_from_leader(partition))
-        err = log_dirs_find(data->options.dirs, topic_of(partition), partition->index, partition->topic_id, true,
+        err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id, true,
                             &place);
     if (err == ERR_OK && !place.exists && partition->_is_leaderless && is_missed(partition, &place))
         err = ERR_NOT_FOUND;
@@ -350,16 +335,16 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         place.dir = partition->_dir;
         place.occupied = false;
     } else if (!place.exists && !place.occupied) {
-        int wished = wishes_dir(data, partition);
+        int wished = preferred_dirs_find(data, partition);
         place.dir = wished < 0 ? place.dir : wished;
     }
-    if (!log_dirs_join(data->options.dirs, place.dir, topic_of(partition), partition->index, path))
+    if (!log_dirs_join(data->context.dirs, place.dir, topic_of(partition), partition->index, path))
         return ERR_INVALID;
     partition->_dir = place.dir;
-    partition->_kept_watermark = place.high_watermark;
-    partition->_told_point = place.recovery_point;
+    partition->_checkpoint.high_watermark = place.high_watermark;
+    partition->_checkpoint.recovery_point = place.recovery_point;
     if (!place.exists && !chosen)
-        log_dirs_note(data->options.dirs, place.dir, 1);
+        log_dirs_note(data->context.dirs, place.dir, 1);
     if (place.exists) { /* at start, before anybody is served: recovery may take its time */
         if (place.is_nameless)
             err = log_write_topic_id(io_fs(data->io), path, partition->topic_id);
@@ -376,74 +361,47 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     task->partition = partition;
     task->apply = apply;
     task->put_aside = place.occupied;
-    task->is_newest = log_dirs_lack_some(data->options.dirs);
+    task->is_newest = log_dirs_lack_some(data->context.dirs);
     task->wall_ms = io_wall_ms(data->io);
     partition->_task = task;
     apply->_pending++;
-    data->jobs++;
+    data->context.jobs++;
     if (place.is_remembered) {
-        log_dirs_forget(data->options.dirs, topic_of(partition), partition->index);
-        data->has_stale_lines = true;
+        log_dirs_forget(data->context.dirs, topic_of(partition), partition->index);
+        data->report.has_stale_lines = true;
     }
-    making_add(data, task);
+    create_dirs_add(data, task);
     return ERR_OK;
 }
 
-struct partition *life_new(struct shard_data *data, const char *topic, size_t length, struct uuid topic_id,
-                           int32_t index)
+static struct partition *lifecycle_add(struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
-    struct partition *partition = MEM_NEW(data->mem, struct partition);
-    if (partition == NULL)
-        return NULL;
-    *partition = (struct partition){.topic_id = topic_id, .index = index, ._data = data, ._dir = -1};
-    partition->topic = mem_copy_string(data->mem, topic, length);
-    if (partition->topic == NULL) {
-        MEM_DELETE(data->mem, partition);
-        return NULL;
-    }
-    wait_queue_init(&partition->waits, &data->waker);
-    wait_queue_init(&partition->replica_waits, &data->waker);
-    partition->_cut_floor = INT64_MAX;
-    partition->_role_epoch = -1;
-    producer_state_init(&partition->producers, data->mem);
-    list_init(&partition->_queued);
-    list_init(&partition->_queue_link);
-    list_init(&partition->_append_waiters);
-    list_init(&partition->_deletions);
-    list_init(&partition->_roll_calls);
-    list_init(&partition->_unflushed);
-    list_init(&partition->_unlooked);
-    list_init(&partition->_in_shard);
-    return partition;
-}
-
-static struct partition *partition_new(struct shard_data *data, const struct image_topic *topic, int32_t index)
-{
-    struct partition *partition = life_new(data, topic->name, topic->name_length, topic->id, index);
+    struct partition *partition =
+        partition_new(&data->context, slice_of(topic->name, topic->name_length), topic->id, index);
     if (partition == NULL)
         return NULL;
     if (!map_put(&data->partitions, key_hash(topic->id, index), partition)) {
-        life_free(data, partition);
+        shard_free_partition(data, partition);
         return NULL;
     }
     list_push_back(&data->in_order, &partition->_in_shard);
     return partition;
 }
 
-void life_create(struct shard_data *data, struct shard_data_apply *apply, const struct image_topic *topic,
+void shard_create_partition(struct shard_data *data, struct shard_data_apply *apply, const struct image_topic *topic,
                  int32_t index)
 {
-    struct partition *partition = partition_new(data, topic, index);
+    struct partition *partition = lifecycle_add(data, topic, index);
     if (partition == NULL) {
-        data->short_of_something = true;
+        data->context.must_retry = true;
         apply->failed_count++;
         return;
     }
-    life_update(data, partition, topic);
-    life_open(data, apply, partition);
+    shard_update_partition(data, partition, topic);
+    shard_open_partition(data, apply, partition);
 }
 
-void life_open(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition)
+void shard_open_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition)
 {
     if (partition->_is_missing && comes_from_leader(partition)) {
         partition->_is_missing = false;
@@ -456,7 +414,7 @@ void life_open(struct shard_data *data, struct shard_data_apply *apply, struct p
         come_online(partition, apply, err);
 }
 
-void life_update(struct shard_data *data, struct partition *partition, const struct image_topic *topic)
+void shard_update_partition(struct shard_data *data, struct partition *partition, const struct image_topic *topic)
 {
     const struct image_partition *now = image_partition_at(topic, partition->index);
     ASSERT(now != NULL);
@@ -468,21 +426,21 @@ void life_update(struct shard_data *data, struct partition *partition, const str
     partition->internal = topic->is_internal;
     partition->leader_epoch = now->leader_epoch;
     partition->partition_epoch = is_outrun ? partition->partition_epoch : now->partition_epoch;
-    partition->leads = now->leader == data->options.broker_id;
+    partition->leads = now->leader == data->context.broker_id;
     partition->_is_leaderless = now->leader < 0;
     partition->replica_count = now->replica_count;
     partition->isr_count = is_outrun ? partition->isr_count : now->isr_count;
-    partition->_gives_slowly = throttle_names(topic, throttle_keys[THROTTLE_GIVES], partition->index,
-                                              data->options.broker_id);
-    partition->_takes_slowly = throttle_names(topic, throttle_keys[THROTTLE_TAKES], partition->index,
-                                              data->options.broker_id);
+    partition->_is_leader_throttled = throttle_names(topic, throttle_keys[THROTTLE_GIVES], partition->index,
+                                              data->context.broker_id);
+    partition->_is_follower_throttled = throttle_names(topic, throttle_keys[THROTTLE_TAKES], partition->index,
+                                              data->context.broker_id);
     if (partition->log != NULL)
         log_configure(partition->log, partition->config);
     partition_flush_configured(partition);
     move_configured(partition);
     if (!is_outrun)
         partition_take_role(partition);
-    partition_show(partition);
+    partition_update_high_watermark(partition);
     if (moved)
         partition_moved(partition);
 }
@@ -502,42 +460,42 @@ static void retire_done(struct io_job *job)
 {
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     struct partition *partition = task->partition;
-    struct shard_data *data = partition->_data;
+    struct shard_data *data = shard_of(partition);
     if (task->err == ERR_IO)
-        log_dirs_fail(data->options.dirs, partition->_dir);
-    log_dirs_note(data->options.dirs, partition->_dir, -1);
-    data->jobs--;
+        log_dirs_fail(data->context.dirs, partition->_dir);
+    log_dirs_note(data->context.dirs, partition->_dir, -1);
+    data->context.jobs--;
     list_push_back(&data->deleting, &partition->_in_shard);
     if (task->apply != NULL)
         shard_data_apply_part_done(data, task->apply);
-    life_sweep(data);
+    shard_sweep_deleted(data);
 }
 
-void life_delete(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition)
+void shard_delete_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition)
 {
-    bool removed = life_remove_from_map(data, partition);
+    bool removed = shard_unmap_partition(data, partition);
     ASSERT(removed);
-    round_forget(partition);
+    checkpoint_forget(partition);
     list_remove(&partition->_in_shard);
     data->removals++;
-    log_dirs_leave(data->options.dirs, topic_of(partition), partition->index, partition->topic_id);
+    log_dirs_leave(data->context.dirs, topic_of(partition), partition->index, partition->topic_id);
     move_end(partition, apply);
-    if (!life_discard(data, apply, partition, NULL))
+    if (!shard_discard_partition(data, apply, partition, NULL))
         apply->failed_count++;
 }
 
 /* With nobody else's log in its directory. */
-bool life_discard(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition,
+bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition,
                   const char *newest)
 {
     partition->state = PARTITION_DELETING;
     partition_offline(partition);
     partition_take_role(partition);
     /* Until now the image held its configuration. */
-    partition->config = &data->options.config->topic_defaults;
+    partition->config = &data->context.config->topic_defaults;
     partition->image = NULL;
     if (partition->log == NULL) {
-        life_free(data, partition);
+        shard_free_partition(data, partition);
         return true;
     }
     log_configure(partition->log, partition->config);
@@ -553,22 +511,22 @@ bool life_discard(struct shard_data *data, struct shard_data_apply *apply, struc
     partition->_task = task;
     if (apply != NULL)
         apply->_pending++;
-    data->jobs++;
+    data->context.jobs++;
     cleaner_forget(data, partition);
     log_retire(partition->log);
     partition->_retire_waits = true;
-    life_retire(partition);
+    shard_retire_partition(partition);
     return true;
 }
 
-void life_retire(struct partition *partition)
+void shard_retire_partition(struct partition *partition)
 {
     /* Not while a file is being written under the old name: it may be another topic's by then. */
     if (!partition->_retire_waits || partition->_snapshot_running || partition->_follow != NULL ||
         log_is_cleaning(partition->log) || log_writes_by_name(partition->log))
         return;
     partition->_retire_waits = false;
-    io_job_start(partition->_data->io, &partition->_task->job);
+    io_job_start(partition->_context->io, &partition->_task->job);
 }
 
 struct removal {
@@ -605,14 +563,14 @@ static void remove_done(struct io_job *job)
 {
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     struct partition *partition = task->partition;
-    struct shard_data *data = partition->_data;
+    struct shard_data *data = shard_of(partition);
     partition->_task = NULL;
-    life_free_task(data, task); /* what could not be removed is swept at the next start */
-    data->jobs--;
-    life_free(data, partition);
+    shard_free_task(data, task); /* what could not be removed is swept at the next start */
+    data->context.jobs--;
+    shard_free_partition(data, partition);
 }
 
-void life_sweep(struct shard_data *data)
+void shard_sweep_deleted(struct shard_data *data)
 {
     enum { AGAIN_NS = 100000000 };
     LIST_EACH(link, &data->deleting)
@@ -620,38 +578,30 @@ void life_sweep(struct shard_data *data)
         struct partition *partition = PARTITION_OF(link);
         struct partition_task *task = partition->_task;
         if (log_is_busy(partition->log) || partition->_snapshot_running || partition->_follow != NULL ||
-            !list_empty(&partition->_queued))
+            !list_empty(&partition->_appends.queued))
             continue;
-        round_forget(partition);
+        checkpoint_forget(partition);
         list_remove(&partition->_in_shard);
         log_close(partition->log);
         partition->log = NULL;
         if (task == NULL || task->err != ERR_OK) {
             if (task != NULL)
-                life_free_task(data, task);
+                shard_free_task(data, task);
             partition->_task = NULL;
-            life_free(data, partition);
+            shard_free_partition(data, partition);
             continue;
         }
         task->job = (struct io_job){.work = remove_work, .done = remove_done};
-        data->jobs++;
+        data->context.jobs++;
         io_job_start(data->io, &task->job);
     }
     if (!list_empty(&data->deleting) && data->stop == NULL)
         (void)!io_timer_start(data->io, &data->deleting_timer, io_now_ns(data->io) + AGAIN_NS);
 }
 
-void life_free(struct shard_data *data, struct partition *partition)
+void shard_free_partition(struct shard_data *data, struct partition *partition)
 {
-    ASSERT(partition->log == NULL && partition->_task == NULL);
-    round_forget(partition);
-    list_remove(&partition->_in_shard);
+    checkpoint_forget(partition);
     data->removals++;
-    list_remove(&partition->_queue_link);
-    partition_flush_forget(partition);
-    partition_forget_role(partition);
-    list_remove(&partition->_unlooked);
-    producer_state_fini(&partition->producers);
-    mem_free_string(data->mem, (char *)(uintptr_t)partition->topic);
-    MEM_DELETE(data->mem, partition);
+    partition_free(partition);
 }

@@ -1,7 +1,6 @@
-/* Directories of new partitions. A topic may have thousands, and each of them needs three flushes: of a file, of the
- * directory, of the one above. Those of an image are made by a few jobs, and one flush of the file system makes them
- * last. One after the other, so that other jobs do not wait for all of them.
- */
+/* Creates the directories of new partitions. Each one alone needs three fsyncs (its metadata file, the directory and
+ * its parent), and a topic may have thousands. So they are created in batches, with one syncfs for each batch. The
+ * batches run one after the other, which leaves worker threads free for other jobs. */
 #include "core/log/log.h"
 #include "core/partition/shard_data_internal.h"
 
@@ -32,7 +31,7 @@ static void make_alone(struct making *making, struct fs *fs, int dir)
 static void making_work(struct io_job *job, struct fs *fs)
 {
     struct making *making = CONTAINER_OF(job, struct making, job);
-    const struct log_dirs *dirs = making->data->options.dirs;
+    const struct log_dirs *dirs = making->data->context.dirs;
     bool has[LOG_DIRS_MAX] = {false};
     LIST_EACH(link, &making->tasks)
     {
@@ -53,32 +52,32 @@ static void making_done(struct io_job *job)
     list_init(&tasks);
     list_splice(&tasks, &making->tasks);
     MEM_DELETE(data->mem, making);
-    making_start(data);
+    create_dirs_start(data);
     for (struct list *link; (link = list_pop_front(&tasks)) != NULL;)
         task_of(link)->job.done(&task_of(link)->job);
 }
 
-void making_fail(struct shard_data *data, enum err err)
+void create_dirs_fail(struct shard_data *data, enum err err)
 {
-    data->making_count = 0;
-    for (struct list *link; (link = list_pop_front(&data->making)) != NULL;) {
+    data->creating.count = 0;
+    for (struct list *link; (link = list_pop_front(&data->creating.tasks)) != NULL;) {
         task_of(link)->err = err;
         task_of(link)->job.done(&task_of(link)->job);
     }
 }
 
-void making_start(struct shard_data *data)
+void create_dirs_start(struct shard_data *data)
 {
-    while (!list_empty(&data->making)) {
-        struct making *making = data->making_count < TOGETHER_MIN ? NULL : MEM_NEW(data->mem, struct making);
+    while (!list_empty(&data->creating.tasks)) {
+        struct making *making = data->creating.count < TOGETHER_MIN ? NULL : MEM_NEW(data->mem, struct making);
         int count = making == NULL ? 1 : TOGETHER_MAX;
         if (making != NULL) {
             making->data = data;
             making->job = (struct io_job){.work = making_work, .done = making_done};
             list_init(&making->tasks);
         }
-        for (struct list *link; count-- > 0 && (link = list_pop_front(&data->making)) != NULL;) {
-            data->making_count--;
+        for (struct list *link; count-- > 0 && (link = list_pop_front(&data->creating.tasks)) != NULL;) {
+            data->creating.count--;
             if (making == NULL || task_of(link)->put_aside || task_of(link)->is_newest)
                 io_job_start(data->io, &task_of(link)->job);
             else
@@ -91,8 +90,8 @@ void making_start(struct shard_data *data)
     }
 }
 
-void making_add(struct shard_data *data, struct partition_task *task)
+void create_dirs_add(struct shard_data *data, struct partition_task *task)
 {
-    list_push_back(&data->making, &task->link);
-    data->making_count++;
+    list_push_back(&data->creating.tasks, &task->link);
+    data->creating.count++;
 }

@@ -1,5 +1,5 @@
-/* What a start finds missing in a log, said once: damage that recovery has met, an end that was cut off, a beginning
- * that is gone. Holes among segments that recovery does not read are looked for afterwards, one log after the other. */
+/* Reports, once, what log recovery found: corruption, a truncated tail, missing oldest segments. Recovery does not read
+ * the segments below the recovery point, so those are searched for holes afterwards, one log at a time. */
 #include "core/partition/shard_data_internal.h"
 #include "io/reactor/diag.h"
 
@@ -7,31 +7,31 @@ enum { LOOK_AFTER_NS = 300000000 }; /* clients come first */
 
 static void look_done(struct log_holes *holes)
 {
-    struct shard_data *data = CONTAINER_OF(holes, struct shard_data, holes);
-    data->jobs--;
-    data->looks_for_holes = false;
-    missing_look(data);
+    struct shard_data *data = CONTAINER_OF(holes, struct shard_data, holes.search);
+    data->context.jobs--;
+    data->holes.is_searching = false;
+    startup_check_next(data);
 }
 
-void missing_look(struct shard_data *data)
+void startup_check_next(struct shard_data *data)
 {
     struct list *link = NULL;
-    if (data->looks_for_holes) /* its end goes on with the next */
+    if (data->holes.is_searching) /* its end goes on with the next */
         return;
-    data->holes.done = look_done;
-    while (data->stop == NULL && (link = list_pop_front(&data->unlooked)) != NULL) {
+    data->holes.search.done = look_done;
+    while (data->stop == NULL && (link = list_pop_front(&data->holes.queue)) != NULL) {
         struct partition *partition = CONTAINER_OF(link, struct partition, _unlooked);
-        if (partition->state == PARTITION_ONLINE && log_look_for_holes(partition->log, &data->holes)) {
-            data->jobs++;
-            data->looks_for_holes = true;
+        if (partition->state == PARTITION_ONLINE && log_look_for_holes(partition->log, &data->holes.search)) {
+            data->context.jobs++;
+            data->holes.is_searching = true;
             return;
         }
     }
 }
 
-void missing_fire(struct io_timer *timer)
+void startup_check_fire(struct io_timer *timer)
 {
-    missing_look(CONTAINER_OF(timer, struct shard_data, missing_timer));
+    startup_check_next(CONTAINER_OF(timer, struct shard_data, holes.timer));
 }
 
 /* Compaction leaves offsets out. */
@@ -40,15 +40,15 @@ static void look_later(struct shard_data *data, struct partition *partition)
     if ((partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) || partition->_cleaned_offset > 0 ||
         log_segment_count(partition->log) < 2)
         return;
-    bool is_first = list_empty(&data->unlooked);
-    list_push_back(&data->unlooked, &partition->_unlooked);
+    bool is_first = list_empty(&data->holes.queue);
+    list_push_back(&data->holes.queue, &partition->_unlooked);
     if (is_first)
-        (void)!io_timer_start(data->io, &data->missing_timer, io_now_ns(data->io) + LOOK_AFTER_NS);
+        (void)!io_timer_start(data->io, &data->holes.timer, io_now_ns(data->io) + LOOK_AFTER_NS);
 }
 
-void missing_tell(struct partition *partition)
+void startup_check_log(struct partition *partition)
 {
-    struct shard_data *data = partition->_data;
+    struct shard_data *data = shard_of(partition);
     struct log *log = partition->log;
     for (int i = 0; i < log_damage_count(log); i++)
         partition_log_damaged(&partition->_listener, log_damage_at(log, i));

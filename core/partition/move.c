@@ -1,7 +1,8 @@
-/* The life of a copy. One thing at a time is under way for it (is_busy), and its end looks what comes next:
+/* Copies a partition into its future replica in another log directory (log_dir_move.h). One operation is in progress
+ * for a move at a time (is_busy), and its completion schedules the next step:
  *
- *   make -> moves_look: its turn -> step: move_next (pure) says what -> ... -> step -> name -> take_place -> leave
- *                                                                       any time: drop -> leave
+ *   make -> moves_look: at most two run at once -> step: move_next() decides -> ... -> move_name -> move_leave
+ *                                                                     cancelled at any time: drop -> move_leave
  */
 #include "core/partition/move.h"
 
@@ -55,7 +56,7 @@ static bool name_copy(struct partition_move *move, const struct partition *parti
     struct shard_data *data = move->data;
     char place[FS_PATH_MAX], path[FS_PATH_MAX];
     uint64_t high = io_random(data->io), low = io_random(data->io);
-    if (!log_dirs_join(data->options.dirs, dir, slice_from_string(partition->topic), partition->index, place))
+    if (!log_dirs_join(data->context.dirs, dir, slice_from_string(partition->topic), partition->index, place))
         return false;
     int length = snprintf(path, sizeof(path), "%s.%016llx%016llx" LOG_DIRS_FUTURE, place, (unsigned long long)high,
                           (unsigned long long)low);
@@ -70,7 +71,7 @@ static bool name_copy(struct partition_move *move, const struct partition *parti
 
 static bool start(struct partition *partition, int dir)
 {
-    struct shard_data *data = partition->_data;
+    struct shard_data *data = shard_of(partition);
     struct partition_move *move = MEM_NEW(data->mem, struct partition_move);
     if (move == NULL)
         return false;
@@ -78,10 +79,11 @@ static bool start(struct partition *partition, int dir)
     list_init(&move->link);
     move->timer.fire = step_fire;
     move->hook.run = step_run;
-    move->copy = life_new(data, partition->topic, strlen(partition->topic), partition->topic_id, partition->index);
+    move->copy =
+        partition_new(&data->context, slice_from_string(partition->topic), partition->topic_id, partition->index);
     if (move->copy == NULL || !name_copy(move, partition, dir)) {
         if (move->copy != NULL)
-            life_free(data, move->copy);
+            shard_free_partition(data, move->copy);
         move_free(move);
         return false;
     }
@@ -92,8 +94,8 @@ static bool start(struct partition *partition, int dir)
     partition->_move = move;
     move_configured(partition);
     cleaner_forget(data, partition);
-    log_dirs_note(data->options.dirs, dir, 1);
-    list_push_back(&data->moves, &move->link);
+    log_dirs_note(data->context.dirs, dir, 1);
+    list_push_back(&data->moves.list, &move->link);
     make(move);
     return true;
 }
@@ -103,7 +105,7 @@ void move_release(struct partition *partition)
     if (!partition->_is_held)
         return;
     partition->_is_held = false;
-    if (!list_empty(&partition->_queued))
+    if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
 }
 
@@ -115,7 +117,7 @@ static void drop(struct partition_move *move)
     move->partition = NULL;
     partition->_move = NULL;
     move_release(partition);
-    copy->config = &move->data->options.config->topic_defaults; /* the image may go */
+    copy->config = &move->data->context.config->topic_defaults; /* the image may go */
     if (copy->log != NULL)
         log_configure(copy->log, copy->config);
     move_step_later(move, 0);
@@ -125,14 +127,14 @@ void move_give_up(struct partition_move *move, const char *why)
 {
     DIAG(move->data->io, DIAG_ERROR, "a partition stays in its log directory: it cannot be moved",
          "topic=%s partition=%d wanted=\"%s\" reason=\"%s\"", move->copy->topic, move->copy->index,
-         log_dirs_path(move->data->options.dirs, move->copy->_dir), why);
+         log_dirs_path(move->data->context.dirs, move->copy->_dir), why);
     drop(move);
 }
 
 int16_t partition_move(struct partition *partition, int dir)
 {
     struct partition_move *move = partition->_move;
-    if (partition->state != PARTITION_ONLINE || partition->_data->stop != NULL)
+    if (partition->state != PARTITION_ONLINE || shard_of(partition)->stop != NULL)
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (move != NULL && move->is_naming) { /* it goes on from there */
         move->next_dir = dir;
@@ -180,7 +182,7 @@ static enum err open_copy(struct partition_move *move)
     const struct log_options options = {.directory = move->path,
                                         .topic_id = copy->topic_id,
                                         .partition = copy->index,
-                                        .journal = data->journals[copy->_dir],
+                                        .journal = data->context.journals[copy->_dir],
                                         .may_be_journaled = true,
                                         .clean = true,
                                         .config = copy->config,
@@ -199,13 +201,13 @@ static void make_done(struct io_job *job)
 {
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     struct shard_data *data = move->data;
-    data->jobs--;
+    data->context.jobs--;
     move->is_busy = false;
     if (data->stop == NULL && move->err == ERR_OK)
         move->err = open_copy(move);
     move->is_made = move->copy->log != NULL;
     if (move->err == ERR_IO)
-        log_dirs_fail(data->options.dirs, move->copy->_dir);
+        log_dirs_fail(data->context.dirs, move->copy->_dir);
     if (move->partition != NULL && move->err != ERR_OK && !err_is_shortage(move->err))
         move_give_up(move, err_text(move->err));
     else
@@ -217,7 +219,7 @@ static void make(struct partition_move *move)
 {
     move->is_busy = true;
     move->wall_ms = io_wall_ms(move->data->io);
-    move->data->jobs++;
+    move->data->context.jobs++;
     move->job = (struct io_job){.work = make_work, .done = make_done};
     io_job_start(move->data->io, &move->job);
 }
@@ -234,7 +236,7 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
         move->is_running = false;
         move->not_before_ns = io_now_ns(move->data->io) + pause_ns;
         list_remove(&move->link);
-        list_push_back(&move->data->moves, &move->link);
+        list_push_back(&move->data->moves.list, &move->link);
         moves_look(move->data);
     }
     move_step_later(move, pause_ns);
@@ -243,7 +245,7 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
 static void appended(struct partition_follow *follow)
 {
     struct partition_move *move = CONTAINER_OF(follow, struct partition_move, follow);
-    throttle_count(&move->data->moves_pace, move->length, true);
+    throttle_count(&move->data->moves.throttle, move->length, true);
     move->is_near = log_end_offset(move->copy->log) >= move->read.below;
     if (log_segment_count(move->copy->log) != move->segment_count) /* whole ones need no descriptor */
         log_spare_descriptors(move->copy->log);
@@ -313,8 +315,9 @@ static void piece_found(struct log_read *read)
 static void copy_piece(struct partition_move *move)
 {
     struct shard_data *data = move->data;
-    int64_t rate = data->options.config->replica_alter_log_dirs_io_max_bytes_per_second / data->options.data_shards;
-    int64_t wait_ns = move->partition->_is_held ? 0 : throttle_wait_ns(&data->moves_pace, rate, io_now_ns(data->io));
+    int64_t rate = data->context.config->replica_alter_log_dirs_io_max_bytes_per_second / data->context.data_shards;
+    int64_t wait_ns =
+        move->partition->_is_held ? 0 : throttle_wait_ns(&data->moves.throttle, rate, io_now_ns(data->io));
     if (wait_ns > 0) {
         move_step_later(move, wait_ns);
         return;
@@ -372,7 +375,7 @@ static void cut_copy(struct partition_move *move, bool begins)
 int32_t moves_count(const struct shard_data *data)
 {
     int32_t count = 0;
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     count++;
     return count;
 }
@@ -380,7 +383,7 @@ int32_t moves_count(const struct shard_data *data)
 int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries)
 {
     int32_t count = 0;
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         const struct partition *partition = move->partition, *copy = move->copy;
@@ -401,7 +404,7 @@ int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries)
 
 void moves_described(struct shard_data *data, enum err err)
 {
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         bool is_told = move->is_told;
@@ -431,15 +434,15 @@ void move_leave(struct partition_move *move)
         move->path = NULL;
     move_free(move);
     if (copy->log == NULL || is_kept)
-        log_dirs_note(data->options.dirs, copy->_dir, -1);
+        log_dirs_note(data->context.dirs, copy->_dir, -1);
     if (is_kept && copy->log != NULL) { /* closed when nothing is under way, and left as it is */
         copy->state = PARTITION_DELETING;
         partition_offline(copy);
         log_retire(copy->log);
         list_push_back(&data->deleting, &copy->_in_shard);
-        life_sweep(data);
+        shard_sweep_deleted(data);
     } else {
-        (void)life_discard(data, NULL, copy, newest); /* a start removes what stays */
+        (void)shard_discard_partition(data, NULL, copy, newest); /* a start removes what stays */
     }
     mem_free_string(data->mem, newest);
     moves_look(data);
@@ -482,13 +485,12 @@ void move_configured(struct partition *partition)
 void move_resume(struct partition *partition)
 {
     int dir;
-    if (!log_dirs_has_future(partition->_data->options.dirs, slice_from_string(partition->topic), partition->index,
-                             &dir) ||
+    if (!log_dirs_has_future(partition->_context->dirs, slice_from_string(partition->topic), partition->index, &dir) ||
         dir == partition->_dir)
         return;
-    DIAG(partition->_data->io, DIAG_INFO, "a partition's move to another log directory begins anew",
+    DIAG(partition->_context->io, DIAG_INFO, "a partition's move to another log directory begins anew",
          "topic=%s partition=%d directory=\"%s\"", partition->topic, partition->index,
-         log_dirs_path(partition->_data->options.dirs, dir));
+         log_dirs_path(partition->_context->dirs, dir));
     int16_t ignored = partition_move(partition, dir);
     MAYBE(ignored == KAFKA_ERROR_NONE); /* it may be asked for again */
 }
@@ -498,12 +500,12 @@ void move_resume(struct partition *partition)
 void moves_look(struct shard_data *data)
 {
     int running = 0;
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     {
         const struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         running += move->is_running && move->partition != NULL;
     }
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         if (running >= AT_ONCE || data->stop != NULL)
@@ -582,7 +584,7 @@ static void take_step(struct partition_move *move)
 
 static bool is_offline(const struct partition *partition)
 {
-    return partition->state != PARTITION_ONLINE || log_dirs_is_offline(partition->_data->options.dirs, partition->_dir);
+    return partition->state != PARTITION_ONLINE || log_dirs_is_offline(partition->_context->dirs, partition->_dir);
 }
 
 /* A copy is begun anew at the next start. What is under way for it comes to its end first. */
@@ -623,7 +625,7 @@ static void step(struct partition_move *move)
 
 void moves_tick(struct shard_data *data, int64_t now_ms)
 {
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     {
         const struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         if (move->copy->log != NULL && !move->is_naming)
@@ -636,13 +638,13 @@ void moves_tick(struct shard_data *data, int64_t now_ms)
 /* One that gets its name now does so before the partition is stopped. */
 void moves_stop(struct shard_data *data)
 {
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     put_down(CONTAINER_OF(link, struct partition_move, link));
 }
 
 bool moves_are_busy(const struct shard_data *data)
 {
-    LIST_EACH(link, &data->moves)
+    LIST_EACH(link, &data->moves.list)
     {
         const struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         if (move->is_busy || move->is_over || (move->copy->log != NULL && log_is_busy(move->copy->log)))
@@ -653,13 +655,13 @@ bool moves_are_busy(const struct shard_data *data)
 
 void moves_close(struct shard_data *data)
 {
-    while (!list_empty(&data->moves)) {
-        struct partition_move *move = CONTAINER_OF(data->moves.next, struct partition_move, link);
+    while (!list_empty(&data->moves.list)) {
+        struct partition_move *move = CONTAINER_OF(data->moves.list.next, struct partition_move, link);
         struct partition *copy = move->copy;
         if (copy->log != NULL)
             log_close(copy->log);
         copy->log = NULL;
         move_free(move);
-        life_free(data, copy);
+        shard_free_partition(data, copy);
     }
 }

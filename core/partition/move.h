@@ -1,28 +1,29 @@
-/* core/partition/move.h -- a partition goes to another log directory of its node (KIP-113), and nobody notices.
+/* core/partition/move.h -- moves a partition to another log directory of the same broker while it stays online
+ * (KIP-113).
  *
- *   A/orders-0                            led, written and read as ever
- *   B/orders-0.<32 hex digits>-future     its copy follows it, batch by batch (follow.h)
+ *   A/orders-0                            the current replica, which serves requests as usual
+ *   B/orders-0.<32 hex digits>-future     the future replica ("copy"), which follows it batch by batch
  *
- *   caught up -> appends are held -> the rest is copied -> B/orders-0: the copy has its name, durably
- *   -> the partition goes on with it -> A/orders-0.<32 hex digits>-delete -> the controller hears of it
+ *   caught up -> appends are paused -> the rest is copied -> the copy is durably renamed to B/orders-0
+ *   -> the partition switches to it -> A/orders-0.<32 hex digits>-delete -> the controller is notified
  *
- * What a crash finds:
- *   1. A/orders-0 and a copy: the copy is removed, and made anew.
- *   2. both as orders-0: the copy carries a mark that says so, and counts (log_dirs_newest.c). Appends were held until
- *      its name was durable: it has everything.
- *   3. B/orders-0: it is over.
+ * After a crash:
+ *   1. A/orders-0 and a future replica: the future replica is removed and copied again.
+ *   2. Both are named orders-0: the copy carries a marker file and wins (log_dirs_newest.c). It is complete, because
+ *      appends were paused until its name was durable.
+ *   3. B/orders-0 alone: the move is complete.
  *
- * Invariants: one copy of a partition at a time; while there is one, the partition is not compacted, or the copy could
- * have a record and miss its tombstone. Two copies of a shard grow at a time, the others wait for their turn.
- * Core:    the partition's shard. Memory: of the shard; a piece of 1 MiB, or one batch, for each copy that grows.
- * Errors:  KAFKA_STORAGE_ERROR without memory. A copy that cannot go on is given up, with a line that says why, and the
- *          partition stays where it is.
- * Rules:   move_rules.h (pure); Kafka's ReplicaManager.alterReplicaLogDirs, ReplicaAlterLogDirsThread.
+ * Invariants: a partition has at most one copy. It is not compacted meanwhile, or the copy could get a record and miss
+ * its tombstone. A shard copies two partitions at a time; the others wait.
+ * Core:    the partition's shard. Memory: the shard's; 1 MiB, or one batch, for each running copy.
+ * Errors:  KAFKA_STORAGE_ERROR without memory. A move that cannot continue is abandoned and logged, and the partition
+ *          stays where it is.
+ * Rules:   log_dir_move_rules.h (pure); Kafka's ReplicaManager.alterReplicaLogDirs, ReplicaAlterLogDirsThread.
  */
-#ifndef RINGMAIN_CORE_PARTITION_MOVE_H
-#define RINGMAIN_CORE_PARTITION_MOVE_H
+#ifndef RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_H
+#define RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_H
 
-#include "core/partition/partition.h"
+#include "core/partition/shard_data.h"
 
 /* To directory `dir` of log_dirs; to the one where it lies: it stays there. A Kafka error code. */
 int16_t partition_move(struct partition *partition, int dir);

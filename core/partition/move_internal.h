@@ -1,6 +1,6 @@
-/* core/partition/move_internal.h -- what move.c and move_name.c share. */
-#ifndef RINGMAIN_CORE_PARTITION_MOVE_INTERNAL_H
-#define RINGMAIN_CORE_PARTITION_MOVE_INTERNAL_H
+/* core/partition/move_internal.h -- the state of one move between log directories. */
+#ifndef RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_INTERNAL_H
+#define RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_INTERNAL_H
 
 #include "core/partition/follow.h"
 #include "core/partition/shard_data_internal.h"
@@ -43,7 +43,7 @@ void move_step_later(struct partition_move *move, int64_t delay_ns);
 void move_release(struct partition *partition); /* appends go on */
 void move_give_up(struct partition_move *move, const char *why);
 void move_leave(struct partition_move *move); /* frees it; what it has of a log goes */
-/* move_name.c: nothing is missing, nothing is under way, appends are held. */
+/* log_dir_move_rename.c: nothing is missing, nothing is under way, appends are held. */
 void move_name(struct partition_move *move);
 
 #endif

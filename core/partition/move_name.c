@@ -1,5 +1,5 @@
-/* The end of a move: the copy gets the partition's name, durably, and between two turns the partition has another log.
- * */
+/* The last step of a move between log directories: the future replica's directory is durably renamed to the
+ * partition's, and the partition switches to that log between two iterations of the event loop. */
 #include "core/partition/move.h"
 
 #include "core/log/log_move.h"
@@ -82,7 +82,7 @@ static void name_done(struct io_job *job)
     struct shard_data_apply *apply = move->apply;
     if (must_go_on(move))
         return;
-    data->jobs--;
+    data->context.jobs--;
     move->is_busy = move->is_naming = false;
     mem_free(data->mem, move->producers, move->producers_size);
     log_take_name(copy->log, move->err == ERR_OK ? move->place : NULL);
@@ -99,9 +99,9 @@ static void name_done(struct io_job *job)
     }
     bool again = move->err == ERR_EXISTS || err_is_shortage(move->err);
     if (!again)
-        log_dirs_fail(data->options.dirs, copy->_dir);
+        log_dirs_fail(data->context.dirs, copy->_dir);
     if (move->err == ERR_SEALED) /* both would be taken for the newest */
-        log_dirs_fail(data->options.dirs, partition->_dir);
+        log_dirs_fail(data->context.dirs, partition->_dir);
     move->is_near = false;
     move_release(partition);
     if (again)
@@ -123,7 +123,7 @@ void move_name(struct partition_move *move)
     move->is_busy = move->is_naming = true;
     move->is_named = move->has_producers = false;
     move->wall_ms = io_wall_ms(data->io);
-    data->jobs++;
+    data->context.jobs++;
     move->job = (struct io_job){.work = name_work, .done = name_done};
     io_job_start(data->io, &move->job);
 }
@@ -148,17 +148,17 @@ static void take_place(struct partition_move *move)
 {
     struct partition *partition = move->partition, *copy = move->copy;
     struct shard_data *data = move->data;
-    struct shard_data_events *events = data->options.events;
+    struct shard_data_events *events = data->events;
     int64_t start = log_start_offset(partition->log);
     exchange_logs(partition, copy);
     if (start > log_start_offset(partition->log)) {
         enum err err = log_advance_start(partition->log, start);
         MAYBE(err != ERR_OK); /* it has moved; files go later */
     }
-    partition->_snapshot_offset = move->has_producers ? move->end_offset : 0;
-    partition->_snapshot_before = 0;
+    partition->_snapshots.newest = move->has_producers ? move->end_offset : 0;
+    partition->_snapshots.previous = 0;
     partition->_snapshots_known = true;
-    partition->_told_point = move->end_offset;
+    partition->_checkpoint.recovery_point = move->end_offset;
     partition->_index_failed = false;
     partition->_move = NULL;
     move->partition = NULL;

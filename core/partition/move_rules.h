@@ -14,8 +14,8 @@
  *
  * Core: (pure). Memory, errors: none.
  */
-#ifndef RINGMAIN_CORE_PARTITION_MOVE_RULES_H
-#define RINGMAIN_CORE_PARTITION_MOVE_RULES_H
+#ifndef RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_RULES_H
+#define RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_RULES_H
 
 #include "io/base/bytes.h"
 

@@ -2,8 +2,31 @@
 #include "core/partition/partition.h"
 
 #include "core/partition/replicas.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
+
+int partition_shard(struct uuid topic_id, int32_t index, int data_shards)
+{
+    ASSERT(data_shards > 0);
+    return (int)(hash_bytes(topic_id.bytes, sizeof(topic_id.bytes), (uint32_t)index ^ 0x5bd1e995u) %
+                 (uint64_t)data_shards);
+}
+
+static bool has_id(const int32_t *ids, int32_t count, int32_t id)
+{
+    for (int32_t i = 0; i < count; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
+bool partition_may_be_elected(const struct partition *partition)
+{
+    const struct image_partition *image = partition->image;
+    int32_t id = partition->_context->broker_id;
+    return image == NULL || partition->replica_count <= 1 || has_id(image->isr, image->isr_count, id) ||
+           has_id(image->elr, image->elr_count, id) || has_id(image->last_known_elr, image->last_known_elr_count, id);
+}
 
 int64_t partition_log_start(const struct partition *partition)
 {
@@ -17,7 +40,7 @@ int64_t partition_log_end(const struct partition *partition)
 
 struct io *partition_io(const struct partition *partition)
 {
-    return partition->_data->io;
+    return partition->_context->io;
 }
 
 int64_t partition_last_stable(const struct partition *partition)
@@ -42,7 +65,7 @@ void partition_moved(struct partition *partition)
 {
     wait_queue_move(&partition->waits);
     wait_queue_move(&partition->replica_waits);
-    rest_stir(partition);
+    idle_followers_wake(partition);
 }
 
 int16_t partition_check_access(const struct partition *partition, int32_t current_leader_epoch)
@@ -77,15 +100,15 @@ int16_t partition_begin_verification(struct partition *partition, const struct b
     int16_t error = partition_check_access(partition, -1);
     return error != KAFKA_ERROR_NONE ? error
                                      : producer_txn_guard(&partition->producers, header, bumps_epoch,
-                                                          io_wall_ms(partition->_data->io), guard);
+                                                          io_wall_ms(partition->_context->io), guard);
 }
 
 void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id)
 {
-    if (replica_id >= 0 && partition->_gives_slowly) {
+    if (replica_id >= 0 && partition->_is_leader_throttled) {
         const struct replica *replica =
             partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
-        throttle_count(&partition->_data->gives, bytes, replica == NULL || !replica->in_isr);
+        throttle_count(&partition->_context->leader_throttle, bytes, replica == NULL || !replica->in_isr);
     }
     partition->bytes_out += bytes;
 }
@@ -216,7 +239,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     if (read->replica_id >= 0 && read->diverging_epoch < 0)
         lead_note_fetch(partition, read);
     if (read->replica_id < 0)
-        partition_want_shown(partition);
+        partition_flush_for_reader(partition);
     read->high_watermark = partition->high_watermark;
     read->last_stable_offset = partition_last_stable(partition);
     read->log_start_offset = start;

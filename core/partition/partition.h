@@ -7,7 +7,7 @@
  * Invariants:
  *   1. start <= last stable <= high watermark <= end; the high watermark never moves back while the partition is led
  *      here. It rises in partition_advance_high_watermark() only. With one replica it follows the log's end, or what
- *      of it is durable (visible.c); with several what they have (lead.h); elsewhere its leader's (follow.h).
+ *      of it is durable (high_watermark.c); with several what they have (lead.h); elsewhere its leader's (follow.h).
  *   2. Batches enter the log in the order of partition_append(), also when some of them are rewritten off the loop.
  *   3. A waiter is in at most one list and is called at most once; whoever takes it out of the list forgets it.
  *   4. An append is answered exactly once: by done(), or by a partition_cancel_append() that returns true.
@@ -35,7 +35,7 @@
  * Memory:  the caller owns appends and record bytes from the call until the answer, reads until they are released.
  * Errors:  Kafka's codes, as answers to clients: sources are Kafka's LogValidator, UnifiedLog, Partition,
  *          ReplicaManager.
- * Next:    append.c (hot path), flush.c, partition.c, shard_data.c
+ * Next:    append.c (hot path), flush.c, partition.c; context.h for what it sees of its shard
  */
 #ifndef RINGMAIN_CORE_PARTITION_PARTITION_H
 #define RINGMAIN_CORE_PARTITION_PARTITION_H
@@ -50,10 +50,10 @@
 
 struct image_partition;
 struct metrics;
+struct partition_context;
 struct partition_follow;
 struct partition_move;
 struct replicas;
-struct shard_data;
 
 enum partition_state {
     PARTITION_CREATING, /* its log is being made or loaded: clients are told to try again */
@@ -85,32 +85,44 @@ struct partition {
     uint64_t bytes_in, records_in, bytes_out; /* since the log was opened here, for metrics */
 
     struct producer_state producers;
-    struct shard_data *_data;
-    int64_t _flush_ns; /* since when it is being flushed; 0: it is not */
-    struct list _in_shard;
-    struct list _queued;            /* appends of this turn */
-    struct list _queue_link;        /* in the shard's list of partitions with some */
-    struct list _append_waiters;    /* in the log, not durable yet; ascending */
-    struct list _deletions;         /* wait for the followers' starts (deletion.c) */
-    struct list _roll_calls;        /* wait for the followers' next fetches (roll_call.c) */
-    struct partition_write *_write; /* appends on their way through the ring; later ones wait in _queued */
-    struct list _unflushed;         /* in one of the shard's lists of partitions with bytes that are not durable */
-    int64_t _unflushed_ns;          /* since when */
-    struct list _unlooked;          /* its log is to be looked through for holes */
-    uint64_t _unflushed_bytes;
-    uint64_t _hidden_bytes; /* in the log, above the high watermark (visible.c) */
+    struct partition_context *_context;
     struct log_listener _listener;
+    struct {
+        struct list queued; /* from this iteration of the event loop */
+        struct list link;   /* in the context's list of partitions that have some */
+    } _appends;
+    struct partition_write *_write; /* appends being written through the ring; later ones stay queued */
     struct log_index_waiter _index;
-    struct partition_follow *_follow; /* follow.h: what is under way; NULL: nothing */
-    struct partition_move *_move;     /* move.h: to another log directory; NULL: none */
-    int64_t _kept_watermark;          /* of the checkpoint, for when the log is open */
-    int64_t _cut_floor;               /* recovery point and start of the checkpoints stay here or below; INT64_MAX */
-    int64_t _told_point;              /* the highest recovery point that they may have */
-    /* End offsets of the newest producer snapshot on disk and the one before; 0: none. */
-    int64_t _snapshot_offset, _snapshot_before;
-    int64_t _cleaned_offset; /* compacted up to here */
-    struct partition_task *_task; /* its log is being made, retired or removed */
-    int32_t _role_epoch;              /* the leader epoch that `replicas` is of */
+    struct {                           /* requests that wait for the followers or the disk */
+        struct list appends;           /* acks=all, by ascending offset */
+        struct list deletions;         /* delete_records.c */
+        struct list leadership_checks; /* leadership_check.c */
+    } _waiting;
+    uint64_t _hidden_bytes; /* in the log, above the high watermark (high_watermark.c) */
+    struct {
+        struct list link; /* in one of the context's lists of partitions with bytes that are not durable */
+        int64_t dirty_since_ns;
+        uint64_t dirty_bytes;
+        int64_t started_ns; /* of the running flush; 0: none */
+    } _flush;
+    struct partition_follow *_follow; /* follow.h: the append or truncation in progress; NULL: none */
+    struct {                          /* the log directory's checkpoint files */
+        int64_t high_watermark;       /* as read at the start */
+        int64_t recovery_point;       /* the highest one that they may contain */
+        int64_t cut_floor;            /* during a truncation, they must not exceed it; otherwise INT64_MAX */
+    } _checkpoint;
+    struct {
+        int64_t newest, previous; /* end offsets of the producer snapshots on disk; 0: none */
+    } _snapshots;
+
+    /* These belong to core/shard. */
+    struct list _in_shard;
+    struct list _unlooked;        /* its log is to be searched for holes */
+    struct partition_move *_move; /* to another log directory; NULL: none */
+    struct partition_task *_task; /* its directory is being created, renamed or removed */
+    int64_t _cleaned_offset;      /* compacted up to here */
+
+    int32_t _role_epoch; /* the leader epoch that `replicas` is of */
     /* Together, so that all of it fits the allocator's size of 640 bytes. */
     bool _hides_marker;    /* among the hidden bytes */
     bool _flushing;        /* for one of the shard's lists of unflushed ones */
@@ -124,10 +136,13 @@ struct partition {
     bool _is_leaderless;
     bool _is_missing;  /* offline for want of its directory */
     bool _has_fetched; /* since the start: a leader may count it as in sync at any time */
-    bool _gives_slowly, _takes_slowly; /* this replica is one of the throttled ones, as leader and as follower */
+    bool _is_leader_throttled, _is_follower_throttled;
     bool _told_old_messages;      /* that compaction leaves them alone */
     bool _uncleanable;            /* compaction met what it cannot read; tried again at the next start */
 };
+
+/* The data shard that owns a partition. It is computed and never stored, so the number of shards may change. */
+int partition_shard(struct uuid topic_id, int32_t index, int data_shards);
 
 /* ---- append ----------------------------------------------------------------------------------------------------- */
 

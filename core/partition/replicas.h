@@ -37,7 +37,7 @@ struct replica {
     int64_t fetched_ns;              /* last fetch */
     int64_t leader_end_then;         /* the leader's end at that time */
     int64_t call_met, call_answered; /* roll calls, by their numbers */
-    struct resting *resting;         /* the caller's (rest.h); NULL: its fetches look at the partition */
+    struct resting *resting;         /* the caller's (idle_followers.h); NULL: its fetches look at the partition */
 };
 
 struct replicas {
@@ -46,7 +46,7 @@ struct replicas {
     int64_t epoch_start;    /* first offset of this leader epoch */
     int64_t high_watermark; /* as told last */
     int64_t call;           /* the number of the last roll call */
-    int64_t stranded_call;  /* one that was waited for in vain (stranded.c); 0: none in this leader epoch */
+    int64_t stranded_call;  /* one that was waited for in vain (isolated_leader.c); 0: none in this leader epoch */
     bool is_changing;       /* a change of the ISR is open */
     struct replica items[];
 };

@@ -1,11 +1,11 @@
 #include "core/partition/rest.h"
 
 #include "core/partition/replicas.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
 
 struct rest {
-    struct shard_data *data;
+    struct partition_context *context;
     struct rest_owner owner;
     struct list link; /* in the shard's list, by fetched_ns */
     int64_t fetched_ns;
@@ -17,6 +17,7 @@ struct rest {
 struct resting {
     struct list link;
     struct rest *rest;
+    struct partition *partition; /* valid until it is woken */
     struct rest_key key;
     int64_t start_offset; /* of the log, as the follower was told */
 };
@@ -30,31 +31,31 @@ static bool rest_is_of(const void *value, const void *key)
            one->replica_epoch == other->replica_epoch;
 }
 
-struct rest *rest_find(struct shard_data *data, const struct rest_owner *owner)
+struct rest *rest_find(struct partition_context *context, const struct rest_owner *owner)
 {
-    struct rest *rest = map_find(&data->rests, hash_u64(owner->session, 0), rest_is_of, owner);
+    struct rest *rest = map_find(&context->idle.by_id, hash_u64(owner->session, 0), rest_is_of, owner);
     if (rest == NULL)
         return NULL;
-    rest->fetched_ns = io_now_ns(data->io);
+    rest->fetched_ns = io_now_ns(context->io);
     list_remove(&rest->link);
-    list_push_back(&data->rests_by_use, &rest->link);
+    list_push_back(&context->idle.by_use, &rest->link);
     return rest;
 }
 
-static struct rest *rest_new(struct shard_data *data, const struct rest_owner *owner)
+static struct rest *rest_new(struct partition_context *context, const struct rest_owner *owner)
 {
-    struct rest *rest = MEM_NEW(data->mem, struct rest);
+    struct rest *rest = MEM_NEW(context->mem, struct rest);
     if (rest == NULL)
         return NULL;
-    *rest = (struct rest){.data = data, .owner = *owner, .fetched_ns = io_now_ns(data->io)};
-    if (!map_put(&data->rests, hash_u64(owner->session, 0), rest)) {
-        MEM_DELETE(data->mem, rest);
+    *rest = (struct rest){.context = context, .owner = *owner, .fetched_ns = io_now_ns(context->io)};
+    if (!map_put(&context->idle.by_id, hash_u64(owner->session, 0), rest)) {
+        MEM_DELETE(context->mem, rest);
         return NULL;
     }
     list_init(&rest->resting);
     list_init(&rest->stirred);
-    wait_queue_init(&rest->waits, &data->waker);
-    list_push_back(&data->rests_by_use, &rest->link);
+    wait_queue_init(&rest->waits, &context->waker);
+    list_push_back(&context->idle.by_use, &rest->link);
     return rest;
 }
 
@@ -71,7 +72,7 @@ static void resting_stir(struct replica *replica)
     wait_queue_move(&rest->waits);
 }
 
-void rest_stir(struct partition *partition)
+void idle_followers_wake(struct partition *partition)
 {
     struct replicas *replicas = partition->replicas;
     for (int32_t i = 0; replicas != NULL && i < replicas->count; i++)
@@ -81,19 +82,18 @@ void rest_stir(struct partition *partition)
 
 static void rest_free(struct rest *rest)
 {
-    struct shard_data *data = rest->data;
+    struct partition_context *context = rest->context;
     while (!list_empty(&rest->resting)) {
-        const struct rest_key *key = &RESTING_OF(rest->resting.next)->key;
-        struct partition *partition = shard_data_find(data, key->topic_id, key->index);
+        const struct partition *partition = RESTING_OF(rest->resting.next)->partition;
         resting_stir(replicas_find(partition->replicas, rest->owner.replica_id));
     }
     for (struct list *it; (it = list_pop_front(&rest->stirred)) != NULL;)
-        MEM_DELETE(data->mem, RESTING_OF(it));
+        MEM_DELETE(context->mem, RESTING_OF(it));
     wait_queue_move(&rest->waits);
-    if (map_remove(&data->rests, hash_u64(rest->owner.session, 0), rest_is_of, &rest->owner) == NULL)
+    if (map_remove(&context->idle.by_id, hash_u64(rest->owner.session, 0), rest_is_of, &rest->owner) == NULL)
         UNREACHABLE();
     list_remove(&rest->link);
-    MEM_DELETE(data->mem, rest);
+    MEM_DELETE(context->mem, rest);
 }
 
 static bool may_rest(const struct partition *partition, const struct replica *replica)
@@ -107,7 +107,7 @@ bool rest_lay(struct partition *partition, const struct rest_owner *owner, const
 {
     if (read->error != KAFKA_ERROR_NONE || read->diverging_epoch >= 0)
         return false;
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     struct replica *replica = replicas_find(partition->replicas, owner->replica_id);
     if (!may_rest(partition, replica))
         return false;
@@ -115,14 +115,16 @@ bool rest_lay(struct partition *partition, const struct rest_owner *owner, const
         return true;
     if (replica->resting != NULL)
         rest_free(replica->resting->rest);
-    struct rest *rest = rest_find(data, owner);
+    struct rest *rest = rest_find(context, owner);
     if (rest == NULL)
-        rest = rest_new(data, owner);
-    replica->resting = rest == NULL ? NULL : MEM_NEW(data->mem, struct resting);
+        rest = rest_new(context, owner);
+    replica->resting = rest == NULL ? NULL : MEM_NEW(context->mem, struct resting);
     if (replica->resting == NULL)
         return false;
-    *replica->resting = (struct resting){
-        .rest = rest, .key = {partition->topic_id, partition->index}, .start_offset = read->log_start_offset};
+    *replica->resting = (struct resting){.rest = rest,
+                                         .partition = partition,
+                                         .key = {partition->topic_id, partition->index},
+                                         .start_offset = read->log_start_offset};
     list_push_back(&rest->resting, &replica->resting->link);
     return true;
 }
@@ -132,7 +134,7 @@ int32_t rest_take(struct rest *rest, struct rest_key *keys, int32_t room)
     int32_t count = 0;
     for (struct list *it; count < room && (it = list_pop_front(&rest->stirred)) != NULL;) {
         keys[count++] = RESTING_OF(it)->key;
-        MEM_DELETE(rest->data->mem, RESTING_OF(it));
+        MEM_DELETE(rest->context->mem, RESTING_OF(it));
     }
     rest->stirred_count -= count;
     return count;
@@ -153,27 +155,27 @@ void rest_wait(struct rest *rest, struct wait_group *group, int32_t index)
 
 /* ---- for the shard ----------------------------------------------------------------------------------------------- */
 
-void rests_tick(struct shard_data *data)
+void idle_followers_expire(struct partition_context *context)
 {
     const int64_t unused_ns = 120 * (int64_t)1000000000;
-    LIST_EACH(it, &data->rests_by_use)
+    LIST_EACH(it, &context->idle.by_use)
     {
         struct rest *rest = CONTAINER_OF(it, struct rest, link);
-        if (io_now_ns(data->io) - rest->fetched_ns < unused_ns)
+        if (io_now_ns(context->io) - rest->fetched_ns < unused_ns)
             return;
         if (list_empty(&rest->waits.waiters))
             rest_free(rest);
     }
 }
 
-void rests_close(struct shard_data *data)
+void idle_followers_close(struct partition_context *context)
 {
-    LIST_EACH(it, &data->rests_by_use)
+    LIST_EACH(it, &context->idle.by_use)
     rest_free(CONTAINER_OF(it, struct rest, link));
-    map_fini(&data->rests);
+    map_fini(&context->idle.by_id);
 }
 
-void rest_check(const struct partition *partition)
+void idle_followers_check(const struct partition *partition)
 {
     const struct replicas *replicas = partition->replicas;
     for (int32_t i = 0; replicas != NULL && i < replicas->count; i++) {

@@ -1,24 +1,25 @@
-/* core/partition/rest.h -- partitions that a follower's fetch need not look at, since it has all of them and knows so.
+/* core/partition/rest.h -- partitions that a follower's fetch skips because the follower is fully caught up.
  *
- * A session (KIP-227) spares the network what has not changed. This spares the leader: among 10,000 partitions a fetch
- * costs what those with news cost.
+ * A fetch session (KIP-227) keeps unchanged partitions off the network. This also keeps them off the leader's CPU: a
+ * fetch of 10,000 partitions costs only as much as those that changed. Identifiers say that an idle replica "rests" and
+ * is "stirred" when it is woken; `struct rest` is the set of a session's idle replicas on one shard.
  *
- *              rest_lay, by a read            an append, a roll call, an image, a new start
- *   looked at ---------------------> resting ----------------------------------------------> stirred
- *       ^                                                                                       |
- *       +--------------------------- rest_take, by the session's fetch -------------------------+
+ *            rest_lay, after a read          an append, a leadership check, an image, a new log start offset
+ *   active -------------------------> idle ------------------------------------------------------------------> woken
+ *      ^                                                                                                         |
+ *      +------------------------------------ rest_take, by the session's next fetch -----------------------------+
  *
- * Invariants (rest_check):
- *   1. A resting replica is in the ISR, at the log's end, which is the high watermark, and has answered every roll
- *      call.
- *   2. It rests for one session. When another one lays it to rest, all of the first one's is forgotten.
- *   3. A session whose rest is gone (rest_find) cannot know what it has missed, and has to end.
+ * Invariants (idle_followers_check):
+ *   1. An idle replica is in the ISR, is at the log end offset, which equals the high watermark, and has responded to
+ *      every leadership check.
+ *   2. It is idle in one session. If another session marks it idle, the first session's whole set is dropped.
+ *   3. A session whose set is gone (rest_find) cannot know what it has missed and must be closed.
  *
- * Core: the partitions' shard; a session may be any shard's, and is known by a number. Memory: that shard's; without
- * any the partition is looked at as before. A rest that no fetch asks for goes after two minutes.
+ * Core: the partitions' shard; the session may belong to any shard and is known by a number. Memory: that shard's;
+ * without memory the partition stays active. A set that no fetch uses expires after two minutes.
  */
-#ifndef RINGMAIN_CORE_PARTITION_REST_H
-#define RINGMAIN_CORE_PARTITION_REST_H
+#ifndef RINGMAIN_CORE_PARTITION_IDLE_FOLLOWERS_H
+#define RINGMAIN_CORE_PARTITION_IDLE_FOLLOWERS_H
 
 #include "core/partition/partition.h"
 
@@ -36,7 +37,7 @@ struct rest_key {
 };
 
 /* For each fetch, which counts as one of all that rest. NULL: there is none, or not any more. */
-struct rest *rest_find(struct shard_data *data, const struct rest_owner *owner);
+struct rest *rest_find(struct partition_context *context, const struct rest_owner *owner);
 /* Behind the follower's read, whose answer it is going to get. False: it has to be read again next time. */
 bool rest_lay(struct partition *partition, const struct rest_owner *owner, const struct partition_read *read);
 /* Up to `room` of those that were stirred; how many. They are the session's to look at from then on. */

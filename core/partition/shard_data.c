@@ -1,21 +1,20 @@
-/* The table, applying images, periodic work, stopping. */
+/* The shard's table of partitions: applies metadata images, reports to the checkpoint files, and runs the timers for
+ * retention and producer id expiration. */
 #include "core/partition/shard_data_internal.h"
-
-int partition_shard(struct uuid topic_id, int32_t index, int data_shards)
-{
-    ASSERT(data_shards > 0);
-    return (int)(hash_bytes(topic_id.bytes, sizeof(topic_id.bytes), (uint32_t)index ^ 0x5bd1e995u) %
-                 (uint64_t)data_shards);
-}
 
 struct io *shard_data_io(struct shard_data *data)
 {
     return data->io;
 }
 
+struct partition_context *shard_data_context(struct shard_data *data)
+{
+    return &data->context;
+}
+
 struct wait_waker *shard_data_waker(struct shard_data *data)
 {
-    return &data->waker;
+    return &data->context.waker;
 }
 
 uint64_t shard_data_removals(const struct shard_data *data)
@@ -35,10 +34,7 @@ struct list *shard_data_partitions(struct shard_data *data)
 
 const struct image *shard_data_newest_image(const struct shard_data *data)
 {
-    if (list_empty(&data->applies))
-        return data->image;
-    const struct shard_data_apply *apply = CONTAINER_OF(data->applies.next, struct shard_data_apply, _link);
-    return apply->_creating ? apply->image : data->image;
+    return data->context.image;
 }
 
 /* ---- applying an image
@@ -46,11 +42,11 @@ const struct image *shard_data_newest_image(const struct shard_data *data)
 
 static bool is_ours(const struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
-    if (partition_shard(topic->id, index, data->options.data_shards) != io_shard(data->io))
+    if (partition_shard(topic->id, index, data->context.data_shards) != io_shard(data->io))
         return false;
     const struct image_partition *partition = image_partition_at(topic, index);
     for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i] == data->options.broker_id)
+        if (partition->replicas[i] == data->context.broker_id)
             return true;
     return false;
 }
@@ -73,7 +69,7 @@ static bool delete_topic(struct image_differ *image_differ, const struct image_t
         if (partition == NULL || stays)
             continue;
         differ->apply->_deleted = true;
-        life_delete(differ->data, differ->apply, partition);
+        shard_delete_partition(differ->data, differ->apply, partition);
     }
     return true;
 }
@@ -85,12 +81,12 @@ static bool create_topic(struct image_differ *image_differ, const struct image_t
     for (int32_t i = 0; after != NULL && i < after->partition_count; i++) {
         struct partition *partition = shard_data_find(differ->data, after->id, i);
         if (partition != NULL) {
-            life_update(differ->data, partition, after);
-            life_open(differ->data, differ->apply, partition);
+            shard_update_partition(differ->data, partition, after);
+            shard_open_partition(differ->data, differ->apply, partition);
         } else if (is_ours(differ->data, after, i)) {
-            life_create(differ->data, differ->apply, after, i);
+            shard_create_partition(differ->data, differ->apply, after, i);
         }
-        wishes_settle(differ->data, after, i);
+        preferred_dirs_settle(differ->data, after, i);
     }
     return true;
 }
@@ -133,11 +129,11 @@ static void apply_finish(struct shard_data *data, struct shard_data_apply *apply
 /* A log that a crash leaves under the recovery point of the one before would count as damaged. */
 static void make_logs(struct shard_data *data)
 {
-    data->has_stale_lines = data->has_stale_lines && err_is_shortage(data->report_err);
-    if (data->has_stale_lines)
-        making_fail(data, data->report_err);
+    data->report.has_stale_lines = data->report.has_stale_lines && err_is_shortage(data->report.err);
+    if (data->report.has_stale_lines)
+        create_dirs_fail(data, data->report.err);
     else
-        making_start(data);
+        create_dirs_start(data);
     shard_data_apply_part_done(data, first_apply(data));
 }
 
@@ -145,11 +141,12 @@ static void deletions_reported(struct shard_data *data)
 {
     struct shard_data_apply *apply = first_apply(data);
     struct differ differ = {.differ = {.topic = create_topic}, .data = data, .apply = apply};
-    data->has_stale_lines |= apply->_deleted && err_is_shortage(data->report_err);
+    data->report.has_stale_lines |= apply->_deleted && err_is_shortage(data->report.err);
     apply->_creating = true;
+    data->context.image = apply->image;
     apply->_pending = 1;
     image_diff(apply->_repairs ? NULL : data->image, apply->image, &differ.differ);
-    if (data->has_stale_lines)
+    if (data->report.has_stale_lines)
         shard_data_report(data, make_logs);
     else
         make_logs(data);
@@ -191,9 +188,9 @@ static void repaired(struct shard_data_apply *apply)
 
 static void repair(struct shard_data *data)
 {
-    if (!data->short_of_something || !list_empty(&data->applies) || data->image == NULL || data->stop != NULL)
+    if (!data->context.must_retry || !list_empty(&data->applies) || data->image == NULL || data->stop != NULL)
         return;
-    data->short_of_something = false;
+    data->context.must_retry = false;
     data->repair = (struct shard_data_apply){.done = repaired, .image = data->image, ._repairs = true};
     shard_data_apply(data, &data->repair);
 }
@@ -203,14 +200,14 @@ static void repair(struct shard_data *data)
 
 static void report_done(struct log_dirs_report *report)
 {
-    struct shard_data *data = CONTAINER_OF(report, struct shard_data, report);
-    void (*reported)(struct shard_data *) = data->reported;
-    data->reporting = false;
-    data->reported = NULL;
-    data->report_err = report->err;
-    follow_reported(data, report->err);
+    struct shard_data *data = CONTAINER_OF(report, struct shard_data, report.request);
+    void (*reported)(struct shard_data *) = data->report.done;
+    data->report.is_running = false;
+    data->report.done = NULL;
+    data->report.err = report->err;
+    follow_reported(&data->context, report->err);
     moves_described(data, report->err);
-    if (!list_empty(&data->follows_unreported) && reported == NULL)
+    if (!list_empty(&data->context.follows.unreported) && reported == NULL)
         shard_data_report(data, NULL);
     if (reported != NULL)
         reported(data);
@@ -219,15 +216,15 @@ static void report_done(struct log_dirs_report *report)
 /* The next after the one in flight, for whoever waits for a report that has the present state. */
 static void report_again(struct shard_data *data)
 {
-    void (*waiting)(struct shard_data *) = data->waiting_report;
-    data->waiting_report = NULL;
+    void (*waiting)(struct shard_data *) = data->report.next_done;
+    data->report.next_done = NULL;
     shard_data_report(data, waiting);
 }
 
 /* Empty: none was made. */
 static struct slice next_description(const struct shard_data *data, size_t *at)
 {
-    const struct checkpoint_text *text = &data->described;
+    const struct checkpoint_text *text = &data->report.manifest;
     if (text->failed || *at + 4 > text->length)
         return slice_of(NULL, 0);
     size_t length = get_u32((const uint8_t *)text->data + *at);
@@ -239,16 +236,17 @@ static struct slice next_description(const struct shard_data *data, size_t *at)
 static bool collect_entries(struct shard_data *data, int32_t *count)
 {
     int32_t needed = (int32_t)data->partitions.count + moves_count(data);
-    if (needed > data->entry_capacity) {
-        void *larger = mem_resize(data->mem, data->entries, (size_t)data->entry_capacity * sizeof(*data->entries),
-                                  (size_t)needed * sizeof(*data->entries));
+    if (needed > data->report.capacity) {
+        void *larger =
+            mem_resize(data->mem, data->report.entries, (size_t)data->report.capacity * sizeof(*data->report.entries),
+                       (size_t)needed * sizeof(*data->report.entries));
         if (larger == NULL)
             return false;
-        data->entries = larger;
-        data->entry_capacity = needed;
+        data->report.entries = larger;
+        data->report.capacity = needed;
     }
     *count = 0;
-    list_splice(&data->follows_reported, &data->follows_unreported);
+    list_splice(&data->context.follows.reported, &data->context.follows.unreported);
     size_t described = 0;
     LIST_EACH(link, &data->in_order)
     {
@@ -260,11 +258,12 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         if (description.length > 0 && fs_info(io_fs(data->io), log_directory(partition->log), &info) != ERR_OK)
             description = slice_of(NULL, 0);
         int64_t point = log_recovery_point(partition->log), start = log_start_offset(partition->log);
-        point = point < partition->_cut_floor ? point : partition->_cut_floor;
-        if (follow_restarts(partition) && start > partition->_cut_floor)
-            start = partition->_cut_floor;
-        partition->_told_point = partition->_told_point > point ? partition->_told_point : point;
-        data->entries[(*count)++] = (struct log_dirs_entry){.topic = slice_from_string(partition->topic),
+        point = point < partition->_checkpoint.cut_floor ? point : partition->_checkpoint.cut_floor;
+        if (follow_restarts(partition) && start > partition->_checkpoint.cut_floor)
+            start = partition->_checkpoint.cut_floor;
+        partition->_checkpoint.recovery_point =
+            partition->_checkpoint.recovery_point > point ? partition->_checkpoint.recovery_point : point;
+        data->report.entries[(*count)++] = (struct log_dirs_entry){.topic = slice_from_string(partition->topic),
                                                             .partition = partition->index,
                                                             .dir = partition->_dir,
                                                             .recovery_point = point,
@@ -276,31 +275,32 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
                                                             .modified_ms = info.modified_ms};
     }
     if (needed > 0) /* else there may be no array */
-        *count += moves_describe(data, data->entries + *count);
+        *count += moves_describe(data, data->report.entries + *count);
     return true;
 }
 
 void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data))
 {
-    if (data->reporting) {
-        ASSERT(data->waiting_report == NULL || reported == NULL);
+    if (data->report.is_running) {
+        ASSERT(data->report.next_done == NULL || reported == NULL);
         if (reported != NULL) {
-            data->waiting_report = reported;
-            data->reported = report_again;
+            data->report.next_done = reported;
+            data->report.done = report_again;
         }
         return;
     }
     int32_t count;
     if (!collect_entries(data, &count)) { /* the files keep what they had; at the next interval */
-        data->report_err = ERR_NO_MEMORY;
+        data->report.err = ERR_NO_MEMORY;
         if (reported != NULL)
             reported(data);
         return;
     }
-    data->reporting = true;
-    data->reported = reported;
-    data->report = (struct log_dirs_report){.done = report_done, .entries = data->entries, .count = count};
-    log_dirs_report(data->options.dirs, data->io, &data->report);
+    data->report.is_running = true;
+    data->report.done = reported;
+    data->report.request =
+        (struct log_dirs_report){.done = report_done, .entries = data->report.entries, .count = count};
+    log_dirs_report(data->context.dirs, data->io, &data->report.request);
 }
 
 void shard_data_checkpoint(struct shard_data *data)
@@ -341,7 +341,7 @@ static void retention_fire(struct io_timer *timer)
         }
         waits |= log_retain_waits(partition->log);
     }
-    int64_t interval_ms = data->options.config->log_retention_check_interval_ms;
+    int64_t interval_ms = data->context.config->log_retention_check_interval_ms;
     start_timer(data, timer, waits && interval_ms > AGAIN_MS ? AGAIN_MS : interval_ms);
 }
 
@@ -370,9 +370,9 @@ static void spare_descriptors(struct shard_data *data)
 static void checkpoint_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, checkpoint_timer);
-    round_begin(data, checkpoint_ms(data->options.config));
+    checkpoint_begin_sweep(data, checkpoint_ms(data->context.config));
     shard_data_report(data, NULL);
-    start_timer(data, timer, checkpoint_ms(data->options.config));
+    start_timer(data, timer, checkpoint_ms(data->context.config));
 }
 
 /* High watermarks of partitions with followers: a restart begins with them. */
@@ -383,7 +383,7 @@ static void watermark_fire(struct io_timer *timer)
 
 void shard_data_watermark_moved(struct shard_data *data)
 {
-    int64_t interval_ms = data->options.config->replica_high_watermark_checkpoint_interval_ms;
+    int64_t interval_ms = data->context.config->replica_high_watermark_checkpoint_interval_ms;
     if (!io_timer_running(&data->watermark_timer))
         start_timer(data, &data->watermark_timer, interval_ms > 0 ? interval_ms : 1);
 }
@@ -405,8 +405,8 @@ static void producer_fire(struct io_timer *timer)
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, producer_timer);
     int64_t now_ms = io_wall_ms(data->io);
     LIST_EACH(link, &data->in_order)
-    producer_state_expire(&PARTITION_OF(link)->producers, now_ms, data->options.config->producer_id_expiration_ms);
-    start_timer(data, timer, data->options.config->producer_id_expiration_check_interval_ms);
+    producer_state_expire(&PARTITION_OF(link)->producers, now_ms, data->context.config->producer_id_expiration_ms);
+    start_timer(data, timer, data->context.config->producer_id_expiration_check_interval_ms);
 }
 
 static void tick_fire(struct io_timer *timer)
@@ -420,11 +420,11 @@ static void tick_fire(struct io_timer *timer)
         if (partition->log == NULL)
             continue;
         log_tick(partition->log, now_ms);
-        if (partition->state == PARTITION_ONLINE && log_dirs_is_offline(data->options.dirs, partition->_dir))
+        if (partition->state == PARTITION_ONLINE && log_dirs_is_offline(data->context.dirs, partition->_dir))
             partition_offline(partition);
     }
     moves_tick(data, now_ms);
-    rests_tick(data);
+    idle_followers_expire(&data->context);
     spare_descriptors(data);
     repair(data);
     start_timer(data, timer, INTERVAL_MS);
@@ -432,30 +432,30 @@ static void tick_fire(struct io_timer *timer)
 
 static void deleting_fire(struct io_timer *timer)
 {
-    life_sweep(CONTAINER_OF(timer, struct shard_data, deleting_timer));
+    shard_sweep_deleted(CONTAINER_OF(timer, struct shard_data, deleting_timer));
 }
 
 static void run_appends(struct io_hook *hook)
 {
-    struct shard_data *data = CONTAINER_OF(hook, struct shard_data, append_hook);
+    struct shard_data *data = CONTAINER_OF(hook, struct shard_data, context.appends.hook);
     io_measure_ns(data->io); /* where the first append begins */
-    for (struct list *link; (link = list_pop_front(&data->queued)) != NULL;)
-        partition_append_queue(CONTAINER_OF(link, struct partition, _queue_link));
+    for (struct list *link; (link = list_pop_front(&data->context.appends.queued)) != NULL;)
+        partition_append_queue(CONTAINER_OF(link, struct partition, _appends.link));
     spare_descriptors(data);
 }
 
-static int64_t dirty_bytes(const struct shard_data_options *options, const struct broker_config *config)
+static int64_t dirty_bytes(const struct shard_data *data, const struct broker_config *config)
 {
     enum { DEFAULT_BYTES = 64 << 20 };
     if (config->ringmain_dirty_bytes >= 0)
         return config->ringmain_dirty_bytes;
-    return options->dirty_bytes > 0 ? options->dirty_bytes : DEFAULT_BYTES;
+    return data->default_dirty_bytes > 0 ? data->default_dirty_bytes : DEFAULT_BYTES;
 }
 
 void shard_data_configure(struct shard_data *data, const struct broker_config *config)
 {
-    data->options.config = config;
-    data->budget.limit_bytes = dirty_bytes(&data->options, config);
+    data->context.config = config;
+    data->budget.limit_bytes = dirty_bytes(data, config);
     hurry_timer(data, &data->retention_timer, config->log_retention_check_interval_ms);
     hurry_timer(data, &data->checkpoint_timer, checkpoint_ms(config));
     cleaner_configured(data);
@@ -463,6 +463,19 @@ void shard_data_configure(struct shard_data *data, const struct broker_config *c
 
 /* ---- open, stop, close
  * ---------------------------------------------------------------------------------------------------------------- */
+
+/* All of them while they are few, else some in each turn. */
+static void shard_data_check(const struct io_check *check)
+{
+    enum { AT_A_TURN = 64 };
+    const struct shard_data *data = CONTAINER_OF(check, const struct shard_data, check);
+    uint32_t step = (uint32_t)(data->partitions.count / AT_A_TURN) + 1, at = (uint32_t)io_now_ns(data->io);
+    LIST_EACH(link, &data->in_order)
+    if (at++ % step == 0)
+        partition_check(PARTITION_OF(link));
+    LIST_EACH(link, &data->deleting)
+    partition_check(PARTITION_OF(link));
+}
 
 enum err shard_data_open(struct io *io, const struct shard_data_options *options, struct shard_data **opened)
 {
@@ -472,26 +485,26 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
         return ERR_NO_MEMORY;
     data->io = io;
     data->mem = mem;
-    data->options = *options;
+    data->events = options->events;
+    data->default_dirty_bytes = options->dirty_bytes;
+    data->context = (struct partition_context){.io = io,
+                                               .mem = mem,
+                                               .listener = &shard_partition_listener,
+                                               .config = options->config,
+                                               .metrics = options->metrics,
+                                               .dirs = options->dirs,
+                                               .broker_id = options->broker_id,
+                                               .data_shards = options->data_shards};
     map_init(&data->partitions, mem);
-    map_init(&data->rests, mem);
-    list_init(&data->rests_by_use);
-    checkpoint_text_init(&data->described, mem);
+    checkpoint_text_init(&data->report.manifest, mem);
     list_init(&data->in_order);
     list_init(&data->deleting);
-    list_init(&data->queued);
-    list_init(&data->making);
-    list_init(&data->unflushed);
-    list_init(&data->hasty);
-    list_init(&data->flushing);
-    list_init(&data->unlooked);
+    list_init(&data->creating.tasks);
+    list_init(&data->holes.queue);
     list_init(&data->applies);
-    list_init(&data->follows_unreported);
-    list_init(&data->follows_reported);
-    list_init(&data->moves);
-    list_init(&data->wishes);
-    wait_waker_init(&data->waker, io);
-    data->append_hook.run = run_appends;
+    list_init(&data->moves.list);
+    list_init(&data->preferred_dirs.list);
+    data->context.appends.hook.run = run_appends;
     data->apply_hook.run = start_first_apply;
     data->retention_timer.fire = retention_fire;
     data->checkpoint_timer.fire = checkpoint_fire;
@@ -499,13 +512,11 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->tick_timer.fire = tick_fire;
     data->watermark_timer.fire = watermark_fire;
     data->deleting_timer.fire = deleting_fire;
-    data->flush_timer.fire = flush_fire;
-    data->missing_timer.fire = missing_fire;
-    data->stop_timer.fire = stop_fire;
+    data->holes.timer.fire = startup_check_fire;
+    data->stop_timer.fire = shutdown_fire;
     data->cleaner.timer.fire = cleaner_fire;
     data->cleaner.looked_ns = io_now_ns(io);
-    data->group = mem_alloc(mem, partition_group_bytes());
-    if (data->group == NULL) {
+    if (partition_context_init(&data->context) != ERR_OK) {
         shard_data_close(data);
         return ERR_NO_MEMORY;
     }
@@ -528,9 +539,9 @@ static void close_all(struct shard_data *data, struct list *partitions)
             log_close(partition->log);
         partition->log = NULL;
         if (partition->_task != NULL)
-            life_free_task(data, partition->_task);
+            shard_free_task(data, partition->_task);
         partition->_task = NULL;
-        life_free(data, partition);
+        shard_free_partition(data, partition);
     }
 }
 
@@ -538,26 +549,22 @@ void shard_data_close(struct shard_data *data)
 {
     struct io_timer *const timers[] = {&data->retention_timer, &data->checkpoint_timer, &data->producer_timer,
                                        &data->tick_timer,      &data->deleting_timer,   &data->stop_timer,
-                                       &data->flush_timer,     &data->cleaner.timer,    &data->watermark_timer,
-                                       &data->missing_timer,   &data->round_timer};
+                                       &data->cleaner.timer,   &data->watermark_timer,  &data->holes.timer,
+                                       &data->sweep.timer};
     for (size_t i = 0; i < COUNT_OF(timers); i++)
         io_timer_stop(data->io, timers[i]);
-    io_hook_stop(&data->append_hook);
     io_hook_stop(&data->apply_hook);
     io_hook_stop(&data->journal_hook);
     io_check_stop(&data->check);
     moves_close(data);
-    wishes_close(data);
-    rests_close(data);
+    preferred_dirs_close(data);
+    idle_followers_close(&data->context);
     close_all(data, &data->in_order);
     close_all(data, &data->deleting);
     journals_close(data);
     map_fini(&data->partitions);
-    mem_free(data->mem, data->entries, (size_t)data->entry_capacity * sizeof(*data->entries));
-    checkpoint_text_fini(&data->described);
-    if (data->follow_room != NULL)
-        mem_free(data->mem, data->follow_room, follow_room_bytes());
-    if (data->group != NULL)
-        mem_free(data->mem, data->group, partition_group_bytes());
+    mem_free(data->mem, data->report.entries, (size_t)data->report.capacity * sizeof(*data->report.entries));
+    checkpoint_text_fini(&data->report.manifest);
+    partition_context_fini(&data->context);
     MEM_DELETE(data->mem, data);
 }

@@ -1,8 +1,8 @@
-/* core/partition/shard_data.h -- the partitions of one shard, and their life.
+/* core/partition/shard_data.h -- all partitions of one shard: the role of Kafka's ReplicaManager and LogManager.
  *
- * A partition lives on shard partition_shard(topic id, index, data shards): a rule, not a fact on disk, so that the
- * number of shards may change at any restart. The image says which partitions exist; shard_data_apply() makes it so:
- * opens or creates logs in jobs of many, deletes what is gone, takes over changed configuration and leader epochs.
+ * A partition belongs to the shard that partition_shard() computes. The metadata image says which partitions exist, and
+ * shard_data_apply() carries that out: it recovers or creates logs, deletes those that are gone, and passes on changes
+ * of configuration, leader and ISR.
  *
  * Periodic work, each by its own Kafka key: retention (log.retention.check.interval.ms), recovery-point checkpoints
  * (log.flush.offset.checkpoint.interval.ms), log-start checkpoints (log.flush.start.offset.checkpoint.interval.ms),
@@ -17,8 +17,8 @@
  * Errors:  a partition whose log cannot be opened is OFFLINE, the others are not touched; one for which there is no
  *          memory stays CREATING and is tried again every few seconds.
  */
-#ifndef RINGMAIN_CORE_PARTITION_SHARD_DATA_H
-#define RINGMAIN_CORE_PARTITION_SHARD_DATA_H
+#ifndef RINGMAIN_CORE_SHARD_SHARD_DATA_H
+#define RINGMAIN_CORE_SHARD_SHARD_DATA_H
 
 #include "core/partition/partition.h"
 #include "io/base/hash.h"
@@ -27,6 +27,7 @@ struct broker_config;
 struct metrics;
 struct image;
 struct log_dirs;
+struct shard_data;
 
 /* What a person should hear of. Called on the owning shard. */
 struct shard_data_events {
@@ -39,7 +40,7 @@ struct shard_data_events {
     void (*caught_up)(struct shard_data_events *events, struct partition *partition);
     /* Asked: has the cluster gone on without this node, as far as that can be known here? */
     bool (*is_left_out)(struct shard_data_events *events);
-    /* It lies in another log directory (move.h). */
+    /* It lies in another log directory (log_dir_move.h). */
     void (*moved)(struct shard_data_events *events, struct partition *partition);
 };
 
@@ -60,8 +61,6 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
 /* After shard_data_stop's answer, or when nothing was ever applied. */
 void shard_data_close(struct shard_data *data);
 
-/* The rule of ownership. */
-int partition_shard(struct uuid topic_id, int32_t index, int data_shards);
 /* NULL: not on this shard. One hash look-up. */
 struct partition *shard_data_find(struct shard_data *data, struct uuid topic_id, int32_t index);
 
@@ -96,6 +95,7 @@ void shard_data_resign(struct shard_data *data);
 bool shard_data_is_stopping(const struct shard_data *data); /* then no image may be applied any more */
 
 struct io *shard_data_io(struct shard_data *data);
+struct partition_context *shard_data_context(struct shard_data *data);
 const struct image *shard_data_newest_image(const struct shard_data *data); /* also while it is applied; NULL: none */
 /* For a wait that is over before it begins. */
 struct wait_waker *shard_data_waker(struct shard_data *data);

@@ -1,10 +1,10 @@
-/* Producer snapshots: `<end offset>.snapshot` says what the idempotent producers had written below that offset.
+/* Producer snapshots: `<offset>.snapshot` holds the state of the idempotent producers below that offset.
  *
- * Written at a clean stop and, by a job, with every recovery-point checkpoint when the log has grown. After a crash the
- * newest one that does not lie above the recovery point is read and only the batches behind it are replayed: what is
- * above may speak of batches that were lost. The last two are kept, since the newest may be such a one. */
+ * One is written at a clean shutdown and, by a job, with each recovery point checkpoint if the log has grown. After a
+ * crash, the newest snapshot that is not above the recovery point is loaded and the batches after it are replayed. A
+ * newer one may refer to lost batches, which is why the last two are kept. */
 #include "core/partition/follow.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 
 #include <stdio.h>
 
@@ -78,36 +78,38 @@ static enum err sweep_others(struct fs *fs, const char *directory, int64_t keep,
     return err == ERR_OK ? sweep.err : err;
 }
 
-static enum err read_at(struct shard_data *data, struct partition *partition, const char *directory, int64_t offset)
+static enum err read_at(struct partition *partition, const char *directory, int64_t offset)
 {
+    struct partition_context *context = partition->_context;
     char path[FS_PATH_MAX];
     void *bytes;
     size_t length;
     if (!snapshot_path(directory, offset, path))
         return ERR_INVALID;
-    enum err err = fs_read_file(io_fs(data->io), data->mem, path, SNAPSHOT_FILE_MAX, &bytes, &length);
+    enum err err = fs_read_file(io_fs(context->io), context->mem, path, SNAPSHOT_FILE_MAX, &bytes, &length);
     if (err != ERR_OK)
         return err;
     err = producer_snapshot_read(&partition->producers, slice_of(bytes, length));
-    mem_free(data->mem, bytes, length + 1);
+    mem_free(context->mem, bytes, length + 1);
     return err;
 }
 
-enum err snapshot_load(struct shard_data *data, struct partition *partition, const char *directory, int64_t most,
+enum err snapshot_load(struct partition *partition, const char *directory, int64_t most,
                        int64_t *offset)
 {
+    struct partition_context *context = partition->_context;
     struct search search = {.most = most, .best = -1};
     *offset = 0;
-    struct fs *fs = io_fs(data->io);
+    struct fs *fs = io_fs(context->io);
     enum err err = fs_list(fs, directory, visit, &search);
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     if (search.best >= 0) {
-        err = read_at(data, partition, directory, search.best);
+        err = read_at(partition, directory, search.best);
         if (err != ERR_OK && err != ERR_CORRUPT)
             return err;
         if (err == ERR_OK)
-            *offset = partition->_snapshot_offset = search.best;
+            *offset = partition->_snapshots.newest = search.best;
         else
             search.best = -1; /* as good as none: everything is replayed */
     }
@@ -121,36 +123,38 @@ enum err snapshot_load(struct shard_data *data, struct partition *partition, con
     return err;
 }
 
-enum err snapshot_load_clean(struct shard_data *data, struct partition *partition)
+enum err snapshot_load_clean(struct partition *partition)
 {
+    struct partition_context *context = partition->_context;
     int64_t end = log_end_offset(partition->log);
-    enum err err = read_at(data, partition, log_directory(partition->log), end);
+    enum err err = read_at(partition, log_directory(partition->log), end);
     if (err != ERR_OK)
         return err == ERR_NO_MEMORY ? err : ERR_NOT_FOUND;
-    partition->_snapshot_offset = end;
-    err = sweep_others(io_fs(data->io), log_directory(partition->log), end, end);
+    partition->_snapshots.newest = end;
+    err = sweep_others(io_fs(context->io), log_directory(partition->log), end, end);
     partition->_snapshots_known = err == ERR_OK;
     return err;
 }
 
 /* Nothing when there are none. */
-bool snapshot_describe(struct shard_data *data, const struct partition *partition, struct checkpoint_text *text)
+bool snapshot_describe(const struct partition *partition, struct checkpoint_text *text)
 {
+    struct partition_context *context = partition->_context;
     if (partition->producers.entries.count == 0)
         return true;
     size_t size = producer_snapshot_size(&partition->producers);
-    uint8_t *bytes = mem_alloc(data->mem, size);
+    uint8_t *bytes = mem_alloc(context->mem, size);
     if (bytes == NULL)
         return false;
     producer_snapshot_write(&partition->producers, bytes);
     checkpoint_add(text, slice_of(bytes, size));
-    mem_free(data->mem, bytes, size);
+    mem_free(context->mem, bytes, size);
     return true;
 }
 
 enum err snapshot_take(struct partition *partition, struct slice bytes)
 {
-    partition->_snapshot_offset = log_end_offset(partition->log); /* written by that stop, too */
+    partition->_snapshots.newest = log_end_offset(partition->log); /* written by that stop, too */
     return bytes.length == 0 ? ERR_OK : producer_snapshot_read(&partition->producers, bytes);
 }
 
@@ -158,7 +162,7 @@ int64_t snapshot_oldest(const struct partition *partition)
 {
     if (!partition->_snapshots_known)
         return 0;
-    int64_t oldest = partition->_snapshot_before > 0 ? partition->_snapshot_before : partition->_snapshot_offset;
+    int64_t oldest = partition->_snapshots.previous > 0 ? partition->_snapshots.previous : partition->_snapshots.newest;
     return oldest > 0 ? oldest : INT64_MAX;
 }
 
@@ -177,21 +181,22 @@ static enum err write_plain(struct fs *fs, const char *path, const void *bytes, 
     return err;
 }
 
-enum err snapshot_store(struct shard_data *data, struct partition *partition)
+enum err snapshot_store(struct partition *partition)
 {
+    struct partition_context *context = partition->_context;
     char path[FS_PATH_MAX];
     int64_t end = log_end_offset(partition->log);
-    if (end == 0 || end == partition->_snapshot_offset) /* nothing written since */
+    if (end == 0 || end == partition->_snapshots.newest) /* nothing written since */
         return ERR_OK;
     size_t size = producer_snapshot_size(&partition->producers);
-    uint8_t *bytes = mem_alloc(data->mem, size);
+    uint8_t *bytes = mem_alloc(context->mem, size);
     if (bytes == NULL)
         return ERR_NO_MEMORY;
     producer_snapshot_write(&partition->producers, bytes);
     enum err err = ERR_INVALID;
     if (snapshot_path(log_directory(partition->log), end, path))
-        err = write_plain(io_fs(data->io), path, bytes, size);
-    mem_free(data->mem, bytes, size);
+        err = write_plain(io_fs(context->io), path, bytes, size);
+    mem_free(context->mem, bytes, size);
     return err;
 }
 
@@ -217,7 +222,7 @@ static void trim_work(struct io_job *job, struct fs *fs)
 static void trim_done(struct io_job *job)
 {
     struct snapshot_trim *trim = CONTAINER_OF(job, struct snapshot_trim, _job);
-    trim->_partition->_data->jobs--;
+    trim->_partition->_context->jobs--;
     trim->done(trim);
 }
 
@@ -227,23 +232,23 @@ void snapshot_trim(struct partition *partition, int64_t most, struct snapshot_tr
     trim->_directory = log_directory(partition->log);
     trim->most = most;
     trim->_job = (struct io_job){.work = trim_work, .done = trim_done};
-    partition->_data->jobs++;
-    io_job_start(partition->_data->io, &trim->_job);
+    partition->_context->jobs++;
+    io_job_start(partition->_context->io, &trim->_job);
 }
 
 enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset)
 {
     struct partition *partition = trim->_partition;
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     producer_state_fini(&partition->producers);
-    producer_state_init(&partition->producers, data->mem);
-    partition->_snapshot_offset = partition->_snapshot_before = *offset = 0;
+    producer_state_init(&partition->producers, context->mem);
+    partition->_snapshots.newest = partition->_snapshots.previous = *offset = 0;
     partition->_snapshots_known = trim->err == ERR_OK;
     if (trim->best < 0)
         return ERR_OK;
-    enum err err = read_at(data, partition, trim->_directory, trim->best);
+    enum err err = read_at(partition, trim->_directory, trim->best);
     if (err == ERR_OK)
-        partition->_snapshot_offset = *offset = trim->best;
+        partition->_snapshots.newest = *offset = trim->best;
     else
         partition->_snapshots_known = false;
     return err_is_shortage(err) ? err : ERR_OK; /* without one all batches are read */
@@ -277,20 +282,19 @@ static void write_done(struct io_job *job)
 {
     struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
     struct partition *partition = snapshot->partition;
-    struct shard_data *data = partition->_data;
+    struct partition_context *context = partition->_context;
     if (snapshot->err == ERR_OK) {
-        partition->_snapshot_before = partition->_snapshot_offset;
-        partition->_snapshot_offset = snapshot->offset;
+        partition->_snapshots.previous = partition->_snapshots.newest;
+        partition->_snapshots.newest = snapshot->offset;
         partition->_snapshots_known = true;
     }
     if (snapshot->err == ERR_IO)
-        log_dirs_fail(data->options.dirs, partition->_dir);
-    mem_free(data->mem, snapshot->bytes, snapshot->size);
-    MEM_DELETE(data->mem, snapshot);
+        log_dirs_fail(context->dirs, partition->_dir);
+    mem_free(context->mem, snapshot->bytes, snapshot->size);
+    MEM_DELETE(context->mem, snapshot);
     partition->_snapshot_running = false;
-    data->jobs--;
-    round_log_moved(partition);
-    life_retire(partition);
+    context->jobs--;
+    context->listener->persisted(partition);
 }
 
 /* While a write is on its way the producers are ahead of the log. */
@@ -300,32 +304,33 @@ bool snapshot_can_begin(const struct partition *partition)
            partition->_task == NULL;
 }
 
-void snapshot_checkpoint(struct shard_data *data, struct partition *partition)
+void snapshot_checkpoint(struct partition *partition)
 {
+    struct partition_context *context = partition->_context;
     int64_t end = log_end_offset(partition->log);
-    if (!snapshot_can_begin(partition) || end == 0 || end == partition->_snapshot_offset)
+    if (!snapshot_can_begin(partition) || end == 0 || end == partition->_snapshots.newest)
         return;
-    struct snapshot_job *snapshot = MEM_NEW(data->mem, struct snapshot_job);
+    struct snapshot_job *snapshot = MEM_NEW(context->mem, struct snapshot_job);
     if (snapshot == NULL)
         return; /* at the next checkpoint */
     snapshot->partition = partition;
     snapshot->offset = end;
-    snapshot->previous = partition->_snapshot_offset;
+    snapshot->previous = partition->_snapshots.newest;
     snapshot->sweeps = !partition->_snapshots_known;
     snapshot->size = producer_snapshot_size(&partition->producers);
-    snapshot->bytes = mem_alloc(data->mem, snapshot->size);
+    snapshot->bytes = mem_alloc(context->mem, snapshot->size);
     const char *directory = snapshot->directory = log_directory(partition->log);
-    bool named =
-        snapshot_path(directory, end, snapshot->path) &&
-        (partition->_snapshot_before == 0 || snapshot_path(directory, partition->_snapshot_before, snapshot->old));
+    bool named = snapshot_path(directory, end, snapshot->path) &&
+                 (partition->_snapshots.previous == 0 ||
+                  snapshot_path(directory, partition->_snapshots.previous, snapshot->old));
     if (snapshot->bytes == NULL || !named) {
-        mem_free(data->mem, snapshot->bytes, snapshot->size);
-        MEM_DELETE(data->mem, snapshot);
+        mem_free(context->mem, snapshot->bytes, snapshot->size);
+        MEM_DELETE(context->mem, snapshot);
         return;
     }
     producer_snapshot_write(&partition->producers, snapshot->bytes);
     partition->_snapshot_running = true;
-    data->jobs++;
+    context->jobs++;
     snapshot->job = (struct io_job){.work = write_work, .done = write_done};
-    io_job_start(data->io, &snapshot->job);
+    io_job_start(context->io, &snapshot->job);
 }

@@ -1,7 +1,7 @@
-/* The clean stop of a shard's partitions: nobody is served any more, and the loop turns only so that a stop that takes
- * too long can be cut off. Partitions with something to flush are stopped one by one while they are few, together when
- * they are many: 10,000 of them, each written a moment ago, are three flushes each, or two of the file system. Where a
- * flush costs a millisecond the difference is half a minute. */
+/* The clean shutdown of a shard's partitions: flushes the logs, then writes producer snapshots, the manifest and the
+ * checkpoint files. No client is served any more, so these calls block; the event loop keeps running only so that a
+ * shutdown that takes too long can be aborted. A few logs are flushed one by one, with three fsyncs each. Many are
+ * flushed together with two calls of syncfs, which saves half a minute for 10,000 logs at 1 ms per fsync. */
 #include "core/partition/shard_data_internal.h"
 #include "io/reactor/diag.h"
 
@@ -9,8 +9,9 @@ enum { LOOK_AGAIN_NS = 2000000, SLICE_NS = 50000000, TOGETHER_MIN = 64 };
 
 static bool is_quiet(struct shard_data *data)
 {
-    if (data->jobs > 0 || data->follow_count > 0 || data->reporting || journals_are_busy(data) ||
-        moves_are_busy(data) || !list_empty(&data->applies) || !list_empty(&data->queued))
+    if (data->context.jobs > 0 || data->context.follows.count > 0 || data->report.is_running ||
+        journals_are_busy(data) || moves_are_busy(data) || !list_empty(&data->applies) ||
+        !list_empty(&data->context.appends.queued))
         return false;
     LIST_EACH(link, &data->in_order)
     if (PARTITION_OF(link)->log != NULL && log_is_busy(PARTITION_OF(link)->log))
@@ -40,14 +41,14 @@ static void note(struct shard_data *data, enum err err)
 
 static void write_partition(struct shard_data *data, struct partition *partition)
 {
-    if (partition->state == PARTITION_ONLINE && !log_dirs_is_exhausted(data->options.dirs, partition->_dir))
+    if (partition->state == PARTITION_ONLINE && !log_dirs_is_exhausted(data->context.dirs, partition->_dir))
         note(data, log_stop_write(partition->log, io_fs(data->io)));
 }
 
 /* Other people's bytes on the same file system are waited for, too: the price of one call for all. */
 static void flush_directories(struct shard_data *data)
 {
-    struct log_dirs *dirs = data->options.dirs;
+    struct log_dirs *dirs = data->context.dirs;
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
         enum err err = log_dirs_is_offline(dirs, dir) ? ERR_OK : fs_sync_all(io_fs(data->io), log_dirs_path(dirs, dir));
         if (err != ERR_OK)
@@ -61,22 +62,22 @@ static void stop_partition(struct shard_data *data, struct partition *partition)
     struct fs *fs = io_fs(data->io);
     if (partition->state == PARTITION_OFFLINE && partition->log == NULL) /* not here since the start */
         return;
-    if (partition->state != PARTITION_ONLINE || log_dirs_is_offline(data->options.dirs, partition->_dir)) {
+    if (partition->state != PARTITION_ONLINE || log_dirs_is_offline(data->context.dirs, partition->_dir)) {
         note(data, partition->state == PARTITION_CREATING ? ERR_OK : ERR_SEALED);
         return;
     }
-    if (log_dirs_is_exhausted(data->options.dirs, partition->_dir)) {
+    if (log_dirs_is_exhausted(data->context.dirs, partition->_dir)) {
         note(data, ERR_NO_SPACE); /* files that spare the next start some work would leave it no space to begin */
         return;
     }
     enum err err = data->stop->_together ? log_stop_together(partition->log, fs) : log_stop(partition->log, fs);
-    note(data, err == ERR_OK ? snapshot_store(data, partition) : err);
+    note(data, err == ERR_OK ? snapshot_store(partition) : err);
 }
 
 static void reported(struct shard_data *data)
 {
     struct shard_data_stop *stop = data->stop;
-    note(data, data->report.err);
+    note(data, data->report.request.err);
     stop->done(stop);
 }
 
@@ -124,12 +125,12 @@ static bool run_step(struct shard_data *data)
     /* Behind everything that is written into the directories. */
     LIST_EACH(link, &data->in_order)
     if (stop->err == ERR_OK)
-        life_describe_partition(data, PARTITION_OF(link));
+        shard_describe_partition(data, PARTITION_OF(link));
     shard_data_report(data, reported);
     return false;
 }
 
-void stop_fire(struct io_timer *timer)
+void shutdown_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, stop_timer);
     int64_t again_ns = io_now_ns(data->io);
@@ -147,7 +148,7 @@ bool shard_data_is_stopping(const struct shard_data *data)
 
 void shard_data_resign(struct shard_data *data)
 {
-    data->resigned = true;
+    data->context.resigned = true;
     LIST_EACH(link, &data->in_order)
     if (PARTITION_OF(link)->replicas != NULL)
         partition_resign(PARTITION_OF(link));
@@ -159,15 +160,16 @@ void shard_data_stop(struct shard_data *data, struct shard_data_stop *stop)
     stop->err = ERR_OK;
     stop->_step = SHARD_STOP_BEGIN;
     data->stop = stop;
+    data->context.is_stopping = true;
     io_timer_stop(data->io, &data->retention_timer);
     io_timer_stop(data->io, &data->checkpoint_timer);
-    io_timer_stop(data->io, &data->round_timer);
+    io_timer_stop(data->io, &data->sweep.timer);
     io_timer_stop(data->io, &data->producer_timer);
     io_timer_stop(data->io, &data->tick_timer);
     io_timer_stop(data->io, &data->deleting_timer);
-    io_timer_stop(data->io, &data->flush_timer);
+    io_timer_stop(data->io, &data->context.flush.timer);
     io_timer_stop(data->io, &data->watermark_timer);
-    io_timer_stop(data->io, &data->missing_timer);
+    io_timer_stop(data->io, &data->holes.timer);
     cleaner_stop(data);
     moves_stop(data);
     journals_forgo(data);

@@ -1,13 +1,13 @@
-/* A leader that is cut off from the other nodes, and not from its clients, has been replaced and cannot hear of it. Its
- * producers would wait for their time-out, and then ask it again. Why and when: docs/decisions/early-fencing.md. */
+/* A leader that can reach its clients but no other node has been replaced without learning of it. Its producers would
+ * wait for their timeout and then retry here, so they get NOT_LEADER_OR_FOLLOWER early. Identifiers call such a leader
+ * stranded. See docs/decisions/early-fencing.md. */
 #include "core/partition/lead.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/partition/internal.h"
 #include "core/wire/error.h"
 
 static bool is_left_out(const struct partition *partition)
 {
-    struct shard_data_events *events = partition->_data->options.events;
-    return events != NULL && events->is_left_out != NULL && events->is_left_out(events);
+    return partition->_context->listener->is_broker_isolated(partition);
 }
 
 bool partition_is_stranded(const struct partition *partition)
@@ -22,7 +22,7 @@ bool partition_strand(struct partition *partition, struct partition_append *appe
     if (!append->_waits || partition == NULL || partition->replicas == NULL)
         return false;
     if (replicas_most_have_answered(partition->replicas, append->_last_call)) {
-        append->_last_call = roll_call_begin(partition);
+        append->_last_call = leadership_check_begin(partition);
         return false;
     }
     if (!is_left_out(partition) || !partition_cancel_append(append))

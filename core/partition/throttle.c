@@ -1,6 +1,6 @@
 #include "core/partition/throttle.h"
 
-#include "core/partition/shard_data.h"
+#include "core/partition/partition.h"
 
 #include <stdlib.h>
 

@@ -1,19 +1,20 @@
-/* How far readers see with one replica: to the end of the log, or, at level `flushed`, to what a power cut cannot take
- * back. The latter only with a journal, which makes it a matter of one write; a flush for each append would be a high
- * price for records that nobody waits for. It is paid for the moment in which the journal is being made. */
-#include "core/partition/shard_data_internal.h"
+/* The high watermark. With followers, lead.c computes it from their fetch offsets. With a single replica it is the log
+ * end offset or, at durability `flushed`, the end of what is durable, so that consumers never read what a power failure
+ * could take back. That needs the journal, where it costs one write. Without a journal it would cost an fsync for every
+ * append, which is paid only while the journal is being created. */
+#include "core/partition/internal.h"
 
 int64_t partition_counted_end(const struct partition *partition)
 {
-    const struct journal *journal = partition->_data->journals[partition->_dir];
+    const struct journal *journal = partition->_context->journals[partition->_dir];
     bool has_journal = journal != NULL && (journal_is_ready(journal) || journal_is_coming(journal));
     /* With followers it is a promise: they flush before they ask for more, and so does their leader. */
     bool shows_all = partition->config->durability != CONFIG_DURABILITY_FLUSHED ||
-                     (!has_journal && partition->replica_count <= 1) || partition->_data->stop != NULL;
+                     (!has_journal && partition->replica_count <= 1) || partition->_context->is_stopping;
     return shows_all ? log_end_offset(partition->log) : log_durable_offset(partition->log);
 }
 
-void partition_show(struct partition *partition)
+void partition_update_high_watermark(struct partition *partition)
 {
     /* While a write is on its way, what it has written is told when it is over. */
     if (partition->replica_count > 1) {
@@ -35,14 +36,14 @@ void partition_show(struct partition *partition)
     partition->_hides_marker = false;
 }
 
-void partition_show_appended(struct partition *partition, uint64_t bytes, bool has_marker)
+void partition_appended(struct partition *partition, uint64_t bytes, bool has_marker)
 {
     partition->_hidden_bytes += bytes;
     partition->_hides_marker |= has_marker;
-    partition_show(partition);
+    partition_update_high_watermark(partition);
     if (partition->replica_count > 1) {
         wait_queue_add(&partition->replica_waits, bytes);
-        rest_stir(partition);
+        idle_followers_wake(partition);
         if (partition_counted_end(partition) == log_end_offset(partition->log))
             return;
     }
@@ -54,7 +55,7 @@ void partition_show_appended(struct partition *partition, uint64_t bytes, bool h
         partition_flush(partition);
 }
 
-void partition_want_shown(struct partition *partition)
+void partition_flush_for_reader(struct partition *partition)
 {
     if (partition->replica_count <= 1 && partition->high_watermark < log_end_offset(partition->log))
         partition_flush(partition);

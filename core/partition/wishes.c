@@ -1,5 +1,5 @@
-/* Log directories asked for on behalf of partitions that are not here yet (AlterReplicaLogDirs): they are made there.
- * */
+/* Preferred log directories. AlterReplicaLogDirs may name a partition that this broker does not host yet; its log is
+ * then created in that directory. */
 #include "core/partition/move.h"
 #include "core/partition/shard_data_internal.h"
 
@@ -15,7 +15,7 @@ struct wish {
 
 static struct wish *wish_find(const struct shard_data *data, struct slice topic, int32_t partition)
 {
-    LIST_EACH(link, &data->wishes)
+    LIST_EACH(link, &data->preferred_dirs.list)
     {
         struct wish *wish = CONTAINER_OF(link, struct wish, link);
         if (wish->partition == partition && slice_equal(slice_of(wish->topic, wish->length), topic))
@@ -27,7 +27,7 @@ static struct wish *wish_find(const struct shard_data *data, struct slice topic,
 static void wish_free(struct shard_data *data, struct wish *wish)
 {
     list_remove(&wish->link);
-    data->wish_count--;
+    data->preferred_dirs.count--;
     mem_free(data->mem, wish, sizeof(*wish) + wish->length);
 }
 
@@ -41,32 +41,33 @@ bool shard_data_wish(struct shard_data *data, struct slice topic, int32_t partit
         wish->partition = partition;
         wish->length = topic.length;
         memcpy(wish->topic, topic.data, topic.length);
-        list_push_back(&data->wishes, &wish->link);
-        if (++data->wish_count > WISHES_MAX)
-            wish_free(data, CONTAINER_OF(data->wishes.next, struct wish, link));
+        list_push_back(&data->preferred_dirs.list, &wish->link);
+        if (++data->preferred_dirs.count > WISHES_MAX)
+            wish_free(data, CONTAINER_OF(data->preferred_dirs.list.next, struct wish, link));
     }
     wish->dir = dir;
     return true;
 }
 
-int wishes_dir(const struct shard_data *data, const struct partition *partition)
+int preferred_dirs_find(const struct shard_data *data, const struct partition *partition)
 {
     const struct wish *wish = wish_find(data, slice_from_string(partition->topic), partition->index);
-    return wish == NULL || log_dirs_is_offline(data->options.dirs, wish->dir) ? -1 : wish->dir;
+    return wish == NULL || log_dirs_is_offline(data->context.dirs, wish->dir) ? -1 : wish->dir;
 }
 
 /* Every shard was told of a topic that there was not; from now on it is known which one has the partition. */
-void wishes_settle(struct shard_data *data, const struct image_topic *topic, int32_t index)
+void preferred_dirs_settle(struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
-    struct wish *wish =
-        list_empty(&data->wishes) ? NULL : wish_find(data, slice_of(topic->name, topic->name_length), index);
-    bool is_ours = partition_shard(topic->id, index, data->options.data_shards) == io_shard(data->io);
+    struct wish *wish = list_empty(&data->preferred_dirs.list)
+                            ? NULL
+                            : wish_find(data, slice_of(topic->name, topic->name_length), index);
+    bool is_ours = partition_shard(topic->id, index, data->context.data_shards) == io_shard(data->io);
     if (wish != NULL && (!is_ours || shard_data_find(data, topic->id, index) != NULL))
         wish_free(data, wish);
 }
 
-void wishes_close(struct shard_data *data)
+void preferred_dirs_close(struct shard_data *data)
 {
-    while (!list_empty(&data->wishes))
-        wish_free(data, CONTAINER_OF(data->wishes.next, struct wish, link));
+    while (!list_empty(&data->preferred_dirs.list))
+        wish_free(data, CONTAINER_OF(data->preferred_dirs.list.next, struct wish, link));
 }

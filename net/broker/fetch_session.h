@@ -12,7 +12,7 @@
  *   2. A session in use by a request (pinned) that is evicted or replaced stays valid until released.
  *   3. epoch is what the next request must carry; it moves when a request is accepted.
  *   4. Order of partitions: as first named; those that returned bytes go to the end, so that nobody starves.
- *   5. A follower's partition that rests (core/partition/rest.h) is not in that order, until it is named or woken.
+ *   5. A follower's partition that rests (idle_followers.h) is not in that order, until it is named or woken.
  *
  * Core:    the shard of the cache.
  * Memory:  from the mem given to init; bounded by max_count, by what a request may carry, and by the mem's budget. A

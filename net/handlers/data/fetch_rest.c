@@ -1,5 +1,6 @@
-/* A follower's session leaves out the partitions that rest (core/partition/rest.h). Slices bring home which of them
- * were stirred, with a fetch's first read and with the end of each wait; those become parts of that fetch. */
+/* A follower's session leaves out the partitions that rest (core/partition/rest.h).
+ * Slices bring home which of them were stirred, with a fetch's first read and with the end of each wait; those
+ * become parts of that fetch. */
 #include "net/handlers/data/fetch.h"
 
 enum { FETCH_STIRRED_MIN = 16 };
@@ -32,7 +33,7 @@ bool fetch_rest_make_room(struct fetch *fetch)
 
 struct rest *fetch_rest_find(struct fetch_slice *slice, struct shard *shard)
 {
-    struct rest *rest = slice->has_rest ? rest_find(shard->data, &slice->fetch->rest_owner) : NULL;
+    struct rest *rest = slice->has_rest ? rest_find(shard_data_context(shard->data), &slice->fetch->rest_owner) : NULL;
     slice->has_lost_rest |= slice->has_rest && rest == NULL;
     return rest;
 }

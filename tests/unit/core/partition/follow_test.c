@@ -233,7 +233,7 @@ static void a_lost_log_comes_again_from_the_leader(void **state)
 static void a_new_replica_is_throttled_from_its_second_fetch_on(void **state)
 {
     const struct config_setting setting = {.name = throttle_keys[THROTTLE_TAKES], .value = "0:1"};
-    const struct broker_config *config = data->options.config;
+    const struct broker_config *config = data->context.config;
     struct broker_config slow = *config;
     struct sent_batches sent = {.length = 0};
     slow.follower_replication_throttled_rate = 1;

@@ -212,14 +212,14 @@ static struct partition *open_room(uint64_t seed)
     struct partition *partition = open_host(&one);
     assert_int_equal(take_over(&one, partition, 5, BATCHES / 2), KAFKA_ERROR_NONE);
     shard_data_checkpoint(one.data);
-    snapshot_checkpoint(one.data, partition);
+    snapshot_checkpoint(partition);
     for (int i = 0; i < 200; i++)
         step(&one);
     assert_int_equal(take_over(&one, partition, 5, BATCHES / 2), KAFKA_ERROR_NONE);
     log_flush(partition->log); /* so that the checkpoints know more than what stays */
     while (log_is_busy(partition->log))
         step(&one);
-    snapshot_checkpoint(one.data, partition);
+    snapshot_checkpoint(partition);
     shard_data_checkpoint(one.data);
     for (int i = 0; i < 200; i++)
         step(&one);

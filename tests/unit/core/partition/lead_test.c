@@ -356,7 +356,7 @@ static void a_leader_that_hears_nobody_sends_producers_away(void **state)
 {
     static struct shard_data_events events = {.is_left_out = is_left_out};
     struct sent waits, refused, quick, again;
-    data->options.events = &events;
+    data->events = &events;
     led_by(1, 5, 3, 3);
     send_batch(&waits, -1, -1, -1, 1);
     turns(5);

@@ -138,15 +138,15 @@ static void holes_are_looked_for_in_one_log_at_a_time(void **state)
     topic.config.segment_bytes = 100;
     led_by(2, EPOCH, 3, 3);
     fetch_the_rest();
-    int jobs = data->jobs;
+    int jobs = data->context.jobs;
     for (int opened = 0; opened < 2; opened++) {
-        missing_tell(first());
-        missing_look(data);
-        assert_int_equal(data->jobs, jobs + 1);
+        startup_check_log(first());
+        startup_check_next(data);
+        assert_int_equal(data->context.jobs, jobs + 1);
     }
-    while (data->jobs > 0)
+    while (data->context.jobs > 0)
         machine_turn(machine, true);
-    assert_true(list_empty(&data->unlooked));
+    assert_true(list_empty(&data->holes.queue));
 }
 
 int main(void)

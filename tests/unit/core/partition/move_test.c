@@ -178,7 +178,7 @@ static void who_waits_for_the_new_name_hears_that_the_partition_has_gone(void **
     while (!move->is_naming)
         machine_turn(machine, true);
     send_batch(&sent, 1, -1, -1, 1);
-    data->append_hook.run(&data->append_hook); /* without a turn, in which the job might end */
+    data->context.appends.hook.run(&data->context.appends.hook); /* without a turn, in which the job might end */
     assert_int_equal(sent.answers, 0);
     applied = false;
     shard_data_apply(data, &removal);

@@ -20,7 +20,7 @@ static void begin_with_grown_partitions(void)
         send_batch_to(shard_data_find(data, topic.id, i), &sent, 1, -1, -1, 1);
         await(&sent);
     }
-    round_begin(data, INTERVAL_MS);
+    checkpoint_begin_sweep(data, INTERVAL_MS);
 }
 
 static int count_visited(void)
@@ -28,7 +28,7 @@ static int count_visited(void)
     int count = 0;
     for (int i = 0; i < COUNT; i++) {
         const struct partition *partition = shard_data_find(data, topic.id, i);
-        count += partition->_snapshot_running || partition->_snapshot_offset == 1;
+        count += partition->_snapshot_running || partition->_snapshots.newest == 1;
     }
     return count;
 }
@@ -37,23 +37,23 @@ static void all_are_visited_but_not_together(void **state)
 {
     begin_with_grown_partitions();
     assert_in_range(count_visited(), 1, COUNT / 2);
-    while (io_timer_running(&data->round_timer) || data->jobs > 0)
+    while (io_timer_running(&data->sweep.timer) || data->context.jobs > 0)
         machine_turn(machine, true);
     assert_int_equal(count_visited(), COUNT);
-    round_begin(data, INTERVAL_MS); /* at rest nobody is woken for it */
-    assert_false(io_timer_running(&data->round_timer));
+    checkpoint_begin_sweep(data, INTERVAL_MS); /* at rest nobody is woken for it */
+    assert_false(io_timer_running(&data->sweep.timer));
 }
 
 static void partitions_may_go_before_their_turn(void **state)
 {
     begin_with_grown_partitions();
     apply(&empty);
-    assert_ptr_equal(data->round_next, &data->in_order);
+    assert_ptr_equal(data->sweep.next, &data->in_order);
 }
 
 static void finish_jobs(void)
 {
-    while (data->jobs > 0 || data->reporting)
+    while (data->context.jobs > 0 || data->report.is_running)
         machine_turn(machine, true);
 }
 
@@ -62,9 +62,9 @@ static int64_t snapshot_after_a_record_and_a_round(void)
     struct sent sent;
     send_batch(&sent, -1, -1, -1, 1);
     await(&sent);
-    round_begin(data, INTERVAL_MS);
+    checkpoint_begin_sweep(data, INTERVAL_MS);
     finish_jobs();
-    return shard_data_find(data, topic.id, 0)->_snapshot_offset;
+    return shard_data_find(data, topic.id, 0)->_snapshots.newest;
 }
 
 static void no_snapshot_is_taken_until_a_start_could_use_the_one_before(void **state)
@@ -83,7 +83,7 @@ static void a_partition_that_grows_fast_does_not_wait_for_the_round(void **state
     static struct sent sent[2000];
     const struct partition *partition = shard_data_find(data, topic.id, 0);
     topic.config.segment_bytes = 1 << 30;
-    while (partition->_snapshot_offset == 0 && log_size_bytes(partition->log) < 80 << 20) {
+    while (partition->_snapshots.newest == 0 && log_size_bytes(partition->log) < 80 << 20) {
         for (size_t i = 0; i < COUNT_OF(sent); i++)
             send_batch(&sent[i], -1, -1, -1, 50);
         await(&sent[COUNT_OF(sent) - 1]);

@@ -197,15 +197,15 @@ static void crash_with_snapshot(int64_t offset)
     assert_int_equal(system(command), 0);
     open_all();
     apply(&image);
-    assert_int_equal(first()->_snapshot_offset, offset);
+    assert_int_equal(first()->_snapshots.newest, offset);
 }
 
 static void take_snapshot(void)
 {
-    snapshot_checkpoint(data, first());
+    snapshot_checkpoint(first());
     while (first()->_snapshot_running)
         machine_turn(machine, true);
-    assert_int_equal(first()->_snapshot_offset, partition_log_end(first()));
+    assert_int_equal(first()->_snapshots.newest, partition_log_end(first()));
 }
 
 /* What began below a snapshot and ended behind it ends after a restart, too, however often it was compacted meanwhile.
@@ -219,18 +219,18 @@ static void compaction_leaves_what_ends_a_transaction_of_a_snapshot(void **state
         compacted();
         write_batch(producer, 0, SLICE_LITERAL("key"), 1);
         take_snapshot();
-        int64_t within = first()->_snapshot_offset;
+        int64_t within = first()->_snapshots.newest;
         assert_int_equal(end_with_epoch(producer, epoch, true, 5), KAFKA_ERROR_NONE);
         if (variant == OLDER_OF_TWO)
             take_snapshot();
-        data->jobs += 10; /* a busy shard takes no newer ones by itself */
+        data->context.jobs += 10; /* a busy shard takes no newer ones by itself */
         for (int i = 0; i < 3; i++) {
             fill();
             if (variant >= GOES_ON && i == 2) /* nobody needs the marker for its epoch then */
                 stable = write_batch(producer, epoch, SLICE_LITERAL("key"), 1);
             compact();
         }
-        data->jobs -= 10;
+        data->context.jobs -= 10;
         if (stable < 0)
             stable = partition_log_end(first());
         assert_int_equal(partition_last_stable(first()), stable);

@@ -1,0 +1,72 @@
+/* Creates and frees a shard's partition context and the partitions in it. */
+#include "core/partition/context.h"
+
+#include "core/partition/internal.h"
+
+enum err partition_context_init(struct partition_context *context)
+{
+    wait_waker_init(&context->waker, context->io);
+    list_init(&context->appends.queued);
+    list_init(&context->flush.unflushed);
+    list_init(&context->flush.hasty);
+    list_init(&context->flush.flushing);
+    context->flush.timer.fire = flush_fire;
+    list_init(&context->follows.unreported);
+    list_init(&context->follows.reported);
+    map_init(&context->idle.by_id, context->mem);
+    list_init(&context->idle.by_use);
+    context->appends.group = mem_alloc(context->mem, partition_group_bytes());
+    return context->appends.group == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+void partition_context_fini(struct partition_context *context)
+{
+    io_timer_stop(context->io, &context->flush.timer);
+    io_hook_stop(&context->appends.hook);
+    if (context->follows.room != NULL)
+        mem_free(context->mem, context->follows.room, follow_room_bytes());
+    if (context->appends.group != NULL)
+        mem_free(context->mem, context->appends.group, partition_group_bytes());
+}
+
+struct partition *partition_new(struct partition_context *context, struct slice topic, struct uuid topic_id,
+                                int32_t index)
+{
+    struct partition *partition = MEM_NEW(context->mem, struct partition);
+    if (partition == NULL)
+        return NULL;
+    *partition = (struct partition){.topic_id = topic_id, .index = index, ._context = context, ._dir = -1};
+    partition->topic = mem_copy_string(context->mem, (const char *)topic.data, topic.length);
+    if (partition->topic == NULL) {
+        MEM_DELETE(context->mem, partition);
+        return NULL;
+    }
+    wait_queue_init(&partition->waits, &context->waker);
+    wait_queue_init(&partition->replica_waits, &context->waker);
+    partition->_checkpoint.cut_floor = INT64_MAX;
+    partition->_role_epoch = -1;
+    producer_state_init(&partition->producers, context->mem);
+    list_init(&partition->_appends.queued);
+    list_init(&partition->_appends.link);
+    list_init(&partition->_waiting.appends);
+    list_init(&partition->_waiting.deletions);
+    list_init(&partition->_waiting.leadership_checks);
+    list_init(&partition->_flush.link);
+    list_init(&partition->_unlooked);
+    list_init(&partition->_in_shard);
+    return partition;
+}
+
+void partition_free(struct partition *partition)
+{
+    struct mem *mem = partition->_context->mem;
+    ASSERT(partition->log == NULL && partition->_task == NULL);
+    list_remove(&partition->_in_shard);
+    list_remove(&partition->_appends.link);
+    partition_flush_forget(partition);
+    partition_forget_role(partition);
+    list_remove(&partition->_unlooked);
+    producer_state_fini(&partition->producers);
+    mem_free_string(mem, (char *)(uintptr_t)partition->topic);
+    MEM_DELETE(mem, partition);
+}

@@ -1,0 +1,86 @@
+/* core/partition/context.h -- what a partition sees of the shard that owns it.
+ *
+ * The shard (core/shard) has one context, and each of its partitions points to it. It holds the shard's services, the
+ * work queues that its partitions share, and the listener through which a partition reports to the shard.
+ *
+ * Core:    the owning shard.
+ * Memory:  embedded in the shard, which closes every partition before it calls partition_context_fini().
+ */
+#ifndef RINGMAIN_CORE_PARTITION_CONTEXT_H
+#define RINGMAIN_CORE_PARTITION_CONTEXT_H
+
+#include "core/dirs/log_dirs.h"
+#include "core/partition/partition.h"
+#include "core/partition/throttle.h"
+#include "io/base/hash.h"
+
+struct append_group;
+struct follow_room;
+
+/* Every call from a partition up to its shard. None of them may be NULL. */
+struct partition_listener {
+    /* More of the log is durable, or a producer snapshot was written. */
+    void (*persisted)(struct partition *partition);
+    /* A follower's append or truncation has ended: it no longer uses the partition's directory. */
+    void (*follow_ended)(struct partition *partition);
+    void (*high_watermark_moved)(struct partition *partition);
+    /* The log is about to be truncated, so compaction must stop. Called until it has. */
+    void (*stop_compaction)(struct partition *partition);
+    /* The log is truncated to `offset`; -1: it is emptied and restarts at another offset. */
+    void (*truncated)(struct partition *partition, int64_t offset);
+    /* The checkpoint files must be written now. The shard calls follow_reported() afterwards. */
+    void (*checkpoint_needed)(struct partition *partition);
+    void (*corruption_found)(struct partition *partition, const struct log_damage *damage);
+    /* A replicated partition came online or went offline, or its leader, replicas or ISR changed. */
+    void (*role_changed)(struct partition *partition);
+    /* A follower outside the ISR has caught up and may join it. */
+    void (*follower_caught_up)(struct partition *partition);
+    /* Has the cluster fenced this broker, as far as the broker can know? */
+    bool (*is_broker_isolated)(const struct partition *partition);
+};
+
+struct partition_context {
+    struct io *io;
+    struct mem *mem;
+    const struct partition_listener *listener;
+    const struct broker_config *config;
+    const struct image *image; /* the newest metadata, also while it is being applied; NULL: none yet */
+    struct metrics *metrics;   /* NULL: nothing is counted */
+    struct log_dirs *dirs;
+    struct journal *journals[LOG_DIRS_MAX]; /* by log directory; NULL: none */
+    int32_t broker_id, data_shards;
+    struct wait_waker waker;
+
+    int32_t jobs;     /* blocking jobs in flight, which a shutdown waits for */
+    bool resigned;    /* the broker is shutting down: nothing waits for other replicas any more */
+    bool is_stopping; /* the logs are being closed: nothing is appended any more */
+    bool must_retry;  /* memory, descriptors or space ran out: the shard applies the image again */
+
+    struct {                                   /* append.c */
+        struct list queued;                    /* partitions with appends from this iteration of the event loop */
+        struct io_hook hook;                   /* the shard's; calls partition_append_queue() for each of them */
+        struct append_group *group;            /* scratch buffer */
+        int64_t uncounted_bytes[LOG_DIRS_MAX]; /* written, and not yet reported to log_dirs */
+    } appends;
+    struct {                                    /* flush.c */
+        struct list unflushed, hasty, flushing; /* partitions with bytes that are not durable */
+        int flushing_count;
+        struct io_timer timer;
+    } flush;
+    struct {                              /* follow.c */
+        int32_t count;                    /* appends and truncations in progress */
+        struct list unreported, reported; /* truncations that wait for the next checkpoint, and for the running one */
+        struct follow_room *room;         /* a spare scratch buffer; NULL: none */
+    } follows;
+    struct {                /* idle_followers.c */
+        struct map by_id;   /* of fetch sessions */
+        struct list by_use; /* the least recently used first */
+    } idle;
+    struct throttle leader_throttle, follower_throttle;
+};
+
+/* The caller has zeroed the context and set io and mem. After ERR_NO_MEMORY it still calls partition_context_fini(). */
+enum err partition_context_init(struct partition_context *context) MUST_CHECK;
+void partition_context_fini(struct partition_context *context);
+
+#endif

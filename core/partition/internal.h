@@ -1,0 +1,95 @@
+/* core/partition/internal.h -- the calls between the files of core/partition, and those that only core/shard makes. */
+#ifndef RINGMAIN_CORE_PARTITION_INTERNAL_H
+#define RINGMAIN_CORE_PARTITION_INTERNAL_H
+
+#include "core/log/log_clean.h"
+#include "core/meta/image.h"
+#include "core/metrics/metrics.h"
+#include "core/partition/context.h"
+
+/* context.c */
+/* In state CREATING, and in no map or list yet. NULL: no memory. */
+struct partition *partition_new(struct partition_context *context, struct slice topic, struct uuid topic_id,
+                                int32_t index) MUST_CHECK;
+void partition_free(struct partition *partition); /* its log is closed */
+
+/* partition.c */
+/* Is this replica in the ISR, the ELR or the last known ELR, so that the controller may elect it? */
+bool partition_may_be_elected(const struct partition *partition);
+
+/* append.c */
+size_t partition_group_bytes(void);
+void partition_run_later(struct partition *partition);        /* writes its queue at the end of this iteration */
+void partition_answer_confirmed(struct partition *partition); /* completes the appends that acks=all now allows */
+void partition_resign(struct partition *partition);           /* fails what waits: this broker is no longer leader */
+void partition_log_moved(struct log_listener *listener);
+void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage);
+
+/* high_watermark.c */
+void partition_update_high_watermark(struct partition *partition);
+void partition_appended(struct partition *partition, uint64_t bytes, bool has_marker); /* by a leader */
+void partition_flush_for_reader(struct partition *partition);
+/* How much of its own log this replica counts: all of it, or only what is durable. */
+int64_t partition_counted_end(const struct partition *partition);
+
+/* flush.c */
+void partition_flush_later(struct partition *partition, uint64_t bytes); /* after an append of so many bytes */
+void partition_flush_configured(struct partition *partition);            /* flush.ms or flush.messages changed */
+void partition_flush_forget(struct partition *partition);
+void partition_flushed(struct partition *partition); /* the durable offset has advanced */
+void partition_flush(struct partition *partition);   /* now, because a request waits for it */
+void flush_fire(struct io_timer *timer);
+
+/* delete_records.c */
+void partition_answer_deletions(struct partition *partition); /* those whose offset every replica starts at by now */
+void partition_refuse_deletions(struct partition *partition, int16_t error);
+
+/* leadership_check.c */
+int64_t leadership_check_begin(struct partition *partition); /* returns its number; needs `replicas` */
+void partition_complete_leadership_checks(struct partition *partition);
+void partition_fail_leadership_checks(struct partition *partition, int16_t error);
+
+/* idle_followers.c */
+void idle_followers_wake(struct partition *partition); /* there is something to fetch, or `replicas` will change */
+void idle_followers_check(const struct partition *partition);
+void idle_followers_expire(struct partition_context *context);
+void idle_followers_close(struct partition_context *context); /* before the partitions are freed */
+
+/* lead.c */
+/* Becomes leader or follower, as the image says: after a new image, when the log is open, and after a truncation. */
+void partition_take_role(struct partition *partition);
+void partition_forget_role(struct partition *partition);
+void lead_advance(struct partition *partition); /* the high watermark, as far as the replicas allow */
+int16_t lead_check_follower(struct partition *partition, const struct partition_read *read);
+void lead_note_fetch(struct partition *partition, struct partition_read *read);
+/* A follower outside the ISR gets nothing now, because leader.replication.throttled.rate is used up. */
+bool lead_holds_back(struct partition *partition, const struct partition_read *read);
+
+/* follow.c */
+size_t follow_room_bytes(void);
+bool follow_is_calm(const struct partition *partition);  /* the producer state matches the log */
+bool follow_restarts(const struct partition *partition); /* the log is being emptied, to start at another offset */
+void follow_log_moved(struct partition *partition);      /* the durable offset has advanced */
+void follow_reported(struct partition_context *context, enum err err);     /* the checkpoint files were written */
+void partition_set_watermark(struct partition *partition, int64_t offset); /* of a follower; may go down */
+
+/* producer_snapshot.c */
+/* Loads the newest snapshot at or below `most`. *offset is where the replay begins, 0 without a snapshot. */
+enum err snapshot_load(struct partition *partition, const char *directory, int64_t most, int64_t *offset) MUST_CHECK;
+/* Loads the snapshot of a clean shutdown, which is at the log end offset. ERR_NOT_FOUND: missing or corrupt. */
+enum err snapshot_load_clean(struct partition *partition) MUST_CHECK;
+/* The producer state from and to the manifest of a clean shutdown. */
+enum err snapshot_take(struct partition *partition, struct slice bytes) MUST_CHECK;
+bool snapshot_describe(const struct partition *partition, struct checkpoint_text *text) MUST_CHECK;
+bool snapshot_path(const char *directory, int64_t offset, char path[FS_PATH_MAX]) MUST_CHECK;
+enum err snapshot_store(struct partition *partition) MUST_CHECK; /* blocks; for the shutdown */
+void snapshot_checkpoint(struct partition *partition);           /* writes one in a job */
+bool snapshot_can_begin(const struct partition *partition);
+/* The next start loads no snapshot below this offset. INT64_MAX: it replays the whole log. */
+int64_t snapshot_oldest(const struct partition *partition);
+struct snapshot_trim;
+void snapshot_trim(struct partition *partition, int64_t most, struct snapshot_trim *trim);
+/* Loads the newest snapshot that the trim has left, if any. *offset is where the replay begins. */
+enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset) MUST_CHECK;
+
+#endif

@@ -1,0 +1,67 @@
+/* What the shard does when one of its partitions reports something (struct partition_listener). Events that concern
+ * replication or the operator are passed on to the broker (struct shard_data_events). */
+#include "core/partition/shard_data_internal.h"
+
+static void listener_persisted(struct partition *partition)
+{
+    /* Data that is missing below the recovery point is reported as corruption, so full segments get there soon. */
+    if (log_completed_segment(partition->log))
+        shard_data_checkpoint_later(shard_of(partition));
+    checkpoint_log_moved(partition);
+    shard_retire_partition(partition);
+}
+
+static void listener_high_watermark_moved(struct partition *partition)
+{
+    shard_data_watermark_moved(shard_of(partition));
+}
+
+static void listener_stop_compaction(struct partition *partition)
+{
+    cleaner_forget(shard_of(partition), partition);
+}
+
+static void listener_checkpoint_needed(struct partition *partition)
+{
+    shard_data_checkpoint(shard_of(partition));
+}
+
+static void listener_corruption_found(struct partition *partition, const struct log_damage *damage)
+{
+    struct shard_data_events *events = shard_of(partition)->events;
+    if (events != NULL)
+        events->damaged(events, partition, damage);
+}
+
+static void listener_role_changed(struct partition *partition)
+{
+    struct shard_data_events *events = shard_of(partition)->events;
+    if (events != NULL && events->role != NULL)
+        events->role(events, partition);
+}
+
+static void listener_follower_caught_up(struct partition *partition)
+{
+    struct shard_data_events *events = shard_of(partition)->events;
+    if (events != NULL && events->caught_up != NULL)
+        events->caught_up(events, partition);
+}
+
+static bool listener_is_broker_isolated(const struct partition *partition)
+{
+    struct shard_data_events *events = shard_of(partition)->events;
+    return events != NULL && events->is_left_out != NULL && events->is_left_out(events);
+}
+
+const struct partition_listener shard_partition_listener = {
+    .persisted = listener_persisted,
+    .follow_ended = shard_retire_partition,
+    .high_watermark_moved = listener_high_watermark_moved,
+    .stop_compaction = listener_stop_compaction,
+    .truncated = move_note_cut,
+    .checkpoint_needed = listener_checkpoint_needed,
+    .corruption_found = listener_corruption_found,
+    .role_changed = listener_role_changed,
+    .follower_caught_up = listener_follower_caught_up,
+    .is_broker_isolated = listener_is_broker_isolated,
+};
