@@ -5,7 +5,7 @@
 #include "core/dirs/log_dirs.h"
 #include "core/log/segment.h"
 #include "core/meta/image.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "io/base/prng.h"
 #include "io/real/machine.h"

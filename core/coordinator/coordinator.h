@@ -38,7 +38,7 @@
 
 #include "core/machine/machine.h"
 #include "core/meta/image.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/wire/compress.h"
 
 struct coordinator;

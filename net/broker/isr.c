@@ -1,7 +1,7 @@
 #include "net/broker/isr.h"
 
 #include "core/partition/lead.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "net/broker/control.h"
 

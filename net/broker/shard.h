@@ -8,7 +8,7 @@
 #define RINGMAIN_NET_BROKER_SHARD_H
 
 #include "core/meta/image.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "net/conn/server.h"
 #include "net/broker/fetch_session.h"
 #include "net/broker/forwardable.h"

@@ -1,7 +1,7 @@
 /* `ringmain recover DIR...`: what a crash has left in the journal of a data directory goes into its segments, so that
  * programs that know no journal can use the directory. No broker is started. */
 #include "core/dirs/log_dirs.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "net/cli/cli.h"
 
 static bool read_meta(struct cli *cli, const char *directory, struct checkpoint_meta *meta)

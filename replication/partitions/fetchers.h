@@ -19,7 +19,7 @@
 #ifndef RINGMAIN_REPLICATION_PARTITIONS_FETCHERS_H
 #define RINGMAIN_REPLICATION_PARTITIONS_FETCHERS_H
 
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 
 struct fetchers;
 

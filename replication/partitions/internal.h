@@ -4,7 +4,7 @@
 
 #include "core/meta/image.h"
 #include "core/partition/follow.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/peer/node_link.h"
 #include "core/wire/messages.h"
 #include "replication/partitions/fetchers.h"

@@ -4,7 +4,7 @@
 
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "net/broker/control.h"
 

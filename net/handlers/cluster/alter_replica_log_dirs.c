@@ -1,7 +1,7 @@
 /* AlterReplicaLogDirs (KIP-113): which log directory a partition shall lie in. The answer comes at once; the move goes
- * on behind it (core/partition/move.h). */
+ * on behind it (core/shard/log_dir_move.h). */
 #include "core/dirs/log_dirs.h"
-#include "core/partition/move.h"
+#include "core/shard/log_dir_move.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"

@@ -5,7 +5,7 @@
  */
 #include "core/log/log.h"
 #include "core/dirs/log_dirs.h"
-#include "core/partition/move.h"
+#include "core/shard/log_dir_move.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "io/reactor/scatter.h"

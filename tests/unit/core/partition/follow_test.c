@@ -1,6 +1,6 @@
 /* Goal: a follower has what its leader has: records, high watermark, log start, producers and transactions, also after
  * it had to give up records, and after restarts. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
 #include <time.h>

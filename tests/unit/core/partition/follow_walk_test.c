@@ -4,7 +4,7 @@
 #include "core/dirs/log_dirs.h"
 #include "core/meta/image.h"
 #include "core/partition/follow.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "core/wire/error.h"
 #include "core/wire/marker.h"
 #include "io/sim/sim.h"

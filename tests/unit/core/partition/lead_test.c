@@ -1,5 +1,5 @@
 /* Goal: a leader with followers shows and confirms what all of the ISR have, and no more. The test is the followers. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
 static int16_t fetch_as(int32_t id, int64_t offset, struct partition_read *read)

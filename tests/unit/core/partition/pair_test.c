@@ -5,7 +5,7 @@
 #include "core/meta/image.h"
 #include "core/partition/follow.h"
 #include "core/partition/lead.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "io/sim/sim.h"
 #include "tests/support/test.h"

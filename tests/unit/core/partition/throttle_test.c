@@ -1,4 +1,4 @@
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/partition/throttle.h"
 #include "tests/support/test.h"
 

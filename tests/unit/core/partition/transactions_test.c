@@ -1,6 +1,6 @@
 /* Transactions on a partition: where readers of committed records stop, what they are told to leave out, and that
  * restarts of every kind keep both. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "core/wire/marker.h"
 #include "tests/unit/core/partition/fixture.h"
 

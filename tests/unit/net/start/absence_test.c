@@ -3,7 +3,7 @@
  * Method: a node with one, two or three data directories, with metadata.log.dir apart or not, has records in every
  *         partition and stops. Each of its directories and files is removed, then emptied; the node starts, or says why
  *         it does not; then everything is back where it was. */
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
 #include "io/base/prng.h"

@@ -4,7 +4,7 @@
  * Method: a simulated broker; producers go on between one file's copy and the next, in random orders. Some copies take
  * a
  *         second look at what has changed, as rsync does when it is run again. */
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_tree.h"
 

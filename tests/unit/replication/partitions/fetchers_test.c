@@ -1,6 +1,6 @@
 /* Goal: a follower asks its leader for what it does not have, and does what the answers say.
  * Method: a whole simulated broker, 1, that follows three partitions; their leader, 2, is a script. */
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 #include "net/broker/control.h"
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_far.h"

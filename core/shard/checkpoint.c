@@ -3,7 +3,7 @@
  * each, so all but the first few are spread over the interval. A partition that grows fast does not wait for the sweep.
  *
  * Recovery replays the log from the newest producer snapshot that is not above the recovery point. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 
 enum { AT_ONCE = 16, PAUSE_MAX_NS = 20000000, GROWN_BYTES = 64 << 20, JOBS_MAX = 2 };
 

@@ -1,4 +1,4 @@
-#include "core/partition/move_rules.h"
+#include "core/shard/log_dir_move_rules.h"
 
 enum move_order move_decide(int dir, int copy_dir, int wanted_dir)
 {

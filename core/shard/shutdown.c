@@ -2,7 +2,7 @@
  * checkpoint files. No client is served any more, so these calls block; the event loop keeps running only so that a
  * shutdown that takes too long can be aborted. A few logs are flushed one by one, with three fsyncs each. Many are
  * flushed together with two calls of syncfs, which saves half a minute for 10,000 logs at 1 ms per fsync. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
 enum { LOOK_AGAIN_NS = 2000000, SLICE_NS = 50000000, TOGETHER_MIN = 64 };

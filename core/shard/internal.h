@@ -1,9 +1,9 @@
-/* core/partition/shard_data_internal.h -- the struct behind shard_data.h, and the calls between the files of core/shard. */
+/* core/shard/internal.h -- the struct behind shard_data.h, and the calls between the files of core/shard. */
 #ifndef RINGMAIN_CORE_SHARD_INTERNAL_H
 #define RINGMAIN_CORE_SHARD_INTERNAL_H
 
 #include "core/partition/internal.h"
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 
 /* Compaction: one partition at a time, the dirtiest first (log_cleaner.c). */
 struct cleaner {

@@ -1,7 +1,7 @@
 /* Preferred log directories. AlterReplicaLogDirs may name a partition that this broker does not host yet; its log is
  * then created in that directory. */
-#include "core/partition/move.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/log_dir_move.h"
+#include "core/shard/internal.h"
 
 enum { WISHES_MAX = 10000 }; /* of anybody's; the oldest is forgotten then */
 

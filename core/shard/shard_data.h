@@ -1,4 +1,4 @@
-/* core/partition/shard_data.h -- all partitions of one shard: the role of Kafka's ReplicaManager and LogManager.
+/* core/shard/shard_data.h -- all partitions of one shard: the role of Kafka's ReplicaManager and LogManager.
  *
  * A partition belongs to the shard that partition_shard() computes. The metadata image says which partitions exist, and
  * shard_data_apply() carries that out: it recovers or creates logs, deletes those that are gone, and passes on changes

@@ -1,9 +1,9 @@
 /* The last step of a move between log directories: the future replica's directory is durably renamed to the
  * partition's, and the partition switches to that log between two iterations of the event loop. */
-#include "core/partition/move.h"
+#include "core/shard/log_dir_move.h"
 
 #include "core/log/log_move.h"
-#include "core/partition/move_internal.h"
+#include "core/shard/log_dir_move_internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 

@@ -1,5 +1,5 @@
 /* Opens and closes the shard's journals (one in each log directory), and replays them after a crash. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
 enum {

@@ -1,4 +1,4 @@
-/* core/partition/rest.h -- partitions that a follower's fetch skips because the follower is fully caught up.
+/* core/partition/idle_followers.h -- partitions that a follower's fetch skips because the follower is fully caught up.
  *
  * A fetch session (KIP-227) keeps unchanged partitions off the network. This also keeps them off the leader's CPU: a
  * fetch of 10,000 partitions costs only as much as those that changed. Identifiers say that an idle replica "rests" and

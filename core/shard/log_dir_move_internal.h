@@ -1,9 +1,9 @@
-/* core/partition/move_internal.h -- the state of one move between log directories. */
+/* core/shard/log_dir_move_internal.h -- the state of one move between log directories. */
 #ifndef RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_INTERNAL_H
 #define RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_INTERNAL_H
 
 #include "core/partition/follow.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 
 enum { MOVE_PAUSE_NS = 1000000000 }; /* before what something was short for is tried again */
 

@@ -4,11 +4,11 @@
  *   make -> moves_look: at most two run at once -> step: move_next() decides -> ... -> move_name -> move_leave
  *                                                                     cancelled at any time: drop -> move_leave
  */
-#include "core/partition/move.h"
+#include "core/shard/log_dir_move.h"
 
 #include "core/log/log_move.h"
-#include "core/partition/move_internal.h"
-#include "core/partition/move_rules.h"
+#include "core/shard/log_dir_move_internal.h"
+#include "core/shard/log_dir_move_rules.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 

@@ -1,6 +1,6 @@
 /* Chooses the next partition to compact and throttles the work, like Kafka's LogCleanerManager. Each shard has one
  * cleaner and an equal share of log.cleaner.dedupe.buffer.size and log.cleaner.io.max.bytes.per.second. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Compaction as a shard does it by itself: when, what it remembers, and what it must not touch. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/fixture.h"
 
 static void compacted(void)

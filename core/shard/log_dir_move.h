@@ -1,4 +1,4 @@
-/* core/partition/move.h -- moves a partition to another log directory of the same broker while it stays online
+/* core/shard/log_dir_move.h -- moves a partition to another log directory of the same broker while it stays online
  * (KIP-113).
  *
  *   A/orders-0                            the current replica, which serves requests as usual
@@ -23,7 +23,7 @@
 #ifndef RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_H
 #define RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_H
 
-#include "core/partition/shard_data.h"
+#include "core/shard/shard_data.h"
 
 /* To directory `dir` of log_dirs; to the one where it lies: it stays there. A Kafka error code. */
 int16_t partition_move(struct partition *partition, int dir);

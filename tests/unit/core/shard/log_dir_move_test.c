@@ -1,10 +1,10 @@
 /* Goal: a partition that moves to another log directory is the same afterwards: records, leader epochs, transactions
  * and producers, also when its log was cut in the meantime, and after restarts. */
 #include "core/log/log_internal.h"
-#include "core/partition/move.h"
-#include "core/partition/move_internal.h"
+#include "core/shard/log_dir_move.h"
+#include "core/shard/log_dir_move_internal.h"
 
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
 static int other_dir(void)

@@ -1,5 +1,5 @@
 /* The rules of a move between log directories, by hand: what comes next, whatever has happened. */
-#include "core/partition/move_rules.h"
+#include "core/shard/log_dir_move_rules.h"
 #include "tests/support/test.h"
 
 static void the_last_wish_counts(void **state)

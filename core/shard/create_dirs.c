@@ -2,7 +2,7 @@
  * its parent), and a topic may have thousands. So they are created in batches, with one syncfs for each batch. The
  * batches run one after the other, which leaves worker threads free for other jobs. */
 #include "core/log/log.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 
 enum { TOGETHER_MIN = 16, TOGETHER_MAX = 256 };
 

@@ -1,6 +1,6 @@
 /* Reports, once, what log recovery found: corruption, a truncated tail, missing oldest segments. Recovery does not read
  * the segments below the recovery point, so those are searched for holes afterwards, one log at a time. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
 enum { LOOK_AFTER_NS = 300000000 }; /* clients come first */

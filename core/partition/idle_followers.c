@@ -1,4 +1,4 @@
-#include "core/partition/rest.h"
+#include "core/partition/idle_followers.h"
 
 #include "core/partition/replicas.h"
 #include "core/partition/internal.h"

@@ -1,4 +1,4 @@
-/* core/partition/move_rules.h -- what comes next for a partition that moves to another log directory of its node.
+/* core/shard/log_dir_move_rules.h -- what comes next for a partition that moves to another log directory of its node.
  *
  *   log   [ start ........................ end ]   led, written and read as ever
  *   copy  [ start ............. end ]              in the other directory

@@ -1,7 +1,7 @@
 /* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
  * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
 #include "core/controller/controller.h"
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 

@@ -1,5 +1,5 @@
 /* Goal: a replica that has lost records gets them from its leader, and never passes for whole without them. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
 enum { RECORDS = 4, EPOCH = 5 };

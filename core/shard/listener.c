@@ -1,6 +1,6 @@
 /* What the shard does when one of its partitions reports something (struct partition_listener). Events that concern
  * replication or the operator are passed on to the broker (struct shard_data_events). */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 
 static void listener_persisted(struct partition *partition)
 {

@@ -1,6 +1,6 @@
 /* Goal: a checkpoint comes to every partition that has grown, to few at a time, and outlives those that go meanwhile.
  * */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/fixture.h"
 
 enum { COUNT = 40, INTERVAL_MS = 100 };

@@ -1,6 +1,6 @@
 /* The shard's table of partitions: applies metadata images, reports to the checkpoint files, and runs the timers for
  * retention and producer id expiration. */
-#include "core/partition/shard_data_internal.h"
+#include "core/shard/internal.h"
 
 struct io *shard_data_io(struct shard_data *data)
 {
