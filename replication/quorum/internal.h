@@ -108,7 +108,7 @@ struct quorum {
     enum err store_err;
     char election_text[256];
 
-    bool has_damaged, is_clearing; /* files that were set aside: mend.c */
+    bool has_damaged, is_clearing; /* files that were set aside: repair.c */
     struct io_job clearing;
     enum err clearing_err;
 
@@ -173,7 +173,7 @@ enum err quorum_append_controls(struct quorum *quorum, const struct quorum_contr
 /* check.c: every node can read it, Apache Kafka's too. */
 bool quorum_batch_is_sound(const uint8_t *data, size_t size);
 
-/* ---- turn.c ---- */
+/* ---- poll.c ---- */
 
 void quorum_turn_end(struct io_hook *hook);
 void quorum_event(struct quorum *quorum); /* something has happened: the end of this turn will see to it */
@@ -220,7 +220,7 @@ const struct quorum_kept *quorum_oldest_snapshot(const struct quorum *quorum); /
 bool quorum_has_snapshot(const struct quorum *quorum, struct raft_point id);
 int64_t quorum_snapshot_ms(struct slice bytes); /* what its header says, of its first bytes; -1: nothing */
 
-/* ---- snapshot.c, quorum.c: parts that revive.c needs, too ---- */
+/* ---- snapshot.c, quorum.c: parts that rewrite.c needs, too ---- */
 
 /* Its bytes, name and place, or snapshot->err. */
 void quorum_prepare_snapshot(struct quorum *quorum, struct quorum_snapshot *snapshot);
@@ -259,7 +259,7 @@ enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct raft_
 enum err quorum_write_election(struct quorum *quorum, struct fs *fs) MUST_CHECK; /* at the start */
 void quorum_store_election(struct quorum *quorum);
 
-/* ---- ask.c, follow.c, serve.c ---- */
+/* ---- send.c, follow.c, serve.c ---- */
 
 void quorum_ask_others(struct quorum *quorum);
 void quorum_hear_leader(struct quorum *quorum, const struct quorum_address *address);
@@ -273,7 +273,7 @@ void quorum_truncate(struct quorum *quorum);
 void quorum_serve_parked(struct quorum *quorum, bool at_stop);
 int64_t quorum_next_patience_ns(const struct quorum *quorum); /* of parked fetches; -1: none */
 
-/* ---- mend.c ---- */
+/* ---- repair.c ---- */
 
 bool quorum_may_mend(const struct quorum_options *options); /* another node has the log, too */
 enum err quorum_mark_damaged(const struct quorum *quorum, struct fs *fs, const char *why) MUST_CHECK;

@@ -15,14 +15,14 @@
  * `recovery-point-offset-checkpoint` there says how far it was committed when that was last written down (every
  * log.flush.offset.checkpoint.interval.ms, at starts and clean stops): damage below it is ERR_CORRUPT, a bad batch
  * above it is a write that was never acknowledged and goes. Where another node has the log too, rot is
- * told from such a write, and what is damaged is fetched anew (mend.c).
+ * told from such a write, and what is damaged is fetched anew (repair.c).
  *
  * Invariants: offsets are given in the order of proposals; nothing is committed that could be lost; after a failed
  * append or flush (`quorum_failed`) no proposal succeeds any more, but on a node without others after quorum_revive.
  * Core: control shard. quorum_open blocks (start-up). Memory: io_mem of that shard; proposals are the caller's until
  * done(). Errors: ERR_SEALED and what the log says; ERR_NOT_LEADER; ERR_CORRUPT and ERR_UNSUPPORTED at open.
  * Rules: KIP-595, KIP-630 (file names, snapshot layout), KIP-631, KIP-853.
- * Next: quorum.c (life), turn.c (what follows from an event), ask.c and serve.c (the other nodes).
+ * Next: quorum.c (life), poll.c (what follows from an event), send.c and serve.c (the other nodes).
  */
 #ifndef RINGMAIN_REPLICATION_QUORUM_QUORUM_H
 #define RINGMAIN_REPLICATION_QUORUM_QUORUM_H

@@ -1,4 +1,5 @@
-/* Questions to the other nodes: the core's messages as Kafka's requests, and their answers back. */
+/* Outbound KRaft requests (Kafka's KafkaNetworkChannel): encodes the messages of replication/raft as Vote,
+ * BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot, sends them, and passes the responses back. */
 #include "replication/quorum/internal.h"
 
 #include "core/wire/error.h"

@@ -1,9 +1,9 @@
-/* A metadata log or snapshot that is damaged, on a node that can have it again from the others.
+/* Repairs a corrupt metadata log or snapshot by fetching it again from the leader.
  *
- *   start: damaged -> its files go into a folder beside them -> an empty log follows the leader, without a vote
- *       -> it has all that is committed -> it votes again, and the folder goes
+ *   start finds corruption -> the files move into `damaged/` -> the node follows the leader with an empty log and
+ *       does not vote -> it reaches the high watermark -> it votes again, and `damaged/` is deleted
  *
- * The folder is what a start in between knows it by; that one begins anew. Epoch and vote (`quorum-state`) stay. */
+ * A start that finds `damaged/` restarts the repair. The epoch and the vote (`quorum-state`) are kept. */
 #include "replication/quorum/internal.h"
 
 #include "core/dirs/log_dirs.h"

@@ -1,13 +1,13 @@
-/* A node without others whose metadata log has failed comes back when the disk works again. After a failed flush nobody
- * knows what the device has, and the page cache shows what it should have. So nothing of the old log is used or added
- * to; all that was committed is in memory, and is written anew:
+/* Rewrites the metadata log of a single node after a failed write or fsync, once the disk works again.
  *
- *   a snapshot, in an epoch of its own, that ends behind whatever the old log may hold --> read back from the device
- *       --> the old log's files go --> a new log begins behind it
+ * After a failed fsync the page cache may show data that is not on disk, so the old log is neither read nor appended
+ * to. The committed metadata is in memory and is written out in full:
  *
- * What was proposed when the log failed has been answered with an error and is not in it. A crash leaves the old log
- * alone, or with that snapshot, which by its epoch takes the log's place at the start (is_behind_snapshot in quorum.c).
- * */
+ *   write a snapshot, in a new epoch, that ends after the old log -> verify it on disk -> delete the old segments
+ *       -> open an empty log at the snapshot's end offset
+ *
+ * Proposals that were in flight when the log failed have returned an error and are not in the snapshot. After a crash
+ * the snapshot, if it exists, replaces the old log because its epoch is higher (is_behind_snapshot in quorum.c). */
 #include "replication/quorum/internal.h"
 
 #include "io/reactor/diag.h"

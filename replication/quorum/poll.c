@@ -1,7 +1,8 @@
-/* What follows from what has happened, once a turn: the only place that takes raft->todo.
+/* Drives the Raft state machine once per event-loop iteration (Kafka's KafkaRaftClient.poll). This is the only place
+ * that acts on raft->todo:
  *
- *   event -> the core's state -> cut, begin an epoch, append, store the election -> committed? -> told
- *                             -> answers and questions, which wait for the disk where they promise something
+ *   event -> state machine -> truncate, begin an epoch, append, store quorum-state -> apply committed records
+ *                          -> send responses and requests, once the state that they depend on is on disk
  */
 #include "replication/quorum/internal.h"
 
