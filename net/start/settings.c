@@ -112,8 +112,8 @@ static enum err read_settings(struct io *io, const struct settings_source *sourc
     enum err err = source->file == NULL ? ERR_OK : read_file(io, source->file, arena, settings, problems);
     for (int i = 0; i < source->override_count && (err == ERR_OK || err == ERR_INVALID); i++)
         err = config_add_override(source->overrides[i], arena, settings, problems);
-    if (source->together != NULL && (err == ERR_OK || err == ERR_INVALID))
-        err = together_settle(source->together, io, arena, settings, problems);
+    if (source->bootstrap != NULL && (err == ERR_OK || err == ERR_INVALID))
+        err = bootstrap_settle(source->bootstrap, io, arena, settings, problems);
     if (err != ERR_OK && err != ERR_INVALID)
         return err;
     err = source->file == NULL ? add_missing(arena, settings, embedded, COUNT_OF(embedded)) : ERR_OK;

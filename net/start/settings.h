@@ -7,14 +7,14 @@
 
 #include "core/config/config.h"
 #include "io/reactor/io.h"
-#include "net/start/together.h"
+#include "net/start/bootstrap.h"
 
 struct settings_source {
     const char *file;       /* NULL: none */
     const char **overrides; /* key=value */
     int override_count;
-    struct together *together; /* --cluster, --join; NULL: neither */
-    bool is_for_files;         /* no broker will start: what could keep one from starting is not looked at */
+    struct bootstrap *bootstrap; /* --cluster, --join; NULL: neither */
+    bool is_for_files;           /* no broker will start: what could keep one from starting is not looked at */
 };
 
 /* How many errors there are, each said; 0: *config is there. */

@@ -59,10 +59,10 @@ static int read_arguments(int argc, char **argv, struct settings_source *source)
         }
         if (strcmp(argv[i], "--override") == 0 && i + 1 < argc) {
             source->overrides[source->override_count++] = argv[++i];
-        } else if (strcmp(argv[i], "--cluster") == 0 && i + 1 < argc && source->together->join == NULL) {
-            source->together->cluster = argv[++i];
-        } else if (strcmp(argv[i], "--join") == 0 && i + 1 < argc && source->together->cluster == NULL) {
-            source->together->join = argv[++i];
+        } else if (strcmp(argv[i], "--cluster") == 0 && i + 1 < argc && source->bootstrap->join == NULL) {
+            source->bootstrap->cluster = argv[++i];
+        } else if (strcmp(argv[i], "--join") == 0 && i + 1 < argc && source->bootstrap->cluster == NULL) {
+            source->bootstrap->join = argv[++i];
         } else if (argv[i][0] == '-' || source->file != NULL) {
             fprintf(stderr, "ringmain start: unexpected argument '%s'\n%s", argv[i], usage);
             return EXIT_USAGE;
@@ -77,7 +77,7 @@ static int configure(struct process *process, struct io *io, struct settings_sou
 {
     int errors = settings_load(io, source, &process->arena, &process->settings, &process->config);
     if (errors == 0)
-        return together_format(source->together, io, &process->arena, process->config) ? 0 : 1;
+        return bootstrap_format(source->bootstrap, io, &process->arena, process->config) ? 0 : 1;
     fprintf(stderr, "level=error msg=\"the configuration is not valid, the broker does not start\" errors=%d\n",
             errors);
     return EXIT_USAGE;
@@ -268,16 +268,16 @@ static int check_listeners(struct process *process, struct io *io)
  * that one has stands in the configuration, and only its threads may exist when signals are told where to go. */
 static int read_configuration(struct process *process, int argc, char **argv)
 {
-    struct together together = {0};
+    struct bootstrap bootstrap = {0};
     struct settings_source source = {.overrides = ARENA_ARRAY(&process->arena, const char *, (size_t)argc),
-                                     .together = &together};
+                                     .bootstrap = &bootstrap};
     if (source.overrides == NULL)
         return 1;
     int usage_code = read_arguments(argc, argv, &source);
     if (usage_code != 0)
         return usage_code;
-    if (together.join != NULL)
-        together_ask(&together, &process->arena);
+    if (bootstrap.join != NULL)
+        bootstrap_ask(&bootstrap, &process->arena);
     struct machine_options options = {.data_shards = 0};
     struct machine *reader;
     char why[512];

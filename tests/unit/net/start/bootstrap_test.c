@@ -1,6 +1,6 @@
 /* Goal: the same list of hosts on every machine makes nodes that fit together, and a list that cannot be meant starts
  * nothing. Method: addresses of this machine; the settings that follow. */
-#include "net/start/together.h"
+#include "net/start/bootstrap.h"
 #include "tests/unit/io/reactor/scratch.h"
 #include "tests/unit/io/reactor/turning.h"
 
@@ -10,16 +10,16 @@ struct fixture {
     struct arena arena;
     struct config_settings settings;
     struct config_problems problems;
-    struct together together;
+    struct bootstrap bootstrap;
 };
 
 static void settle(struct fixture *f, const char *hosts, const char *text)
 {
-    *f = (struct fixture){.machine = turning_open(), .together.cluster = hosts};
+    *f = (struct fixture){.machine = turning_open(), .bootstrap.cluster = hosts};
     f->io = machine_io(f->machine, 0);
     arena_init(&f->arena, io_mem(f->io), 1 << 20);
     assert_int_equal(config_parse_properties(slice_from_string(text), &f->arena, &f->settings, &f->problems), ERR_OK);
-    assert_int_equal(together_settle(&f->together, f->io, &f->arena, &f->settings, &f->problems), ERR_OK);
+    assert_int_equal(bootstrap_settle(&f->bootstrap, f->io, &f->arena, &f->settings, &f->problems), ERR_OK);
 }
 
 static void end(struct fixture *f)
@@ -38,7 +38,7 @@ static void each_host_gets_the_number_of_its_place(void **state)
     static const char voters[] = "1@127.0.0.1:9093,2@127.0.0.2:9193,3@kafka3:9093";
     assert_string_equal(config_setting(&first.settings, "controller.quorum.voters"), voters);
     assert_string_equal(config_setting(&second.settings, "controller.quorum.voters"), voters);
-    assert_string_equal(first.together.cluster_id, second.together.cluster_id);
+    assert_string_equal(first.bootstrap.cluster_id, second.bootstrap.cluster_id);
     assert_string_equal(config_setting(&second.settings, "listeners"),
                         "PLAINTEXT://127.0.0.2:9192,CONTROLLER://127.0.0.2:9193");
     assert_string_equal(config_setting(&first.settings, "min.insync.replicas"), "2");
@@ -93,15 +93,15 @@ static void directories_of_a_new_node_are_formatted_once(void **state)
     settle(&f, "127.0.0.1,127.0.0.2,127.0.0.3", text);
     struct config_layers layers = {.node = &f.settings};
     assert_int_equal(config_load(&layers, &f.arena, &f.problems, &config), ERR_OK);
-    assert_true(together_format(&f.together, f.io, &f.arena, config));
+    assert_true(bootstrap_format(&f.bootstrap, f.io, &f.arena, config));
     scratch_file(&scratch, "b/meta.properties", path);
     void *first, *second;
     size_t length, length_again;
     assert_int_equal(fs_read_file(io_fs(f.io), io_mem(f.io), path, 4096, &first, &length), ERR_OK);
-    assert_non_null(strstr(first, f.together.cluster_id));
+    assert_non_null(strstr(first, f.bootstrap.cluster_id));
     snprintf(again, sizeof again, "another");
-    f.together.cluster_id = again; /* the list has changed since: what is formatted stays what it is */
-    assert_true(together_format(&f.together, f.io, &f.arena, config));
+    f.bootstrap.cluster_id = again; /* the list has changed since: what is formatted stays what it is */
+    assert_true(bootstrap_format(&f.bootstrap, f.io, &f.arena, config));
     assert_int_equal(fs_read_file(io_fs(f.io), io_mem(f.io), path, 4096, &second, &length_again), ERR_OK);
     assert_string_equal(first, second);
     mem_free(io_mem(f.io), first, length + 1);
@@ -123,16 +123,16 @@ static void a_node_of_several_that_nobody_has_formatted_does_not_start(void **st
 {
     struct fixture f;
     const struct broker_config *config;
-    struct together nothing = {0};
+    struct bootstrap nothing = {0};
     settle(&f, "127.0.0.1,127.0.0.2,127.0.0.3", "node.id=1\nlog.dirs=build/there-is-no-such-directory\n");
     struct config_layers layers = {.node = &f.settings};
     assert_int_equal(config_load(&layers, &f.arena, &f.problems, &config), ERR_OK);
-    assert_false(together_format(&nothing, f.io, &f.arena, config));
+    assert_false(bootstrap_format(&nothing, f.io, &f.arena, config));
     struct config_settings alone = {0};
     assert_int_equal(config_add_override("log.dirs=build/nor-this-one", &f.arena, &alone, &f.problems), ERR_OK);
     layers.node = &alone;
     assert_int_equal(config_load(&layers, &f.arena, &f.problems, &config), ERR_OK);
-    assert_true(together_format(&nothing, f.io, &f.arena, config)); /* a cluster of one makes its id */
+    assert_true(bootstrap_format(&nothing, f.io, &f.arena, config)); /* a cluster of one makes its id */
     end(&f);
 }
 

@@ -1,4 +1,4 @@
-/* net/start/together.h -- `ringmain start --cluster HOST,HOST,HOST` and `--join HOST:PORT`: what a node needs to know
+/* net/start/bootstrap.h -- `ringmain start --cluster HOST,HOST,HOST` and `--join HOST:PORT`: what a node needs to know
  * of a cluster, without a file.
  *
  *   --cluster  the same list on every machine. Its hosts are the controllers and the first brokers, numbered as they
@@ -8,13 +8,13 @@
  *
  * Settings that somebody has chosen stay. Blocks. Memory: the arena.
  */
-#ifndef RINGMAIN_NET_START_TOGETHER_H
-#define RINGMAIN_NET_START_TOGETHER_H
+#ifndef RINGMAIN_NET_START_BOOTSTRAP_H
+#define RINGMAIN_NET_START_BOOTSTRAP_H
 
 #include "core/config/config.h"
 #include "io/reactor/io.h"
 
-struct together {
+struct bootstrap {
     const char *cluster, *join; /* as typed; NULL: not asked for */
     const char *cluster_id;     /* NULL: not known */
     /* What a broker has told: */
@@ -25,13 +25,13 @@ struct together {
 };
 
 /* --join: asks. Before any other machine is open. */
-void together_ask(struct together *together, struct arena *arena);
+void bootstrap_ask(struct bootstrap *bootstrap, struct arena *arena);
 /* Adds what follows to the settings. */
-enum err together_settle(struct together *together, struct io *io, struct arena *arena,
-                         struct config_settings *settings, struct config_problems *problems) MUST_CHECK;
+enum err bootstrap_settle(struct bootstrap *bootstrap, struct io *io, struct arena *arena,
+                          struct config_settings *settings, struct config_problems *problems) MUST_CHECK;
 /* The directories of a new node get their identity. False: said why; also of a node whose configuration names others
  * and that nobody has formatted. */
-bool together_format(const struct together *together, struct io *io, struct arena *arena,
-                     const struct broker_config *config) MUST_CHECK;
+bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct arena *arena,
+                      const struct broker_config *config) MUST_CHECK;
 
 #endif

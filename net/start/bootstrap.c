@@ -1,4 +1,4 @@
-#include "net/start/together.h"
+#include "net/start/bootstrap.h"
 
 #include "core/wire/error.h"
 #include "io/base/hash.h"
@@ -143,7 +143,7 @@ static const char *address_of(struct arena *arena, const struct host *host, int 
     return arena_printf(arena, "%s%s%s:%d", is_ipv6 ? "[" : "", host->name, is_ipv6 ? "]" : "", port);
 }
 
-static enum err choose_all(struct together *together, const struct host *hosts, int count, int self,
+static enum err choose_all(struct bootstrap *bootstrap, const struct host *hosts, int count, int self,
                            struct arena *arena, struct config_settings *settings, struct config_problems *problems)
 {
     const struct host *own = &hosts[self - 1];
@@ -163,7 +163,7 @@ static enum err choose_all(struct together *together, const struct host *hosts, 
         id == NULL)
         return ERR_NO_MEMORY;
     uuid_format(uuid_from_random(hash_bytes(all, strlen(all), 1), hash_bytes(all, strlen(all), 2)), id);
-    together->cluster_id = id;
+    bootstrap->cluster_id = id;
     const struct {
         const char *name, *value;
     } chosen[] = {
@@ -186,36 +186,36 @@ static enum err choose_all(struct together *together, const struct host *hosts, 
     return err;
 }
 
-static enum err settle_cluster(struct together *together, struct io *io, struct arena *arena,
+static enum err settle_cluster(struct bootstrap *bootstrap, struct io *io, struct arena *arena,
                                struct config_settings *settings, struct config_problems *problems)
 {
     struct host hosts[HOSTS_MAX];
     char why[512] = "";
     int count = 0;
-    for (const char *at = together->cluster; at != NULL;) {
+    for (const char *at = bootstrap->cluster; at != NULL;) {
         size_t length = strcspn(at, ",");
         if (count == HOSTS_MAX || !read_host(at, length, &hosts[count++]))
             return config_problem_add(problems, arena, true, 0,
                                       "--cluster %s: write the hosts of the cluster, at most %d, as HOST or HOST:PORT, "
                                       "with commas between them",
-                                      together->cluster, HOSTS_MAX);
+                                      bootstrap->cluster, HOSTS_MAX);
         at = at[length] == ',' ? at + length + 1 : NULL;
     }
     int self = find_self(io, settings, hosts, count, why);
     if (self == 0)
-        return config_problem_add(problems, arena, true, 0, "--cluster %s: %s", together->cluster, why);
-    return choose_all(together, hosts, count, self, arena, settings, problems);
+        return config_problem_add(problems, arena, true, 0, "--cluster %s: %s", bootstrap->cluster, why);
+    return choose_all(bootstrap, hosts, count, self, arena, settings, problems);
 }
 
 /* ---- --join ------------------------------------------------------------------------------------------------------ */
 
-static bool complain(struct together *together, const char *what, int16_t error)
+static bool complain(struct bootstrap *bootstrap, const char *what, int16_t error)
 {
-    snprintf(together->why, sizeof together->why, "%s: %s", what, kafka_error_text(error));
+    snprintf(bootstrap->why, sizeof bootstrap->why, "%s: %s", what, kafka_error_text(error));
     return false;
 }
 
-static bool ask_cluster(struct together *together, struct client *client, struct arena *arena)
+static bool ask_cluster(struct bootstrap *bootstrap, struct client *client, struct arena *arena)
 {
     enum { FIRST_WITH_FENCED = 2 };
     struct describe_cluster_request request;
@@ -224,20 +224,21 @@ static bool ask_cluster(struct together *together, struct client *client, struct
     request.include_fenced_brokers =
         client_version(client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER) >= FIRST_WITH_FENCED;
     if (client_call(client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response, arena) != ERR_OK) {
-        snprintf(together->why, sizeof together->why, "%s", client->why);
+        snprintf(bootstrap->why, sizeof bootstrap->why, "%s", client->why);
         return false;
     }
     if (response.error_code != KAFKA_ERROR_NONE)
-        return complain(together, "it does not describe its cluster", response.error_code);
-    together->cluster_id = arena_string(arena, response.cluster_id.data, response.cluster_id.length);
+        return complain(bootstrap, "it does not describe its cluster", response.error_code);
+    bootstrap->cluster_id = arena_string(arena, response.cluster_id.data, response.cluster_id.length);
     for (int32_t i = 0; i < response.brokers.count; i++)
-        if (response.brokers.items[i].broker_id >= together->free_id)
-            together->free_id = response.brokers.items[i].broker_id + 1;
+        if (response.brokers.items[i].broker_id >= bootstrap->free_id)
+            bootstrap->free_id = response.brokers.items[i].broker_id + 1;
     return true;
 }
 
 /* Kafka's brokers find the controllers of a static quorum by their ids, those of a dynamic one by their addresses. */
-static bool take_voters(struct together *together, const struct describe_quorum_response *response, struct arena *arena)
+static bool take_voters(struct bootstrap *bootstrap, const struct describe_quorum_response *response,
+                        struct arena *arena)
 {
     const struct describe_quorum_response_partition_data *quorum = &response->topics.items[0].partitions.items[0];
     bool is_static = true;
@@ -246,8 +247,8 @@ static bool take_voters(struct together *together, const struct describe_quorum_
         is_static = is_static && uuid_is_zero(quorum->current_voters.items[i].replica_directory_id);
     for (int32_t i = 0; i < response->nodes.count; i++) {
         const struct describe_quorum_response_node *node = &response->nodes.items[i];
-        if (node->node_id >= together->free_id)
-            together->free_id = node->node_id + 1;
+        if (node->node_id >= bootstrap->free_id)
+            bootstrap->free_id = node->node_id + 1;
         if (node->listeners.count == 0)
             continue;
         const struct describe_quorum_response_listener *at = &node->listeners.items[0];
@@ -257,22 +258,22 @@ static bool take_voters(struct together *together, const struct describe_quorum_
         const char *comma = servers != NULL && servers[0] != '\0' ? "," : "";
         voters = arena_printf(arena, "%s%s%d@%s", voters, comma, node->node_id, address);
         servers = arena_printf(arena, "%s%s%s", servers, comma, address);
-        together->listener = arena_string(arena, at->name.data, at->name.length);
-        if (address == NULL || voters == NULL || servers == NULL || together->listener == NULL)
-            return complain(together, "out of memory", KAFKA_ERROR_NONE);
+        bootstrap->listener = arena_string(arena, at->name.data, at->name.length);
+        if (address == NULL || voters == NULL || servers == NULL || bootstrap->listener == NULL)
+            return complain(bootstrap, "out of memory", KAFKA_ERROR_NONE);
     }
     if (servers[0] == '\0') {
-        snprintf(together->why, sizeof together->why,
+        snprintf(bootstrap->why, sizeof bootstrap->why,
                  "it does not say where its controllers are; a single node that is "
                  "to become a cluster needs a listener for them");
         return false;
     }
-    together->voters = is_static ? voters : NULL;
-    together->servers = is_static ? NULL : servers;
+    bootstrap->voters = is_static ? voters : NULL;
+    bootstrap->servers = is_static ? NULL : servers;
     return true;
 }
 
-static bool ask_quorum(struct together *together, struct client *client, struct arena *arena)
+static bool ask_quorum(struct bootstrap *bootstrap, struct client *client, struct arena *arena)
 {
     struct describe_quorum_request_partition_data partition = {0};
     struct describe_quorum_request_topic_data topic = {.topic_name = SLICE_LITERAL("__cluster_metadata")};
@@ -284,30 +285,30 @@ static bool ask_quorum(struct together *together, struct client *client, struct 
     request.topics.items = &topic;
     request.topics.count = 1;
     if (client_call(client, CLIENT_ANY_BROKER, API_DESCRIBE_QUORUM, &request, &response, arena) != ERR_OK) {
-        snprintf(together->why, sizeof together->why, "%s", client->why);
+        snprintf(bootstrap->why, sizeof bootstrap->why, "%s", client->why);
         return false;
     }
     if (response.error_code != KAFKA_ERROR_NONE || response.topics.count != 1 ||
         response.topics.items[0].partitions.count != 1)
-        return complain(together, "it does not describe its controllers", response.error_code);
+        return complain(bootstrap, "it does not describe its controllers", response.error_code);
     int16_t error = response.topics.items[0].partitions.items[0].error_code;
-    return error == KAFKA_ERROR_NONE ? take_voters(together, &response, arena)
-                                     : complain(together, "it does not describe its controllers", error);
+    return error == KAFKA_ERROR_NONE ? take_voters(bootstrap, &response, arena)
+                                     : complain(bootstrap, "it does not describe its controllers", error);
 }
 
-void together_ask(struct together *together, struct arena *arena)
+void bootstrap_ask(struct bootstrap *bootstrap, struct arena *arena)
 {
     struct client client;
-    together->free_id = 1;
-    if (client_open(&client, together->join, TIMEOUT_MS) != ERR_OK)
-        snprintf(together->why, sizeof together->why, "%s", client.why);
-    else if (!ask_cluster(together, &client, arena) || !ask_quorum(together, &client, arena))
-        together->cluster_id = NULL;
+    bootstrap->free_id = 1;
+    if (client_open(&client, bootstrap->join, TIMEOUT_MS) != ERR_OK)
+        snprintf(bootstrap->why, sizeof bootstrap->why, "%s", client.why);
+    else if (!ask_cluster(bootstrap, &client, arena) || !ask_quorum(bootstrap, &client, arena))
+        bootstrap->cluster_id = NULL;
     client_close(&client);
 }
 
 /* What the broker told at an earlier start, when it is silent today. */
-static enum err recall(struct together *together, struct io *io, const char *path, struct arena *arena,
+static enum err recall(struct bootstrap *bootstrap, struct io *io, const char *path, struct arena *arena,
                        struct config_settings *settings, struct config_problems *problems)
 {
     void *data;
@@ -315,7 +316,7 @@ static enum err recall(struct together *together, struct io *io, const char *pat
     struct config_settings kept = {0};
     enum err err = fs_read_file(io_fs(io), io_mem(io), path, FILE_LIMIT, &data, &length);
     if (err != ERR_OK)
-        return config_problem_add(problems, arena, true, 0, "--join %s: %s", together->join, together->why);
+        return config_problem_add(problems, arena, true, 0, "--join %s: %s", bootstrap->join, bootstrap->why);
     err = config_parse_properties(slice_of(data, length), arena, &kept, problems);
     mem_free(io_mem(io), data, length + 1);
     for (int i = 0; i < kept.count && err == ERR_OK; i++)
@@ -329,7 +330,7 @@ static enum err keep(struct io *io, const char *directory, const char *path, con
     return err == ERR_OK ? fs_write_file(io_fs(io), path, text, strlen(text)) : err;
 }
 
-static enum err settle_join(struct together *together, struct io *io, struct arena *arena,
+static enum err settle_join(struct bootstrap *bootstrap, struct io *io, struct arena *arena,
                             struct config_settings *settings, struct config_problems *problems)
 {
     char path[FS_PATH_MAX];
@@ -338,31 +339,31 @@ static enum err settle_join(struct together *together, struct io *io, struct are
     if (directory == NULL)
         return ERR_NO_MEMORY;
     snprintf(path, sizeof path, "%.900s/%s", directory, joined_name);
-    if (together->cluster_id == NULL)
-        return recall(together, io, path, arena, settings, problems);
+    if (bootstrap->cluster_id == NULL)
+        return recall(bootstrap, io, path, arena, settings, problems);
     bool is_old = read_identity(io, directory, &meta);
-    if (is_old && strcmp(meta.cluster_id, together->cluster_id) != 0)
+    if (is_old && strcmp(meta.cluster_id, bootstrap->cluster_id) != 0)
         return config_problem_add(problems, arena, true, 0, "--join %s: that is cluster %s, and %s has data of %s",
-                                  together->join, together->cluster_id, directory, meta.cluster_id);
-    const char *key = together->voters != NULL ? "controller.quorum.voters" : "controller.quorum.bootstrap.servers";
+                                  bootstrap->join, bootstrap->cluster_id, directory, meta.cluster_id);
+    const char *key = bootstrap->voters != NULL ? "controller.quorum.voters" : "controller.quorum.bootstrap.servers";
     const char *id = config_setting(settings, "node.id");
-    id = id != NULL ? id : arena_printf(arena, "%d", is_old ? meta.node_id : together->free_id);
+    id = id != NULL ? id : arena_printf(arena, "%d", is_old ? meta.node_id : bootstrap->free_id);
     const char *text =
         arena_printf(arena, "process.roles=broker\nnode.id=%s\n%s=%s\ncontroller.listener.names=%s\n", id, key,
-                     together->voters != NULL ? together->voters : together->servers, together->listener);
+                     bootstrap->voters != NULL ? bootstrap->voters : bootstrap->servers, bootstrap->listener);
     enum err err = keep(io, directory, path, text);
     if (err != ERR_OK)
         return config_problem_add(problems, arena, true, 0, "%s cannot be written: %s", path, err_text(err));
-    err = recall(together, io, path, arena, settings, problems);
+    err = recall(bootstrap, io, path, arena, settings, problems);
     return err == ERR_OK ? choose(arena, settings, problems, "listeners", "PLAINTEXT://:9092") : err;
 }
 
-enum err together_settle(struct together *together, struct io *io, struct arena *arena,
-                         struct config_settings *settings, struct config_problems *problems)
+enum err bootstrap_settle(struct bootstrap *bootstrap, struct io *io, struct arena *arena,
+                          struct config_settings *settings, struct config_problems *problems)
 {
-    if (together->cluster != NULL)
-        return settle_cluster(together, io, arena, settings, problems);
-    return together->join == NULL ? ERR_OK : settle_join(together, io, arena, settings, problems);
+    if (bootstrap->cluster != NULL)
+        return settle_cluster(bootstrap, io, arena, settings, problems);
+    return bootstrap->join == NULL ? ERR_OK : settle_join(bootstrap, io, arena, settings, problems);
 }
 
 /* ---- the directories of a new node ------------------------------------------------------------------------------- */
@@ -393,13 +394,13 @@ static bool are_empty(const struct format_dirs *format)
 }
 
 /* A cluster id of its own would keep it out of its cluster, now and after every restart. */
-static bool is_lost(const struct together *together, struct io *io, const struct broker_config *config)
+static bool is_lost(const struct bootstrap *bootstrap, struct io *io, const struct broker_config *config)
 {
     struct checkpoint_meta meta;
     bool is_formatted = read_identity(io, config->metadata_dir, &meta);
     for (int i = 0; i < config->log_dir_count && !is_formatted; i++)
         is_formatted = read_identity(io, config->log_dirs_parsed[i], &meta);
-    if (is_formatted || !config->names_others || together->cluster_id != NULL)
+    if (is_formatted || !config->names_others || bootstrap->cluster_id != NULL)
         return false;
     fprintf(stderr,
             "level=error msg=\"%s is not formatted, and this is one node of several: `ringmain format --cluster-id ID "
@@ -408,16 +409,16 @@ static bool is_lost(const struct together *together, struct io *io, const struct
     return true;
 }
 
-bool together_format(const struct together *together, struct io *io, struct arena *arena,
-                     const struct broker_config *config)
+bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct arena *arena,
+                      const struct broker_config *config)
 {
     char why[512];
     struct meta_records levels = {0};
-    struct format_dirs format = {.io = io, .arena = arena, .config = config, .cluster_id = together->cluster_id};
+    struct format_dirs format = {.io = io, .arena = arena, .config = config, .cluster_id = bootstrap->cluster_id};
     struct checkpoint_meta meta;
-    if (is_lost(together, io, config))
+    if (is_lost(bootstrap, io, config))
         return false;
-    if (together->cluster_id == NULL || read_identity(io, config->log_dirs_parsed[0], &meta))
+    if (bootstrap->cluster_id == NULL || read_identity(io, config->log_dirs_parsed[0], &meta))
         return true;
     if (format_dirs_look(&format, why) != ERR_OK) {
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
@@ -430,7 +431,7 @@ bool together_format(const struct together *together, struct io *io, struct aren
         format.level_count = levels.count;
         if (format_dirs_write(&format, why) == ERR_OK) {
             fprintf(stderr, "level=info msg=\"a new node of the cluster\" node=%d cluster=%s directory=\"%s\"\n",
-                    config->node, together->cluster_id, format.paths[0]);
+                    config->node, bootstrap->cluster_id, format.paths[0]);
             return true;
         }
     }
