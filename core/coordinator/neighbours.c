@@ -4,171 +4,171 @@
 
 enum {
     CONNECT_MS = 5000,
-    ANSWER_MS = 30000, /* request.timeout.ms */
+    RESPONSE_MS = 30000, /* request.timeout.ms */
     ARENA_BYTES = 64 << 20,
 };
 
-#define NEIGHBOUR_OF(it) CONTAINER_OF(it, struct neighbour, _in_all)
+#define BROKER_QUEUE_OF(it) CONTAINER_OF(it, struct broker_queue, _in_all)
 
-static void neighbour_run(struct neighbour *neighbour);
-static void neighbour_answered(struct node_call *call);
+static void broker_queue_run(struct broker_queue *queue);
+static void broker_queue_responded(struct node_call *call);
 
-static void neighbours_run(struct io_hook *hook)
+static void broker_sender_run(struct io_hook *hook)
 {
-    struct neighbours *all = CONTAINER_OF(hook, struct neighbours, _hook);
-    LIST_EACH(it, &all->_list)
-    neighbour_run(NEIGHBOUR_OF(it));
+    struct broker_sender *sender = CONTAINER_OF(hook, struct broker_sender, _hook);
+    LIST_EACH(it, &sender->_list)
+    broker_queue_run(BROKER_QUEUE_OF(it));
 }
 
-static void neighbour_run(struct neighbour *neighbour)
+static void broker_queue_run(struct broker_queue *queue)
 {
-    struct neighbours *all = neighbour->all;
-    if (neighbour->_is_out || list_empty(&neighbour->waiting))
+    struct broker_sender *sender = queue->sender;
+    if (queue->_is_out || list_empty(&queue->waiting))
         return;
-    if (all->_is_stopping) {
-        list_splice(&neighbour->asked, &neighbour->waiting);
-        all->told(neighbour, ERR_CANCELED);
+    if (sender->_is_stopping) {
+        list_splice(&queue->sent, &queue->waiting);
+        sender->responded(queue, ERR_CANCELED);
         return;
     }
-    arena_reset(&neighbour->arena);
-    const void *request = all->ask(neighbour);
-    if (list_empty(&neighbour->asked))
+    arena_reset(&queue->arena);
+    const void *request = sender->build(queue);
+    if (list_empty(&queue->sent))
         return;
     if (request == NULL) {
-        all->told(neighbour, ERR_NO_MEMORY);
+        sender->responded(queue, ERR_NO_MEMORY);
         return;
     }
-    neighbour->_is_out = true;
-    neighbour->call = (struct node_call){.done = neighbour_answered,
-                                         .api_key = all->api_key,
-                                         .version_min = all->version_min,
-                                         .timeout_ms = ANSWER_MS,
-                                         .request = request,
-                                         .arena = &neighbour->arena};
-    node_link_ask(&neighbour->_link, &neighbour->call);
+    queue->_is_out = true;
+    queue->call = (struct node_call){.done = broker_queue_responded,
+                                     .api_key = sender->api_key,
+                                     .version_min = sender->version_min,
+                                     .timeout_ms = RESPONSE_MS,
+                                     .request = request,
+                                     .arena = &queue->arena};
+    node_link_ask(&queue->_link, &queue->call);
 }
 
-static void neighbour_answered(struct node_call *call)
+static void broker_queue_responded(struct node_call *call)
 {
-    struct neighbour *neighbour = CONTAINER_OF(call, struct neighbour, call);
-    neighbour->_is_out = false;
-    neighbour->all->told(neighbour, call->err);
-    ASSERT(list_empty(&neighbour->asked));
-    if (!list_empty(&neighbour->waiting))
-        io_at_turn_end(neighbour->all->_io, &neighbour->all->_hook);
+    struct broker_queue *queue = CONTAINER_OF(call, struct broker_queue, call);
+    queue->_is_out = false;
+    queue->sender->responded(queue, call->err);
+    ASSERT(list_empty(&queue->sent));
+    if (!list_empty(&queue->waiting))
+        io_at_turn_end(queue->sender->_io, &queue->sender->_hook);
 }
 
-/* ---- who they are ------------------------------------------------------------------------------------------------ */
+/* ---- the brokers  ------------------------------------------------------------------------------------------------ */
 
-static const struct image_endpoint *endpoint_of_broker(const struct image *image, int32_t node_id)
+static const struct image_endpoint *broker_queue_endpoint(const struct image *image, int32_t node_id)
 {
     const struct image_broker *broker = image_broker_by_id(image, node_id);
     return broker == NULL || broker->fenced ? NULL : image_broker_endpoint(image, broker);
 }
 
-static void neighbour_aim(struct neighbour *neighbour, const struct image *image)
+static void broker_queue_aim(struct broker_queue *queue, const struct image *image)
 {
-    const struct image_endpoint *endpoint = endpoint_of_broker(image, neighbour->node_id);
-    if (endpoint == NULL) { /* what is on its way there is told so now, not when its time is over */
-        node_link_aim(&neighbour->_link, SLICE_LITERAL(""), 0);
+    const struct image_endpoint *endpoint = broker_queue_endpoint(image, queue->node_id);
+    if (endpoint == NULL) { /* fails the request in flight now, not at its timeout */
+        node_link_aim(&queue->_link, SLICE_LITERAL(""), 0);
         return;
     }
-    node_link_aim(&neighbour->_link, slice_from_string(endpoint->host), endpoint->port);
-    node_link_mean(&neighbour->_link, image_broker_by_id(image, neighbour->node_id)->epoch);
+    node_link_aim(&queue->_link, slice_from_string(endpoint->host), endpoint->port);
+    node_link_mean(&queue->_link, image_broker_by_id(image, queue->node_id)->epoch);
 }
 
-static struct neighbour *neighbour_find(struct neighbours *all, int32_t node_id)
+static struct broker_queue *broker_queue_find(struct broker_sender *sender, int32_t node_id)
 {
-    LIST_EACH(it, &all->_list)
-    if (NEIGHBOUR_OF(it)->node_id == node_id)
-        return NEIGHBOUR_OF(it);
+    LIST_EACH(it, &sender->_list)
+    if (BROKER_QUEUE_OF(it)->node_id == node_id)
+        return BROKER_QUEUE_OF(it);
     return NULL;
 }
 
-static struct neighbour *neighbour_new(struct neighbours *all, int32_t node_id)
+static struct broker_queue *broker_queue_new(struct broker_sender *sender, int32_t node_id)
 {
-    struct neighbour *neighbour = MEM_NEW(io_mem(all->_io), struct neighbour);
-    if (neighbour == NULL)
+    struct broker_queue *queue = MEM_NEW(io_mem(sender->_io), struct broker_queue);
+    if (queue == NULL)
         return NULL;
-    neighbour->all = all;
-    neighbour->node_id = node_id;
-    list_init(&neighbour->waiting);
-    list_init(&neighbour->asked);
-    arena_init(&neighbour->arena, io_mem(all->_io), ARENA_BYTES);
-    node_link_init(&neighbour->_link, all->_io);
-    neighbour->_link.client_id = slice_from_string(all->_client_name);
-    neighbour->_link.connect_timeout_ms = CONNECT_MS;
-    list_push_back(&all->_list, &neighbour->_in_all);
-    return neighbour;
+    queue->sender = sender;
+    queue->node_id = node_id;
+    list_init(&queue->waiting);
+    list_init(&queue->sent);
+    arena_init(&queue->arena, io_mem(sender->_io), ARENA_BYTES);
+    node_link_init(&queue->_link, sender->_io);
+    queue->_link.client_id = slice_from_string(sender->_client_name);
+    queue->_link.connect_timeout_ms = CONNECT_MS;
+    list_push_back(&sender->_list, &queue->_in_all);
+    return queue;
 }
 
-bool neighbours_add(struct neighbours *all, const struct image *image, int32_t node_id, struct list *item)
+bool broker_sender_add(struct broker_sender *sender, const struct image *image, int32_t node_id, struct list *item)
 {
-    const struct image_endpoint *endpoint = endpoint_of_broker(image, node_id);
-    if (endpoint == NULL || all->_is_stopping)
+    const struct image_endpoint *endpoint = broker_queue_endpoint(image, node_id);
+    if (endpoint == NULL || sender->_is_stopping)
         return false;
-    struct neighbour *neighbour = neighbour_find(all, node_id);
-    if (neighbour == NULL && (neighbour = neighbour_new(all, node_id)) == NULL)
+    struct broker_queue *queue = broker_queue_find(sender, node_id);
+    if (queue == NULL && (queue = broker_queue_new(sender, node_id)) == NULL)
         return false;
-    neighbour_aim(neighbour, image);
-    list_push_back(&neighbour->waiting, item);
-    io_at_turn_end(all->_io, &all->_hook);
+    broker_queue_aim(queue, image);
+    list_push_back(&queue->waiting, item);
+    io_at_turn_end(sender->_io, &sender->_hook);
     return true;
 }
 
-void neighbours_apply(struct neighbours *all, const struct image *image)
+void broker_sender_apply(struct broker_sender *sender, const struct image *image)
 {
-    if (all->_is_stopping)
+    if (sender->_is_stopping)
         return;
-    LIST_EACH(it, &all->_list)
-    neighbour_aim(NEIGHBOUR_OF(it), image);
+    LIST_EACH(it, &sender->_list)
+    broker_queue_aim(BROKER_QUEUE_OF(it), image);
 }
 
-/* ---- life -------------------------------------------------------------------------------------------------------- */
+/* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
-void neighbours_init(struct neighbours *all, struct io *io, int32_t own_id)
+void broker_sender_init(struct broker_sender *sender, struct io *io, int32_t own_id)
 {
-    ASSERT(all->ask != NULL && all->told != NULL);
-    all->_io = io;
-    all->_hook.run = neighbours_run;
-    snprintf(all->_client_name, sizeof all->_client_name, "%d", (int)own_id);
-    list_init(&all->_list);
+    ASSERT(sender->build != NULL && sender->responded != NULL);
+    sender->_io = io;
+    sender->_hook.run = broker_sender_run;
+    snprintf(sender->_client_name, sizeof sender->_client_name, "%d", (int)own_id);
+    list_init(&sender->_list);
 }
 
-static void neighbour_closed(struct node_link *link)
+static void broker_queue_closed(struct node_link *link)
 {
-    CONTAINER_OF(link, struct neighbour, _link)->_is_closed = true;
+    CONTAINER_OF(link, struct broker_queue, _link)->_is_closed = true;
 }
 
-void neighbours_stop(struct neighbours *all)
+void broker_sender_stop(struct broker_sender *sender)
 {
-    if (all->_is_stopping)
+    if (sender->_is_stopping)
         return;
-    all->_is_stopping = true;
-    LIST_EACH(it, &all->_list)
-    node_link_close(&NEIGHBOUR_OF(it)->_link, neighbour_closed);
-    if (!list_empty(&all->_list))
-        io_at_turn_end(all->_io, &all->_hook);
+    sender->_is_stopping = true;
+    LIST_EACH(it, &sender->_list)
+    node_link_close(&BROKER_QUEUE_OF(it)->_link, broker_queue_closed);
+    if (!list_empty(&sender->_list))
+        io_at_turn_end(sender->_io, &sender->_hook);
 }
 
-bool neighbours_is_idle(const struct neighbours *all)
+bool broker_sender_is_idle(const struct broker_sender *sender)
 {
-    for (const struct list *it = all->_list.next; it != &all->_list; it = it->next) {
-        const struct neighbour *neighbour = CONTAINER_OF(it, const struct neighbour, _in_all);
-        if (!neighbour->_is_closed || neighbour->_is_out || !list_empty(&neighbour->waiting))
+    for (const struct list *it = sender->_list.next; it != &sender->_list; it = it->next) {
+        const struct broker_queue *queue = CONTAINER_OF(it, const struct broker_queue, _in_all);
+        if (!queue->_is_closed || queue->_is_out || !list_empty(&queue->waiting))
             return false;
     }
     return true;
 }
 
-void neighbours_fini(struct neighbours *all)
+void broker_sender_fini(struct broker_sender *sender)
 {
-    io_hook_stop(&all->_hook);
-    LIST_EACH(it, &all->_list)
+    io_hook_stop(&sender->_hook);
+    LIST_EACH(it, &sender->_list)
     {
-        struct neighbour *neighbour = NEIGHBOUR_OF(it);
-        node_link_fini(&neighbour->_link);
-        arena_fini(&neighbour->arena);
-        MEM_DELETE(io_mem(all->_io), neighbour);
+        struct broker_queue *queue = BROKER_QUEUE_OF(it);
+        node_link_fini(&queue->_link);
+        arena_fini(&queue->arena);
+        MEM_DELETE(io_mem(sender->_io), queue);
     }
 }

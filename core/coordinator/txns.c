@@ -143,7 +143,7 @@ struct coordinator *txns_coordinator(const struct txns *txns)
 
 bool txns_is_idle(const struct txns *txns)
 {
-    return txns->marks_out == 0 && list_empty(&txns->waiting) && neighbours_is_idle(&txns->away) &&
+    return txns->marks_out == 0 && list_empty(&txns->waiting) && broker_sender_is_idle(&txns->away) &&
            coordinator_is_idle(txns->coordinator);
 }
 
@@ -153,7 +153,7 @@ void txns_close(struct txns *txns)
     ASSERT(txns->marks_out == 0);
     coordinator_close(txns->coordinator);
     ASSERT(list_empty(&txns->hosts));
-    neighbours_fini(&txns->away);
+    broker_sender_fini(&txns->away);
     image_release(mem, txns->image);
     mem_free(mem, txns->flights, (size_t)txns->options.data_shards * sizeof(*txns->flights));
     MEM_DELETE(mem, txns);
@@ -163,7 +163,7 @@ void txns_stop(struct txns *txns)
 {
     txns->stopping = true;
     coordinator_stop(txns->coordinator);
-    neighbours_stop(&txns->away);
+    broker_sender_stop(&txns->away);
     txns_give_ids(txns, 0, 0); /* who waits for them */
 }
 
@@ -210,7 +210,7 @@ void txns_apply(struct txns *txns, const struct image *image)
     }
     coordinator_apply(txns->coordinator, image);
     txns_tell_epochs(txns);
-    neighbours_apply(&txns->away, image);
+    broker_sender_apply(&txns->away, image);
     image_release(io_mem(txns->io), before);
 }
 

@@ -41,7 +41,7 @@ static struct slice topic_name(const struct mark *mark)
 }
 
 /* Those of a machine that is closed meanwhile are its successor's. */
-static int32_t away_take(struct neighbour *neighbour)
+static int32_t away_take(struct broker_queue *neighbour)
 {
     int32_t count = 0;
     while (count < MARKS_AT_ONCE && !list_empty(&neighbour->waiting)) {
@@ -51,7 +51,7 @@ static int32_t away_take(struct neighbour *neighbour)
             continue;
         }
         mark->append.error = KAFKA_ERROR_NETWORK_EXCEPTION; /* until the answer says something else */
-        list_push_back(&neighbour->asked, &mark->link);
+        list_push_back(&neighbour->sent, &mark->link);
         count++;
     }
     return count;
@@ -93,7 +93,7 @@ static bool away_put_marker(struct arena *arena, const struct away_run *run, ask
     return away_put_topics(arena, run, marker);
 }
 
-static const void *away_ask(struct neighbour *neighbour)
+static const void *away_ask(struct broker_queue *neighbour)
 {
     struct arena *arena = &neighbour->arena;
     size_t count = (size_t)away_take(neighbour);
@@ -106,7 +106,7 @@ static const void *away_ask(struct neighbour *neighbour)
     if (request->runs == NULL || request->base.markers.items == NULL)
         return NULL;
     struct away_run *run = request->runs;
-    LIST_EACH(link, &neighbour->asked)
+    LIST_EACH(link, &neighbour->sent)
     {
         struct mark *mark = mark_of(link);
         if (run->count > 0 && run->marks[0]->marking.txn != mark->marking.txn)
@@ -181,9 +181,9 @@ static void away_say(struct txns *txns, int32_t node_id, int16_t error)
              (int)node_id, kafka_error_name(error) == NULL ? "unknown" : kafka_error_name(error));
 }
 
-static void away_told(struct neighbour *neighbour, enum err err)
+static void away_told(struct broker_queue *neighbour, enum err err)
 {
-    struct txns *txns = CONTAINER_OF(neighbour->all, struct txns, away);
+    struct txns *txns = CONTAINER_OF(neighbour->sender, struct txns, away);
     struct write_txn_markers_response response;
     if (err == ERR_OK && peer_decode(&neighbour->call.got, &response) == ERR_OK) {
         const struct away_request *request = neighbour->call.request;
@@ -193,7 +193,7 @@ static void away_told(struct neighbour *neighbour, enum err err)
                 away_note(run, &response.markers.items[i]);
         }
     }
-    for (struct list *link; (link = list_pop_front(&neighbour->asked)) != NULL;) {
+    for (struct list *link; (link = list_pop_front(&neighbour->sent)) != NULL;) {
         struct mark *mark = mark_of(link);
         away_say(txns, neighbour->node_id, mark->append.error);
         txns_mark_back(mark, mark->append.error);
@@ -202,7 +202,7 @@ static void away_told(struct neighbour *neighbour, enum err err)
 
 void txns_away_init(struct txns *txns)
 {
-    txns->away =
-        (struct neighbours){.api_key = API_WRITE_TXN_MARKERS, .version_min = 1, .ask = away_ask, .told = away_told};
-    neighbours_init(&txns->away, txns->io, txns->options.node_id);
+    txns->away = (struct broker_sender){
+        .api_key = API_WRITE_TXN_MARKERS, .version_min = 1, .build = away_ask, .responded = away_told};
+    broker_sender_init(&txns->away, txns->io, txns->options.node_id);
 }

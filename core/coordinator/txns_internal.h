@@ -24,7 +24,7 @@ struct txns {
     struct list hosts;            /* of struct txns_host, also closed ones with markers out */
     struct list waiting;          /* of struct txns_wait: for producer ids */
     struct mark_flight **flights; /* by data shard: being filled in this turn; NULL: none */
-    struct neighbours away;       /* markers for partitions that other brokers lead */
+    struct broker_sender away;       /* markers for partitions that other brokers lead */
     int64_t marks_out;
     bool wants_ids, stopping;
 };

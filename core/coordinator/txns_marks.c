@@ -159,7 +159,7 @@ static bool mark_is_of_group(const struct txn_marking *marking)
 static int16_t mark_leave(struct txns *txns, struct mark *mark, int32_t leader)
 {
     if (leader != txns->options.node_id)
-        return neighbours_add(&txns->away, txns->image, leader, &mark->link) ? KAFKA_ERROR_NONE
+        return broker_sender_add(&txns->away, txns->image, leader, &mark->link) ? KAFKA_ERROR_NONE
                                                                              : KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (mark_is_of_group(&mark->marking)) {
         mark_send_to_group(txns, mark);

@@ -1,26 +1,26 @@
 #include "net/broker/active.h"
 
 #include "io/reactor/diag.h"
-#include "net/broker/control.h"
+#include "net/broker/controller_call.h"
 #include "net/broker/probe.h"
 
 enum {
     ACTIVE_ARENA_BYTES = 256 << 20,
     ACTIVE_TRY_AGAIN_MS = 1000, /* after a decision that could not be made or written */
-    ACTIVE_HUNG_MS = 100,       /* a timer that fires so late: this node has hung */
+    ACTIVE_HUNG_MS = 100,       /* a timer that fires this late shows that this node was stalled */
 };
 
-static struct io *active_io(const struct active *active)
+static struct io *active_io(const struct active_controller *active)
 {
-    return active->control->shard->io;
+    return active->node->io;
 }
 
-static int64_t active_now_ms(const struct active *active)
+static int64_t active_now_ms(const struct active_controller *active)
 {
     return io_now_ns(active_io(active)) / 1000000;
 }
 
-void active_look(struct active *active)
+void active_controller_check(struct active_controller *active)
 {
     if (!active->_is_stopping)
         io_at_turn_end(active_io(active), &active->_hook);
@@ -28,19 +28,19 @@ void active_look(struct active *active)
 
 /* ---- sessions ---------------------------------------------------------------------------------------------------- */
 
-static void active_try_ports(struct active *active)
+static void active_probe_all(struct active_controller *active)
 {
-    const struct image *image = metadata_latest(active->control->metadata);
+    const struct image *image = metadata_latest(active->node->metadata);
     for (int32_t i = 0; i < image->broker_count; i++)
         if (!image->brokers[i].fenced && (image->brokers[i].id != image->node_id || !image->config->is_broker))
             probe_begin(&active->_probes, active, image->brokers[i].id);
 }
 
-static struct sessions *active_open_sessions(struct active *active)
+static struct sessions *active_open_sessions(struct active_controller *active)
 {
-    const struct image *image = metadata_latest(active->control->metadata);
+    const struct image *image = metadata_latest(active->node->metadata);
     const struct broker_config *config = image->config;
-    int32_t epoch = quorum_epoch(metadata_quorum(active->control->metadata));
+    int32_t epoch = quorum_epoch(metadata_quorum(active->node->metadata));
     int64_t now_ms = active_now_ms(active);
     if (active->_has_sessions && active->_epoch == epoch)
         return &active->_sessions;
@@ -54,23 +54,23 @@ static struct sessions *active_open_sessions(struct active *active)
     active->_balance_ms = now_ms + config->leader_imbalance_check_interval_seconds * 1000;
     active->_unclean_ms = now_ms + config->unclean_leader_election_interval_ms;
     active->_idle_ms = now_ms;
-    active_try_ports(active);
+    active_probe_all(active);
     return &active->_sessions;
 }
 
-struct sessions *active_sessions(struct active *active)
+struct sessions *active_controller_sessions(struct active_controller *active)
 {
-    active_look(active);
+    active_controller_check(active);
     return active_open_sessions(active);
 }
 
-void active_lost_connection(struct active *active, int32_t broker_id)
+void active_controller_lost_connection(struct active_controller *active, int32_t broker_id)
 {
-    if (active->_has_sessions && !active->_is_stopping && metadata_is_active(active->control->metadata))
+    if (active->_has_sessions && !active->_is_stopping && metadata_is_active(active->node->metadata))
         probe_begin(&active->_probes, active, broker_id);
 }
 
-static void active_doubt(struct active *active, const struct image *image, int64_t now_ms)
+static void active_probe_late(struct active_controller *active, const struct image *image, int64_t now_ms)
 {
     for (const struct image_broker *broker; (broker = sessions_doubt(&active->_sessions, image, now_ms)) != NULL;)
         probe_begin(&active->_probes, active, broker->id);
@@ -78,8 +78,8 @@ static void active_doubt(struct active *active, const struct image *image, int64
 
 /* ---- what is due ------------------------------------------------------------------------------------------------- */
 
-/* Somebody else is there, or about to be. */
-static bool active_has_others(const struct active *active, const struct image *image, int64_t now_ms)
+/* Another broker is unfenced, or is starting. */
+static bool active_has_others(const struct active_controller *active, const struct image *image, int64_t now_ms)
 {
     for (int32_t i = 0; i < image->broker_count; i++) {
         const struct image_broker *broker = &image->brokers[i];
@@ -90,27 +90,27 @@ static bool active_has_others(const struct active *active, const struct image *i
     return false;
 }
 
-static void say_fenced(const struct active *active, const struct controller *controller)
+static void active_log_fenced(const struct active_controller *active, const struct controller *controller)
 {
     const struct meta_record *last = &controller->records.items[controller->records.count - 1];
     if (last->type == META_BROKER_REGISTRATION_CHANGE)
-        DIAG(active_io(active), DIAG_WARN, "a broker is gone or silent: its partitions go to the others",
-             "broker=%d partitions=%d", (int)last->broker_change.broker_id, controller->records.count - 1);
+        DIAG(active_io(active), DIAG_WARN, "fencing a broker whose session has expired", "broker=%d partitions=%d",
+             (int)last->broker_change.broker_id, controller->records.count - 1);
 }
 
 /* The first thing that is due and leads to records; the others follow when those are committed. */
-static enum err active_decide(struct active *active, struct controller *controller, int64_t now_ms)
+static enum err active_decide(struct active_controller *active, struct controller *controller, int64_t now_ms)
 {
     const struct broker_config *config = controller->image->config;
     bool fenced, more = false;
-    if (metadata_is_in_transaction(active->control->metadata))
+    if (metadata_is_in_transaction(active->node->metadata))
         return meta_records_add(&controller->records, controller->arena, META_ABORT_TRANSACTION) == NULL ? ERR_NO_MEMORY
                                                                                                          : ERR_OK;
     if (controller->image->feature_count == 0 && active->level_count > 0)
         return controller_begin_cluster(controller, active->levels, active->level_count);
     enum err err = controller_fence_silent(controller, &active->_sessions, now_ms, &fenced);
     if (err == ERR_OK && fenced)
-        say_fenced(active, controller);
+        active_log_fenced(active, controller);
     if (err == ERR_OK && controller->records.count == 0 && now_ms >= active->_balance_ms) {
         if (config->auto_leader_rebalance_enable)
             err = controller_balance_leaders(controller, &more);
@@ -129,7 +129,7 @@ static enum err active_decide(struct active *active, struct controller *controll
     return err;
 }
 
-static void active_wait(struct active *active, const struct image *image, int64_t now_ms, bool has_failed)
+static void active_wait(struct active_controller *active, const struct image *image, int64_t now_ms, bool has_failed)
 {
     int64_t next_ms = sessions_next_deadline(&active->_sessions, image);
     next_ms = next_ms < 0 || next_ms > active->_balance_ms ? active->_balance_ms : next_ms;
@@ -140,21 +140,22 @@ static void active_wait(struct active *active, const struct image *image, int64_
         next_ms = now_ms + ACTIVE_TRY_AGAIN_MS;
     active->_next_ms = next_ms;
     if (io_timer_start(active_io(active), &active->_timer, next_ms * 1000000) != ERR_OK)
-        DIAG_EVENT(active_io(active), DIAG_ERROR, "no memory for the controller's timer: silent brokers stay");
+        DIAG_EVENT(active_io(active), DIAG_ERROR,
+                   "no memory for the controller's timer; failed brokers are not fenced");
 }
 
 static void active_changed(struct metadata_change *change)
 {
-    struct active *active = CONTAINER_OF(change, struct active, _change);
+    struct active_controller *active = CONTAINER_OF(change, struct active_controller, _change);
     active->_is_changing = false;
     arena_fini(&active->_arena);
-    active_look(active);
+    active_controller_check(active);
 }
 
 static void active_run(struct io_hook *hook)
 {
-    struct active *active = CONTAINER_OF(hook, struct active, _hook);
-    struct metadata *metadata = active->control->metadata;
+    struct active_controller *active = CONTAINER_OF(hook, struct active_controller, _hook);
+    struct metadata *metadata = active->node->metadata;
     const struct image *image = metadata_latest(metadata);
     int64_t now_ms = active_now_ms(active);
     if (active->_has_sessions && active->_next_ms >= 0 && now_ms - active->_next_ms > ACTIVE_HUNG_MS)
@@ -169,7 +170,7 @@ static void active_run(struct io_hook *hook)
     if (has_sessions && !is_empty && !active_has_others(active, image, now_ms))
         return;
     if (has_sessions)
-        active_doubt(active, image, now_ms);
+        active_probe_late(active, image, now_ms);
     arena_init(&active->_arena, io_mem(active_io(active)), ACTIVE_ARENA_BYTES);
     struct controller controller = {
         .image = image, .arena = &active->_arena, .next_offset = quorum_end_offset(metadata_quorum(metadata))};
@@ -179,7 +180,7 @@ static void active_run(struct io_hook *hook)
                                                    .records = controller.records.items,
                                                    .count = controller.records.count,
                                                    .is_early = true};
-        control_count_elections(active->control, controller.records.items, controller.records.count);
+        controller_count_elections(active->node, controller.records.items, controller.records.count);
         err = metadata_change(metadata, &active->_change);
         active->_is_changing = err == ERR_OK;
     }
@@ -191,42 +192,42 @@ static void active_run(struct io_hook *hook)
 
 static void active_timer(struct io_timer *timer)
 {
-    active_look(CONTAINER_OF(timer, struct active, _timer));
+    active_controller_check(CONTAINER_OF(timer, struct active_controller, _timer));
 }
 
-static void active_term_changed(struct metadata_watcher *watcher)
+static void active_epoch_changed(struct metadata_watcher *watcher)
 {
-    active_look(CONTAINER_OF(watcher, struct active, _watcher));
+    active_controller_check(CONTAINER_OF(watcher, struct active_controller, _watcher));
 }
 
-/* ---- life -------------------------------------------------------------------------------------------------------- */
+/* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
-void active_init(struct active *active, struct control *control)
+void active_controller_init(struct active_controller *active, const struct cluster_node *node)
 {
-    *active = (struct active){.control = control,
-                              ._next_ms = -1,
-                              ._watcher.changed = active_term_changed,
-                              ._timer.fire = active_timer,
-                              ._hook.run = active_run};
+    *active = (struct active_controller){.node = node,
+                                         ._next_ms = -1,
+                                         ._watcher.changed = active_epoch_changed,
+                                         ._timer.fire = active_timer,
+                                         ._hook.run = active_run};
     list_init(&active->_probes);
-    metadata_watch(control->metadata, &active->_watcher);
+    metadata_watch(node->metadata, &active->_watcher);
 }
 
-bool active_is_idle(const struct active *active)
+bool active_controller_is_idle(const struct active_controller *active)
 {
-    return !active->_is_changing && (active->control == NULL || list_empty(&active->_probes));
+    return !active->_is_changing && (active->node == NULL || list_empty(&active->_probes));
 }
 
-void active_stop(struct active *active)
+void active_controller_stop(struct active_controller *active)
 {
     active->_is_stopping = true;
     io_timer_stop(active_io(active), &active->_timer);
     probes_stop(&active->_probes);
 }
 
-void active_fini(struct active *active)
+void active_controller_fini(struct active_controller *active)
 {
-    if (active->control == NULL)
+    if (active->node == NULL)
         return;
     io_hook_stop(&active->_hook);
     probes_free(&active->_probes, active_io(active));

@@ -1,34 +1,32 @@
-/* net/broker/active.h -- what the active controller does by itself while there are other brokers.
+/* replication/cluster/active_controller.h -- what the active controller does without a request.
  *
- *   a heartbeat is late, a broker's process has ended  -> it is fenced: its partitions go to the others
- *   leader.imbalance.check.interval.seconds            -> preferred leaders get their partitions back
- *   unclean.leader.election.interval.ms                -> partitions without a leader that would rather lose records
- *   metadata.max.idle.interval.ms                      -> a record that changes nothing: so all see how far they are
- *   there is nothing in the metadata log               -> the features of a fresh cluster
+ *   a broker's session expires, or its process ends  -> the broker is fenced, and its partitions get new leaders
+ *   leader.imbalance.check.interval.seconds          -> preferred leader election
+ *   unclean.leader.election.interval.ms              -> unclean election for offline partitions that allow it
+ *   metadata.max.idle.interval.ms                    -> a NoOpRecord, so that every node can measure its lag
+ *   the metadata log is empty                        -> the feature levels of a new cluster
  *
- * A broker's port is tried when its heartbeat is late, when the connection of its heartbeats is closed (a process that
- * ends takes it along), and when this node has become the controller. If it refuses or does not answer nobody is there.
- * To be fenced costs a broker that lives nothing but its leaderships: its next heartbeat lifts it.
+ * A broker is probed (broker_probe.h) when its heartbeat is late, when the connection of its heartbeats closes, and
+ * when this node becomes the active controller. Fencing a healthy broker by mistake costs only its leaderships: its
+ * next heartbeat unfences it.
  *
- * Invariants: one change at a time, decided on the latest image; nothing runs, no timer either, where this node is not
- * the active controller or is the only broker. Sessions begin anew with each term.
- * Core: control shard. Memory: io_mem of that shard; without it duties wait. Rules: Kafka's QuorumController.
+ * Invariants: one change at a time, decided on the latest image. Nothing runs, not even a timer, while this node is
+ * not the active controller or is the only broker. Sessions start again in each quorum epoch.
+ * Core: control shard. Memory: io_mem of that shard; without it the work is delayed. Rules: Kafka's QuorumController.
  */
 #ifndef RINGMAIN_NET_BROKER_ACTIVE_H
 #define RINGMAIN_NET_BROKER_ACTIVE_H
 
 #include "core/controller/sessions.h"
-#include "replication/quorum/metadata.h"
+#include "net/broker/node.h"
 
-struct control;
-
-struct active {
-    struct control *control;
-    const struct controller_feature *levels; /* of a cluster that is empty; set before the loop turns */
+struct active_controller {
+    const struct cluster_node *node;
+    const struct controller_feature *levels; /* for a new cluster; set before the event loop runs */
     int level_count;
     struct sessions _sessions;
     bool _has_sessions;
-    int32_t _epoch; /* of the term that they belong to */
+    int32_t _epoch; /* the quorum epoch that they belong to */
     struct metadata_watcher _watcher;
     struct io_timer _timer;
     struct io_hook _hook;
@@ -40,15 +38,16 @@ struct active {
     struct list _probes;
 };
 
-void active_init(struct active *active, struct control *control); /* its metadata is open */
-/* Something is different: a broker has registered, a session has begun or ended. */
-void active_look(struct active *active);
-/* The sessions of this term; NULL: no memory. Only where this node is the active controller. */
-struct sessions *active_sessions(struct active *active);
+void active_controller_init(struct active_controller *active, const struct cluster_node *node);
+/* Checks soon what is due: a broker has registered, or a session has begun or ended. */
+void active_controller_check(struct active_controller *active);
+/* The sessions of this quorum epoch; NULL: no memory. Only where this node is the active controller. */
+struct sessions *active_controller_sessions(struct active_controller *active);
 /* The connection over which a broker has sent its heartbeats is closed. */
-void active_lost_connection(struct active *active, int32_t broker_id);
-bool active_is_idle(const struct active *active);
-void active_stop(struct active *active); /* begins nothing any more */
-void active_fini(struct active *active); /* idle, or its loop will not turn any more */
+void active_controller_lost_connection(struct active_controller *active, int32_t broker_id);
+bool active_controller_is_idle(const struct active_controller *active);
+void active_controller_stop(struct active_controller *active); /* starts no further work */
+void active_controller_fini(
+    struct active_controller *active); /* when it is idle, or its event loop will not run again */
 
 #endif

@@ -15,7 +15,7 @@ struct creation {
     struct arena arena;
     struct metadata_change change;
     struct create_topics_request request;
-    struct uplink_call call;
+    struct channel_call call;
     int next;
 };
 
@@ -65,12 +65,12 @@ static void tell_refused(struct io *io, struct slice name, const struct create_t
                 setting);
 }
 
-static void answered(struct uplink_call *call)
+static void answered(struct channel_call *call)
 {
     struct creation *creation = CONTAINER_OF(call, struct creation, call);
     struct create_topics_response response;
     if (call->err == ERR_OK) {
-        uplink_decode(call, &response);
+        channel_call_decode(call, &response);
         tell_refused(creation->control->shard->io, creation->asked->names[creation->next - 1], &response);
     }
     create_next(creation); /* whoever asked looks for it, whatever was said */
@@ -88,12 +88,12 @@ static void ask_next(struct creation *creation)
         finish(creation);
         return;
     }
-    creation->call = (struct uplink_call){.done = answered,
+    creation->call = (struct channel_call){.done = answered,
                                           .api_key = API_CREATE_TOPICS,
                                           .timeout_ms = CREATION_TIMEOUT_MS,
                                           .request = &creation->request,
                                           .arena = &creation->arena};
-    uplink_ask(&control->uplink, &creation->call);
+    controller_channel_send(&control->member.channel, &creation->call);
 }
 
 /* One topic a change: what one request made is seen by the next. Those that exist by now make no records. */

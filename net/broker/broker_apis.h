@@ -1,10 +1,12 @@
-/* net/broker/broker_apis.h -- what the active controller does for brokers: the same for a request that came over the
- * network (control_change_handle) and for one of this node's own broker (uplink.h). The rules are core/controller's. */
+/* replication/cluster/broker_apis.h -- the APIs that brokers themselves send to the active controller.
+ *
+ * The same code runs for a request from the network and for one from the broker in this process
+ * (controller_channel.h). The rules are in core/controller. */
 #ifndef RINGMAIN_NET_BROKER_BROKER_APIS_H
 #define RINGMAIN_NET_BROKER_BROKER_APIS_H
 
-#include "net/broker/control_change.h"
+#include "net/broker/controller_call.h"
 
-const struct control_api *broker_api(int16_t api_key); /* NULL: it is none of these */
+const struct controller_api *broker_api(int16_t api_key); /* NULL: brokers do not send this API */
 
 #endif

@@ -114,12 +114,9 @@ static void control_published(struct io_scatter *scatter)
     say_changes(control, image);
     groups_apply(control->groups, image);
     txns_apply(control->txns, image);
-    neighbours_apply(&control->txn_asks.away, image);
-    neighbours_apply(&control->witnesses.others, image);
+    broker_sender_apply(&control->txn_asks.away, image);
     conn_gate_configure(&control->gate, image->config);
-    life_look(&control->life, image);
-    enrol_look(&control->enrol, image);
-    replica_dirs_look(&control->replica_dirs);
+    cluster_member_apply(&control->member, image);
     metadata_published(control->metadata, image);
 }
 
@@ -140,7 +137,7 @@ enum err control_init(struct control *control, struct shard *shard)
 
 static void control_lost_broker(struct conn_gate *gate, int32_t broker_id)
 {
-    active_lost_connection(&CONTAINER_OF(gate, struct control, gate)->active, broker_id);
+    active_controller_lost_connection(&CONTAINER_OF(gate, struct control, gate)->member.active, broker_id);
 }
 
 enum err control_open_gate(struct control *control, const struct broker_config *config)
@@ -150,42 +147,43 @@ enum err control_open_gate(struct control *control, const struct broker_config *
     return err;
 }
 
-void control_begin(struct control *control)
+static void control_controller_responded(struct controller_channel *channel, const struct node_link *link)
 {
-    snprintf(control->client_name, sizeof control->client_name, "%d", (int)control->shard->broker->node_id);
-    uplink_init(&control->uplink, control);
+    forwardable_learn(&CONTAINER_OF(channel, struct control, member.channel)->forwardable, link);
+}
+
+void control_begin(struct control *control, struct shard_data *const *shards)
+{
+    struct shard *shard = control->shard;
+    struct cluster_node node = {.io = shard->io,
+                                .id = shard->broker->node_id,
+                                .metadata = control->metadata,
+                                .dirs = shard->broker->dirs,
+                                .metrics = &shard->metrics,
+                                .shards = shards,
+                                .shard_count = shard->broker->data_shards};
+    cluster_member_init(&control->member, &node);
+    control->member.channel.responded = control_controller_responded;
     control->forwardable.control = control;
-    active_init(&control->active, control);
     txn_asks_init(&control->txn_asks, control);
-    life_init(&control->life, control);
-    witnesses_init(&control->witnesses, control);
-    control->enrol.control = control;
-    control->replica_dirs.control = control;
 }
 
 void control_stop(struct control *control)
 {
-    life_stop(&control->life);
-    witnesses_stop(&control->witnesses);
-    active_stop(&control->active);
-    uplink_stop(&control->uplink);
+    cluster_member_stop(&control->member);
 }
 
 bool control_is_stopped(const struct control *control)
 {
-    return active_is_idle(&control->active) && uplink_is_stopped(&control->uplink) &&
-           replica_dirs_is_idle(&control->replica_dirs) && forwardable_is_idle(&control->forwardable) &&
-           neighbours_is_idle(&control->witnesses.others);
+    return cluster_member_is_stopped(&control->member) && forwardable_is_idle(&control->forwardable);
 }
 
 void control_fini(struct control *control)
 {
-    if (control->uplink.control != NULL) {
-        uplink_fini(&control->uplink);
-        neighbours_fini(&control->txn_asks.away);
-        neighbours_fini(&control->witnesses.others);
+    if (control->member.node.io != NULL) {
+        cluster_member_fini(&control->member);
+        broker_sender_fini(&control->txn_asks.away);
     }
-    active_fini(&control->active);
     conn_gate_fini(&control->gate);
     mem_free(io_mem(control->shard->io), control->publications,
              (size_t)control->shard->broker->data_shards * sizeof *control->publications);

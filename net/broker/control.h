@@ -10,14 +10,9 @@
 #define RINGMAIN_NET_BROKER_CONTROL_H
 
 #include "io/reactor/scatter.h"
-#include "net/broker/active.h"
-#include "net/broker/enrol.h"
-#include "net/broker/life.h"
-#include "net/broker/replica_dirs.h"
+#include "net/broker/member.h"
 #include "net/broker/shard.h"
 #include "net/broker/txn_ask.h"
-#include "net/broker/uplink.h"
-#include "net/broker/witnesses.h"
 #include "replication/quorum/metadata.h"
 
 struct groups;
@@ -34,20 +29,14 @@ struct control {
     struct io_scatter publishes;      /* to every shard, which keeps its call when it stops meanwhile */
     struct publication *publications; /* one per data shard */
     struct conn_gate gate;
-    struct uplink uplink;
+    struct cluster_member member;
     struct forwardable forwardable;
-    struct active active;
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
-    struct life life;
-    struct witnesses witnesses;
-    struct enrol enrol;
-    struct replica_dirs replica_dirs;
-    char client_name[12]; /* as other nodes know this one: Kafka's brokers say their id */
 };
 
 enum err control_init(struct control *control, struct shard *shard) MUST_CHECK;
 /* Its metadata is open. */
-void control_begin(struct control *control);
+void control_begin(struct control *control, struct shard_data *const *shards);
 enum err control_open_gate(struct control *control, const struct broker_config *config) MUST_CHECK;
 void control_stop(struct control *control); /* asks nobody any more, and decides nothing by itself */
 bool control_is_stopped(const struct control *control);
@@ -56,7 +45,7 @@ void control_fini(struct control *control);
 /* Another node decides about the cluster, or none does now. */
 static inline bool control_is_elsewhere(const struct control *control)
 {
-    return !metadata_is_active(control->metadata) && !quorum_failed(metadata_quorum(control->metadata));
+    return cluster_controller_is_remote(&control->member.node);
 }
 
 #endif

@@ -1,38 +1,37 @@
 #include "net/broker/enrol.h"
 
 #include "io/reactor/diag.h"
-#include "net/broker/control.h"
 
-enum { ENROL_ARENA_BYTES = 1 << 20, ENROL_SINCE = 15 /* metadata.version: 3.7-IV0 */ };
+enum { REGISTRATION_ARENA_BYTES = 1 << 20, REGISTRATION_SINCE = 15 /* metadata.version: 3.7-IV0 */ };
 
-/* What it changes comes with the next image, where enrol_look finds it; an error is tried again then. */
-static void enrol_answered(struct uplink_call *call)
+/* The result shows in the next image. After an error the request is sent again with that image. */
+static void controller_registrar_responded(struct channel_call *call)
 {
-    struct enrol *enrol = CONTAINER_OF(call, struct enrol, _call);
+    struct controller_registrar *registrar = CONTAINER_OF(call, struct controller_registrar, _call);
     struct controller_registration_response response = {0};
     if (call->err == ERR_OK)
-        uplink_decode(call, &response);
+        channel_call_decode(call, &response);
     if (response.error_code != KAFKA_ERROR_NONE)
-        DIAG(enrol->control->shard->io, DIAG_WARN, "the active controller does not register this one", "error=%s",
-             kafka_error_name(response.error_code));
-    arena_fini(&enrol->_arena);
-    enrol->_is_asking = false;
+        DIAG(registrar->channel->node->io, DIAG_WARN, "the active controller rejected the controller registration",
+             "error=%s", kafka_error_name(response.error_code));
+    arena_fini(&registrar->_arena);
+    registrar->_is_in_flight = false;
 }
 
-void enrol_look(struct enrol *enrol, const struct image *image)
+void controller_registrar_apply(struct controller_registrar *registrar, const struct image *image)
 {
     const struct image_feature *level = image_feature_named(image, "metadata.version");
-    if (enrol->request == NULL || enrol->_is_asking || level == NULL || level->level < ENROL_SINCE)
+    if (registrar->request == NULL || registrar->_is_in_flight || level == NULL || level->level < REGISTRATION_SINCE)
         return;
     for (int32_t i = 0; i < image->controller_count; i++)
-        if (image->controllers[i].id == enrol->request->controller_id &&
-            uuid_equal(image->controllers[i].incarnation, enrol->request->incarnation_id))
+        if (image->controllers[i].id == registrar->request->controller_id &&
+            uuid_equal(image->controllers[i].incarnation, registrar->request->incarnation_id))
             return;
-    enrol->_is_asking = true;
-    arena_init(&enrol->_arena, io_mem(enrol->control->shard->io), ENROL_ARENA_BYTES);
-    enrol->_call = (struct uplink_call){.done = enrol_answered,
-                                        .api_key = API_CONTROLLER_REGISTRATION,
-                                        .request = enrol->request,
-                                        .arena = &enrol->_arena};
-    uplink_ask(&enrol->control->uplink, &enrol->_call);
+    registrar->_is_in_flight = true;
+    arena_init(&registrar->_arena, io_mem(registrar->channel->node->io), REGISTRATION_ARENA_BYTES);
+    registrar->_call = (struct channel_call){.done = controller_registrar_responded,
+                                             .api_key = API_CONTROLLER_REGISTRATION,
+                                             .request = registrar->request,
+                                             .arena = &registrar->_arena};
+    controller_channel_send(registrar->channel, &registrar->_call);
 }

@@ -1,7 +1,7 @@
-/* net/broker/enrol.h -- this controller tells the active one where it is reached and which features it can do
- * (ControllerRegistration, KIP-919), until the metadata says so.
+/* replication/cluster/controller_registration.h -- registers this controller's endpoints and supported features with
+ * the active controller (KIP-919), and repeats that until the metadata contains the registration.
  *
- * Core: control shard. Memory: a few KiB while it asks. Rules: Kafka's ControllerRegistrationManager.
+ * Core: control shard. Memory: a few KiB while a request is in flight. Rules: Kafka's ControllerRegistrationManager.
  */
 #ifndef RINGMAIN_NET_BROKER_ENROL_H
 #define RINGMAIN_NET_BROKER_ENROL_H
@@ -9,15 +9,15 @@
 #include "core/wire/messages.h"
 #include "net/broker/uplink.h"
 
-struct enrol {
-    struct control *control;
-    const struct controller_registration_request *request; /* NULL: this node is no controller with others */
-    struct uplink_call _call;
+struct controller_registrar {
+    struct controller_channel *channel;
+    const struct controller_registration_request *request; /* NULL: this node has no controller listener */
+    struct channel_call _call;
     struct arena _arena;
-    bool _is_asking;
+    bool _is_in_flight;
 };
 
-/* The metadata is another one, or the request has come. */
-void enrol_look(struct enrol *enrol, const struct image *image);
+/* There is a new image, or `request` was set. */
+void controller_registrar_apply(struct controller_registrar *registrar, const struct image *image);
 
 #endif

@@ -5,7 +5,7 @@
 
 enum { FORWARD_TIMEOUT_MS = 60000, HEADER_BYTES = 4 };
 
-static void forward_done(struct uplink_call *call);
+static void forward_done(struct channel_call *call);
 
 /* The request as it came, header included. */
 static struct slice forward_bytes(const struct request *request, struct arena *arena)
@@ -48,12 +48,12 @@ void forward_request(struct forward *forward, struct request *request,
         request_close(request);
         return;
     }
-    forward->call = (struct uplink_call){.done = forward_done,
-                                         .api_key = API_ENVELOPE,
-                                         .timeout_ms = FORWARD_TIMEOUT_MS,
-                                         .request = &forward->envelope,
-                                         .arena = arena};
-    uplink_ask(&request->shard->control->uplink, &forward->call);
+    forward->call = (struct channel_call){.done = forward_done,
+                                          .api_key = API_ENVELOPE,
+                                          .timeout_ms = FORWARD_TIMEOUT_MS,
+                                          .request = &forward->envelope,
+                                          .arena = arena};
+    controller_channel_send(&request->shard->control->member.channel, &forward->call);
 }
 
 /* The answer's body; null: it cannot be read. */
@@ -66,7 +66,7 @@ static struct slice forward_body(const struct request *request, struct slice ans
     return slice_of(answer.data + header, answer.length - header);
 }
 
-static void forward_done(struct uplink_call *call)
+static void forward_done(struct channel_call *call)
 {
     struct forward *forward = CONTAINER_OF(call, struct forward, call);
     struct request *request = forward->request;
@@ -83,7 +83,7 @@ static void forward_done(struct uplink_call *call)
         forward->failed(forward, KAFKA_ERROR_UNKNOWN_SERVER_ERROR);
         return;
     }
-    uplink_decode(call, &response);
+    channel_call_decode(call, &response);
     struct slice body = forward_body(request, response.response_data);
     if (response.error_code == KAFKA_ERROR_UNSUPPORTED_VERSION) {
         request_close(request);

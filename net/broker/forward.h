@@ -17,7 +17,7 @@ struct forward {
      * request is to be carried out here. Never inside forward_request. */
     void (*failed)(struct forward *forward, int16_t code);
     struct envelope_request envelope;
-    struct uplink_call call;
+    struct channel_call call;
 };
 
 /* The request is finished, or failed() comes. */

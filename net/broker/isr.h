@@ -1,12 +1,13 @@
-/* net/broker/isr.h -- asks the controller for the in-sync replicas of the partitions that a shard leads.
+/* replication/cluster/alter_partition.h -- sends the ISR changes of one data shard's leaders to the controller.
  *
- *   a follower has caught up, or one has lagged for replica.lag.time.max.ms -> partition_isr_open
- *      -> one AlterPartition for all of them, over the control shard -> partition_isr_taken, partition_isr_drop
+ *   a follower has caught up, or has fallen behind -> partition_isr_open
+ *      -> one AlterPartition request for all partitions, through the control shard
+ *      -> partition_isr_taken, or partition_isr_drop
  *
- * What else is answered leaves the change open: the next image decides, or it is asked again.
+ * Any other response leaves the change pending: the next image settles it, or the request is retried.
  *
- * Core: the data shard; the request is read by the control shard while it is there. Memory: the shard's. Rules: Kafka's
- * AlterPartitionManager.
+ * Core: the data shard; the control shard reads the request while it is in flight. Memory: the data shard's.
+ * Rules: Kafka's AlterPartitionManager.
  */
 #ifndef RINGMAIN_NET_BROKER_ISR_H
 #define RINGMAIN_NET_BROKER_ISR_H
@@ -14,31 +15,38 @@
 #include "io/reactor/scatter.h"
 #include "net/broker/uplink.h"
 
-struct shard;
 struct partition;
 
-struct isr {
-    struct shard *shard;
+struct alter_partition_options {
+    struct io *io; /* of the data shard */
+    struct shard_data *data;
+    struct metrics *metrics;
+    struct controller_channel *channel; /* used on the control shard only */
+    int32_t node_id;
+    const int64_t *broker_epoch;
+};
+
+struct alter_partition_manager {
+    struct alter_partition_options options;
     struct list wanted; /* struct isr_change */
     struct io_timer timer;
     struct io_hook hook;
     struct io_call call;
-    struct arena arena; /* of the request that is open */
+    struct arena arena; /* of the request in flight */
     struct alter_partition_request request;
-    struct isr_answer *answers;
-    int answer_count;
+    struct isr_result *results;
+    int result_count;
     enum err err;
-    int16_t error; /* of the whole answer */
-    bool is_asking, is_stopping;
+    int16_t error; /* of the whole response */
+    bool is_in_flight, is_stopping;
 };
 
-void isr_init(struct isr *isr, struct shard *shard);
-/* A follower's fetch has come so far that it may join. */
-void isr_look(struct isr *isr, struct partition *partition);
-/* There are partitions with followers: lagging ones are looked for from now on. */
-void isr_watch(struct isr *isr);
-bool isr_is_idle(const struct isr *isr);
-void isr_stop(struct isr *isr);
-void isr_fini(struct isr *isr);
+void alter_partition_init(struct alter_partition_manager *manager, const struct alter_partition_options *options);
+/* A follower has caught up and may join the ISR. */
+void alter_partition_expand(struct alter_partition_manager *manager, struct partition *partition);
+/* The shard leads a partition with followers: starts the periodic check for lagging ones. */
+void alter_partition_watch(struct alter_partition_manager *manager);
+void alter_partition_stop(struct alter_partition_manager *manager);
+void alter_partition_fini(struct alter_partition_manager *manager);
 
 #endif

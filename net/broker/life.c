@@ -2,104 +2,112 @@
 
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
-#include "net/broker/control.h"
+#include "net/broker/replica_dirs.h"
+#include "net/broker/witnesses.h"
 
 #include <stdio.h>
 
 enum {
-    LIFE_ARENA_BYTES = 1 << 20,
-    LIFE_REGISTER_AGAIN_MS = 250,
-    LIFE_CATCH_UP_MS = 10,
-    LIFE_UNFENCE_MS = 50, /* while clients or a stop wait for the controller */
-    LIFE_LEAVE_MS = 300000,
-    LIFE_SILENCE_MS = 5000, /* without a controller a leaving broker waits no longer */
-    LIFE_LEAVE_ASK_MS = 1000,
+    LIFECYCLE_ARENA_BYTES = 1 << 20,
+    LIFECYCLE_REGISTER_AGAIN_MS = 250,
+    LIFECYCLE_CATCH_UP_MS = 10,
+    LIFECYCLE_UNFENCE_MS = 50, /* while clients or a stop wait for the controller */
+    LIFECYCLE_LEAVE_MS = 300000,
+    LIFECYCLE_SILENCE_MS = 5000, /* without a controller a leaving broker waits no longer */
+    LIFECYCLE_LEAVE_REQUEST_MS = 1000,
 };
 
-static void life_ask(struct life *life);
+static void lifecycle_send(struct lifecycle *lifecycle);
 
-static struct io *life_io(const struct life *life)
+static struct io *lifecycle_io(const struct lifecycle *lifecycle)
 {
-    return life->control->shard->io;
+    return lifecycle->channel->node->io;
 }
 
-static int64_t life_now_ms(const struct life *life)
+static int64_t lifecycle_now_ms(const struct lifecycle *lifecycle)
 {
-    return io_now_ns(life_io(life)) / 1000000;
+    return io_now_ns(lifecycle_io(lifecycle)) / 1000000;
 }
 
-static const struct broker_config *life_config(const struct life *life)
+static const struct broker_config *lifecycle_config(const struct lifecycle *lifecycle)
 {
-    return metadata_latest(life->control->metadata)->config;
+    return metadata_latest(lifecycle->channel->node->metadata)->config;
 }
 
-/* Often enough to be missed early. */
-static int64_t life_interval_ms(const struct life *life)
+/* Often enough for the controller to notice a failure early. */
+static int64_t lifecycle_interval_ms(const struct lifecycle *lifecycle)
 {
     enum { BEATS = 10 };
-    const struct broker_config *config = life_config(life);
+    const struct broker_config *config = lifecycle_config(lifecycle);
     int64_t quick_ms = config->ringmain_session_timeout_ms / BEATS;
     return quick_ms < config->broker_heartbeat_interval_ms ? quick_ms : config->broker_heartbeat_interval_ms;
 }
 
-static void life_timer(struct io_timer *timer)
+static void lifecycle_timer(struct io_timer *timer)
 {
-    life_ask(CONTAINER_OF(timer, struct life, _timer));
+    lifecycle_send(CONTAINER_OF(timer, struct lifecycle, _timer));
 }
 
-static void life_ask_in(struct life *life, int64_t ms)
+static void lifecycle_send_in(struct lifecycle *lifecycle, int64_t ms)
 {
-    if (life->_is_asking) {
-        life->_is_urgent = true;
+    if (lifecycle->_is_in_flight) {
+        lifecycle->_is_urgent = true;
         return;
     }
-    if (!life->_is_stopped &&
-        io_timer_start(life_io(life), &life->_timer, io_now_ns(life_io(life)) + ms * 1000000) != ERR_OK)
-        DIAG_EVENT(life_io(life), DIAG_ERROR, "no memory for the timer of heartbeats: the cluster will miss this node");
+    if (!lifecycle->_is_stopped && io_timer_start(lifecycle_io(lifecycle), &lifecycle->_timer,
+                                                  io_now_ns(lifecycle_io(lifecycle)) + ms * 1000000) != ERR_OK)
+        DIAG_EVENT(lifecycle_io(lifecycle), DIAG_ERROR,
+                   "no memory for the heartbeat timer; this broker will be fenced");
 }
 
-static void life_move(struct life *life, enum life_state state)
+static void lifecycle_enter_state(struct lifecycle *lifecycle, enum lifecycle_state state)
 {
-    life->state = state;
-    life->_begun_ms = life_now_ms(life);
-    if (state == LIFE_SERVING) /* the image that lifts the fence may have come first, and no other may follow */
-        replica_dirs_look(&life->control->replica_dirs);
-    if (life->moved != NULL)
-        life->moved(life);
+    lifecycle->state = state;
+    lifecycle->_begun_ms = lifecycle_now_ms(lifecycle);
+    if (state == LIFECYCLE_SERVING) /* the image that unfences this broker may have come first, and may be the last */
+        replica_dirs_check(lifecycle->replica_dirs);
+    if (lifecycle->moved != NULL)
+        lifecycle->moved(lifecycle);
 }
 
-void life_init(struct life *life, struct control *control)
+void lifecycle_init(struct lifecycle *lifecycle, struct controller_channel *channel, struct liveness *liveness,
+                    struct replica_dirs *replica_dirs)
 {
-    *life = (struct life){.control = control, .epoch = -1, ._timer.fire = life_timer};
+    *lifecycle = (struct lifecycle){.channel = channel,
+                                    .liveness = liveness,
+                                    .replica_dirs = replica_dirs,
+                                    .epoch = -1,
+                                    ._timer.fire = lifecycle_timer};
 }
 
-void life_enter(struct life *life, const struct broker_registration_request *request, void (*moved)(struct life *life))
+void lifecycle_register(struct lifecycle *lifecycle, const struct broker_registration_request *request,
+                        void (*moved)(struct lifecycle *lifecycle))
 {
-    life->_registration = request;
-    life->moved = moved;
-    life->state = LIFE_REGISTERING;
-    life->_begun_ms = life_now_ms(life);
-    life->_has_others = true;
-    life_ask(life);
+    lifecycle->_registration = request;
+    lifecycle->moved = moved;
+    lifecycle->state = LIFECYCLE_REGISTERING;
+    lifecycle->_begun_ms = lifecycle_now_ms(lifecycle);
+    lifecycle->_has_others = true;
+    lifecycle_send(lifecycle);
 }
 
-void life_begin(struct life *life, int64_t epoch)
+void lifecycle_begin(struct lifecycle *lifecycle, int64_t epoch)
 {
-    life->state = LIFE_SERVING;
-    life->epoch = epoch;
-    life->_wants_to_serve = true;
-    life->_begun_ms = life->_heard_ms = life_now_ms(life);
+    lifecycle->state = LIFECYCLE_SERVING;
+    lifecycle->epoch = epoch;
+    lifecycle->_wants_to_serve = true;
+    lifecycle->_begun_ms = lifecycle->_heard_ms = lifecycle_now_ms(lifecycle);
 }
 
-void life_serve(struct life *life)
+void lifecycle_serve(struct lifecycle *lifecycle)
 {
-    life->_wants_to_serve = true;
-    life_ask_in(life, 0);
+    lifecycle->_wants_to_serve = true;
+    lifecycle_send_in(lifecycle, 0);
 }
 
-/* Its quorum has gone with the other nodes, as a rule. A broker alone tells its controllers, or it would go on leading.
- */
-static bool is_last_controller(const struct image *image)
+/* The quorum has usually stopped with the other nodes. A last broker that is no controller does send its shutdown
+ * request, or it would remain the leader of its partitions. */
+static bool lifecycle_is_last_controller(const struct image *image)
 {
     for (int32_t i = 0; i < image->broker_count; i++)
         if (image->brokers[i].id != image->node_id && !image->brokers[i].fenced)
@@ -107,223 +115,226 @@ static bool is_last_controller(const struct image *image)
     return image->config->is_controller;
 }
 
-bool life_leave(struct life *life, void (*moved)(struct life *life))
+bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle *lifecycle))
 {
-    if (life->state != LIFE_SERVING || !life_config(life)->controlled_shutdown_enable ||
-        is_last_controller(metadata_latest(life->control->metadata)))
+    if (lifecycle->state != LIFECYCLE_SERVING || !lifecycle_config(lifecycle)->controlled_shutdown_enable ||
+        lifecycle_is_last_controller(metadata_latest(lifecycle->channel->node->metadata)))
         return false;
-    life->moved = moved;
-    life->state = LIFE_LEAVING;
-    life->_begun_ms = life->_heard_ms = life_now_ms(life);
-    life_ask_in(life, 0);
+    lifecycle->moved = moved;
+    lifecycle->state = LIFECYCLE_LEAVING;
+    lifecycle->_begun_ms = lifecycle->_heard_ms = lifecycle_now_ms(lifecycle);
+    lifecycle_send_in(lifecycle, 0);
     return true;
 }
 
 /* A cluster of one becomes one of several when another broker registers. */
-void life_look(struct life *life, const struct image *image)
+void lifecycle_apply(struct lifecycle *lifecycle, const struct image *image)
 {
     int32_t leaving_count = 0;
     for (int32_t i = 0; i < image->broker_count; i++)
         leaving_count += image->brokers[i].in_controlled_shutdown && !image->brokers[i].fenced;
-    /* Who leaves waits until all know that others lead. */
-    bool is_awaited = leaving_count > life->_leaving_count;
-    life->_leaving_count = leaving_count;
-    if (life->state != LIFE_SERVING || image->broker_count < 2 || (life->_has_others && !is_awaited))
+    /* A broker in controlled shutdown waits until all brokers have reported that they know the new leaders. */
+    bool is_awaited = leaving_count > lifecycle->_leaving_count;
+    lifecycle->_leaving_count = leaving_count;
+    if (lifecycle->state != LIFECYCLE_SERVING || image->broker_count < 2 || (lifecycle->_has_others && !is_awaited))
         return;
-    life->_has_others = true;
-    life_ask_in(life, 0);
+    lifecycle->_has_others = true;
+    lifecycle_send_in(lifecycle, 0);
 }
 
-void life_stop(struct life *life)
+void lifecycle_stop(struct lifecycle *lifecycle)
 {
-    life->_is_stopped = true;
-    io_timer_stop(life_io(life), &life->_timer);
+    lifecycle->_is_stopped = true;
+    io_timer_stop(lifecycle_io(lifecycle), &lifecycle->_timer);
 }
 
 /* ---- registration ------------------------------------------------------------------------------------------------ */
 
-static void life_say(struct life *life, int16_t error)
+static void lifecycle_log_rejection(struct lifecycle *lifecycle, int16_t error)
 {
-    if (error == life->_last_error)
+    if (error == lifecycle->_last_error)
         return;
-    life->_last_error = error;
-    DIAG(life_io(life), DIAG_WARN, "the controller does not take this broker yet; it is asked again", "error=%s%s",
+    lifecycle->_last_error = error;
+    DIAG(lifecycle_io(lifecycle), DIAG_WARN, "the controller rejected the broker registration; retrying", "error=%s%s",
          kafka_error_name(error),
          error == KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION
-             ? " reason=\"a broker with this node.id was heard of a moment ago: it still runs, or its session has to "
-               "end\""
+             ? " reason=\"another broker with this node.id is running, or its session has not expired yet\""
              : "");
 }
 
-static void life_registered(struct life *life, const struct broker_registration_response *response)
+static void lifecycle_registered(struct lifecycle *lifecycle, const struct broker_registration_response *response)
 {
-    int64_t limit_ms = life_config(life)->initial_broker_registration_timeout_ms;
+    int64_t limit_ms = lifecycle_config(lifecycle)->initial_broker_registration_timeout_ms;
     int16_t error = response == NULL ? KAFKA_ERROR_NOT_CONTROLLER : response->error_code;
     if (error == KAFKA_ERROR_NONE) {
-        life->epoch = response->broker_epoch;
-        life->_last_error = KAFKA_ERROR_NONE;
-        life_move(life, LIFE_CATCHING_UP);
-        life_ask_in(life, 0);
+        lifecycle->epoch = response->broker_epoch;
+        lifecycle->_last_error = KAFKA_ERROR_NONE;
+        lifecycle_enter_state(lifecycle, LIFECYCLE_CATCHING_UP);
+        lifecycle_send_in(lifecycle, 0);
         return;
     }
-    bool is_over = life_now_ms(life) - life->_begun_ms >= limit_ms;
+    bool is_over = lifecycle_now_ms(lifecycle) - lifecycle->_begun_ms >= limit_ms;
     if (is_over || error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
-        snprintf(life->why, sizeof life->why, "%s",
+        snprintf(lifecycle->why, sizeof lifecycle->why, "%s",
                  error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID
-                     ? "the data directories belong to another cluster than the controllers"
-                 : response == NULL ? "no controller has answered: see controller.quorum.bootstrap.servers and "
+                     ? "the cluster id of the log directories differs from that of the controllers"
+                 : response == NULL ? "no controller has responded: check controller.quorum.bootstrap.servers and "
                                       "controller.quorum.voters"
                                     : kafka_error_text(error));
-        life_move(life, LIFE_REFUSED);
+        lifecycle_enter_state(lifecycle, LIFECYCLE_REFUSED);
         return;
     }
     if (response != NULL)
-        life_say(life, error);
-    else if (life->_last_error != error)
-        DIAG(life_io(life), DIAG_WARN, "no controller answers yet; this node waits for one", "limit_ms=%lld",
-             (long long)limit_ms);
-    life->_last_error = error;
-    life_ask_in(life, response == NULL ? 0 : LIFE_REGISTER_AGAIN_MS);
+        lifecycle_log_rejection(lifecycle, error);
+    else if (lifecycle->_last_error != error)
+        DIAG(lifecycle_io(lifecycle), DIAG_WARN, "no controller has responded yet; waiting for the quorum",
+             "limit_ms=%lld", (long long)limit_ms);
+    lifecycle->_last_error = error;
+    lifecycle_send_in(lifecycle, response == NULL ? 0 : LIFECYCLE_REGISTER_AGAIN_MS);
 }
 
 /* ---- heartbeats -------------------------------------------------------------------------------------------------- */
 
-static void life_make_beat(struct life *life)
+static void lifecycle_build_heartbeat(struct lifecycle *lifecycle)
 {
-    const struct metadata *metadata = life->control->metadata;
-    const struct log_dirs *dirs = life->control->shard->broker->dirs;
-    struct broker_heartbeat_request *beat = &life->_beat;
+    const struct metadata *metadata = lifecycle->channel->node->metadata;
+    const struct log_dirs *dirs = lifecycle->channel->node->dirs;
+    struct broker_heartbeat_request *beat = &lifecycle->_beat;
     int64_t applied = metadata_applied_offset(metadata);
     WIRE_DEFAULTS(broker_heartbeat_request_schema, beat);
-    beat->broker_id = life->control->shard->broker->node_id;
-    beat->broker_epoch = life->epoch;
+    beat->broker_id = lifecycle->channel->node->id;
+    beat->broker_epoch = lifecycle->epoch;
     beat->current_metadata_offset = applied >= 0 ? applied : quorum_committed_offset(metadata_quorum(metadata));
-    beat->want_fence = !life->_wants_to_serve;
-    beat->want_shut_down = life->state == LIFE_LEAVING;
-    beat->offline_log_dirs.items = life->_offline;
+    beat->want_fence = !lifecycle->_wants_to_serve;
+    beat->want_shut_down = lifecycle->state == LIFECYCLE_LEAVING;
+    beat->offline_log_dirs.items = lifecycle->_offline;
     int offline_count = 0;
     for (int i = 0; i < log_dirs_count(dirs); i++) {
         offline_count += log_dirs_is_offline(dirs, i);
         if (log_dirs_is_offline(dirs, i) && !uuid_is_zero(log_dirs_id(dirs, i)))
-            life->_offline[beat->offline_log_dirs.count++] = log_dirs_id(dirs, i);
+            lifecycle->_offline[beat->offline_log_dirs.count++] = log_dirs_id(dirs, i);
     }
-    /* The loss of the last one cannot be recorded (no directories mean that they are as before): others lead instead,
-     * until this broker is started again. Kafka's ends itself. */
+    /* The metadata cannot record the loss of the last directory, because an empty list means no change. So this broker
+     * stays fenced until it is restarted. Kafka's broker exits instead. */
     beat->want_fence |= offline_count == log_dirs_count(dirs);
 }
 
-static void life_note_fence(struct life *life, bool is_fenced)
+static void lifecycle_note_fence(struct lifecycle *lifecycle, bool is_fenced)
 {
-    if (life->state == LIFE_SERVING && is_fenced && !life->_is_fenced)
-        DIAG_EVENT(life_io(life), DIAG_WARN, "the controller counts this broker out: its partitions are led elsewhere");
-    else if (life->state == LIFE_SERVING && !is_fenced && life->_is_fenced)
-        DIAG_EVENT(life_io(life), DIAG_INFO, "the controller counts this broker in again");
-    life->_is_fenced = is_fenced;
+    if (lifecycle->state == LIFECYCLE_SERVING && is_fenced && !lifecycle->_is_fenced)
+        DIAG_EVENT(lifecycle_io(lifecycle), DIAG_WARN, "this broker was fenced; other brokers lead its partitions");
+    else if (lifecycle->state == LIFECYCLE_SERVING && !is_fenced && lifecycle->_is_fenced)
+        DIAG_EVENT(lifecycle_io(lifecycle), DIAG_INFO, "this broker was unfenced");
+    lifecycle->_is_fenced = is_fenced;
 }
 
-static void life_note_stale(struct life *life)
+static void lifecycle_note_stale(struct lifecycle *lifecycle)
 {
-    if (!life->_was_told_stale)
-        DIAG(life_io(life), DIAG_ERROR,
-             "the cluster does not know this broker any more: it was unregistered, or another process has taken its "
-             "place; restart it to join again",
-             "epoch=%lld", (long long)life->epoch);
-    life->_was_told_stale = true;
+    if (!lifecycle->_was_told_stale)
+        DIAG(lifecycle_io(lifecycle), DIAG_ERROR,
+             "the broker epoch is stale: this broker was unregistered, or another process registered with its "
+             "node.id; restart it to register again",
+             "epoch=%lld", (long long)lifecycle->epoch);
+    lifecycle->_was_told_stale = true;
 }
 
-/* What the answer means for the state, and when the next heartbeat is due. */
-static int64_t life_take_answer(struct life *life, const struct broker_heartbeat_response *response)
+/* Updates the state, and returns the time until the next heartbeat. */
+static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct broker_heartbeat_response *response)
 {
-    int64_t usual_ms = life_interval_ms(life);
-    life->_heard_ms = life_now_ms(life);
-    witnesses_hear(&life->control->witnesses);
-    /* The last registration of the process before this one may have arrived behind ours. */
-    if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH && life->state == LIFE_CATCHING_UP)
-        life_move(life, LIFE_REGISTERING);
+    int64_t usual_ms = lifecycle_interval_ms(lifecycle);
+    lifecycle->_heard_ms = lifecycle_now_ms(lifecycle);
+    liveness_note_heartbeat(lifecycle->liveness);
+    /* A registration of the previous process may have arrived after ours. */
+    if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH && lifecycle->state == LIFECYCLE_CATCHING_UP)
+        lifecycle_enter_state(lifecycle, LIFECYCLE_REGISTERING);
     else if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH)
-        life_note_stale(life);
+        lifecycle_note_stale(lifecycle);
     if (response->error_code != KAFKA_ERROR_NONE)
         return usual_ms;
-    life_note_fence(life, response->is_fenced);
-    switch (life->state) {
-    case LIFE_CATCHING_UP:
+    lifecycle_note_fence(lifecycle, response->is_fenced);
+    switch (lifecycle->state) {
+    case LIFECYCLE_CATCHING_UP:
         if (!response->is_caught_up)
-            return LIFE_CATCH_UP_MS;
-        life_move(life, LIFE_LOADING);
+            return LIFECYCLE_CATCH_UP_MS;
+        lifecycle_enter_state(lifecycle, LIFECYCLE_LOADING);
         return usual_ms;
-    case LIFE_LOADING:
-        if (!life->_beat.want_fence && !response->is_fenced)
-            life_move(life, LIFE_SERVING);
-        return life->state == LIFE_LOADING && life->_wants_to_serve ? LIFE_UNFENCE_MS : usual_ms;
-    case LIFE_LEAVING:
+    case LIFECYCLE_LOADING:
+        if (!lifecycle->_beat.want_fence && !response->is_fenced)
+            lifecycle_enter_state(lifecycle, LIFECYCLE_SERVING);
+        return lifecycle->state == LIFECYCLE_LOADING && lifecycle->_wants_to_serve ? LIFECYCLE_UNFENCE_MS : usual_ms;
+    case LIFECYCLE_LEAVING:
         if (response->should_shut_down)
-            life_move(life, LIFE_LEFT);
-        return LIFE_UNFENCE_MS;
+            lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
+        return LIFECYCLE_UNFENCE_MS;
     default:
         return usual_ms;
     }
 }
 
-/* Whoever leaves does not wait for ever, and not for controllers that were stopped before it. */
-static bool life_is_over(struct life *life)
+/* Controlled shutdown has a time limit, and does not wait for controllers that have stopped. */
+static bool lifecycle_is_over(struct lifecycle *lifecycle)
 {
-    int64_t now_ms = life_now_ms(life);
-    if (life->state == LIFE_LEAVING && quorum_is_deserted(metadata_quorum(life->control->metadata))) {
-        DIAG_EVENT(life_io(life), DIAG_INFO, "no controller runs any more: nobody can take over from this broker");
-        life_move(life, LIFE_LEFT);
+    int64_t now_ms = lifecycle_now_ms(lifecycle);
+    if (lifecycle->state == LIFECYCLE_LEAVING &&
+        quorum_is_deserted(metadata_quorum(lifecycle->channel->node->metadata))) {
+        DIAG_EVENT(lifecycle_io(lifecycle), DIAG_INFO,
+                   "skipping controlled shutdown because all controllers have stopped");
+        lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
         return true;
     }
-    if (life->state != LIFE_LEAVING ||
-        (now_ms - life->_heard_ms < LIFE_SILENCE_MS && now_ms - life->_begun_ms < LIFE_LEAVE_MS))
+    if (lifecycle->state != LIFECYCLE_LEAVING ||
+        (now_ms - lifecycle->_heard_ms < LIFECYCLE_SILENCE_MS && now_ms - lifecycle->_begun_ms < LIFECYCLE_LEAVE_MS))
         return false;
-    DIAG(life_io(life), DIAG_WARN, "the controller does not let this broker go: it stops all the same",
-         "waited_ms=%lld", (long long)(now_ms - life->_begun_ms));
-    life_move(life, LIFE_LEFT);
+    DIAG(lifecycle_io(lifecycle), DIAG_WARN, "controlled shutdown timed out; stopping anyway", "waited_ms=%lld",
+         (long long)(now_ms - lifecycle->_begun_ms));
+    lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
     return true;
 }
 
-/* ---- questions --------------------------------------------------------------------------------------------------- */
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
 
-static void life_answered(struct uplink_call *call)
+static void lifecycle_responded(struct channel_call *call)
 {
-    struct life *life = CONTAINER_OF(call, struct life, _call);
-    bool is_registration = call->api_key == API_BROKER_REGISTRATION, was_urgent = life->_is_urgent;
+    struct lifecycle *lifecycle = CONTAINER_OF(call, struct lifecycle, _call);
+    bool is_registration = call->api_key == API_BROKER_REGISTRATION, was_urgent = lifecycle->_is_urgent;
     union {
         struct broker_registration_response registration;
         struct broker_heartbeat_response beat;
     } response;
     if (call->err == ERR_OK)
-        uplink_decode(call, &response);
-    arena_fini(&life->_arena);
-    life->_is_asking = life->_is_urgent = false;
-    if (life->_is_stopped)
+        channel_call_decode(call, &response);
+    arena_fini(&lifecycle->_arena);
+    lifecycle->_is_in_flight = lifecycle->_is_urgent = false;
+    if (lifecycle->_is_stopped)
         return;
     if (is_registration) {
-        life_registered(life, call->err == ERR_OK ? &response.registration : NULL);
+        lifecycle_registered(lifecycle, call->err == ERR_OK ? &response.registration : NULL);
         return;
     }
-    int64_t next_ms = call->err == ERR_OK ? life_take_answer(life, &response.beat) : 0;
-    if (life->state == LIFE_LEFT || life_is_over(life) || life->_is_asking || io_timer_running(&life->_timer))
+    int64_t next_ms = call->err == ERR_OK ? lifecycle_take_response(lifecycle, &response.beat) : 0;
+    if (lifecycle->state == LIFECYCLE_LEFT || lifecycle_is_over(lifecycle) || lifecycle->_is_in_flight ||
+        io_timer_running(&lifecycle->_timer))
         return;
-    life_ask_in(life, was_urgent ? 0 : next_ms);
+    lifecycle_send_in(lifecycle, was_urgent ? 0 : next_ms);
 }
 
-static void life_ask(struct life *life)
+static void lifecycle_send(struct lifecycle *lifecycle)
 {
-    bool is_registration = life->state == LIFE_REGISTERING;
-    if (life->_is_asking || life->_is_stopped)
+    bool is_registration = lifecycle->state == LIFECYCLE_REGISTERING;
+    if (lifecycle->_is_in_flight || lifecycle->_is_stopped)
         return;
     if (!is_registration)
-        life_make_beat(life);
-    life->_is_asking = true;
-    int64_t timeout_ms = life_config(life)->broker_heartbeat_interval_ms;
-    if (life->state == LIFE_LEAVING && timeout_ms > LIFE_LEAVE_ASK_MS)
-        timeout_ms = LIFE_LEAVE_ASK_MS;
-    arena_init(&life->_arena, io_mem(life_io(life)), LIFE_ARENA_BYTES);
-    life->_call = (struct uplink_call){.done = life_answered,
-                                       .api_key = is_registration ? API_BROKER_REGISTRATION : API_BROKER_HEARTBEAT,
-                                       .timeout_ms = (int32_t)timeout_ms,
-                                       .request = is_registration ? (const void *)life->_registration : &life->_beat,
-                                       .arena = &life->_arena};
-    uplink_ask(&life->control->uplink, &life->_call);
+        lifecycle_build_heartbeat(lifecycle);
+    lifecycle->_is_in_flight = true;
+    int64_t timeout_ms = lifecycle_config(lifecycle)->broker_heartbeat_interval_ms;
+    if (lifecycle->state == LIFECYCLE_LEAVING && timeout_ms > LIFECYCLE_LEAVE_REQUEST_MS)
+        timeout_ms = LIFECYCLE_LEAVE_REQUEST_MS;
+    arena_init(&lifecycle->_arena, io_mem(lifecycle_io(lifecycle)), LIFECYCLE_ARENA_BYTES);
+    lifecycle->_call =
+        (struct channel_call){.done = lifecycle_responded,
+                              .api_key = is_registration ? API_BROKER_REGISTRATION : API_BROKER_HEARTBEAT,
+                              .timeout_ms = (int32_t)timeout_ms,
+                              .request = is_registration ? (const void *)lifecycle->_registration : &lifecycle->_beat,
+                              .arena = &lifecycle->_arena};
+    controller_channel_send(lifecycle->channel, &lifecycle->_call);
 }

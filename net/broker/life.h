@@ -1,15 +1,15 @@
-/* net/broker/life.h -- this broker as the cluster knows it: it registers, says that it lives, and takes its leave.
+/* replication/cluster/lifecycle.h -- the broker's registration, heartbeats and controlled shutdown.
  *
- *   life_enter -> REGISTERING -> CATCHING_UP -> LOADING -> SERVING
- *                     |          the metadata   logs are    life_leave -> LEAVING -> LEFT
- *                     v          comes          opened                    its partitions go to others
- *                  REFUSED
+ *   lifecycle_register -> REGISTERING -> CATCHING_UP ---> LOADING ---> SERVING -> LEAVING --------------> LEFT
+ *                             |          fetches the      opens the    unfenced   controlled shutdown: other
+ *                             v          metadata log     logs                    brokers take over its partitions
+ *                          REFUSED
  *
- * A node that is its own only controller registers by itself (net/start/broker.c) and is SERVING from life_begin on; it
- * says nothing while there is no other broker.
+ * A node that is its own only controller registers directly (net/start/broker.c) and is SERVING from lifecycle_begin
+ * on. It sends no heartbeats while there is no other broker.
  *
- * Core: control shard. Memory: a few KiB of that shard while a question is open. Errors: REFUSED, with the reason in
- * `why`. Rules: Kafka's BrokerLifecycleManager.
+ * Core: control shard. Memory: a few KiB while a request is in flight. Errors: REFUSED, with the reason in `why`.
+ * Rules: Kafka's BrokerLifecycleManager.
  */
 #ifndef RINGMAIN_NET_BROKER_LIFE_H
 #define RINGMAIN_NET_BROKER_LIFE_H
@@ -18,44 +18,51 @@
 #include "core/wire/messages.h"
 #include "net/broker/uplink.h"
 
-enum life_state {
-    LIFE_NONE,
-    LIFE_REGISTERING,
-    LIFE_CATCHING_UP,
-    LIFE_LOADING,
-    LIFE_SERVING,
-    LIFE_LEAVING,
-    LIFE_LEFT,
-    LIFE_REFUSED,
+struct replica_dirs;
+struct liveness;
+
+enum lifecycle_state {
+    LIFECYCLE_NONE,
+    LIFECYCLE_REGISTERING,
+    LIFECYCLE_CATCHING_UP,
+    LIFECYCLE_LOADING,
+    LIFECYCLE_SERVING,
+    LIFECYCLE_LEAVING,
+    LIFECYCLE_LEFT,
+    LIFECYCLE_REFUSED,
 };
 
-struct life {
-    struct control *control;
-    void (*moved)(struct life *life); /* into another state; never inside a call of these */
-    enum life_state state;
+struct lifecycle {
+    struct controller_channel *channel;
+    struct liveness *liveness;
+    struct replica_dirs *replica_dirs;
+    void (*moved)(struct lifecycle *lifecycle); /* the state has changed; never inside a call of this module */
+    enum lifecycle_state state;
     int64_t epoch; /* of this broker; -1: not registered yet */
     char why[256];
 
     const struct broker_registration_request *_registration;
     struct broker_heartbeat_request _beat;
     struct uuid _offline[LOG_DIRS_MAX];
-    struct uplink_call _call;
-    struct arena _arena; /* for its answer */
+    struct channel_call _call;
+    struct arena _arena; /* for its response */
     struct io_timer _timer;
-    int64_t _begun_ms, _heard_ms; /* of the state, and of the controller */
+    int64_t _begun_ms, _heard_ms; /* when the state began, and the controller's last response */
     int32_t _leaving_count;       /* other brokers that are about to stop */
-    bool _is_asking, _is_urgent, _wants_to_serve, _has_others, _is_stopped, _was_told_stale, _is_fenced;
+    bool _is_in_flight, _is_urgent, _wants_to_serve, _has_others, _is_stopped, _was_told_stale, _is_fenced;
     int16_t _last_error;
 };
 
-void life_init(struct life *life, struct control *control);
+void lifecycle_init(struct lifecycle *lifecycle, struct controller_channel *channel, struct liveness *liveness,
+                    struct replica_dirs *replica_dirs);
 /* The request stays as it is until LOADING. */
-void life_enter(struct life *life, const struct broker_registration_request *request, void (*moved)(struct life *life));
-void life_begin(struct life *life, int64_t epoch);
-void life_serve(struct life *life); /* the logs are there */
-/* False: there is nobody to tell, or it leads nothing yet. Else LEFT follows. */
-bool life_leave(struct life *life, void (*moved)(struct life *life));
-void life_look(struct life *life, const struct image *image); /* every shard has applied it */
-void life_stop(struct life *life);                            /* says nothing any more */
+void lifecycle_register(struct lifecycle *lifecycle, const struct broker_registration_request *request,
+                        void (*moved)(struct lifecycle *lifecycle));
+void lifecycle_begin(struct lifecycle *lifecycle, int64_t epoch);
+void lifecycle_serve(struct lifecycle *lifecycle); /* the logs are open */
+/* False: no controlled shutdown is needed or possible. Otherwise the state becomes LEFT later. */
+bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle *lifecycle));
+void lifecycle_apply(struct lifecycle *lifecycle, const struct image *image); /* every shard has applied it */
+void lifecycle_stop(struct lifecycle *lifecycle);                             /* sends no further request */
 
 #endif

@@ -3,7 +3,6 @@
 #include "core/peer/peer.h"
 #include "io/reactor/diag.h"
 #include "net/broker/active.h"
-#include "net/broker/control.h"
 
 #include <stdio.h>
 
@@ -11,7 +10,7 @@ enum { PROBE_TRIES = 6, PROBE_PAUSE_MS = 25, PROBE_TIMEOUT_MIN_MS = 100, PROBE_H
 
 struct probe {
     struct list link;
-    struct active *active;
+    struct active_controller *active;
     int32_t broker_id;
     int64_t broker_epoch, begun_ms;
     int tries;
@@ -26,7 +25,7 @@ struct probe {
 
 static struct io *probe_io(const struct probe *probe)
 {
-    return probe->active->control->shard->io;
+    return probe->active->node->io;
 }
 
 static void probe_end(struct probe *probe)
@@ -38,23 +37,22 @@ static void probe_end(struct probe *probe)
     MEM_DELETE(io_mem(io), probe);
 }
 
-/* The broker is still the one that was looked for, and nobody has heard of it since. */
+/* The broker has the same epoch, and has sent no heartbeat since the probe began. */
 static bool probe_is_wanted(const struct probe *probe)
 {
-    const struct active *active = probe->active;
-    const struct image_broker *broker =
-        image_broker_by_id(metadata_latest(active->control->metadata), probe->broker_id);
-    return !probe->is_stopped && metadata_is_active(active->control->metadata) && broker != NULL && !broker->fenced &&
+    const struct active_controller *active = probe->active;
+    const struct image_broker *broker = image_broker_by_id(metadata_latest(active->node->metadata), probe->broker_id);
+    return !probe->is_stopped && metadata_is_active(active->node->metadata) && broker != NULL && !broker->fenced &&
            broker->epoch == probe->broker_epoch &&
            sessions_heard_ms(&active->_sessions, probe->broker_id) <= probe->begun_ms;
 }
 
-/* A fifth of the time in which a broker is missed without being asked. A node whose silence has just cost it the
- * controllers' lead has been asked already. */
-static int32_t probe_timeout_ms(const struct active *active, int32_t broker_id)
+/* A fifth of the short session timeout. A node that has just lost the quorum's leadership because it did not respond
+ * gets the minimum. */
+static int32_t probe_timeout_ms(const struct active_controller *active, int32_t broker_id)
 {
     int32_t ms = (int32_t)(active->_sessions.quick_timeout_ms / 5);
-    bool was_asked = quorum_missed(metadata_quorum(active->control->metadata)) == broker_id;
+    bool was_asked = quorum_missed(metadata_quorum(active->node->metadata)) == broker_id;
     return ms < PROBE_TIMEOUT_MIN_MS || was_asked ? PROBE_TIMEOUT_MIN_MS : ms;
 }
 
@@ -79,10 +77,10 @@ static void probe_closed(struct peer *peer, enum err why)
         return;
     }
     if (why == ERR_REFUSED || why == ERR_TIMEOUT) {
-        DIAG(io, DIAG_WARN, "a broker's process has ended or hangs", "broker=%d at=%s:%u error=\"%s\"",
+        DIAG(io, DIAG_WARN, "a broker does not respond on its listener", "broker=%d at=%s:%u error=\"%s\"",
              (int)probe->broker_id, probe->host, (unsigned)probe->port, err_text(why));
         sessions_miss(&probe->active->_sessions, probe->broker_id);
-        active_look(probe->active);
+        active_controller_check(probe->active);
         probe_end(probe);
         return;
     }
@@ -116,10 +114,10 @@ static void probe_looked_up(struct io_job *job)
         probe_end(probe);
 }
 
-void probe_begin(struct list *probes, struct active *active, int32_t broker_id)
+void probe_begin(struct list *probes, struct active_controller *active, int32_t broker_id)
 {
-    struct io *io = active->control->shard->io;
-    const struct image *image = metadata_latest(active->control->metadata);
+    struct io *io = active->node->io;
+    const struct image *image = metadata_latest(active->node->metadata);
     const struct image_broker *broker = image_broker_by_id(image, broker_id);
     const struct image_endpoint *endpoint = broker == NULL ? NULL : image_broker_endpoint(image, broker);
     if (endpoint == NULL || broker->fenced)
@@ -141,7 +139,7 @@ void probe_begin(struct list *probes, struct active *active, int32_t broker_id)
     peer_init(&probe->peer, io);
     probe->peer.up = probe_answered;
     probe->peer.down = probe_closed;
-    probe->peer.client_id = slice_from_string(active->control->client_name);
+    probe->peer.client_id = slice_from_string(active->node->client_id);
     probe->peer.connect_timeout_ms = probe_timeout_ms(active, broker_id);
     list_push_back(probes, &probe->link);
     if (io_address_parse(probe->host, probe->port, &probe->peer.address)) {

@@ -1,20 +1,20 @@
-/* net/broker/probe.h -- whether a broker's process has ended, or does not get on: its port refuses, or it does not even
- * say which versions it knows.
+/* replication/cluster/broker_probe.h -- the active controller checks whether a broker's process has ended or hangs.
  *
- * One that answers is tried some times more, for about a second: a process that is being killed closes its files one
- * after the other. The first heartbeat ends that.
+ * The probe connects to the broker's inter-broker listener and sends ApiVersions. A refused connection or a timeout
+ * ends the broker's session. A broker that responds is probed again for about a second, because a process that is
+ * being killed closes its sockets one after the other. The broker's next heartbeat ends the probe.
  *
- * Core: control shard. Memory: a probe is its own; without it the broker's session ends by time.
+ * Core: control shard. Memory: one allocation for each probe; without it the session expires by time.
  */
 #ifndef RINGMAIN_NET_BROKER_PROBE_H
 #define RINGMAIN_NET_BROKER_PROBE_H
 
 #include "io/reactor/io.h"
 
-struct active;
+struct active_controller;
 
-/* Of a broker that is not fenced. If nobody is there, its session ends. */
-void probe_begin(struct list *probes, struct active *active, int32_t broker_id);
+/* Does nothing for a broker that is fenced or already being probed. */
+void probe_begin(struct list *probes, struct active_controller *active, int32_t broker_id);
 void probes_stop(struct list *probes); /* they end soon */
 void probes_free(struct list *probes, struct io *io);
 

@@ -6,13 +6,13 @@
 /* Clients ask again by themselves. */
 enum { ARENA_LIMIT = 1 << 20, BLOCK_TIMEOUT_MS = 5000 };
 
-static void block_answered(struct uplink_call *call)
+static void block_answered(struct channel_call *call)
 {
     struct producer_id_block *block = CONTAINER_OF(call, struct producer_id_block, _call);
     struct allocate_producer_ids_response response;
     block->first = -1;
     if (call->err == ERR_OK) {
-        uplink_decode(call, &response);
+        channel_call_decode(call, &response);
         if (response.error_code == KAFKA_ERROR_NONE && response.producer_id_len >= CONTROLLER_PRODUCER_IDS)
             block->first = response.producer_id_start;
     }
@@ -27,10 +27,10 @@ void producer_id_block_take(struct producer_id_block *block, struct control *con
     arena_init(&block->_arena, io_mem(control->shard->io), ARENA_LIMIT);
     block->_request = (struct allocate_producer_ids_request){.broker_id = image->node_id,
                                                              .broker_epoch = self == NULL ? -1 : self->epoch};
-    block->_call = (struct uplink_call){.done = block_answered,
-                                        .api_key = API_ALLOCATE_PRODUCER_IDS,
-                                        .timeout_ms = BLOCK_TIMEOUT_MS,
-                                        .request = &block->_request,
-                                        .arena = &block->_arena};
-    uplink_ask(&control->uplink, &block->_call);
+    block->_call = (struct channel_call){.done = block_answered,
+                                         .api_key = API_ALLOCATE_PRODUCER_IDS,
+                                         .timeout_ms = BLOCK_TIMEOUT_MS,
+                                         .request = &block->_request,
+                                         .arena = &block->_arena};
+    controller_channel_send(&control->member.channel, &block->_call);
 }

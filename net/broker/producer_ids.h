@@ -23,7 +23,7 @@ struct producer_id_block {
     void (*done)(struct producer_id_block *block);
     int64_t first; /* in done(); -1: none, no controller can give them now */
     struct arena _arena;
-    struct uplink_call _call;
+    struct channel_call _call;
     struct allocate_producer_ids_request _request;
 };
 

@@ -2,14 +2,15 @@
 
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs.h"
-#include "net/broker/control.h"
+#include "core/shard/shard_data.h"
+#include "net/broker/life.h"
 
 enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 16 << 20 };
 
 struct replica_place {
     struct uuid topic_id;
     int32_t index;
-    int32_t dir; /* the one behind the last: it is lost */
+    int32_t dir; /* the number of directories: the replica is lost */
 };
 
 /* What one shard has found; in its memory. */
@@ -24,50 +25,52 @@ static void replica_dirs_listed(struct io_scatter *scatter);
 
 /* ---- data shards ------------------------------------------------------------------------------------------------- */
 
-/* The image has it otherwise. With a single directory nothing has to be said of a replica that is in none yet. */
-static bool is_elsewhere(const struct broker *broker, const struct image_partition *known, int dir)
+/* The image names another directory. A broker with one directory need not report a replica that has none yet. */
+static bool replica_dirs_is_elsewhere(const struct cluster_node *node, const struct image_partition *known, int dir)
 {
-    struct uuid said = controller_directory_of(known, broker->node_id);
-    if (uuid_is_zero(said) && log_dirs_count(broker->dirs) == 1)
+    struct uuid recorded = controller_directory_of(known, node->id);
+    if (uuid_is_zero(recorded) && log_dirs_count(node->dirs) == 1)
         return false;
-    return !uuid_equal(said, log_dirs_id(broker->dirs, dir));
+    return !uuid_equal(recorded, log_dirs_id(node->dirs, dir));
 }
 
-/* Its folder is gone though all directories are there. The controller is to take it out of the ISR, also when it has
- * elected it once more, and to remember: the next start will find no trace of it. */
-static bool is_lost(const struct broker *broker, const struct image_partition *known, const struct partition *partition)
+/* The partition's directory is missing although all log directories are online. The controller must remove the replica
+ * from the ISR, even after electing it again, and record the loss: the next start will find no trace of it. */
+static bool replica_dirs_is_lost(const struct cluster_node *node, const struct image_partition *known,
+                                 const struct partition *partition)
 {
-    return partition->state == PARTITION_OFFLINE && partition->_dir < 0 && !log_dirs_lack_some(broker->dirs) &&
-           (known->leader == broker->node_id ||
-            !uuid_equal(controller_directory_of(known, broker->node_id), CONTROLLER_DIRECTORY_LOST));
+    return partition->state == PARTITION_OFFLINE && partition->_dir < 0 && !log_dirs_lack_some(node->dirs) &&
+           (known->leader == node->id ||
+            !uuid_equal(controller_directory_of(known, node->id), CONTROLLER_DIRECTORY_LOST));
 }
 
-static void list_make(struct io_call *call)
+static void replica_list_make(struct io_call *call)
 {
     struct replica_list *list = CONTAINER_OF(call, struct replica_list, call);
-    struct broker *broker = list->dirs->control->shard->broker;
-    const struct shard *shard = broker_shard(broker, call->io);
-    LIST_EACH(link, shard_data_partitions(shard->data))
+    const struct cluster_node *node = list->dirs->channel->node;
+    struct shard_data *data = node->shards[io_shard(call->io)];
+    const struct image *image = shard_data_newest_image(data);
+    LIST_EACH(link, shard_data_partitions(data))
     {
         const struct partition *partition = PARTITION_OF(link);
-        const struct image_topic *topic = image_topic_by_id(shard->image, partition->topic_id);
+        const struct image_topic *topic = image_topic_by_id(image, partition->topic_id);
         const struct image_partition *known = topic == NULL ? NULL : image_partition_at(topic, partition->index);
         if (known == NULL || list->count == REPLICAS_MAX ||
-            !(partition->log == NULL ? is_lost(broker, known, partition)
-                                     : is_elsewhere(broker, known, partition->_dir)))
+            !(partition->log == NULL ? replica_dirs_is_lost(node, known, partition)
+                                     : replica_dirs_is_elsewhere(node, known, partition->_dir)))
             continue;
         if (list->items == NULL)
             list->items = mem_alloc(io_mem(call->io), REPLICAS_MAX * sizeof *list->items);
         if (list->items == NULL)
             break;
-        int dir = partition->log == NULL ? log_dirs_count(broker->dirs) : partition->_dir;
+        int dir = partition->log == NULL ? log_dirs_count(node->dirs) : partition->_dir;
         list->items[list->count++] =
             (struct replica_place){.topic_id = topic->id, .index = partition->index, .dir = dir};
     }
     io_call_release(call);
 }
 
-static void list_free(struct io_call *call)
+static void replica_list_free(struct io_call *call)
 {
     struct replica_list *list = CONTAINER_OF(call, struct replica_list, call);
     if (list->items != NULL)
@@ -77,34 +80,33 @@ static void list_free(struct io_call *call)
 
 /* ---- control shard ----------------------------------------------------------------------------------------------- */
 
-static void call_all(struct replica_dirs *dirs, void (*run)(struct io_call *call),
-                     void (*done)(struct io_scatter *scatter))
+static void replica_dirs_call_all(struct replica_dirs *dirs, void (*run)(struct io_call *call),
+                                  void (*done)(struct io_scatter *scatter))
 {
-    struct io *io = dirs->control->shard->io;
+    struct io *io = dirs->channel->node->io;
     io_scatter_begin(&dirs->_scatter, done);
-    for (int i = 0; i < dirs->control->shard->broker->data_shards; i++) {
+    for (int i = 0; i < dirs->channel->node->shard_count; i++) {
         dirs->_lists[i].call = (struct io_call){.run = run};
         io_scatter_call(&dirs->_scatter, io, i, &dirs->_lists[i].call);
     }
     io_scatter_end(&dirs->_scatter, io);
 }
 
-void replica_dirs_look(struct replica_dirs *dirs)
+void replica_dirs_check(struct replica_dirs *dirs)
 {
-    const struct control *control = dirs->control;
-    const struct broker *broker = control->shard->broker;
-    if (control->life.state != LIFE_SERVING || !control->life._has_others)
+    const struct cluster_node *node = dirs->channel->node;
+    if (dirs->lifecycle->state != LIFECYCLE_SERVING || !dirs->lifecycle->_has_others)
         return;
     dirs->_is_wanted = dirs->_lists != NULL;
     if (dirs->_is_wanted)
         return;
-    dirs->_lists = mem_alloc_zero(io_mem(control->shard->io), (size_t)broker->data_shards * sizeof *dirs->_lists);
+    dirs->_lists = mem_alloc_zero(io_mem(node->io), (size_t)node->shard_count * sizeof *dirs->_lists);
     if (dirs->_lists == NULL)
         return;
-    for (int i = 0; i < broker->data_shards; i++)
+    for (int i = 0; i < node->shard_count; i++)
         dirs->_lists[i].dirs = dirs;
-    arena_init(&dirs->_arena, io_mem(control->shard->io), REPLICA_ARENA_BYTES);
-    call_all(dirs, list_make, replica_dirs_listed);
+    arena_init(&dirs->_arena, io_mem(node->io), REPLICA_ARENA_BYTES);
+    replica_dirs_call_all(dirs, replica_list_make, replica_dirs_listed);
 }
 
 bool replica_dirs_is_idle(const struct replica_dirs *dirs)
@@ -114,21 +116,21 @@ bool replica_dirs_is_idle(const struct replica_dirs *dirs)
 
 static void replica_dirs_end(struct replica_dirs *dirs)
 {
-    const struct shard *shard = dirs->control->shard;
-    mem_free(io_mem(shard->io), dirs->_lists, (size_t)shard->broker->data_shards * sizeof *dirs->_lists);
+    const struct cluster_node *node = dirs->channel->node;
+    mem_free(io_mem(node->io), dirs->_lists, (size_t)node->shard_count * sizeof *dirs->_lists);
     dirs->_lists = NULL;
     arena_fini(&dirs->_arena);
     if (dirs->_is_wanted)
-        replica_dirs_look(dirs);
+        replica_dirs_check(dirs);
 }
 
-/* What it changes comes with the next image, which is looked at like any other. */
-static void replica_dirs_answered(struct uplink_call *call)
+/* The result shows in the next image, which is checked like any other. */
+static void replica_dirs_responded(struct channel_call *call)
 {
     replica_dirs_end(CONTAINER_OF(call, struct replica_dirs, _call));
 }
 
-static bool add_place(struct replica_dirs *dirs, const struct replica_place *place)
+static bool replica_dirs_add_place(struct replica_dirs *dirs, const struct replica_place *place)
 {
     struct assign_replicas_to_dirs_request_directory_data *directory = &dirs->_request.directories.items[place->dir];
     struct assign_replicas_to_dirs_request_partition_data *partition =
@@ -144,26 +146,26 @@ static bool add_place(struct replica_dirs *dirs, const struct replica_place *pla
     return true;
 }
 
-/* The number of replicas in the request; 0: there is nothing to say, or no memory to say it. */
-static int32_t make_request(struct replica_dirs *dirs)
+/* The number of replicas in the request; 0: nothing to report, or no memory. */
+static int32_t replica_dirs_make_request(struct replica_dirs *dirs)
 {
-    const struct broker *broker = dirs->control->shard->broker;
+    const struct cluster_node *node = dirs->channel->node;
     struct assign_replicas_to_dirs_request *request = &dirs->_request;
     int32_t count = 0;
     WIRE_DEFAULTS(assign_replicas_to_dirs_request_schema, request);
-    request->broker_id = broker->node_id;
-    request->broker_epoch = dirs->control->life.epoch;
-    request->directories.count = log_dirs_count(broker->dirs) + 1;
+    request->broker_id = node->id;
+    request->broker_epoch = dirs->lifecycle->epoch;
+    request->directories.count = log_dirs_count(node->dirs) + 1;
     request->directories.items = ARENA_ARRAY(&dirs->_arena, struct assign_replicas_to_dirs_request_directory_data,
                                              (size_t)request->directories.count);
     if (request->directories.items == NULL)
         return 0;
     for (int i = 0; i < request->directories.count; i++)
         request->directories.items[i].id =
-            i < log_dirs_count(broker->dirs) ? log_dirs_id(broker->dirs, i) : CONTROLLER_DIRECTORY_LOST;
-    for (int s = 0; s < broker->data_shards; s++)
+            i < log_dirs_count(node->dirs) ? log_dirs_id(node->dirs, i) : CONTROLLER_DIRECTORY_LOST;
+    for (int s = 0; s < node->shard_count; s++)
         for (int32_t i = 0; i < dirs->_lists[s].count && count < REPLICAS_MAX; i++, count++)
-            if (!add_place(dirs, &dirs->_lists[s].items[i]))
+            if (!replica_dirs_add_place(dirs, &dirs->_lists[s].items[i]))
                 return 0;
     return count;
 }
@@ -175,45 +177,46 @@ static void replica_dirs_freed(struct io_scatter *scatter)
         replica_dirs_end(dirs);
         return;
     }
-    dirs->_call = (struct uplink_call){.done = replica_dirs_answered,
-                                       .api_key = API_ASSIGN_REPLICAS_TO_DIRS,
-                                       .request = &dirs->_request,
-                                       .arena = &dirs->_arena};
-    uplink_ask(&dirs->control->uplink, &dirs->_call);
+    dirs->_call = (struct channel_call){.done = replica_dirs_responded,
+                                        .api_key = API_ASSIGN_REPLICAS_TO_DIRS,
+                                        .request = &dirs->_request,
+                                        .arena = &dirs->_arena};
+    controller_channel_send(dirs->channel, &dirs->_call);
 }
 
 static void replica_dirs_listed(struct io_scatter *scatter)
 {
     struct replica_dirs *dirs = CONTAINER_OF(scatter, struct replica_dirs, _scatter);
-    if (make_request(dirs) == 0)
+    if (replica_dirs_make_request(dirs) == 0)
         dirs->_request.directories.count = 0;
-    call_all(dirs, list_free, replica_dirs_freed);
+    replica_dirs_call_all(dirs, replica_list_free, replica_dirs_freed);
 }
 
 /* ---- a partition has moved --------------------------------------------------------------------------------------- */
 
-static void moved_home(struct io_msg *msg, struct io *io)
+static void replica_dirs_notice_returned(struct io_msg *msg, struct io *io)
 {
-    struct shard *shard = CONTAINER_OF(msg, struct shard, moved);
-    shard->moved_is_told = false;
-    if (shard->moved_again)
-        replica_dirs_moved(shard);
+    struct replica_dirs_notice *notice = CONTAINER_OF(msg, struct replica_dirs_notice, _msg);
+    notice->_is_posted = false;
+    if (notice->_is_repeated)
+        replica_dirs_moved(notice, io);
 }
 
-static void moved_arrived(struct io_msg *msg, struct io *io)
+static void replica_dirs_notice_arrived(struct io_msg *msg, struct io *io)
 {
-    const struct shard *shard = CONTAINER_OF(msg, struct shard, moved);
-    replica_dirs_look(&broker_control(shard->broker)->control->replica_dirs);
-    msg->run = moved_home;
-    io_post(io, shard->index, msg);
+    const struct replica_dirs_notice *notice = CONTAINER_OF(msg, struct replica_dirs_notice, _msg);
+    replica_dirs_check(notice->dirs);
+    msg->run = replica_dirs_notice_returned;
+    io_post(io, notice->_shard, msg);
 }
 
-void replica_dirs_moved(struct shard *shard)
+void replica_dirs_moved(struct replica_dirs_notice *notice, struct io *io)
 {
-    shard->moved_again = shard->moved_is_told;
-    if (shard->moved_is_told)
+    notice->_is_repeated = notice->_is_posted;
+    if (notice->_is_posted)
         return;
-    shard->moved_is_told = true;
-    shard->moved.run = moved_arrived;
-    io_post(shard->io, shard->broker->data_shards, &shard->moved);
+    notice->_is_posted = true;
+    notice->_shard = io_shard(io);
+    notice->_msg.run = replica_dirs_notice_arrived;
+    io_post(io, io_control_shard(io), &notice->_msg);
 }

@@ -1,12 +1,11 @@
-/* net/broker/replica_dirs.h -- a broker tells the controller in which of its data directories each replica lies
- * (AssignReplicasToDirs, KIP-858), so that the loss of one costs its own partitions only, and one that took the place
- * of a lost one counts.
+/* replication/cluster/replica_dirs.h -- reports to the controller which log directory holds each replica
+ * (AssignReplicasToDirs, KIP-858), so that a failed directory takes only its own partitions offline.
  *
- *   an image is applied, or a partition has moved
- *                       -> every data shard lists what the image has otherwise -> one request -> the next image
+ *   an image is applied, or a replica has moved to another directory
+ *      -> each data shard lists the replicas whose directory differs from the image's -> one request -> the next image
  *
- * Core: control shard; the lists are made on the data shards, in their memory. Memory: without it the next image tries
- * again. Rules: Kafka's AssignmentsManager.
+ * Core: control shard; the lists are built on the data shards, in their memory. Memory: without it the check is
+ * repeated with the next image. Rules: Kafka's AssignmentsManager.
  */
 #ifndef RINGMAIN_NET_BROKER_REPLICA_DIRS_H
 #define RINGMAIN_NET_BROKER_REPLICA_DIRS_H
@@ -16,22 +15,31 @@
 #include "net/broker/uplink.h"
 
 struct replica_list;
-struct shard;
+struct lifecycle;
 
 struct replica_dirs {
-    struct control *control;
-    struct replica_list *_lists; /* by data shard; NULL: it is not at work */
+    struct controller_channel *channel;
+    const struct lifecycle *lifecycle;
+    struct replica_list *_lists; /* by data shard; NULL: no check is running */
     struct io_scatter _scatter;
     struct arena _arena;
     struct assign_replicas_to_dirs_request _request;
-    struct uplink_call _call;
-    bool _is_wanted; /* another image has come meanwhile */
+    struct channel_call _call;
+    bool _is_wanted; /* another image was applied during the check */
 };
 
 /* Every shard has applied another image. */
-void replica_dirs_look(struct replica_dirs *dirs);
+void replica_dirs_check(struct replica_dirs *dirs);
 bool replica_dirs_is_idle(const struct replica_dirs *dirs);
-/* On a data shard: one of its partitions lies in another directory. */
-void replica_dirs_moved(struct shard *shard);
+
+/* A data shard's message to the control shard; set `dirs` and zero the rest. */
+struct replica_dirs_notice {
+    struct replica_dirs *dirs;
+    struct io_msg _msg;
+    int _shard;
+    bool _is_posted, _is_repeated;
+};
+/* On that data shard: one of its replicas has moved to another directory. */
+void replica_dirs_moved(struct replica_dirs_notice *notice, struct io *io);
 
 #endif

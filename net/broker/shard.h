@@ -15,6 +15,7 @@
 #include "net/broker/isr.h"
 #include "net/broker/produce_convert.h"
 #include "net/broker/producer_ids.h"
+#include "net/broker/replica_dirs.h"
 
 struct fetchers;
 struct control; /* the control shard's: quorum, controller; net/broker/control.h */
@@ -40,11 +41,10 @@ struct shard {
     struct fetch_session_cache fetch_sessions; /* data shards; made by the first fetch that wants a session */
     struct producer_ids producer_ids;          /* data shards */
     struct fetchers *fetchers;                 /* data shards: of partitions that others lead */
-    struct isr isr;                            /* data shards: of those that this one leads */
+    struct alter_partition_manager isr;                            /* data shards: of those that this one leads */
     struct convert_lane convert_lane;          /* data shards */
     struct forwardable_ranges forwardable;     /* data shards */
-    struct io_msg moved;                       /* data shards: replica_dirs_moved */
-    bool moved_is_told, moved_again;
+    struct replica_dirs_notice moved;          /* data shards */
     /* Data shards; [1]: on listeners of controllers. */
     struct api_versions_answer api_versions[2][API_VERSIONS_ANSWERS];
 };

@@ -71,7 +71,7 @@ bool txn_ask_start(struct txn_asks *asks, struct txn_ask *ask)
     const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC));
     int32_t index = coordinator_partition_of(image, CONTROLLER_TRANSACTION_TOPIC, ask->producer.id);
     int32_t leader = index < 0 ? -1 : topic->partitions[index].leader;
-    if (leader >= 0 && leader != image->node_id && neighbours_add(&asks->away, image, leader, &ask->_link))
+    if (leader >= 0 && leader != image->node_id && broker_sender_add(&asks->away, image, leader, &ask->_link))
         return true;
     ask_finish(ask, leader == image->node_id ? error : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
     return false;
@@ -157,17 +157,17 @@ static bool is_in(const struct add_partitions_to_txn_request *request, struct sl
     return false;
 }
 
-static const void *asks_write(struct neighbour *neighbour)
+static const void *asks_write(struct broker_queue *neighbour)
 {
     struct arena *arena = &neighbour->arena;
     struct add_partitions_to_txn_request *request = ARENA_NEW(arena, struct add_partitions_to_txn_request);
     size_t count = 0, partitions = 0;
     LIST_EACH(link, &neighbour->waiting)
     {
-        if (count == ASKS_AT_ONCE || !may_go_along(&neighbour->asked, ask_of(link)))
+        if (count == ASKS_AT_ONCE || !may_go_along(&neighbour->sent, ask_of(link)))
             continue;
         list_remove(link);
-        list_push_back(&neighbour->asked, link);
+        list_push_back(&neighbour->sent, link);
         partitions += (size_t)ask_of(link)->count;
         count++;
     }
@@ -176,13 +176,13 @@ static const void *asks_write(struct neighbour *neighbour)
     request->transactions.items = ARENA_ARRAY(arena, asked_transaction, count + 1);
     if (request->transactions.items == NULL)
         return NULL;
-    LIST_EACH(link, &neighbour->asked)
+    LIST_EACH(link, &neighbour->sent)
     {
         const struct txn_ask *ask = ask_of(link);
         if (is_in(request, ask->producer.id))
             continue;
         asked_transaction *to = &request->transactions.items[request->transactions.count++];
-        if (!put_transaction(arena, &neighbour->asked, ask, partitions, to))
+        if (!put_transaction(arena, &neighbour->sent, ask, partitions, to))
             return NULL;
     }
     return request;
@@ -213,7 +213,7 @@ static int16_t read_answer(struct txn_ask *ask, const struct add_partitions_to_t
     return KAFKA_ERROR_NETWORK_EXCEPTION;
 }
 
-static void asks_told(struct neighbour *neighbour, enum err err)
+static void asks_told(struct broker_queue *neighbour, enum err err)
 {
     struct add_partitions_to_txn_response response = {0};
     int16_t error = err == ERR_UNSUPPORTED ? KAFKA_ERROR_NONE : KAFKA_ERROR_NETWORK_EXCEPTION;
@@ -222,7 +222,7 @@ static void asks_told(struct neighbour *neighbour, enum err err)
         error = response.error_code;
     if (error == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED) /* this broker's matter, not the client's */
         error = KAFKA_ERROR_INVALID_TXN_STATE;
-    for (struct list *link; (link = list_pop_front(&neighbour->asked)) != NULL;) {
+    for (struct list *link; (link = list_pop_front(&neighbour->sent)) != NULL;) {
         struct txn_ask *ask = ask_of(link);
         ask_finish(ask, is_answered && error == KAFKA_ERROR_NONE ? read_answer(ask, &response) : error);
     }
@@ -233,7 +233,7 @@ void txn_asks_init(struct txn_asks *asks, struct control *control)
     *asks = (struct txn_asks){.control = control,
                               .away = {.api_key = API_ADD_PARTITIONS_TO_TXN,
                                        .version_min = FIRST_OF_BROKERS,
-                                       .ask = asks_write,
-                                       .told = asks_told}};
-    neighbours_init(&asks->away, control->shard->io, control->shard->broker->node_id);
+                                       .build = asks_write,
+                                       .responded = asks_told}};
+    broker_sender_init(&asks->away, control->shard->io, control->shard->broker->node_id);
 }

@@ -34,7 +34,7 @@ struct txn_ask {
 
 struct txn_asks {
     struct control *control;
-    struct neighbours away;
+    struct broker_sender away;
 };
 
 void txn_asks_init(struct txn_asks *asks, struct control *control);

@@ -2,332 +2,340 @@
 
 #include "core/wire/codes.h"
 #include "net/broker/broker_apis.h"
-#include "net/broker/control.h"
 
 enum {
-    UPLINK_PAUSE_MS = 100,     /* until the next look for a controller */
-    UPLINK_SILENCE_MS = 30000, /* a connection without an answer for so long is given up */
-    UPLINK_ARENA_BYTES = 64 << 20,
+    CHANNEL_PAUSE_MS = 100,     /* between two attempts */
+    CHANNEL_SILENCE_MS = 30000, /* a connection without a response for this long is closed */
+    CHANNEL_ARENA_BYTES = 64 << 20,
 };
 
-static void uplink_wake(struct uplink *uplink);
+static void channel_wake(struct controller_channel *channel);
 
-static int64_t uplink_now_ns(const struct uplink *uplink)
+static int64_t channel_now_ns(const struct controller_channel *channel)
 {
-    return io_now_ns(uplink->control->shard->io);
+    return io_now_ns(channel->node->io);
 }
 
-static int road_of(int16_t api_key)
+static int channel_queue_of(int16_t api_key)
 {
     switch (api_key) {
     case API_BROKER_REGISTRATION:
     case API_BROKER_HEARTBEAT:
-        return UPLINK_LIFE;
+        return CHANNEL_LIFECYCLE;
     case API_ALTER_PARTITION:
-        return UPLINK_PARTITIONS;
+        return CHANNEL_PARTITIONS;
     case API_ASSIGN_REPLICAS_TO_DIRS:
-        return UPLINK_DIRECTORIES;
+        return CHANNEL_DIRECTORIES;
     case API_ENVELOPE:
-        return UPLINK_CLIENTS;
+        return CHANNEL_CLIENTS;
     default:
-        return UPLINK_OTHERS;
+        return CHANNEL_OTHERS;
     }
 }
 
-void uplink_ask(struct uplink *uplink, struct uplink_call *call)
+void controller_channel_send(struct controller_channel *channel, struct channel_call *call)
 {
-    struct uplink_road *road = &uplink->roads[road_of(call->api_key)];
+    struct channel_queue *queue = &channel->queues[channel_queue_of(call->api_key)];
     ASSERT(call->done != NULL && call->arena != NULL && call->request != NULL);
-    call->_road = road;
-    call->_answer = NULL;
-    call->_until_ns = call->timeout_ms > 0 ? uplink_now_ns(uplink) + call->timeout_ms * (int64_t)1000000 : INT64_MAX;
-    list_push_back(&road->waiting, &call->_link);
-    uplink_wake(uplink);
+    call->_queue = queue;
+    call->_response = NULL;
+    call->_until_ns = call->timeout_ms > 0 ? channel_now_ns(channel) + call->timeout_ms * (int64_t)1000000 : INT64_MAX;
+    list_push_back(&queue->waiting, &call->_link);
+    channel_wake(channel);
 }
 
-void uplink_decode(const struct uplink_call *call, void *response)
+void channel_call_decode(const struct channel_call *call, void *response)
 {
-    ASSERT(call->err == ERR_OK && call->_answer != NULL);
-    memcpy(response, call->_answer, wire_api_find(call->api_key)->response->root->size);
+    ASSERT(call->err == ERR_OK && call->_response != NULL);
+    memcpy(response, call->_response, wire_api_find(call->api_key)->response->root->size);
 }
 
 /* ---- the end of a call, or of an attempt ------------------------------------------------------------------------- */
 
-static void uplink_tell(struct uplink_call *call, enum err err)
+static void channel_call_complete(struct channel_call *call, enum err err)
 {
     call->err = err;
     call->done(call);
 }
 
-/* Nothing was answered that could be the end of it: the same request first, when there may be somebody. */
-static void road_try_later(struct uplink_road *road)
+static void channel_note_response(struct controller_channel *channel, const struct node_link *link)
 {
-    struct uplink_call *call = road->open;
-    road->open = NULL;
-    list_push_front(&road->waiting, &call->_link);
-    road->pause_until_ns = uplink_now_ns(road->uplink) + UPLINK_PAUSE_MS * (int64_t)1000000;
-    uplink_wake(road->uplink);
+    if (channel->responded != NULL)
+        channel->responded(channel, link);
 }
 
-static void road_finish(struct uplink_road *road, enum err err)
+/* The attempt has failed. The same request is sent first when there may be a controller again. */
+static void channel_queue_retry(struct channel_queue *queue)
 {
-    struct uplink_call *call = road->open;
-    road->open = NULL;
-    uplink_wake(road->uplink);
-    uplink_tell(call, err);
+    struct channel_call *call = queue->open;
+    queue->open = NULL;
+    list_push_front(&queue->waiting, &call->_link);
+    queue->pause_until_ns = channel_now_ns(queue->channel) + CHANNEL_PAUSE_MS * (int64_t)1000000;
+    channel_wake(queue->channel);
 }
 
-/* The answer's bytes move to where the caller wants them. */
-static void road_take_answer(struct uplink_road *road, int16_t version, struct slice body)
+static void channel_queue_finish(struct channel_queue *queue, enum err err)
 {
-    struct uplink_call *call = road->open;
+    struct channel_call *call = queue->open;
+    queue->open = NULL;
+    channel_wake(queue->channel);
+    channel_call_complete(call, err);
+}
+
+/* Copies the response into the caller's arena. */
+static void channel_queue_take_response(struct channel_queue *queue, int16_t version, struct slice body)
+{
+    struct channel_call *call = queue->open;
     const struct wire_schema *schema = wire_api_find(call->api_key)->response;
     struct slice own = {arena_copy(call->arena, body.data, body.length), body.length};
     size_t consumed;
-    call->_answer = arena_alloc(call->arena, schema->root->size);
-    enum err err = own.data == NULL || call->_answer == NULL
+    call->_response = arena_alloc(call->arena, schema->root->size);
+    enum err err = own.data == NULL || call->_response == NULL
                        ? ERR_NO_MEMORY
-                       : wire_decode(schema, version, own, call->arena, call->_answer, &consumed);
-    road_finish(road, err);
+                       : wire_decode(schema, version, own, call->arena, call->_response, &consumed);
+    channel_queue_finish(queue, err);
 }
 
-/* ---- here -------------------------------------------------------------------------------------------------------- */
+/* ---- on this node ------------------------------------------------------------------------------------------------ */
 
-static void road_served_here(struct control_call *here)
+static void channel_queue_served_here(struct controller_call *here)
 {
-    struct uplink_road *road = CONTAINER_OF(here, struct uplink_road, here);
+    struct channel_queue *queue = CONTAINER_OF(here, struct channel_queue, here);
     const struct wire_api *api = wire_api_find(here->api_key);
     if (here->err == ERR_NOT_LEADER) {
-        road_try_later(road);
+        channel_queue_retry(queue);
         return;
     }
-    forwardable_learn(&road->uplink->control->forwardable, NULL);
-    /* As bytes, because the answer may point into an image that is gone soon. */
+    channel_note_response(queue->channel, NULL);
+    /* It is encoded because it may point into an image that is about to be released. */
     struct wire_writer writer;
-    wire_writer_init(&writer, io_mem(road->uplink->control->shard->io));
-    if (here->err == ERR_OK && wire_encode(api->response, api->highest, here->answer, &writer) == ERR_OK &&
+    wire_writer_init(&writer, io_mem(queue->channel->node->io));
+    if (here->err == ERR_OK && wire_encode(api->response, api->highest, here->response, &writer) == ERR_OK &&
         !writer.failed)
-        road_take_answer(road, api->highest, slice_of(writer.data, writer.length));
+        channel_queue_take_response(queue, api->highest, slice_of(writer.data, writer.length));
     else
-        road_finish(road, ERR_NO_MEMORY);
+        channel_queue_finish(queue, ERR_NO_MEMORY);
     wire_writer_fini(&writer);
 }
 
-static void road_serve_here(struct uplink_road *road)
+static void channel_queue_serve_here(struct channel_queue *queue)
 {
-    struct uplink_call *call = road->open;
+    struct channel_call *call = queue->open;
     const struct wire_api *api = wire_api_find(call->api_key);
-    const struct control_api *served = broker_api(call->api_key);
-    void *answer = arena_alloc(&road->arena, api->response->root->size);
-    if (served == NULL || answer == NULL) {
-        road_finish(road, answer == NULL ? ERR_NO_MEMORY : ERR_EXISTS);
+    const struct controller_api *served = broker_api(call->api_key);
+    void *response = arena_alloc(&queue->arena, api->response->root->size);
+    if (served == NULL || response == NULL) {
+        channel_queue_finish(queue, response == NULL ? ERR_NO_MEMORY : ERR_EXISTS);
         return;
     }
-    road->here = (struct control_call){.done = road_served_here,
-                                       .api = served,
-                                       .control = road->uplink->control,
-                                       .api_key = call->api_key,
-                                       .version = api->highest,
-                                       .is_own = true,
-                                       .asked = call->request,
-                                       .answer = answer,
-                                       .arena = &road->arena};
-    control_call_start(&road->here);
+    queue->here = (struct controller_call){.done = channel_queue_served_here,
+                                           .api = served,
+                                           .active = queue->channel->active,
+                                           .api_key = call->api_key,
+                                           .version = api->highest,
+                                           .is_own = true,
+                                           .request = call->request,
+                                           .response = response,
+                                           .arena = &queue->arena};
+    controller_call_start(&queue->here);
 }
 
-/* ---- at another node --------------------------------------------------------------------------------------------- */
+/* ---- on another node --------------------------------------------------------------------------------------------- */
 
-static void road_answered(struct node_call *node)
+static void channel_queue_responded(struct node_call *node)
 {
-    struct uplink_road *road = CONTAINER_OF(node, struct uplink_road, node);
-    struct uplink_call *call = road->open;
+    struct channel_queue *queue = CONTAINER_OF(node, struct channel_queue, remote);
+    struct channel_call *call = queue->open;
     const struct wire_struct *root = wire_api_find(call->api_key)->response->root;
-    road->is_away = false;
+    queue->is_remote = false;
     bool is_final = node->err == ERR_UNSUPPORTED || node->err == ERR_INVALID || node->err == ERR_NO_MEMORY;
-    if (road->uplink->is_stopping || is_final) {
-        road_finish(road, road->uplink->is_stopping ? ERR_CANCELED : node->err);
+    if (queue->channel->is_stopping || is_final) {
+        channel_queue_finish(queue, queue->channel->is_stopping ? ERR_CANCELED : node->err);
         return;
     }
-    void *answer = arena_alloc(&road->arena, root->size);
-    if (node->err != ERR_OK || answer == NULL || peer_decode(&node->got, answer) != ERR_OK ||
-        wire_has_code(root, answer, KAFKA_ERROR_NOT_CONTROLLER)) {
-        road_try_later(road);
+    void *response = arena_alloc(&queue->arena, root->size);
+    if (node->err != ERR_OK || response == NULL || peer_decode(&node->got, response) != ERR_OK ||
+        wire_has_code(root, response, KAFKA_ERROR_NOT_CONTROLLER)) {
+        channel_queue_retry(queue);
         return;
     }
-    forwardable_learn(&road->uplink->control->forwardable, &road->link);
-    road_take_answer(road, node->got.version, node->got.body);
+    channel_note_response(queue->channel, &queue->link);
+    channel_queue_take_response(queue, node->got.version, node->got.body);
 }
 
-static void road_aim(struct uplink_road *road, struct slice host, uint16_t port)
+static void channel_queue_aim(struct channel_queue *queue, struct slice host, uint16_t port)
 {
-    node_link_aim(&road->link, host, port);
-    node_link_mean(&road->link, quorum_epoch(metadata_quorum(road->uplink->control->metadata)));
+    node_link_aim(&queue->link, host, port);
+    node_link_mean(&queue->link, quorum_epoch(metadata_quorum(queue->channel->node->metadata)));
 }
 
-static bool road_ask_other(struct uplink_road *road, int64_t now_ns)
+static bool channel_queue_send(struct channel_queue *queue, int64_t now_ns)
 {
     struct slice host;
     uint16_t port;
-    struct uplink_call *call = road->open;
-    if (!quorum_leader_address(metadata_quorum(road->uplink->control->metadata), &host, &port))
+    struct channel_call *call = queue->open;
+    if (!quorum_leader_address(metadata_quorum(queue->channel->node->metadata), &host, &port))
         return false;
-    int64_t left_ms = call->_until_ns == INT64_MAX ? UPLINK_SILENCE_MS : (call->_until_ns - now_ns) / 1000000 + 1;
-    road->was_used = road->is_away = true;
-    road->link.connect_timeout_ms = (int32_t)(left_ms < UPLINK_SILENCE_MS ? left_ms : UPLINK_SILENCE_MS);
-    road->node = (struct node_call){.done = road_answered,
-                                    .api_key = call->api_key,
-                                    .timeout_ms = road->link.connect_timeout_ms,
-                                    .request = call->request,
-                                    .arena = &road->arena};
-    road_aim(road, host, port);
-    node_link_ask(&road->link, &road->node);
+    int64_t left_ms = call->_until_ns == INT64_MAX ? CHANNEL_SILENCE_MS : (call->_until_ns - now_ns) / 1000000 + 1;
+    queue->was_used = queue->is_remote = true;
+    queue->link.connect_timeout_ms = (int32_t)(left_ms < CHANNEL_SILENCE_MS ? left_ms : CHANNEL_SILENCE_MS);
+    queue->remote = (struct node_call){.done = channel_queue_responded,
+                                       .api_key = call->api_key,
+                                       .timeout_ms = queue->link.connect_timeout_ms,
+                                       .request = call->request,
+                                       .arena = &queue->arena};
+    channel_queue_aim(queue, host, port);
+    node_link_ask(&queue->link, &queue->remote);
     return true;
 }
 
-/* ---- whose turn it is -------------------------------------------------------------------------------------------- */
+/* ---- scheduling ----- -------------------------------------------------------------------------------------------- */
 
-static void road_begin(struct uplink_road *road, int64_t now_ns)
+static void channel_queue_begin(struct channel_queue *queue, int64_t now_ns)
 {
-    struct metadata *metadata = road->uplink->control->metadata;
-    if (road->open != NULL || list_empty(&road->waiting) || now_ns < road->pause_until_ns)
+    struct metadata *metadata = queue->channel->node->metadata;
+    if (queue->open != NULL || list_empty(&queue->waiting) || now_ns < queue->pause_until_ns)
         return;
-    road->open = CONTAINER_OF(list_pop_front(&road->waiting), struct uplink_call, _link);
-    arena_reset(&road->arena);
+    queue->open = CONTAINER_OF(list_pop_front(&queue->waiting), struct channel_call, _link);
+    arena_reset(&queue->arena);
     if (metadata_is_active(metadata) || quorum_failed(metadata_quorum(metadata)))
-        road_serve_here(road);
-    else if (!road_ask_other(road, now_ns))
-        road_try_later(road);
+        channel_queue_serve_here(queue);
+    else if (!channel_queue_send(queue, now_ns))
+        channel_queue_retry(queue);
 }
 
-/* Those whose time is over while they wait; one that is on its way ends with its connection. */
-static void road_give_up(struct uplink_road *road, int64_t now_ns)
+/* Fails the waiting calls that have timed out. A call in flight times out with its connection. */
+static void channel_queue_expire(struct channel_queue *queue, int64_t now_ns)
 {
     struct list over;
     list_init(&over);
-    LIST_EACH(it, &road->waiting)
-    if (road->uplink->is_stopping || CONTAINER_OF(it, struct uplink_call, _link)->_until_ns <= now_ns) {
+    LIST_EACH(it, &queue->waiting)
+    if (queue->channel->is_stopping || CONTAINER_OF(it, struct channel_call, _link)->_until_ns <= now_ns) {
         list_remove(it);
         list_push_back(&over, it);
     }
     for (struct list *it; (it = list_pop_front(&over)) != NULL;)
-        uplink_tell(CONTAINER_OF(it, struct uplink_call, _link),
-                    road->uplink->is_stopping ? ERR_CANCELED : ERR_TIMEOUT);
+        channel_call_complete(CONTAINER_OF(it, struct channel_call, _link),
+                              queue->channel->is_stopping ? ERR_CANCELED : ERR_TIMEOUT);
 }
 
-static int64_t road_next_ns(const struct uplink_road *road)
+static int64_t channel_queue_next_ns(const struct channel_queue *queue)
 {
-    int64_t first = road->open == NULL && !list_empty(&road->waiting) ? road->pause_until_ns : INT64_MAX;
-    LIST_EACH(it, &road->waiting)
+    int64_t first = queue->open == NULL && !list_empty(&queue->waiting) ? queue->pause_until_ns : INT64_MAX;
+    LIST_EACH(it, &queue->waiting)
     {
-        int64_t until_ns = CONTAINER_OF(it, struct uplink_call, _link)->_until_ns;
+        int64_t until_ns = CONTAINER_OF(it, struct channel_call, _link)->_until_ns;
         first = until_ns < first ? until_ns : first;
     }
     return first;
 }
 
-static void uplink_run(struct io_hook *hook)
+static void channel_run(struct io_hook *hook)
 {
-    struct uplink *uplink = CONTAINER_OF(hook, struct uplink, hook);
-    int64_t now_ns = uplink_now_ns(uplink), next_ns = INT64_MAX;
-    for (int i = 0; i < UPLINK_ROADS; i++) {
-        struct uplink_road *road = &uplink->roads[i];
-        road_give_up(road, now_ns);
-        if (!uplink->is_stopping)
-            road_begin(road, now_ns);
-        int64_t road_ns = road_next_ns(road);
-        next_ns = road_ns < next_ns ? road_ns : next_ns;
+    struct controller_channel *channel = CONTAINER_OF(hook, struct controller_channel, hook);
+    int64_t now_ns = channel_now_ns(channel), next_ns = INT64_MAX;
+    for (int i = 0; i < CHANNEL_QUEUES; i++) {
+        struct channel_queue *queue = &channel->queues[i];
+        channel_queue_expire(queue, now_ns);
+        if (!channel->is_stopping)
+            channel_queue_begin(queue, now_ns);
+        int64_t queue_ns = channel_queue_next_ns(queue);
+        next_ns = queue_ns < next_ns ? queue_ns : next_ns;
     }
-    if (uplink->is_stopping)
+    if (channel->is_stopping)
         return;
     if (next_ns == INT64_MAX)
-        io_timer_stop(uplink->control->shard->io, &uplink->timer);
-    else if (io_timer_start(uplink->control->shard->io, &uplink->timer, next_ns) != ERR_OK)
-        uplink_wake(uplink); /* without memory for a timer each turn looks */
+        io_timer_stop(channel->node->io, &channel->timer);
+    else if (io_timer_start(channel->node->io, &channel->timer, next_ns) != ERR_OK)
+        channel_wake(channel); /* without memory for the timer, each iteration checks */
 }
 
-static void uplink_wake(struct uplink *uplink)
+static void channel_wake(struct controller_channel *channel)
 {
-    io_at_turn_end(uplink->control->shard->io, &uplink->hook);
+    io_at_turn_end(channel->node->io, &channel->hook);
 }
 
-static void uplink_timer(struct io_timer *timer)
+static void channel_timer(struct io_timer *timer)
 {
-    uplink_wake(CONTAINER_OF(timer, struct uplink, timer));
+    channel_wake(CONTAINER_OF(timer, struct controller_channel, timer));
 }
 
-/* What is still with the old controller ends with its connection, which may hang: the next one is asked at once. */
-static void uplink_leader_changed(struct metadata_watcher *watcher)
+/* The old controller may hang, so requests in flight to it are sent to the new one at once. */
+static void channel_leader_changed(struct metadata_watcher *watcher)
 {
-    struct uplink *uplink = CONTAINER_OF(watcher, struct uplink, watcher);
+    struct controller_channel *channel = CONTAINER_OF(watcher, struct controller_channel, watcher);
     struct slice host;
     uint16_t port;
-    if (uplink->is_stopping)
+    if (channel->is_stopping)
         return;
-    if (!quorum_leader_address(metadata_quorum(uplink->control->metadata), &host, &port)) {
+    if (!quorum_leader_address(metadata_quorum(channel->node->metadata), &host, &port)) {
         host = SLICE_LITERAL("");
         port = 0;
     }
-    for (int i = 0; i < UPLINK_ROADS; i++) {
-        if (uplink->roads[i].is_away)
-            road_aim(&uplink->roads[i], host, port);
-        uplink->roads[i].pause_until_ns = 0;
+    for (int i = 0; i < CHANNEL_QUEUES; i++) {
+        if (channel->queues[i].is_remote)
+            channel_queue_aim(&channel->queues[i], host, port);
+        channel->queues[i].pause_until_ns = 0;
     }
-    uplink_wake(uplink);
+    channel_wake(channel);
 }
 
-/* ---- life -------------------------------------------------------------------------------------------------------- */
+/* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
-void uplink_init(struct uplink *uplink, struct control *control)
+void controller_channel_init(struct controller_channel *channel, const struct cluster_node *node,
+                             struct active_controller *active)
 {
-    struct io *io = control->shard->io;
-    *uplink = (struct uplink){.control = control,
-                              .timer.fire = uplink_timer,
-                              .hook.run = uplink_run,
-                              .watcher.changed = uplink_leader_changed};
-    for (int i = 0; i < UPLINK_ROADS; i++) {
-        struct uplink_road *road = &uplink->roads[i];
-        road->uplink = uplink;
-        node_link_init(&road->link, io);
-        road->link.drops_unsent = true; /* the next controller is asked instead, and this one may lead again */
-        road->link.client_id = slice_from_string(control->client_name);
-        list_init(&road->waiting);
-        arena_init(&road->arena, io_mem(io), UPLINK_ARENA_BYTES);
+    struct io *io = node->io;
+    *channel = (struct controller_channel){.node = node,
+                                           .active = active,
+                                           .timer.fire = channel_timer,
+                                           .hook.run = channel_run,
+                                           .watcher.changed = channel_leader_changed};
+    for (int i = 0; i < CHANNEL_QUEUES; i++) {
+        struct channel_queue *queue = &channel->queues[i];
+        queue->channel = channel;
+        node_link_init(&queue->link, io);
+        queue->link.drops_unsent = true; /* a retry goes to the next controller, and this one may become active again */
+        queue->link.client_id = slice_from_string(node->client_id);
+        list_init(&queue->waiting);
+        arena_init(&queue->arena, io_mem(io), CHANNEL_ARENA_BYTES);
     }
-    metadata_watch(control->metadata, &uplink->watcher);
+    metadata_watch(node->metadata, &channel->watcher);
 }
 
-static void road_closed(struct node_link *link)
+static void channel_queue_closed(struct node_link *link)
 {
-    struct uplink_road *road = CONTAINER_OF(link, struct uplink_road, link);
-    road->is_closed = true;
-    uplink_wake(road->uplink);
+    struct channel_queue *queue = CONTAINER_OF(link, struct channel_queue, link);
+    queue->is_closed = true;
+    channel_wake(queue->channel);
 }
 
-bool uplink_is_stopped(const struct uplink *uplink)
+bool controller_channel_is_stopped(const struct controller_channel *channel)
 {
-    for (int i = 0; i < UPLINK_ROADS; i++)
-        if (uplink->roads[i].open != NULL || !list_empty(&uplink->roads[i].waiting) || !uplink->roads[i].is_closed)
+    for (int i = 0; i < CHANNEL_QUEUES; i++)
+        if (channel->queues[i].open != NULL || !list_empty(&channel->queues[i].waiting) ||
+            !channel->queues[i].is_closed)
             return false;
-    return uplink->is_stopping;
+    return channel->is_stopping;
 }
 
-void uplink_stop(struct uplink *uplink)
+void controller_channel_stop(struct controller_channel *channel)
 {
-    uplink->is_stopping = true;
-    io_timer_stop(uplink->control->shard->io, &uplink->timer);
-    for (int i = 0; i < UPLINK_ROADS; i++)
-        if (uplink->roads[i].was_used)
-            node_link_close(&uplink->roads[i].link, road_closed);
+    channel->is_stopping = true;
+    io_timer_stop(channel->node->io, &channel->timer);
+    for (int i = 0; i < CHANNEL_QUEUES; i++)
+        if (channel->queues[i].was_used)
+            node_link_close(&channel->queues[i].link, channel_queue_closed);
         else
-            uplink->roads[i].is_closed = true;
-    uplink_wake(uplink);
+            channel->queues[i].is_closed = true;
+    channel_wake(channel);
 }
 
-void uplink_fini(struct uplink *uplink)
+void controller_channel_fini(struct controller_channel *channel)
 {
-    io_hook_stop(&uplink->hook);
-    for (int i = 0; i < UPLINK_ROADS; i++) {
-        node_link_fini(&uplink->roads[i].link);
-        arena_fini(&uplink->roads[i].arena);
+    io_hook_stop(&channel->hook);
+    for (int i = 0; i < CHANNEL_QUEUES; i++) {
+        node_link_fini(&channel->queues[i].link);
+        arena_fini(&channel->queues[i].arena);
     }
 }

@@ -1,106 +1,120 @@
 #include "net/broker/witnesses.h"
 
 #include "io/reactor/diag.h"
-#include "net/broker/control.h"
 
-static struct io *witnesses_io(const struct witnesses *witnesses)
+static struct io *liveness_io(const struct liveness *liveness)
 {
-    return witnesses->control->shard->io;
+    return liveness->node->io;
 }
 
 /* A little longer than from one heartbeat to the next. */
-static int64_t witnesses_round_ns(const struct witnesses *witnesses)
+static int64_t liveness_round_ns(const struct liveness *liveness)
 {
     enum { ROUNDS_IN_A_SESSION = 8 };
-    return (int64_t)witnesses->control->shard->image->config->ringmain_session_timeout_ms * 1000000 /
+    return (int64_t)metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms * 1000000 /
            ROUNDS_IN_A_SESSION;
 }
 
-static void witnesses_conclude(struct witnesses *witnesses, bool is_left_out)
+static void liveness_conclude(struct liveness *liveness, bool is_isolated)
 {
-    if (is_left_out && !witnesses_miss_us(witnesses))
-        DIAG_EVENT(witnesses_io(witnesses), DIAG_WARN,
-                   "no controller answers, and most other brokers do not count on this one");
-    atomic_store_explicit(&witnesses->_is_left_out, is_left_out, memory_order_relaxed);
+    if (is_isolated && !liveness_is_isolated(liveness))
+        DIAG_EVENT(liveness_io(liveness), DIAG_WARN,
+                   "this broker is isolated: no controller responds, and most brokers do not list it as alive");
+    atomic_store_explicit(&liveness->_is_isolated, is_isolated, memory_order_relaxed);
 }
 
-/* Without memory for the timer nobody is asked, and producers wait as they do with Kafka. */
-static void witnesses_wait(struct witnesses *witnesses, int64_t from_ns)
+/* Without memory for the timer no broker is queried, and producers wait as they do with Kafka. */
+static void liveness_wait(struct liveness *liveness, int64_t from_ns)
 {
-    if (io_timer_start(witnesses_io(witnesses), &witnesses->_timer, from_ns + witnesses_round_ns(witnesses)) != ERR_OK)
-        witnesses_conclude(witnesses, false);
+    if (io_timer_start(liveness_io(liveness), &liveness->_timer, from_ns + liveness_round_ns(liveness)) != ERR_OK)
+        liveness_conclude(liveness, false);
 }
 
-/* The controller in this very process counts for as long as the other voters follow it. */
-void witnesses_hear(struct witnesses *witnesses)
+/* A response from the controller in this process counts only while the other voters fetch from it. */
+void liveness_note_heartbeat(struct liveness *liveness)
 {
-    int64_t followed_ms = quorum_majority_heard_ms(metadata_quorum(witnesses->control->metadata));
-    int64_t now_ns = io_now_ns(witnesses_io(witnesses)), heard_ns = followed_ms < 0 ? now_ns : followed_ms * 1000000;
-    bool is_late = now_ns - heard_ns >= witnesses_round_ns(witnesses);
-    if (witnesses->_is_stopped || (is_late && io_timer_running(&witnesses->_timer)))
+    int64_t followed_ms = quorum_majority_heard_ms(metadata_quorum(liveness->node->metadata));
+    int64_t now_ns = io_now_ns(liveness_io(liveness)), heard_ns = followed_ms < 0 ? now_ns : followed_ms * 1000000;
+    bool is_late = now_ns - heard_ns >= liveness_round_ns(liveness);
+    if (liveness->_is_stopped || (is_late && io_timer_running(&liveness->_timer)))
         return;
-    witnesses->_asked_count = 0;
-    witnesses_conclude(witnesses, false);
-    witnesses_wait(witnesses, heard_ns);
+    liveness->_queried_count = 0;
+    liveness_conclude(liveness, false);
+    liveness_wait(liveness, heard_ns);
 }
 
-static void witnesses_ask(struct io_timer *timer)
+static void liveness_query(struct io_timer *timer)
 {
-    struct witnesses *witnesses = CONTAINER_OF(timer, struct witnesses, _timer);
-    const struct image *image = witnesses->control->shard->image;
-    witnesses_conclude(witnesses, witnesses->_asked_count > 0 &&
-                                      (witnesses->_naming_count + 1) * 2 <= witnesses->_asked_count + 1);
-    witnesses->_asked_count = witnesses->_naming_count = 0;
-    for (int32_t i = 0; i < image->broker_count && witnesses->_asked_count < WITNESSES_MAX; i++) {
+    struct liveness *liveness = CONTAINER_OF(timer, struct liveness, _timer);
+    const struct image *image = metadata_latest(liveness->node->metadata);
+    liveness_conclude(liveness, liveness->_queried_count > 0 &&
+                                    (liveness->_listing_count + 1) * 2 <= liveness->_queried_count + 1);
+    liveness->_queried_count = liveness->_listing_count = 0;
+    for (int32_t i = 0; i < image->broker_count && liveness->_queried_count < LIVENESS_BROKERS_MAX; i++) {
         const struct image_broker *broker = &image->brokers[i];
-        struct list *question = &witnesses->_questions[witnesses->_asked_count];
+        struct list *request_slot = &liveness->_request_slots[liveness->_queried_count];
         if (broker->id != image->node_id && !broker->fenced)
-            witnesses->_asked_count +=
-                !list_empty(question) || neighbours_add(&witnesses->others, image, broker->id, question);
+            liveness->_queried_count +=
+                !list_empty(request_slot) || broker_sender_add(&liveness->others, image, broker->id, request_slot);
     }
-    witnesses_wait(witnesses, io_now_ns(witnesses_io(witnesses)));
+    liveness_wait(liveness, io_now_ns(liveness_io(liveness)));
 }
 
-static const void *witnesses_make_request(struct neighbour *neighbour)
+static const void *liveness_make_request(struct broker_queue *queue)
 {
-    list_splice(&neighbour->asked, &neighbour->waiting);
-    return &CONTAINER_OF(neighbour->all, struct witnesses, others)->_request;
+    list_splice(&queue->sent, &queue->waiting);
+    return &CONTAINER_OF(queue->sender, struct liveness, others)->_request;
 }
 
-static void witnesses_told(struct neighbour *neighbour, enum err err)
+static void liveness_responded(struct broker_queue *queue, enum err err)
 {
-    struct witnesses *witnesses = CONTAINER_OF(neighbour->all, struct witnesses, others);
+    struct liveness *liveness = CONTAINER_OF(queue->sender, struct liveness, others);
     struct metadata_response response;
-    while (!list_empty(&neighbour->asked))
-        list_remove(neighbour->asked.next);
-    if (err != ERR_OK || peer_decode(&neighbour->call.got, &response) != ERR_OK)
+    while (!list_empty(&queue->sent))
+        list_remove(queue->sent.next);
+    if (err != ERR_OK || peer_decode(&queue->call.got, &response) != ERR_OK)
         return;
     for (int32_t i = 0; i < response.brokers.count; i++)
-        witnesses->_naming_count += response.brokers.items[i].node_id == witnesses->control->shard->broker->node_id;
+        liveness->_listing_count += response.brokers.items[i].node_id == liveness->node->id;
 }
 
-bool witnesses_miss_us(const struct witnesses *witnesses)
+bool liveness_is_isolated(const struct liveness *liveness)
 {
-    return atomic_load_explicit(&witnesses->_is_left_out, memory_order_relaxed);
+    return atomic_load_explicit(&liveness->_is_isolated, memory_order_relaxed);
 }
 
-void witnesses_init(struct witnesses *witnesses, struct control *control)
+void liveness_init(struct liveness *liveness, const struct cluster_node *node)
 {
     enum { WITHOUT_TOPICS = 1 }; /* an empty list means none */
-    *witnesses = (struct witnesses){.control = control,
-                                    .others = {.api_key = API_METADATA,
-                                               .version_min = WITHOUT_TOPICS,
-                                               .ask = witnesses_make_request,
-                                               .told = witnesses_told},
-                                    ._timer.fire = witnesses_ask};
-    for (int i = 0; i < WITNESSES_MAX; i++)
-        list_init(&witnesses->_questions[i]);
-    neighbours_init(&witnesses->others, control->shard->io, control->shard->broker->node_id);
+    *liveness = (struct liveness){.node = node,
+                                  .others = {.api_key = API_METADATA,
+                                             .version_min = WITHOUT_TOPICS,
+                                             .build = liveness_make_request,
+                                             .responded = liveness_responded},
+                                  ._timer.fire = liveness_query};
+    for (int i = 0; i < LIVENESS_BROKERS_MAX; i++)
+        list_init(&liveness->_request_slots[i]);
+    broker_sender_init(&liveness->others, node->io, node->id);
 }
 
-void witnesses_stop(struct witnesses *witnesses)
+void liveness_stop(struct liveness *liveness)
 {
-    witnesses->_is_stopped = true;
-    io_timer_stop(witnesses_io(witnesses), &witnesses->_timer);
-    neighbours_stop(&witnesses->others);
+    liveness->_is_stopped = true;
+    io_timer_stop(liveness_io(liveness), &liveness->_timer);
+    broker_sender_stop(&liveness->others);
+}
+
+void liveness_apply(struct liveness *liveness, const struct image *image)
+{
+    broker_sender_apply(&liveness->others, image);
+}
+
+bool liveness_is_idle(const struct liveness *liveness)
+{
+    return broker_sender_is_idle(&liveness->others);
+}
+
+void liveness_fini(struct liveness *liveness)
+{
+    broker_sender_fini(&liveness->others);
 }

@@ -1,38 +1,40 @@
-/* net/broker/witnesses.h -- has the cluster gone on without this broker?
+/* replication/cluster/liveness.h -- finds out whether this broker is isolated from the rest of the cluster.
  *
- * Heartbeats that get no answer do not tell: the controllers may be down, or their disks slow. So while they are late,
- * other brokers are asked again and again who is alive (Metadata), which they say from memory. This one is left out
- * while it is no majority together with those that name it.
+ * Heartbeats without a response do not show that: the controllers may be down, or their disks may be slow. So while
+ * the responses are late, this broker sends Metadata requests to other brokers, which answer them from memory. It is
+ * isolated while it and the brokers that list it as alive are no majority.
  *
- * Core: control shard, but for witnesses_miss_us. Memory: that of core/coordinator/neighbours.h. Errors: who cannot be
- * asked names nobody.
+ * Core: control shard, except for liveness_is_isolated. Memory: that of broker_sender.h. Errors: a broker that cannot
+ * be reached does not list this one.
  */
 #ifndef RINGMAIN_NET_BROKER_WITNESSES_H
 #define RINGMAIN_NET_BROKER_WITNESSES_H
 
 #include "core/coordinator/neighbours.h"
 #include "core/wire/messages.h"
+#include "net/broker/node.h"
 
 #include <stdatomic.h>
 
-struct control;
+enum { LIVENESS_BROKERS_MAX = 4 };
 
-enum { WITNESSES_MAX = 4 };
-
-struct witnesses {
-    struct control *control;
-    struct neighbours others;
-    struct list _questions[WITNESSES_MAX]; /* alone: not on its way */
+struct liveness {
+    const struct cluster_node *node;
+    struct broker_sender others;
+    struct list _request_slots[LIVENESS_BROKERS_MAX]; /* unlinked: not in flight */
     struct metadata_request _request;
     struct io_timer _timer;
-    int32_t _asked_count, _naming_count; /* of this round; none asked: heartbeats are in time */
+    int32_t _queried_count, _listing_count; /* of this round; none is queried while heartbeats succeed */
     bool _is_stopped;
-    _Atomic(bool) _is_left_out;
+    _Atomic(bool) _is_isolated;
 };
 
-void witnesses_init(struct witnesses *witnesses, struct control *control);
-void witnesses_hear(struct witnesses *witnesses);          /* a controller has answered a heartbeat */
-bool witnesses_miss_us(const struct witnesses *witnesses); /* on any shard */
-void witnesses_stop(struct witnesses *witnesses);
+void liveness_init(struct liveness *liveness, const struct cluster_node *node);
+void liveness_apply(struct liveness *liveness, const struct image *image);
+void liveness_note_heartbeat(struct liveness *liveness);    /* a controller has responded to a heartbeat */
+bool liveness_is_isolated(const struct liveness *liveness); /* on any shard */
+void liveness_stop(struct liveness *liveness);
+bool liveness_is_idle(const struct liveness *liveness);
+void liveness_fini(struct liveness *liveness);
 
 #endif

@@ -28,14 +28,14 @@ static void registered(struct metadata_change *change)
         boot_fail(boot, "the broker could not register itself in the metadata log", change->err);
         return;
     }
-    life_begin(&boot->control.life, boot->broker.epoch);
+    lifecycle_begin(&boot->control.member.lifecycle, boot->broker.epoch);
     boot_ready(boot);
 }
 
 void boot_ready(struct boot *boot)
 {
     boot->stage = BOOT_READY;
-    log_dirs_set_epoch(boot->broker.dirs, boot->control.life.epoch);
+    log_dirs_set_epoch(boot->broker.dirs, boot->control.member.lifecycle.epoch);
     if (boot->stop_wanted) {
         boot_stop(boot);
         return;
@@ -371,7 +371,7 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
     enum err err = metadata_open(io, io_fs(io), &metadata, &boot->control.metadata, why);
     if (err != ERR_OK)
         return err;
-    control_begin(&boot->control);
+    control_begin(&boot->control, boot->datas);
     read_levels(boot, io);
     return boot->config->is_controller ? check_levels(boot, why) : ERR_OK;
 }
@@ -403,22 +403,22 @@ static void role_has_changed(struct shard_data_events *events, struct partition 
     struct shard *shard = shard_of(events, partition);
     fetchers_role(shard->fetchers, partition);
     if (partition->replicas != NULL)
-        isr_watch(&shard->isr);
+        alter_partition_watch(&shard->isr);
 }
 
 static void follower_caught_up(struct shard_data_events *events, struct partition *partition)
 {
-    isr_look(&shard_of(events, partition)->isr, partition);
+    alter_partition_expand(&shard_of(events, partition)->isr, partition);
 }
 
 static bool is_left_out(struct shard_data_events *events)
 {
-    return witnesses_miss_us(&CONTAINER_OF(events, struct boot, data_events)->control.witnesses);
+    return liveness_is_isolated(&CONTAINER_OF(events, struct boot, data_events)->control.member.liveness);
 }
 
 static void partition_has_moved(struct shard_data_events *events, struct partition *partition)
 {
-    replica_dirs_moved(shard_of(events, partition));
+    replica_dirs_moved(&shard_of(events, partition)->moved, partition_io(partition));
 }
 
 /* Half for whoever else writes, and no more than a device takes in the seconds of a stop. */
@@ -454,7 +454,14 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         err = shard_data_open(shard->io, &data, &shard->data);
         if (err != ERR_OK)
             return err;
-        isr_init(&shard->isr, shard);
+        struct alter_partition_options isr = {.io = shard->io,
+                                              .data = shard->data,
+                                              .metrics = &shard->metrics,
+                                              .channel = &boot->control.member.channel,
+                                              .node_id = broker->node_id,
+                                              .broker_epoch = &broker->epoch};
+        alter_partition_init(&shard->isr, &isr);
+        shard->moved.dirs = &boot->control.member.replica_dirs;
         struct fetchers_options fetchers = {.data = shard->data,
                                             .node_id = broker->node_id,
                                             .broker_epoch = &broker->epoch,
@@ -563,7 +570,7 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
             if (broker->shards[i].data != NULL) {
                 if (broker->shards[i].fetchers != NULL)
                     fetchers_close(broker->shards[i].fetchers);
-                isr_fini(&broker->shards[i].isr);
+                alter_partition_fini(&broker->shards[i].isr);
                 shard_data_close(broker->shards[i].data);
             }
         free_boot(boot, mem);
@@ -592,7 +599,7 @@ void broker_free(struct broker *broker)
                     if (shard->api_versions[at][k].body.data != NULL)
                         wire_writer_fini(&shard->api_versions[at][k].body);
             fetchers_close(shard->fetchers);
-            isr_fini(&shard->isr);
+            alter_partition_fini(&shard->isr);
             shard_data_close(shard->data);
             metrics_fini(&shard->metrics);
         }

@@ -155,11 +155,11 @@ static bool make_enrolment(struct boot *boot)
             (struct controller_registration_request_feature){.name = slice_from_string(known[i].name),
                                                              .min_supported_version = known[i].min,
                                                              .max_supported_version = known[i].max};
-    boot->control.enrol.request = request;
+    boot->control.member.registrar.request = request;
     return true;
 }
 
-static void join_moved(struct life *life);
+static void join_moved(struct lifecycle *lifecycle);
 
 /* A node that cannot keep the metadata is of no use to the others, and its state is known only when its disk has been
  * read anew: it ends, as Kafka's do, and whoever looks after the process starts it. */
@@ -186,8 +186,8 @@ void join_listened(struct boot *boot)
         boot_stop(boot);
         return;
     }
-    boot->control.active.levels = boot->levels;
-    boot->control.active.level_count = boot->level_count;
+    boot->control.member.active.levels = boot->levels;
+    boot->control.member.active.level_count = boot->level_count;
     boot->join.watcher.changed = metadata_changed;
     metadata_watch(boot->control.metadata, &boot->join.watcher);
     quorum_start(metadata_quorum(boot->control.metadata));
@@ -196,7 +196,7 @@ void join_listened(struct boot *boot)
     else if (!config->is_broker)
         boot_apply(boot);
     else if (make_registration(boot))
-        life_enter(&boot->control.life, &boot->join.registration, join_moved);
+        lifecycle_register(&boot->control.member.lifecycle, &boot->join.registration, join_moved);
     else
         boot_fail(boot, "the broker cannot register itself", ERR_NO_MEMORY);
 }
@@ -207,31 +207,31 @@ void join_applied(struct boot *boot)
     if (boot->stop_wanted)
         boot_stop(boot);
     else if (boot->config->is_broker)
-        life_serve(&boot->control.life);
+        lifecycle_serve(&boot->control.member.lifecycle);
     else
         boot_ready(boot);
 }
 
-static void join_moved(struct life *life)
+static void join_moved(struct lifecycle *lifecycle)
 {
-    struct boot *boot = CONTAINER_OF(life, struct boot, control.life);
+    struct boot *boot = CONTAINER_OF(lifecycle, struct boot, control.member.lifecycle);
     struct io *io = boot_io(boot);
     if (boot->stage != BOOT_REGISTERING)
         return;
-    switch (life->state) {
-    case LIFE_CATCHING_UP:
-        boot->broker.epoch = life->epoch;
+    switch (lifecycle->state) {
+    case LIFECYCLE_CATCHING_UP:
+        boot->broker.epoch = lifecycle->epoch;
         DIAG(io, DIAG_INFO, "registered with the controller", "controller=%d epoch=%lld",
-             (int)quorum_leader(metadata_quorum(boot->control.metadata)), (long long)life->epoch);
+             (int)quorum_leader(metadata_quorum(boot->control.metadata)), (long long)lifecycle->epoch);
         break;
-    case LIFE_LOADING:
+    case LIFECYCLE_LOADING:
         boot_apply(boot);
         break;
-    case LIFE_SERVING:
+    case LIFECYCLE_SERVING:
         boot_ready(boot);
         break;
-    case LIFE_REFUSED:
-        boot_fail(boot, life->why, ERR_OK);
+    case LIFECYCLE_REFUSED:
+        boot_fail(boot, lifecycle->why, ERR_OK);
         break;
     default:
         break;
@@ -240,14 +240,14 @@ static void join_moved(struct life *life)
 
 /* ---- leave ------------------------------------------------------------------------------------------------------- */
 
-static void join_left(struct life *life)
+static void join_left(struct lifecycle *lifecycle)
 {
-    struct boot *boot = CONTAINER_OF(life, struct boot, control.life);
-    if (life->state == LIFE_LEFT && boot->stage == BOOT_LEAVING)
+    struct boot *boot = CONTAINER_OF(lifecycle, struct boot, control.member.lifecycle);
+    if (lifecycle->state == LIFECYCLE_LEFT && boot->stage == BOOT_LEAVING)
         boot_hand_over(boot);
 }
 
 bool join_leave(struct boot *boot)
 {
-    return life_leave(&boot->control.life, join_left);
+    return lifecycle_leave(&boot->control.member.lifecycle, join_left);
 }

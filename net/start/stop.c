@@ -45,7 +45,7 @@ bool boot_is_idle(const struct boot *boot)
 {
     return conn_gate_is_idle(&boot->control.gate) && control_is_stopped(&boot->control) &&
            metadata_is_idle(boot->control.metadata) && coordinator_is_idle(groups_coordinator(boot->control.groups)) &&
-           txns_is_idle(boot->control.txns) && neighbours_is_idle(&boot->control.txn_asks.away);
+           txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.away);
 }
 
 /* A change of the metadata may still be on its way to the device, its proposer gone. Within the deadline. */
@@ -143,7 +143,7 @@ static void fetchers_stopped(void *context)
 static void connections_stopped(struct conn_server *server)
 {
     struct shard *shard = server->shard;
-    isr_stop(&shard->isr);
+    alter_partition_stop(&shard->isr);
     fetchers_stop(shard->fetchers, fetchers_stopped, &boot_of(shard->broker)->errands[shard->index]);
 }
 
@@ -188,7 +188,7 @@ void boot_stop(struct boot *boot)
         quorum_stop(metadata_quorum(boot->control.metadata));
     txns_stop(boot->control.txns);
     groups_stop(boot->control.groups); /* who waits in a group would keep its connection open */
-    neighbours_stop(&boot->control.txn_asks.away);
+    broker_sender_stop(&boot->control.txn_asks.away);
     stop_on_all(boot, stop_connections_here, connections_are_stopped);
 }
 

@@ -2,6 +2,7 @@
  * BrokerHeartbeat, UnregisterBroker (KIP-631), AlterPartition (KIP-497), AllocateProducerIds (KIP-730),
  * AssignReplicasToDirs (KIP-858). The rules are core/controller's. */
 #include "net/broker/broker_apis.h"
+#include "net/broker/control_change.h"
 #include "net/handlers/api.h"
 
 void handle_broker_api(struct request *request)

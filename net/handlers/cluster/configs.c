@@ -36,7 +36,7 @@ static bool alter_configs_is_misplaced(const struct image *image, const void *as
     return false;
 }
 
-static enum err alter_configs_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err alter_configs_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                      void *answer)
 {
     return controller_alter_configs(controller, asked, answer);
@@ -50,7 +50,7 @@ static void alter_configs_refuse(void *answer, int16_t code, struct slice messag
 
 void handle_alter_configs(struct request *request)
 {
-    static const struct control_api api = {.decide = alter_configs_decide,
+    static const struct controller_api api = {.decide = alter_configs_decide,
                                              .refuse = alter_configs_refuse,
                                              .is_misplaced = alter_configs_is_misplaced};
     control_change_handle(request, &api);
@@ -66,7 +66,7 @@ static bool incremental_alter_is_misplaced(const struct image *image, const void
     return false;
 }
 
-static enum err incremental_alter_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err incremental_alter_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                          void *answer)
 {
     return controller_incremental_alter_configs(controller, asked, answer);
@@ -80,7 +80,7 @@ static void incremental_alter_refuse(void *answer, int16_t code, struct slice me
 
 void handle_incremental_alter_configs(struct request *request)
 {
-    static const struct control_api api = {.decide = incremental_alter_decide,
+    static const struct controller_api api = {.decide = incremental_alter_decide,
                                              .refuse = incremental_alter_refuse,
                                              .is_misplaced = incremental_alter_is_misplaced};
     control_change_handle(request, &api);

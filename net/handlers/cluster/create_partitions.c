@@ -2,7 +2,7 @@
 #include "net/handlers/api.h"
 #include "net/broker/control_change.h"
 
-static enum err create_partitions_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err create_partitions_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                          void *answer)
 {
     return controller_create_partitions(controller, asked, answer);
@@ -16,6 +16,6 @@ static void create_partitions_refuse(void *answer, int16_t code, struct slice me
 
 void handle_create_partitions(struct request *request)
 {
-    static const struct control_api api = {.decide = create_partitions_decide, .refuse = create_partitions_refuse};
+    static const struct controller_api api = {.decide = create_partitions_decide, .refuse = create_partitions_refuse};
     control_change_handle(request, &api);
 }

@@ -16,7 +16,7 @@ static bool delete_topics_keep_names(struct arena *arena, struct delete_topics_r
     return true;
 }
 
-static enum err delete_topics_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err delete_topics_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                      void *answer)
 {
     enum err err = controller_delete_topics(controller, call->version, asked, answer);
@@ -31,6 +31,6 @@ static void delete_topics_refuse(void *answer, int16_t code, struct slice messag
 
 void handle_delete_topics(struct request *request)
 {
-    static const struct control_api api = {.decide = delete_topics_decide, .refuse = delete_topics_refuse};
+    static const struct controller_api api = {.decide = delete_topics_decide, .refuse = delete_topics_refuse};
     control_change_handle(request, &api);
 }

@@ -5,7 +5,7 @@
 #include "net/broker/shard.h"
 #include "net/handlers/api.h"
 
-static enum err elect_leaders_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err elect_leaders_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                      void *answer)
 {
     return controller_elect_leaders(controller, asked, answer);
@@ -20,11 +20,11 @@ static void elect_leaders_refuse(void *answer, int16_t code, struct slice messag
 
 void handle_elect_leaders(struct request *request)
 {
-    static const struct control_api api = {.decide = elect_leaders_decide, .refuse = elect_leaders_refuse};
+    static const struct controller_api api = {.decide = elect_leaders_decide, .refuse = elect_leaders_refuse};
     control_change_handle(request, &api);
 }
 
-static enum err alter_reassignments_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err alter_reassignments_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                            void *answer)
 {
     return controller_alter_reassignments(controller, asked, answer);
@@ -39,7 +39,7 @@ static void alter_reassignments_refuse(void *answer, int16_t code, struct slice 
 
 void handle_alter_partition_reassignments(struct request *request)
 {
-    static const struct control_api api = {.decide = alter_reassignments_decide, .refuse = alter_reassignments_refuse};
+    static const struct controller_api api = {.decide = alter_reassignments_decide, .refuse = alter_reassignments_refuse};
     control_change_handle(request, &api);
 }
 

@@ -13,10 +13,10 @@ static void update_features_refuse(void *answer, int16_t code, struct slice mess
     response->results.count = 0;
 }
 
-static enum err update_features_decide(struct control_call *call, struct controller *controller, const void *asked,
+static enum err update_features_decide(struct controller_call *call, struct controller *controller, const void *asked,
                                        void *answer)
 {
-    struct quorum *quorum = metadata_quorum(call->control->metadata);
+    struct quorum *quorum = metadata_quorum(call->active->node->metadata);
     struct update_features_response *response = answer;
     const char *why;
     wire_set_defaults(update_features_response_schema.root, answer);
@@ -37,6 +37,6 @@ static enum err update_features_decide(struct control_call *call, struct control
 
 void handle_update_features(struct request *request)
 {
-    static const struct control_api api = {.decide = update_features_decide, .refuse = update_features_refuse};
+    static const struct controller_api api = {.decide = update_features_decide, .refuse = update_features_refuse};
     control_change_handle(request, &api);
 }

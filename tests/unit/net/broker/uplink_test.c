@@ -11,7 +11,7 @@
 enum { CALLS = 3 };
 
 struct question {
-    struct uplink_call call;
+    struct channel_call call;
     struct allocate_producer_ids_request request;
     struct allocate_producer_ids_response response;
     struct arena arena;
@@ -27,12 +27,12 @@ static struct control *control(void)
     return broker_control(host.broker)->control;
 }
 
-static void told(struct uplink_call *call)
+static void told(struct channel_call *call)
 {
     struct question *question = CONTAINER_OF(call, struct question, call);
     question->told++;
     if (call->err == ERR_OK)
-        uplink_decode(call, &question->response);
+        channel_call_decode(call, &question->response);
     arena_fini(&question->arena);
 }
 
@@ -43,12 +43,12 @@ static void ask_all(struct io_msg *msg, struct io *io)
         struct question *question = &questions[i];
         *question = (struct question){.request = {.broker_id = 1, .broker_epoch = image->brokers[0].epoch}};
         arena_init(&question->arena, io_mem(io), 1 << 20);
-        question->call = (struct uplink_call){.done = told,
-                                              .api_key = API_ALLOCATE_PRODUCER_IDS,
-                                              .timeout_ms = 1000,
-                                              .request = &question->request,
-                                              .arena = &question->arena};
-        uplink_ask(&control()->uplink, &question->call);
+        question->call = (struct channel_call){.done = told,
+                                               .api_key = API_ALLOCATE_PRODUCER_IDS,
+                                               .timeout_ms = 1000,
+                                               .request = &question->request,
+                                               .arena = &question->arena};
+        controller_channel_send(&control()->member.channel, &question->call);
         assert_int_equal(question->told, 0);
     }
     questions[CALLS - 1].request.broker_epoch--;
@@ -93,7 +93,7 @@ static void the_own_controller_answers_like_any_other(void **state)
 
 static void stop_and_ask(struct io_msg *msg, struct io *io)
 {
-    uplink_stop(&control()->uplink);
+    controller_channel_stop(&control()->member.channel);
     ask_all(msg, io);
 }
 

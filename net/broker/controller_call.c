@@ -1,0 +1,140 @@
+#include "net/broker/controller_call.h"
+
+#include "core/dirs/log_dirs.h"
+#include "core/metrics/metrics.h"
+#include "core/wire/codes.h"
+#include "net/broker/active.h"
+#include "net/broker/topic_ids.h"
+
+static void controller_call_end(struct controller_call *call, enum err err);
+static void controller_call_complete(struct controller_call *call, enum err err);
+
+static void controller_call_applied(struct metadata_change *change)
+{
+    controller_call_end(CONTAINER_OF(change, struct controller_call, _change), change->err);
+}
+
+static enum err controller_call_decide(struct controller_call *call, const struct image *image,
+                                       struct meta_records *records)
+{
+    struct topic_ids ids;
+    struct controller controller = {.image = image,
+                                    .arena = call->arena,
+                                    .any_broker = call->is_forwarded,
+                                    .ids = topic_ids_init(&ids, call->active->node->io),
+                                    .next_offset = quorum_end_offset(metadata_quorum(call->active->node->metadata))};
+    enum err err = call->api->decide(call, &controller, call->request, call->response);
+    call->_is_decided = true;
+    *records = controller.records;
+    return err;
+}
+
+void controller_count_elections(const struct cluster_node *node, const struct meta_record *records, int count)
+{
+    enum { RECOVERING = 1 };
+    for (int i = 0; i < count; i++)
+        if (records[i].type == META_PARTITION_CHANGE && records[i].partition_change.leader_recovery_state == RECOVERING)
+            metrics_add(node->metrics, METRIC_UNCLEAN_ELECTIONS, 1);
+}
+
+void controller_call_start(struct controller_call *call)
+{
+    struct metadata *metadata = call->active->node->metadata;
+    struct meta_records records;
+    if (cluster_controller_is_remote(call->active->node)) {
+        controller_call_end(call, ERR_NOT_LEADER);
+        return;
+    }
+    if (call->_is_decided) /* it was forwarded to another controller in between */
+        memset(call->response, 0, wire_api_find(call->api_key)->response->root->size);
+    call->_image = image_retain(metadata_latest(metadata));
+    if (controller_call_decide(call, call->_image, &records) != ERR_OK) {
+        controller_call_complete(call, ERR_NO_MEMORY);
+        return;
+    }
+    bool is_settled = call->api->when == RESPOND_AT_ONCE || metadata_latest(metadata) == metadata_current(metadata);
+    if (records.count == 0 && is_settled) {
+        controller_call_end(call, ERR_OK);
+        return;
+    }
+    call->_change = (struct metadata_change){.done = controller_call_applied,
+                                             .records = records.items,
+                                             .count = records.count,
+                                             .is_early = call->api->when != RESPOND_WHEN_APPLIED};
+    controller_count_elections(call->active->node, records.items, records.count);
+    enum err err = metadata_change(metadata, &call->_change);
+    if (err != ERR_OK)
+        controller_call_end(call, err);
+}
+
+/* ---- the response ------------------------------------------------------------------------------------------------ */
+
+static void controller_call_refuse(struct controller_call *call, int16_t code, struct slice message)
+{
+    if (call->api->refuse != NULL)
+        call->api->refuse(call->response, code, message);
+    else
+        wire_set_codes(wire_api_find(call->api_key)->response->root, call->response, code, message);
+}
+
+bool controller_call_refuse_all(struct controller_call *call, int16_t code, struct slice message)
+{
+    const struct wire_struct *root = wire_api_find(call->api_key)->response->root;
+    struct meta_records unused;
+    /* If only the items have error codes, deciding creates the list of items. */
+    if (wire_has_own_code(root))
+        wire_set_defaults(root, call->response);
+    else if (!call->_is_decided &&
+             controller_call_decide(call, metadata_latest(call->active->node->metadata), &unused) != ERR_OK)
+        return false;
+    controller_call_refuse(call, code, message);
+    wire_set_codes(root, call->response, code, message);
+    return true;
+}
+
+bool controller_call_refuse_valid(struct controller_call *call, int16_t code, struct slice message)
+{
+    struct meta_records unused;
+    if (controller_call_decide(call, metadata_latest(call->active->node->metadata), &unused) != ERR_OK)
+        return false;
+    controller_call_refuse(call, code, message);
+    return true;
+}
+
+/* The records could not be written, or not all of them for certain. */
+static void controller_call_fail(struct controller_call *call, enum err err)
+{
+    if (err == ERR_NO_SPACE) /* the reserved space is released, so that the next call succeeds */
+        log_dirs_note_no_space(call->active->node->dirs, LOG_DIRS_METADATA);
+    if (err == ERR_SEALED || err == ERR_IO || err == ERR_NO_SPACE)
+        controller_call_refuse(call, KAFKA_ERROR_KAFKA_STORAGE_ERROR,
+                               SLICE_LITERAL("The metadata log cannot be written."));
+    else if (err_is_shortage(err)) /* clients retry this error */
+        controller_call_refuse(call, KAFKA_ERROR_KAFKA_STORAGE_ERROR, slice_from_string(err_text(err)));
+    else if (err == ERR_LIMIT)
+        controller_call_refuse(call, KAFKA_ERROR_POLICY_VIOLATION,
+                               SLICE_LITERAL("The request changes too much at once."));
+    else
+        controller_call_refuse(call, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, slice_from_string(err_text(err)));
+}
+
+static void controller_call_complete(struct controller_call *call, enum err err)
+{
+    struct mem *mem = io_mem(call->active->node->io);
+    struct image *image = call->_image;
+    call->err = err;
+    call->done(call);
+    image_release(mem, image);
+}
+
+static void controller_call_end(struct controller_call *call, enum err err)
+{
+    static const struct slice elsewhere = SLICE_LITERAL("This is not the correct controller for this cluster.");
+    if (err == ERR_NOT_LEADER && !controller_call_refuse_all(call, KAFKA_ERROR_NOT_CONTROLLER, elsewhere))
+        err = ERR_NO_MEMORY;
+    else if (err != ERR_OK && err != ERR_NOT_LEADER) {
+        controller_call_fail(call, err);
+        err = ERR_OK;
+    }
+    controller_call_complete(call, err);
+}

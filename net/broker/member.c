@@ -1,0 +1,44 @@
+#include "net/broker/member.h"
+
+#include <stdio.h>
+
+void cluster_member_init(struct cluster_member *member, const struct cluster_node *node)
+{
+    member->node = *node;
+    snprintf(member->node.client_id, sizeof member->node.client_id, "%d", (int)node->id);
+    controller_channel_init(&member->channel, &member->node, &member->active);
+    active_controller_init(&member->active, &member->node);
+    liveness_init(&member->liveness, &member->node);
+    lifecycle_init(&member->lifecycle, &member->channel, &member->liveness, &member->replica_dirs);
+    member->registrar = (struct controller_registrar){.channel = &member->channel};
+    member->replica_dirs = (struct replica_dirs){.channel = &member->channel, .lifecycle = &member->lifecycle};
+}
+
+void cluster_member_apply(struct cluster_member *member, const struct image *image)
+{
+    liveness_apply(&member->liveness, image);
+    lifecycle_apply(&member->lifecycle, image);
+    controller_registrar_apply(&member->registrar, image);
+    replica_dirs_check(&member->replica_dirs);
+}
+
+void cluster_member_stop(struct cluster_member *member)
+{
+    lifecycle_stop(&member->lifecycle);
+    liveness_stop(&member->liveness);
+    active_controller_stop(&member->active);
+    controller_channel_stop(&member->channel);
+}
+
+bool cluster_member_is_stopped(const struct cluster_member *member)
+{
+    return active_controller_is_idle(&member->active) && controller_channel_is_stopped(&member->channel) &&
+           replica_dirs_is_idle(&member->replica_dirs) && liveness_is_idle(&member->liveness);
+}
+
+void cluster_member_fini(struct cluster_member *member)
+{
+    controller_channel_fini(&member->channel);
+    liveness_fini(&member->liveness);
+    active_controller_fini(&member->active);
+}

@@ -1,0 +1,44 @@
+/* replication/cluster/member.h -- this node as a member of the cluster; the entry point of replication/cluster.
+ *
+ *   as a broker      lifecycle.h                registration, heartbeats, controlled shutdown
+ *                    liveness.h                 whether the other brokers still list this one while heartbeats fail
+ *                    replica_dirs.h             which log directory holds each replica
+ *                    alter_partition.h          ISR changes; one for each data shard, so it is not in this struct
+ *                    controller_channel.h       carries the requests of all of these to the active controller
+ *   as a controller  controller_registration.h  its own endpoints and features
+ *                    active_controller.h        broker sessions, fencing and periodic elections while it is active
+ *                    controller_call.h          executes one request
+ *
+ * Core: control shard. Memory: io_mem of that shard.
+ */
+#ifndef RINGMAIN_NET_BROKER_MEMBER_H
+#define RINGMAIN_NET_BROKER_MEMBER_H
+
+#include "net/broker/active.h"
+#include "net/broker/enrol.h"
+#include "net/broker/life.h"
+#include "net/broker/replica_dirs.h"
+#include "net/broker/uplink.h"
+#include "net/broker/witnesses.h"
+
+struct cluster_member {
+    struct cluster_node node;
+    struct controller_channel channel;
+    struct lifecycle lifecycle;
+    struct liveness liveness;
+    struct replica_dirs replica_dirs;
+    struct controller_registrar registrar;
+    struct active_controller active;
+};
+
+/* The node's metadata is open. `node` is copied, and its client_id is filled in. */
+void cluster_member_init(struct cluster_member *member, const struct cluster_node *node);
+/* Every shard has applied this image. */
+void cluster_member_apply(struct cluster_member *member, const struct image *image);
+/* No further request is sent, and the controller makes no further decision on its own. */
+void cluster_member_stop(struct cluster_member *member);
+bool cluster_member_is_stopped(const struct cluster_member *member);
+/* When it is stopped, or its event loop will not run again. */
+void cluster_member_fini(struct cluster_member *member);
+
+#endif
