@@ -4,7 +4,7 @@
 #ifndef RINGMAIN_CORE_COORDINATOR_TXNS_INTERNAL_H
 #define RINGMAIN_CORE_COORDINATOR_TXNS_INTERNAL_H
 
-#include "core/coordinator/neighbours.h"
+#include "core/sender/broker_sender.h"
 #include "core/coordinator/txns.h"
 #include "core/group/group.h"
 #include "core/wire/error.h"

@@ -6,7 +6,7 @@
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 #include "net/broker/control.h"
-#include "net/broker/topic_ids.h"
+#include "replication/cluster/topic_ids.h"
 
 /* On the control shard, with its memory: the creation that a message asked for. */
 struct creation {

@@ -10,7 +10,7 @@
 #define RINGMAIN_NET_BROKER_CONTROL_H
 
 #include "io/reactor/scatter.h"
-#include "net/broker/member.h"
+#include "replication/cluster/member.h"
 #include "net/broker/shard.h"
 #include "net/broker/txn_ask.h"
 #include "replication/quorum/metadata.h"

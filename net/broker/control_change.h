@@ -8,7 +8,7 @@
 #ifndef RINGMAIN_NET_BROKER_CONTROL_CHANGE_H
 #define RINGMAIN_NET_BROKER_CONTROL_CHANGE_H
 
-#include "net/broker/controller_call.h"
+#include "replication/cluster/controller_call.h"
 #include "net/conn/request.h"
 
 void control_change_handle(struct request *request, const struct controller_api *api);

@@ -8,7 +8,7 @@
 #define RINGMAIN_NET_BROKER_FORWARD_H
 
 #include "core/wire/messages.h"
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 #include "net/conn/request.h"
 
 struct forward {

@@ -11,7 +11,7 @@
 
 #include "core/wire/schema/allocate_producer_ids.h"
 #include "io/reactor/scatter.h"
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 struct control;
 

@@ -12,10 +12,10 @@
 #include "net/conn/server.h"
 #include "net/broker/fetch_session.h"
 #include "net/broker/forwardable.h"
-#include "net/broker/isr.h"
+#include "replication/cluster/alter_partition.h"
 #include "net/broker/produce_convert.h"
 #include "net/broker/producer_ids.h"
-#include "net/broker/replica_dirs.h"
+#include "replication/cluster/replica_dirs.h"
 
 struct fetchers;
 struct control; /* the control shard's: quorum, controller; net/broker/control.h */

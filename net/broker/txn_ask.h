@@ -11,7 +11,7 @@
 #ifndef RINGMAIN_NET_BROKER_TXN_ASK_H
 #define RINGMAIN_NET_BROKER_TXN_ASK_H
 
-#include "core/coordinator/neighbours.h"
+#include "core/sender/broker_sender.h"
 #include "core/txn/txn.h"
 
 struct control;

@@ -1,7 +1,7 @@
 /* CreateTopics (KIP-4, KIP-464, KIP-525, KIP-516), and what brokers ask of the active controller: BrokerRegistration,
  * BrokerHeartbeat, UnregisterBroker (KIP-631), AlterPartition (KIP-497), AllocateProducerIds (KIP-730),
  * AssignReplicasToDirs (KIP-858). The rules are core/controller's. */
-#include "net/broker/broker_apis.h"
+#include "replication/cluster/broker_apis.h"
 #include "net/broker/control_change.h"
 #include "net/handlers/api.h"
 

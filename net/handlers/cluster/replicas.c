@@ -24,8 +24,8 @@ void handle_elect_leaders(struct request *request)
     control_change_handle(request, &api);
 }
 
-static enum err alter_reassignments_decide(struct controller_call *call, struct controller *controller, const void *asked,
-                                           void *answer)
+static enum err alter_reassignments_decide(struct controller_call *call, struct controller *controller,
+                                           const void *asked, void *answer)
 {
     return controller_alter_reassignments(controller, asked, answer);
 }
@@ -39,7 +39,8 @@ static void alter_reassignments_refuse(void *answer, int16_t code, struct slice 
 
 void handle_alter_partition_reassignments(struct request *request)
 {
-    static const struct controller_api api = {.decide = alter_reassignments_decide, .refuse = alter_reassignments_refuse};
+    static const struct controller_api api = {.decide = alter_reassignments_decide,
+                                              .refuse = alter_reassignments_refuse};
     control_change_handle(request, &api);
 }
 

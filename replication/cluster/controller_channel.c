@@ -1,7 +1,7 @@
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 #include "core/wire/codes.h"
-#include "net/broker/broker_apis.h"
+#include "replication/cluster/broker_apis.h"
 
 enum {
     CHANNEL_PAUSE_MS = 100,     /* between two attempts */

@@ -1,6 +1,6 @@
 /* Goal: what a broker asks of the active controller is answered, told once, and given up when its time is over.
  * Method: a whole simulated broker that is its own controller; the test asks on its control shard. */
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 #include "core/controller/controller.h"
 #include "core/wire/error.h"

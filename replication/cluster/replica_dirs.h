@@ -7,12 +7,12 @@
  * Core: control shard; the lists are built on the data shards, in their memory. Memory: without it the check is
  * repeated with the next image. Rules: Kafka's AssignmentsManager.
  */
-#ifndef RINGMAIN_NET_BROKER_REPLICA_DIRS_H
-#define RINGMAIN_NET_BROKER_REPLICA_DIRS_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_REPLICA_DIRS_H
+#define RINGMAIN_REPLICATION_CLUSTER_REPLICA_DIRS_H
 
 #include "core/wire/messages.h"
 #include "io/reactor/scatter.h"
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 struct replica_list;
 struct lifecycle;

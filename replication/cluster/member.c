@@ -1,4 +1,4 @@
-#include "net/broker/member.h"
+#include "replication/cluster/member.h"
 
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-#include "core/coordinator/neighbours.h"
+#include "core/sender/broker_sender.h"
 
 #include <stdio.h>
 

@@ -6,8 +6,8 @@
  *
  * Core: control shard. Memory: one allocation for each probe; without it the session expires by time.
  */
-#ifndef RINGMAIN_NET_BROKER_PROBE_H
-#define RINGMAIN_NET_BROKER_PROBE_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_BROKER_PROBE_H
+#define RINGMAIN_REPLICATION_CLUSTER_BROKER_PROBE_H
 
 #include "io/reactor/io.h"
 

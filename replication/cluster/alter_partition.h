@@ -9,11 +9,11 @@
  * Core: the data shard; the control shard reads the request while it is in flight. Memory: the data shard's.
  * Rules: Kafka's AlterPartitionManager.
  */
-#ifndef RINGMAIN_NET_BROKER_ISR_H
-#define RINGMAIN_NET_BROKER_ISR_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_ALTER_PARTITION_H
+#define RINGMAIN_REPLICATION_CLUSTER_ALTER_PARTITION_H
 
 #include "io/reactor/scatter.h"
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 struct partition;
 

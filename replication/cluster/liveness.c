@@ -1,4 +1,4 @@
-#include "net/broker/witnesses.h"
+#include "replication/cluster/liveness.h"
 
 #include "io/reactor/diag.h"
 

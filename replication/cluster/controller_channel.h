@@ -18,7 +18,7 @@
 #define RINGMAIN_NET_BROKER_CHANNEL_H
 
 #include "core/peer/node_link.h"
-#include "net/broker/controller_call.h"
+#include "replication/cluster/controller_call.h"
 
 /* Embedded by its user; zero-initialise. */
 struct channel_call {

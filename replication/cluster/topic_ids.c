@@ -1,4 +1,4 @@
-#include "net/broker/topic_ids.h"
+#include "replication/cluster/topic_ids.h"
 
 static struct uuid next(struct controller_ids *ids)
 {

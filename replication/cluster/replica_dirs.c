@@ -1,9 +1,9 @@
-#include "net/broker/replica_dirs.h"
+#include "replication/cluster/replica_dirs.h"
 
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs.h"
 #include "core/shard/shard_data.h"
-#include "net/broker/life.h"
+#include "replication/cluster/lifecycle.h"
 
 enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 16 << 20 };
 

@@ -3,11 +3,11 @@
  *
  * Core: control shard. Memory: a few KiB while a request is in flight. Rules: Kafka's ControllerRegistrationManager.
  */
-#ifndef RINGMAIN_NET_BROKER_ENROL_H
-#define RINGMAIN_NET_BROKER_ENROL_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_CONTROLLER_REGISTRATION_H
+#define RINGMAIN_REPLICATION_CLUSTER_CONTROLLER_REGISTRATION_H
 
 #include "core/wire/messages.h"
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 struct controller_registrar {
     struct controller_channel *channel;

@@ -1,6 +1,6 @@
-/* net/broker/topic_ids.h -- random topic ids for the controller, from the machine's source of chance. */
-#ifndef RINGMAIN_NET_BROKER_TOPIC_IDS_H
-#define RINGMAIN_NET_BROKER_TOPIC_IDS_H
+/* replication/cluster/topic_ids.h -- random topic ids for the controller, from the machine's source of chance. */
+#ifndef RINGMAIN_REPLICATION_CLUSTER_TOPIC_IDS_H
+#define RINGMAIN_REPLICATION_CLUSTER_TOPIC_IDS_H
 
 #include "core/controller/controller.h"
 #include "io/reactor/io.h"

@@ -11,15 +11,15 @@
  *
  * Core: control shard. Memory: io_mem of that shard.
  */
-#ifndef RINGMAIN_NET_BROKER_MEMBER_H
-#define RINGMAIN_NET_BROKER_MEMBER_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_MEMBER_H
+#define RINGMAIN_REPLICATION_CLUSTER_MEMBER_H
 
-#include "net/broker/active.h"
-#include "net/broker/enrol.h"
-#include "net/broker/life.h"
-#include "net/broker/replica_dirs.h"
-#include "net/broker/uplink.h"
-#include "net/broker/witnesses.h"
+#include "replication/cluster/active_controller.h"
+#include "replication/cluster/controller_registration.h"
+#include "replication/cluster/lifecycle.h"
+#include "replication/cluster/replica_dirs.h"
+#include "replication/cluster/controller_channel.h"
+#include "replication/cluster/liveness.h"
 
 struct cluster_member {
     struct cluster_node node;

@@ -1,8 +1,8 @@
-#include "net/broker/active.h"
+#include "replication/cluster/active_controller.h"
 
 #include "io/reactor/diag.h"
-#include "net/broker/controller_call.h"
-#include "net/broker/probe.h"
+#include "replication/cluster/controller_call.h"
+#include "replication/cluster/broker_probe.h"
 
 enum {
     ACTIVE_ARENA_BYTES = 256 << 20,

@@ -1,4 +1,4 @@
-#include "net/broker/isr.h"
+#include "replication/cluster/alter_partition.h"
 
 #include "core/metrics/metrics.h"
 #include "core/partition/lead.h"

@@ -7,12 +7,12 @@
  * Core: control shard, except for liveness_is_isolated. Memory: that of broker_sender.h. Errors: a broker that cannot
  * be reached does not list this one.
  */
-#ifndef RINGMAIN_NET_BROKER_WITNESSES_H
-#define RINGMAIN_NET_BROKER_WITNESSES_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_LIVENESS_H
+#define RINGMAIN_REPLICATION_CLUSTER_LIVENESS_H
 
-#include "core/coordinator/neighbours.h"
+#include "core/sender/broker_sender.h"
 #include "core/wire/messages.h"
-#include "net/broker/node.h"
+#include "replication/cluster/node.h"
 
 #include <stdatomic.h>
 

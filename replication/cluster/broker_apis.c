@@ -1,7 +1,7 @@
-#include "net/broker/broker_apis.h"
+#include "replication/cluster/broker_apis.h"
 
 #include "core/controller/sessions.h"
-#include "net/broker/active.h"
+#include "replication/cluster/active_controller.h"
 
 static int64_t broker_apis_now_ms(const struct controller_call *call)
 {

@@ -1,9 +1,9 @@
-#include "net/broker/life.h"
+#include "replication/cluster/lifecycle.h"
 
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
-#include "net/broker/replica_dirs.h"
-#include "net/broker/witnesses.h"
+#include "replication/cluster/replica_dirs.h"
+#include "replication/cluster/liveness.h"
 
 #include <stdio.h>
 

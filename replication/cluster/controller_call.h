@@ -9,12 +9,12 @@
  *
  * Core: control shard. Memory: the caller's arena. Rules: Kafka's QuorumController.ControllerWriteEvent.
  */
-#ifndef RINGMAIN_NET_BROKER_CONTROLLER_CALL_H
-#define RINGMAIN_NET_BROKER_CONTROLLER_CALL_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_CONTROLLER_CALL_H
+#define RINGMAIN_REPLICATION_CLUSTER_CONTROLLER_CALL_H
 
 #include "core/controller/controller.h"
 #include "core/wire/error.h"
-#include "net/broker/node.h"
+#include "replication/cluster/node.h"
 
 struct active_controller;
 struct controller_call;

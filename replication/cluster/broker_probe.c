@@ -1,8 +1,8 @@
-#include "net/broker/probe.h"
+#include "replication/cluster/broker_probe.h"
 
 #include "core/peer/peer.h"
 #include "io/reactor/diag.h"
-#include "net/broker/active.h"
+#include "replication/cluster/active_controller.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
-#include "net/broker/controller_call.h"
+#include "replication/cluster/controller_call.h"
 
 #include "core/dirs/log_dirs.h"
 #include "core/metrics/metrics.h"
 #include "core/wire/codes.h"
-#include "net/broker/active.h"
-#include "net/broker/topic_ids.h"
+#include "replication/cluster/active_controller.h"
+#include "replication/cluster/topic_ids.h"
 
 static void controller_call_end(struct controller_call *call, enum err err);
 static void controller_call_complete(struct controller_call *call, enum err err);

@@ -2,8 +2,8 @@
  *
  * Core: control shard; `id`, `dirs` and `shards` may be read on any shard. Memory: all of it outlives these modules.
  */
-#ifndef RINGMAIN_NET_BROKER_NODE_H
-#define RINGMAIN_NET_BROKER_NODE_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_NODE_H
+#define RINGMAIN_REPLICATION_CLUSTER_NODE_H
 
 #include "replication/quorum/metadata.h"
 

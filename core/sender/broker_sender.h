@@ -12,8 +12,8 @@
  * Core: control shard. Memory: io_mem of that shard, a few KiB for each broker that was ever addressed; items belong to
  * the user. Errors: those of core/peer/node_link.h; ERR_CANCELED when this node stops.
  */
-#ifndef RINGMAIN_CORE_COORDINATOR_NEIGHBOURS_H
-#define RINGMAIN_CORE_COORDINATOR_NEIGHBOURS_H
+#ifndef RINGMAIN_CORE_SENDER_BROKER_SENDER_H
+#define RINGMAIN_CORE_SENDER_BROKER_SENDER_H
 
 #include "core/meta/image.h"
 #include "core/peer/node_link.h"
@@ -36,8 +36,8 @@ struct broker_queue {
 struct broker_sender {
     /* Set by the user before broker_sender_init: */
     int16_t api_key, version_min;
-    /* Moves items from `waiting` to `sent` and builds the API's struct from them, in the arena; NULL: no memory. Without
-     * an item in `sent` nothing is sent. */
+    /* Moves items from `waiting` to `sent` and builds the API's struct from them, in the arena; NULL: no memory.
+     * Without an item in `sent` nothing is sent. */
     const void *(*build)(struct broker_queue *queue);
     void (*responded)(struct broker_queue *queue, enum err err); /* never inside broker_sender_add */
 

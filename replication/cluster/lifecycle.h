@@ -11,12 +11,12 @@
  * Core: control shard. Memory: a few KiB while a request is in flight. Errors: REFUSED, with the reason in `why`.
  * Rules: Kafka's BrokerLifecycleManager.
  */
-#ifndef RINGMAIN_NET_BROKER_LIFE_H
-#define RINGMAIN_NET_BROKER_LIFE_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_LIFECYCLE_H
+#define RINGMAIN_REPLICATION_CLUSTER_LIFECYCLE_H
 
 #include "core/dirs/log_dirs.h"
 #include "core/wire/messages.h"
-#include "net/broker/uplink.h"
+#include "replication/cluster/controller_channel.h"
 
 struct replica_dirs;
 struct liveness;

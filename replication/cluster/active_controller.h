@@ -14,11 +14,11 @@
  * not the active controller or is the only broker. Sessions start again in each quorum epoch.
  * Core: control shard. Memory: io_mem of that shard; without it the work is delayed. Rules: Kafka's QuorumController.
  */
-#ifndef RINGMAIN_NET_BROKER_ACTIVE_H
-#define RINGMAIN_NET_BROKER_ACTIVE_H
+#ifndef RINGMAIN_REPLICATION_CLUSTER_ACTIVE_CONTROLLER_H
+#define RINGMAIN_REPLICATION_CLUSTER_ACTIVE_CONTROLLER_H
 
 #include "core/controller/sessions.h"
-#include "net/broker/node.h"
+#include "replication/cluster/node.h"
 
 struct active_controller {
     const struct cluster_node *node;

@@ -1,4 +1,4 @@
-#include "net/broker/enrol.h"
+#include "replication/cluster/controller_registration.h"
 
 #include "io/reactor/diag.h"
 
