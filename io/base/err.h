@@ -10,26 +10,31 @@
 
 #define ERR_TABLE(E)                                                                                                   \
     E(OK, "ok")                                                                                                        \
-    E(AGAIN, "not ready now; try again")                                                                               \
-    E(NO_MEMORY, "out of memory or over its budget")                                                                   \
+    E(AGAIN, "temporarily unavailable; try again")                                                                     \
+    E(NO_MEMORY, "out of memory, or the memory limit is reached")                                                      \
     E(NO_SPACE, "the disk is full")                                                                                    \
-    E(NO_DESCRIPTOR, "no file descriptor is left (ulimit -n)")                                                         \
-    E(IO, "the device failed")                                                                                         \
+    E(NO_DESCRIPTOR, "too many open files (ulimit -n)")                                                                \
+    E(IO, "input/output error")                                                                                        \
     E(NOT_FOUND, "no such file, directory or entry")                                                                   \
     E(EXISTS, "already exists")                                                                                        \
-    E(ACCESS, "not permitted")                                                                                         \
+    E(ACCESS, "permission denied")                                                                                     \
     E(BUSY, "in use by another process or operation")                                                                  \
-    E(LIMIT, "over a configured or built-in limit")                                                                    \
-    E(CORRUPT, "bytes that do not match their format or checksum")                                                     \
+    E(LIMIT, "a configured or built-in limit is exceeded")                                                             \
+    E(CORRUPT, "corrupt data: invalid format or checksum")                                                             \
     E(INVALID, "an argument or setting is not valid")                                                                  \
-    E(UNSUPPORTED, "the kernel or this build does not have it")                                                        \
+    E(UNSUPPORTED, "not supported")                                                                                    \
     E(CLOSED, "the connection or object is closed")                                                                    \
-    E(CANCELED, "stopped before it was done")                                                                          \
-    E(TIMEOUT, "took too long")                                                                                        \
-    E(REFUSED, "the peer refused the connection")                                                                      \
-    E(RESET, "the peer broke the connection")                                                                          \
-    E(SEALED, "the log directory is offline after a failed write or flush")                                            \
-    E(NOT_LEADER, "another node is the controller")
+    E(CANCELED, "canceled")                                                                                            \
+    E(TIMEOUT, "timed out")                                                                                            \
+    E(REFUSED, "connection refused")                                                                                   \
+    E(RESET, "connection reset by peer")                                                                               \
+    E(SEALED, "the log directory is offline after a failed write or fsync")                                            \
+    E(NOT_LEADER, "this node is not the active controller")                                                            \
+    E(UNREACHABLE, "no route to host")                                                                                 \
+    E(STALLED, "the peer does not acknowledge packets")                                                                \
+    E(UNKNOWN_HOST, "the host name does not resolve")                                                                  \
+    E(DNS_FAILED, "the name server does not respond")                                                                  \
+    E(WRONG_NODE, "the address belongs to another node or cluster")
 
 enum err {
 #define E(name, text) ERR_##name,

@@ -64,10 +64,12 @@ enum err err_from_errno(int error)
     case ETIME:
         return ERR_TIMEOUT;
     case ECONNREFUSED:
+        return ERR_REFUSED;
+    case EHOSTDOWN:
     case EHOSTUNREACH:
     case ENETUNREACH:
     case ENETDOWN:
-        return ERR_REFUSED;
+        return ERR_UNREACHABLE;
     case ECONNRESET:
     case ECONNABORTED:
         return ERR_RESET;
