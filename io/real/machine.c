@@ -176,7 +176,7 @@ static enum err open_shard(struct machine *machine, int index, size_t limit, cha
     uring->mailbox = machine->mailbox;
     uring->spin_us = machine->options.spin_us;
     uring->transport = machine->options.transport;
-    uring->wake_fd = uring->pipe[0] = uring->pipe[1] = uring->null_fd = IO_NONE;
+    uring->wake_fd = uring->idle_fd = uring->pipe[0] = uring->pipe[1] = uring->null_fd = IO_NONE;
     uring->last_descriptors = machine_descriptors() > 4 * LAST_DESCRIPTORS ? machine_descriptors() - LAST_DESCRIPTORS
                                                                            : INT64_MAX;
     uring->signal_fd = control ? machine->signal_fd : IO_NONE;
@@ -237,8 +237,8 @@ static enum err open_parts(struct machine *machine, char why[512])
 
 uint32_t machine_features_named(const char *list)
 {
-    static const char *const names[] = {"msg_ring",    "registered_ring", "large_ring",   "worker_limits",
-                                        "nowait_read", "sendfile",        "preallocation"}; /* in order of the bits */
+    static const char *const names[] = {"msg_ring", "registered_ring", "large_ring", "worker_limits", "nowait_read",
+                                        "sendfile", "preallocation",   "no_iowait"}; /* in order of the bits */
     uint32_t features = 0;
     for (const char *at = list; *at != '\0';) {
         size_t length = strcspn(at, ", ");
@@ -275,13 +275,14 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
         return err;
     }
     static const char *const transports[] = {"sendfile", "splice", "zerocopy"};
+    static const char *const waits[] = {"iowait", "eventfd", "no_iowait"};
     snprintf(machine->described, sizeof(machine->described),
              "kernel=%s ring=defer_taskrun entries=%u doorbell=%s shards=%d+1 pinned=%s spin_us=%d transport=%s "
-             "descriptors=%lld%s",
+             "descriptors=%lld idle_wait=%s%s",
              machine->features.kernel, machine->shard[machine->shards - 1]->submissions,
              machine->features.ring_doorbell ? "msg_ring" : "eventfd", options->data_shards,
              machine->options.pin ? "yes" : "no", options->spin_us, transports[options->transport],
-             (long long)machine_descriptors(),
+             (long long)machine_descriptors(), waits[machine->features.wait],
              options->without != 0 ? " some_features=unused" : "");
     *out = machine;
     why[0] = '\0';

@@ -34,6 +34,7 @@ enum machine_feature {
     FEATURE_NOWAIT_READ = 16,    /* RWF_NOWAIT (no tmpfs, no overlayfs): else every byte counts as not in memory */
     FEATURE_SENDFILE = 32,       /* or splice: file to socket without our memory; else what is sent is read first */
     FEATURE_PREALLOCATION = 64,  /* fallocate; else files grow as they are written */
+    FEATURE_NO_IOWAIT = 128,     /* waiting in the ring is not iowait; else an idle shard waits on an eventfd */
 };
 
 struct machine_options {
@@ -61,7 +62,7 @@ enum err machine_run(struct machine *machine);
 void machine_turn(struct machine *machine, bool wait);
 void machine_close(struct machine *machine);
 /* Bits of enum machine_feature: msg_ring, registered_ring, large_ring, worker_limits, nowait_read, sendfile,
- * preallocation, separated by commas. Other words mean nothing. */
+ * preallocation, no_iowait, separated by commas. Other words mean nothing. */
 uint32_t machine_features_named(const char *list);
 /* The features found at start, one line of key=value, e.g. for `ringmain doctor` and the start-up log line. */
 const char *machine_features(const struct machine *machine);

@@ -1,8 +1,8 @@
 /* io/real/uring.h -- inside of the real machine: one shard's ring. backend.h is the seam it fills in.
  *
- * Files: uring_ring.c (set-up, feature probe, turn), uring_file.c, uring_socket.c (listening, connecting, receiving),
- * uring_send.c (the send machine), uring_transport.c (its ways other than sendfile), machine.c (threads, signals,
- * memory). Durable writes go around the ring: write_lane.h.
+ * Files: uring_ring.c (set-up, feature probe, turn), uring_wait.c (sleeping), uring_file.c, uring_socket.c (listening,
+ * connecting, receiving), uring_send.c (the send machine), uring_transport.c (its ways other than sendfile), machine.c
+ * (threads, signals, memory). Durable writes go around the ring: write_lane.h.
  *
  * An operation in the ring is an io_op: _kind says what it is, _private holds its arguments, so that it can be put into
  * the ring again after a short transfer, or wait in `backlog` when the submission queue is full before the shard's
@@ -65,17 +65,20 @@ enum uring_tag {
     URING_TAG_MAX = 65536, /* user_data from here on are addresses */
 };
 
+enum uring_wait { URING_WAIT_PLAIN, URING_WAIT_EVENTFD, URING_WAIT_NO_IOWAIT }; /* see uring_wait.c */
+
 /* What the kernel has, found once per machine. */
 struct uring_features {
     bool ring_doorbell; /* IORING_OP_MSG_RING reaches a DEFER_TASKRUN ring */
     uint32_t without;   /* enum machine_feature: what not to use */
+    enum uring_wait wait;
     char kernel[64];
 };
 
 struct uring {
     struct io io; /* first */
     struct io_uring ring;
-    bool ring_open;
+    bool ring_open, is_ring_registered;
     unsigned submissions; /* entries that the ring got */
     bool running;         /* on its thread, ring enabled */
     int cpu;              /* -1: not pinned */
@@ -83,6 +86,8 @@ struct uring {
     int spin_us;
     int64_t rest_ns;      /* when it was last looked whether the shard rests (uring_ring.c) */
     uint64_t rest_busy_ns, rest_allocs;
+    bool is_busy; /* for more than 1 % of the last second */
+    int idle_fd;  /* of URING_WAIT_EVENTFD; else negative */
     const struct uring_features *features;
     struct machine *machine;
     struct uring *const *peers; /* all shards of the machine */
@@ -145,6 +150,12 @@ void uring_wake_for_lane(struct io *io); /* the same: a job or a durable write h
 void uring_submit(struct uring *uring, struct io_op *op, enum uring_kind kind); /* starts op with its _private */
 struct io_uring_sqe *uring_sqe(struct uring *uring);
 void uring_cancel(struct uring *uring, struct io_op *op);
+
+/* uring_wait.c */
+enum uring_wait uring_wait_probe(struct io_uring *ring, uint32_t without); /* on a ring that is closed afterwards */
+void uring_wait_open(struct uring *uring);
+/* Submits, then sleeps until a completion or the timeout (INT64_MAX: none). Returns what io_uring_enter does. */
+int uring_wait(struct uring *uring, int64_t timeout_ns);
 
 /* Per kind: fill in the sqe; take a completion. */
 void uring_file_prepare(struct io_uring_sqe *sqe, struct io_op *op);

@@ -175,6 +175,7 @@ enum err uring_probe(struct uring_features *features, char why[512])
         return explain(error, features->kernel, why);
     }
     features->ring_doorbell = (features->without & FEATURE_MSG_RING) == 0 && doorbell_works(&first, &second);
+    features->wait = uring_wait_probe(&first, features->without);
     io_uring_queue_exit(&second);
     io_uring_queue_exit(&first);
     return ERR_OK;
@@ -282,6 +283,7 @@ enum err uring_open(struct uring *uring, char why[512])
     uring->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (uring->wake_fd < 0)
         return explain(errno, uring->features->kernel, why);
+    uring_wait_open(uring);
     return uring->transport == MACHINE_SPLICE ? uring_open_pipe(uring, why) : ERR_OK;
 }
 
@@ -292,6 +294,8 @@ void uring_close(struct uring *uring)
         io_uring_queue_exit(&uring->ring);
     if (uring->wake_fd >= 0)
         close(uring->wake_fd);
+    if (uring->idle_fd >= 0)
+        close(uring->idle_fd);
     uring_close_transport(uring);
     mem_free(mem, uring->buffer_ring, buffer_ring_size());
     mem_free(mem, uring->buffers, URING_BUFFERS * URING_BUFFER_BYTES);
@@ -321,10 +325,8 @@ void uring_enable(struct uring *uring)
     ASSERT(result == 0);
     uring->running = true;
     uring->write_lane.cpu = uring->worker_cpu;
-    if (uring_uses(uring, FEATURE_REGISTERED_RING)) {
-        result = io_uring_register_ring_fd(&uring->ring);
-        MAYBE(result < 0);
-    }
+    if (uring_uses(uring, FEATURE_REGISTERED_RING))
+        uring->is_ring_registered = io_uring_register_ring_fd(&uring->ring) == 1;
     if (uring_uses(uring, FEATURE_WORKER_LIMITS))
         bound_workers(uring);
     uring_submit(uring, &uring->wake_op, URING_WAKE);
@@ -616,13 +618,9 @@ static void sleep_until(struct uring *uring, int64_t deadline_ns)
         enter(uring);
         return;
     }
-    int64_t left_ns = deadline_ns == INT64_MAX ? 0 : deadline_ns - clock_of(CLOCK_MONOTONIC);
-    left_ns = left_ns > 0 ? left_ns : 0;
-    struct __kernel_timespec limit = {.tv_sec = left_ns / 1000000000, .tv_nsec = left_ns % 1000000000};
-    struct io_uring_cqe *cqe;
+    int64_t left_ns = deadline_ns == INT64_MAX ? INT64_MAX : deadline_ns - clock_of(CLOCK_MONOTONIC);
     uring->io.stats.sleeps++;
-    int result =
-        io_uring_submit_and_wait_timeout(&uring->ring, &cqe, 1, deadline_ns == INT64_MAX ? NULL : &limit, NULL);
+    int result = uring_wait(uring, left_ns > 0 ? left_ns : 0);
     ASSERT(ring_goes_on(result));
     atomic_store(&uring->sleeping, 0);
     uring->io.stats.wakeups++;
@@ -643,6 +641,7 @@ static void give_back(struct uring *uring)
         mem_real_trim(mem);
         uring->rest_allocs = mem->allocs;
     }
+    uring->is_busy = !rests;
     uring->rest_ns = uring->io.turn_end_ns;
     uring->rest_busy_ns = busy_ns;
 }
