@@ -61,6 +61,7 @@ struct log_clean {
     int64_t (*pause_ns)(struct log_clean *clean, int64_t bytes);
     int64_t first_dirty_offset, below_offset; /* below: a segment's base, not above log_recovery_point() */
     int64_t markers_offset;                   /* markers from here on stay: a start may replay them */
+    bool keeps_deletions;                     /* every tombstone and marker stays: a replica may lack them */
     int64_t now_ms, delete_retention_ms;
     int64_t map_bytes;
     double map_load;

@@ -168,7 +168,7 @@ static bool keeps(struct batch_retain *retain, const struct batch_header *header
         return false;
     /* Without its tombstone a message of an old format, which stays, would be its key's value again. */
     bool is_over = (header->attributes & BATCH_DELETE_HORIZON) && clean->now_ms >= header->base_timestamp &&
-                   clean->old_messages == 0;
+                   clean->old_messages == 0 && !clean->keeps_deletions;
     return !slice_is_null(record->value) || !is_over;
 }
 
@@ -275,7 +275,8 @@ static enum err copy_batch(struct log_clean *clean, const struct batch_header *h
          horizon = (header->attributes & BATCH_DELETE_HORIZON) != 0;
     bool useless = control ? clean_txns_on_control(&clean->_txns, header, body_of(batch))
                            : clean_txns_on_batch(&clean->_txns, header);
-    bool is_over = horizon && header->base_timestamp <= clean->now_ms && header->base_offset < clean->markers_offset;
+    bool is_over = horizon && header->base_timestamp <= clean->now_ms && header->base_offset < clean->markers_offset &&
+                   !clean->keeps_deletions;
     bool ends_group = clean->_source == clean->_source_count - 1 &&
                       clean->_pos + (int64_t)header->size == clean->_sources[clean->_source].size;
     struct filter filter = {.retain = {.keep = keeps,

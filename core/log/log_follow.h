@@ -46,6 +46,10 @@ struct log_batches {
 enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t most_epoch,
                           struct log_batches *batches) MUST_CHECK;
 
+/* The age of the log's end: the newest segment's largest timestamp or modification time, whichever is earlier.
+ * -1: not known. Blocks for one stat(2). */
+int64_t log_last_written_ms(struct log *log);
+
 /* ---- giving up ---------------------------------------------------------------------------------------------------
  */
 

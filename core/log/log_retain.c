@@ -1,4 +1,5 @@
 /* The start of the log: moved by DeleteRecords and by retention; whole segments below it go. */
+#include "core/log/log_follow.h"
 #include "core/log/log_internal.h"
 
 /* Oldest first, and none when one before it stays: recovery would take the gap behind that one for a lost tail, and
@@ -55,6 +56,21 @@ static int64_t newest_ms(struct log *log, struct segment *segment)
         fs_info(io_fs(log->io), path, &info) != ERR_OK)
         return INT64_MAX;
     return info.modified_ms;
+}
+
+int64_t log_last_written_ms(struct log *log)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct fs_info info;
+    const struct segment *segment = log_active(log);
+    while (segment->size == 0 && segment->link.prev != &log->segments)
+        segment = SEGMENT_OF(segment->link.prev);
+    if ((segment->max_timestamp < 0 && !segment->index_loaded) ||
+        !segment_path(log->directory, segment->base_offset, ".log", path) ||
+        fs_info(io_fs(log->io), path, &info) != ERR_OK)
+        return -1;
+    bool is_older = segment->max_timestamp >= 0 && segment->max_timestamp < info.modified_ms;
+    return is_older ? segment->max_timestamp : info.modified_ms;
 }
 
 static bool may_go(struct log *log, struct segment *segment, int64_t now_ms, int64_t excess_bytes)

@@ -73,6 +73,10 @@ void follow_log_moved(struct partition *partition);      /* the durable offset h
 void follow_reported(struct partition_context *context, enum err err);     /* the checkpoint files were written */
 void partition_set_watermark(struct partition *partition, int64_t offset); /* of a follower; may go down */
 
+/* refetch.c */
+/* Before a fetch response is appended. True: the log must restart at the leader's log start offset instead. */
+bool refetch_is_needed(struct partition *partition, const struct partition_follow *follow);
+
 /* producer_snapshot.c */
 /* Loads the newest snapshot at or below `most`. *offset is where the replay begins, 0 without a snapshot. */
 enum err snapshot_load(struct partition *partition, const char *directory, int64_t most, int64_t *offset) MUST_CHECK;

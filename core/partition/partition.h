@@ -123,6 +123,7 @@ struct partition {
     int64_t _cleaned_offset;      /* compacted up to here */
 
     int32_t _role_epoch; /* the leader epoch that `replicas` is of */
+    int32_t _full_copy_epoch; /* refetch.c: the leader epoch in which this catch-up began with an empty log; -1 */
     /* Together, so that all of it fits the allocator's size of 640 bytes. */
     bool _hides_marker;    /* among the hidden bytes */
     bool _flushing;        /* for one of the shard's lists of unflushed ones */
@@ -134,6 +135,7 @@ struct partition {
     bool _snapshots_known;   /* there are no others */
     bool _snapshot_running, _retire_waits;
     bool _is_leaderless;
+    bool _fell_far_behind; /* refetch.c: this catch-up began with an old log */
     bool _is_missing;  /* offline for want of its directory */
     bool _has_fetched; /* since the start: a leader may count it as in sync at any time */
     bool _is_leader_throttled, _is_follower_throttled;

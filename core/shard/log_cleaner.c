@@ -172,6 +172,7 @@ static bool clean_next(struct shard_data *data)
         .first_dirty_offset = dirt.first_dirty_offset,
         .below_offset = dirt.below_offset,
         .markers_offset = snapshot_oldest(partition),
+        .keeps_deletions = partition->isr_count < partition->replica_count, /* docs/decisions/tombstones.md */
         .now_ms = now_ms,
         .delete_retention_ms = partition->config->delete_retention_ms,
         .map_bytes = map_bytes > MAP_BYTES_MIN ? map_bytes : MAP_BYTES_MIN,
