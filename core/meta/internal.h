@@ -4,6 +4,29 @@
 
 #include "core/meta/builder.h"
 
+/* One kind of thing that the cluster's metadata holds. META_RECORD_TABLE says which records belong to it. */
+struct image_entity {
+    /* Applies one record to the builder's draft. */
+    enum err (*fold)(struct image_builder *builder, const struct meta_record *record);
+    /* Puts the draft into the next image, which shares with the base what has not changed. */
+    enum err (*copy)(struct image_builder *builder, struct image *image);
+    /* Emits the records that recreate it in a snapshot. */
+    bool (*write)(const struct image *image, struct image_writer *writer);
+};
+
+#define IMAGE_ENTITY_TABLE(E) E(features) E(nodes) E(configs) E(topics) E(producer_ids)
+
+#define E(name) extern const struct image_entity image_entity_##name;
+IMAGE_ENTITY_TABLE(E)
+#undef E
+
+/* The fields of a snapshot's record are slices and arrays of the image itself: nothing is copied. */
+#define RECORD_LIST_OF(record_list, from, from_count)                                                                  \
+    do {                                                                                                               \
+        (record_list).items = (void *)(uintptr_t)(from);                                                               \
+        (record_list).count = (from_count);                                                                            \
+    } while (0)
+
 /* Brokers, features, resources and the node's configuration: the same object in every image between two changes. */
 struct image_shared {
     int32_t references;
@@ -35,9 +58,10 @@ struct image_topic *topic_repack(struct mem *mem, const struct image_topic *topi
 void topic_release(struct mem *mem, struct image_topic *topic);
 void shared_release(struct mem *mem, struct image_shared *shared);
 
-/* Sets (value not NULL) or removes one setting, keeping them sorted by name. Copies into the arena. */
-enum err settings_change(struct config_settings *settings, struct arena *arena, struct slice name,
-                         struct slice value) MUST_CHECK;
-enum err settings_copy(struct config_settings *to, const struct config_settings *from, struct arena *arena) MUST_CHECK;
+/* An array that still is the base's is copied before it changes; otherwise it doubles when it is full. */
+bool builder_own_array(struct image_builder *builder, void **items, int32_t count, int32_t *capacity, size_t size);
+enum err draft_by_name(struct image_builder *builder, struct slice name, struct draft_topic **draft) MUST_CHECK;
+bool configs_write_resource(struct image_writer *writer, int8_t type, const char *resource,
+                            const struct config_setting *settings, int count) MUST_CHECK;
 
 #endif

@@ -10,7 +10,7 @@ struct kind {
 static struct kind kind_of(uint64_t key)
 {
     switch (key) {
-#define R(key_, name, prefix, member, version_)                                                                        \
+#define R(key_, name, prefix, member, entity, version_)                                                                \
     case key_:                                                                                                         \
         return (struct kind){&prefix##_schema, version_};
         META_RECORD_TABLE(R)
@@ -95,11 +95,4 @@ enum err meta_record_decode(struct slice value, struct arena *arena, struct meta
     if (err == ERR_OK && consumed != value.length)
         return ERR_CORRUPT;
     return err;
-}
-
-const struct wire_schema *meta_record_schema(const struct meta_record *record, int16_t *version)
-{
-    struct kind kind = kind_of(record->type);
-    *version = kind.version;
-    return kind.schema;
 }

@@ -13,29 +13,29 @@
 
 #include "core/wire/schema/metadata_records.h"
 
-/*    api key  NAME  struct and schema prefix  member  version written */
+/*    api key  NAME  struct and schema prefix  member  entity  version written */
 #define META_RECORD_TABLE(R)                                                                   \
-    R(0, REGISTER_BROKER, register_broker_record, register_broker, 3)                          \
-    R(1, UNREGISTER_BROKER, unregister_broker_record, unregister_broker, 0)                    \
-    R(2, TOPIC, topic_record, topic, 0)                                                        \
-    R(3, PARTITION, partition_record, partition, 2)                                            \
-    R(4, CONFIG, config_record, config, 0)                                                     \
-    R(5, PARTITION_CHANGE, partition_change_record, partition_change, 2)                       \
-    R(7, FENCE_BROKER, fence_broker_record, fence_broker, 0)                                   \
-    R(8, UNFENCE_BROKER, unfence_broker_record, unfence_broker, 0)                             \
-    R(9, REMOVE_TOPIC, remove_topic_record, remove_topic, 0)                                   \
-    R(12, FEATURE_LEVEL, feature_level_record, feature_level, 0)                               \
-    R(15, PRODUCER_IDS, producer_ids_record, producer_ids, 0)                                  \
-    R(17, BROKER_REGISTRATION_CHANGE, broker_registration_change_record, broker_change, 2)     \
-    R(20, NO_OP, no_op_record, no_op, 0)                                                       \
-    R(23, BEGIN_TRANSACTION, transaction_record, begin_transaction, 0)                         \
-    R(24, END_TRANSACTION, transaction_record, end_transaction, 0)                             \
-    R(25, ABORT_TRANSACTION, transaction_record, abort_transaction, 0)                         \
-    R(27, REGISTER_CONTROLLER, register_controller_record, register_controller, 0)             \
-    R(28, CLEAR_ELR, clear_elr_record, clear_elr, 0)
+    R(0, REGISTER_BROKER, register_broker_record, register_broker, nodes, 3)                        \
+    R(1, UNREGISTER_BROKER, unregister_broker_record, unregister_broker, nodes, 0)                  \
+    R(2, TOPIC, topic_record, topic, topics, 0)                                                     \
+    R(3, PARTITION, partition_record, partition, topics, 2)                                         \
+    R(4, CONFIG, config_record, config, configs, 0)                                                 \
+    R(5, PARTITION_CHANGE, partition_change_record, partition_change, topics, 2)                    \
+    R(7, FENCE_BROKER, fence_broker_record, fence_broker, nodes, 0)                                 \
+    R(8, UNFENCE_BROKER, unfence_broker_record, unfence_broker, nodes, 0)                           \
+    R(9, REMOVE_TOPIC, remove_topic_record, remove_topic, topics, 0)                                \
+    R(12, FEATURE_LEVEL, feature_level_record, feature_level, features, 0)                          \
+    R(15, PRODUCER_IDS, producer_ids_record, producer_ids, producer_ids, 0)                         \
+    R(17, BROKER_REGISTRATION_CHANGE, broker_registration_change_record, broker_change, nodes, 2)   \
+    R(20, NO_OP, no_op_record, no_op, none, 0)                                                      \
+    R(23, BEGIN_TRANSACTION, transaction_record, begin_transaction, none, 0)                        \
+    R(24, END_TRANSACTION, transaction_record, end_transaction, none, 0)                            \
+    R(25, ABORT_TRANSACTION, transaction_record, abort_transaction, none, 0)                        \
+    R(27, REGISTER_CONTROLLER, register_controller_record, register_controller, nodes, 0)           \
+    R(28, CLEAR_ELR, clear_elr_record, clear_elr, topics, 0)
 
 enum meta_record_type {
-#define R(key, name, prefix, member, version) META_##name = key,
+#define R(key, name, prefix, member, ...) META_##name = key,
     META_RECORD_TABLE(R)
 #undef R
 };
@@ -43,7 +43,7 @@ enum meta_record_type {
 struct meta_record {
     enum meta_record_type type;
     union {
-#define R(key, name, prefix, member, version) struct prefix member;
+#define R(key, name, prefix, member, ...) struct prefix member;
         META_RECORD_TABLE(R)
 #undef R
     };
@@ -64,7 +64,5 @@ struct meta_record *meta_records_add(struct meta_records *records, struct arena 
 enum err meta_record_encode(const struct meta_record *record, struct wire_writer *writer) MUST_CHECK;
 /* ERR_UNSUPPORTED: a kind or version that this build does not know; ERR_CORRUPT: bytes that match none. */
 enum err meta_record_decode(struct slice value, struct arena *arena, struct meta_record *record) MUST_CHECK;
-/* Its table and the version we write it in, e.g. for wire_print(schema, version, &record->topic, arena). */
-const struct wire_schema *meta_record_schema(const struct meta_record *record, int16_t *version);
 
 #endif
