@@ -204,6 +204,7 @@ struct config_settings {
     int capacity;
 };
 
+enum { CONFIG_LINE_DYNAMIC = -2 }; /* of a problem with a dynamic setting */
 struct config_problem {
     bool is_error; /* else a warning */
     int line;
@@ -250,6 +251,10 @@ struct config_layers {
  * dynamic value that does not parse is named as a warning and skipped (it was checked when it was set). */
 enum err config_load(const struct config_layers *layers, struct arena *arena, struct config_problems *problems,
                      const struct broker_config **config) MUST_CHECK;
+/* The same for dynamic settings that are committed: one that breaks a rule between keys is skipped, too. `skipped` gets
+ * only the warnings about dynamic settings. ERR_INVALID: the node's own settings are not valid. */
+enum err config_load_committed(const struct config_layers *layers, struct arena *arena, struct config_problems *skipped,
+                               const struct broker_config **config) MUST_CHECK;
 /* Defaults of the broker with the topic's overrides on top. Overrides that do not parse are skipped. */
 void config_resolve_topic(const struct broker_config *broker, const struct config_setting *overrides, int count,
                           struct topic_config *config);

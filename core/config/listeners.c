@@ -220,9 +220,8 @@ static int32_t listener_limit(struct load *load, const char *listener, const cha
             continue;
         if (config_store_value(key, text, NULL, why))
             return (int32_t)strtol(text, NULL, 10);
-        enum err err =
-            config_problem_add(load->problems, load->arena, is_static, is_static ? config_line_of(load->node, name) : 0,
-                               "%s%s: %s", is_static ? "" : "dynamic setting skipped: ", name, why);
+        int line = is_static ? config_line_of(load->node, name) : CONFIG_LINE_DYNAMIC;
+        enum err err = config_problem_add(load->problems, load->arena, is_static, line, "%s: %s", name, why);
         if (err != ERR_OK)
             load->err = err;
     }

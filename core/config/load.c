@@ -51,7 +51,7 @@ static enum err load_key(const struct config_layers *layers, const struct config
                 UNREACHABLE();
             return err;
         }
-        err = config_problem_add(problems, arena, false, 0, "dynamic setting skipped: %s", why);
+        err = config_problem_add(problems, arena, false, CONFIG_LINE_DYNAMIC, "%s", why);
         if (err != ERR_OK)
             return err;
         if (source == CONFIG_SOURCE_DYNAMIC_BROKER)
@@ -153,6 +153,7 @@ static enum err check_promises(const struct broker_config *config, struct arena 
 static enum err check_together(struct broker_config *config, struct arena *arena, struct config_problems *problems,
                                const struct config_settings *node)
 {
+    bool has_ms = config->log_retention_ms != CONFIG_UNSET_LONG;
     const struct {
         bool bad;
         const char *key, *text;
@@ -160,14 +161,11 @@ static enum err check_together(struct broker_config *config, struct arena *arena
         {config->node_id < 0, "node.id", "node.id must not be negative"},
         {config_setting(node, "node.id") != NULL && config->broker_id >= 0 && config->broker_id != config->node_id,
          "broker.id", "node.id and broker.id are both set and differ"},
-        {config->log_retention_ms == 0 ||
-             (config->log_retention_ms != CONFIG_UNSET_LONG && config->log_retention_ms < -1),
-         "log.retention.ms", "log.retention.ms must be unlimited (-1) or, equal or greater than 1"},
-        {config->log_retention_minutes == 0 ||
-             (config->log_retention_minutes != CONFIG_UNSET_INT && config->log_retention_minutes < -1),
-         "log.retention.minutes", "log.retention.minutes must be unlimited (-1) or, equal or greater than 1"},
-        {config->log_retention_hours == 0 || config->log_retention_hours < -1, "log.retention.hours",
-         "log.retention.hours must be unlimited (-1) or, equal or greater than 1"},
+        {config->log_retention_ms == 0, "log.retention.ms", "log.retention.ms must be -1 (unlimited) or at least 1"},
+        {!has_ms && config->log_retention_minutes == 0, "log.retention.minutes",
+         "log.retention.minutes must be -1 (unlimited) or at least 1"},
+        {!has_ms && config->log_retention_minutes == CONFIG_UNSET_INT && config->log_retention_hours == 0,
+         "log.retention.hours", "log.retention.hours must be -1 (unlimited) or at least 1"},
         {config->socket_send_buffer_bytes < -1 || config->socket_send_buffer_bytes == 0, "socket.send.buffer.bytes",
          "socket.send.buffer.bytes must be -1 or greater than 0"},
         {config->socket_receive_buffer_bytes < -1 || config->socket_receive_buffer_bytes == 0,
@@ -214,6 +212,8 @@ static void load_topic_defaults(const struct config_layers *layers, struct broke
         topic->retention_ms = config->log_retention_minutes != CONFIG_UNSET_INT
                                   ? minutes(config->log_retention_minutes, 60000)
                                   : minutes(config->log_retention_hours, 3600000);
+    else if (config->log_retention_ms < 0) /* KafkaConfig.logRetentionTimeMillis: any negative value is unlimited */
+        topic->retention_ms = -1;
     if (config->log_roll_ms == CONFIG_UNSET_LONG)
         topic->segment_ms = (int64_t)config->log_roll_hours * 3600000;
     if (config->log_roll_jitter_ms == CONFIG_UNSET_LONG)

@@ -7,7 +7,7 @@ static const struct image_entity *const entities[] = {
 #undef E
 };
 
-/* Who reads the log holds back what lies between the bounds of a transaction. */
+/* Records that change no image. The reader of the log holds back what lies between the bounds of a transaction. */
 static const struct image_entity image_entity_none = {0};
 
 static const struct image_entity *entity_of(enum meta_record_type type)
@@ -37,17 +37,22 @@ void image_builder_init(struct image_builder *builder, struct mem *mem, const st
         ._broker_count = base->broker_count,
         ._feature_count = base->feature_count,
         ._resource_count = base->resource_count,
+        ._metadata_version = base->metadata_version,
         ._next_producer_id = base->next_producer_id,
     };
     arena_init(&builder->_arena, mem, (size_t)IMAGE_BUILDER_LIMIT_MIB << 20);
     map_init(&builder->_by_id, mem);
     map_init(&builder->_by_name, mem);
+    for (int i = 0; i < IMAGE_TABLE_COUNT; i++)
+        map_init(&builder->_table_changes[i], mem);
 }
 
 void image_builder_fini(struct image_builder *builder)
 {
     map_fini(&builder->_by_id);
     map_fini(&builder->_by_name);
+    for (int i = 0; i < IMAGE_TABLE_COUNT; i++)
+        map_fini(&builder->_table_changes[i]);
     arena_fini(&builder->_arena);
 }
 
@@ -70,9 +75,23 @@ bool builder_own_array(struct image_builder *builder, void **items, int32_t coun
 enum err image_builder_apply(struct image_builder *builder, const struct meta_record *record)
 {
     const struct image_entity *entity = entity_of(record->type);
-    enum err err = entity == NULL ? ERR_UNSUPPORTED : entity->fold == NULL ? ERR_OK : entity->fold(builder, record);
+    if (entity == NULL)
+        return ERR_UNSUPPORTED;
+    /* Earlier releases wrote fields above the cluster's level. Left out of the image, they vanish with the next
+     * snapshot, and Apache Kafka can start again. */
+    struct meta_record fitted = *record;
+    meta_record_fit(&fitted, builder->_metadata_version);
+    enum err err = entity->fold == NULL ? ERR_OK : entity->fold(builder, &fitted);
     builder->offset++;
     return err;
+}
+
+enum err image_builder_propose(struct image_builder *builder, struct meta_record *record)
+{
+    if (!meta_record_fit(record, builder->_metadata_version))
+        return ERR_INVALID;
+    enum err err = record->type == META_CONFIG ? configs_check_usable(builder, &record->config) : ERR_OK;
+    return err == ERR_OK ? image_builder_apply(builder, record) : err;
 }
 
 static enum err builder_share(const struct image_builder *builder, struct image *image)
@@ -120,6 +139,12 @@ enum err image_first(struct mem *mem, const struct image_node *node, struct imag
     enum err err = image_builder_finish(&builder, -1, 0, result);
     image_builder_fini(&builder);
     return err;
+}
+
+bool image_write_record(const struct image *image, struct image_writer *writer, struct meta_record *record)
+{
+    meta_record_fit(record, image->metadata_version);
+    return writer->record(writer, record);
 }
 
 bool image_write(const struct image *image, struct image_writer *writer)

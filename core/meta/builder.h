@@ -29,7 +29,9 @@ struct image_builder {
     int32_t _controller_count, _controller_capacity;
     int32_t _broker_count, _feature_count, _resource_count;
     int32_t _broker_capacity, _feature_capacity, _resource_capacity;
+    struct map _table_changes[IMAGE_TABLE_COUNT]; /* struct image_entry, the newest of each key */
     bool _shared_changed;
+    int16_t _metadata_version;
     int64_t _next_producer_id;
 };
 
@@ -39,12 +41,16 @@ void image_builder_init(struct image_builder *builder, struct mem *mem, const st
 void image_builder_fini(struct image_builder *builder);
 /* ERR_CORRUPT: the record cannot follow what came before (a partition of no topic, a name twice, ...). */
 enum err image_builder_apply(struct image_builder *builder, const struct meta_record *record) MUST_CHECK;
+/* The same for a record that this node is about to write. It is first changed into the form that the cluster's
+ * metadata.version allows, so that it folds here as it will on every other node. ERR_INVALID: there is no such form. */
+enum err image_builder_propose(struct image_builder *builder, struct meta_record *record) MUST_CHECK;
 /* The image as of the last record applied, which lies at `offset` and was written in `epoch`. */
 enum err image_builder_finish(struct image_builder *builder, int64_t offset, int32_t epoch,
                               struct image **image) MUST_CHECK;
 
-/* The records that make this image out of an empty one, in Kafka's order. They point into the image and into `scratch`,
- * and are gone after the call. A false stops and makes the result false, and so does a full scratch. */
+/* The records that make this image out of an empty one, in the form that its metadata.version allows. They
+ * point into the image and into `scratch`, and are gone after the call. A false stops and makes the result false, and
+ * so does a full scratch. */
 struct image_writer {
     struct arena *scratch;
     bool (*record)(struct image_writer *writer, const struct meta_record *record);

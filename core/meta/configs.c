@@ -103,22 +103,93 @@ static enum err resource_fold(struct image_builder *builder, const struct config
     return err;
 }
 
-static enum err configs_fold(struct image_builder *builder, const struct meta_record *any)
+static bool configs_has_nul(struct slice text)
 {
-    const struct config_record *record = &any->config;
+    return text.length > 0 && memchr(text.data, '\0', text.length) != NULL;
+}
+
+enum err configs_check_usable(struct image_builder *builder, const struct config_record *record)
+{
     struct draft_topic *draft;
-    struct slice name = record->name, value = record->value;
-    if (name.length == 0 || memchr(name.data, '\0', name.length) != NULL ||
-        (value.length > 0 && memchr(value.data, '\0', value.length) != NULL) ||
-        (record->resource_name.length > 0 &&
-         memchr(record->resource_name.data, '\0', record->resource_name.length) != NULL))
-        return ERR_CORRUPT;
+    if (record->name.length == 0 || configs_has_nul(record->name) || configs_has_nul(record->value) ||
+        configs_has_nul(record->resource_name))
+        return ERR_INVALID;
+    if (record->resource_type != CONFIG_RESOURCE_TOPIC)
+        return ERR_OK;
+    enum err err = draft_by_name(builder, record->resource_name, &draft);
+    return err == ERR_NOT_FOUND ? ERR_INVALID : err;
+}
+
+static enum err configs_fold_usable(struct image_builder *builder, const struct config_record *record)
+{
+    struct draft_topic *draft;
     if (record->resource_type != CONFIG_RESOURCE_TOPIC)
         return resource_fold(builder, record);
     enum err err = draft_by_name(builder, record->resource_name, &draft);
-    if (err != ERR_OK)
-        return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
-    return settings_change(&draft->overrides, &builder->_arena, name, value);
+    return err == ERR_OK ? settings_change(&draft->overrides, &builder->_arena, record->name, record->value) : err;
+}
+
+/* `stored` NULL removes the key. */
+static enum err configs_fold_unusable(struct image_builder *builder, const struct config_record *record,
+                                      const struct meta_record *stored)
+{
+    struct wire_writer key;
+    if (stored == NULL && !table_may_have(builder, IMAGE_UNUSABLE_CONFIGS))
+        return ERR_OK;
+    wire_writer_init(&key, builder->mem);
+    wire_put_i8(&key, record->resource_type);
+    table_key_add(&key, record->resource_name);
+    table_key_add(&key, record->name);
+    return table_fold(builder, IMAGE_UNUSABLE_CONFIGS, &key, stored);
+}
+
+/* Apache Kafka commits settings that this node cannot use. They are stored apart and written back unchanged; a key is
+ * in at most one of the two places. */
+static enum err configs_fold(struct image_builder *builder, const struct meta_record *record)
+{
+    struct config_record usable = record->config;
+    enum err err = configs_check_usable(builder, &usable);
+    bool is_stored = err == ERR_INVALID && !slice_is_null(usable.value);
+    if (is_stored) {
+        usable.value = SLICE_NULL;
+        err = configs_check_usable(builder, &usable);
+    }
+    if (err == ERR_OK)
+        err = configs_fold_usable(builder, &usable);
+    if (err != ERR_OK && err != ERR_INVALID)
+        return err;
+    return configs_fold_unusable(builder, &usable, is_stored ? record : NULL);
+}
+
+/* Folds the stored settings of a topic again, as they are or as removals. */
+static enum err configs_refold(struct image_builder *builder, struct slice topic, bool as_removals)
+{
+    struct image_entry **entries;
+    size_t count;
+    if (!table_may_have(builder, IMAGE_UNUSABLE_CONFIGS))
+        return ERR_OK;
+    enum err err = table_draft(builder, IMAGE_UNUSABLE_CONFIGS, &entries, &count);
+    for (size_t i = 0; err == ERR_OK && i < count; i++) {
+        struct meta_record record;
+        err = meta_record_decode(entries[i]->value, &builder->_arena, &record);
+        if (err != ERR_OK || record.config.resource_type != CONFIG_RESOURCE_TOPIC ||
+            !slice_equal(record.config.resource_name, topic))
+            continue;
+        if (as_removals)
+            record.config.value = SLICE_NULL;
+        err = configs_fold(builder, &record);
+    }
+    return err;
+}
+
+enum err configs_adopt(struct image_builder *builder, struct slice topic)
+{
+    return configs_refold(builder, topic, false);
+}
+
+enum err configs_forget(struct image_builder *builder, struct slice topic)
+{
+    return configs_refold(builder, topic, true);
 }
 
 /* ---- copy ------------------------------------------------------------------------------------------------------- */
@@ -149,17 +220,20 @@ static void configs_share(const struct image *base, struct image *image)
     image->_shared->config_holder = holder;
     image->config = base->config;
     image->layers = base->layers;
+    image->skipped = base->skipped;
 }
 
 static enum err configs_copy(struct image_builder *builder, struct image *image)
 {
     struct arena *arena = &image->_shared->arena;
-    struct config_problems problems = {0};
+    if (table_copy(builder, IMAGE_UNUSABLE_CONFIGS, image) != ERR_OK)
+        return ERR_NO_MEMORY;
     image->resources = builder->_resources;
     image->resource_count = builder->_resource_count;
     if (!builder->_shared_changed) {
         image->config = builder->base->config;
         image->layers = builder->base->layers;
+        image->skipped = builder->base->skipped;
         return ERR_OK;
     }
     image->resources = ARENA_ARRAY(arena, struct image_resource, (size_t)image->resource_count + 1);
@@ -177,7 +251,7 @@ static enum err configs_copy(struct image_builder *builder, struct image *image)
         return ERR_OK;
     }
     configs_find_layers(image, builder->settings);
-    return config_load(&image->layers, arena, &problems, &image->config);
+    return config_load_committed(&image->layers, arena, &image->skipped, &image->config);
 }
 
 /* ---- snapshot --------------------------------------------------------------------------------------------------- */
@@ -206,7 +280,7 @@ static bool configs_write(const struct image *image, struct image_writer *writer
                                     resource->settings.count))
             return false;
     }
-    return true;
+    return table_write(image, IMAGE_UNUSABLE_CONFIGS, writer);
 }
 
 const struct image_entity image_entity_configs = {.fold = configs_fold, .copy = configs_copy, .write = configs_write};

@@ -13,8 +13,12 @@ static bool features_own(struct image_builder *builder)
 static enum err features_fold(struct image_builder *builder, const struct meta_record *any)
 {
     const struct feature_level_record *record = &any->feature_level;
+    if (record->name.length > 0 && memchr(record->name.data, '\0', record->name.length) != NULL)
+        return ERR_CORRUPT;
     if (!features_own(builder))
         return ERR_NO_MEMORY;
+    if (slice_equal_string(record->name, METADATA_VERSION_FEATURE))
+        builder->_metadata_version = record->feature_level;
     int32_t at = 0;
     while (at < builder->_feature_count &&
            slice_compare(slice_from_string(builder->_features[at].name), record->name) < 0)
@@ -46,6 +50,7 @@ static enum err features_copy(struct image_builder *builder, struct image *image
     struct arena *arena = &image->_shared->arena;
     image->features = builder->_features;
     image->feature_count = builder->_feature_count;
+    image->metadata_version = builder->_metadata_version;
     if (!builder->_shared_changed)
         return ERR_OK;
     image->features = ARENA_ARRAY(arena, struct image_feature, (size_t)image->feature_count + 1);
@@ -56,14 +61,25 @@ static enum err features_copy(struct image_builder *builder, struct image *image
     return arena->failed ? ERR_NO_MEMORY : ERR_OK;
 }
 
-static bool features_write(const struct image *image, struct image_writer *writer)
+static bool features_write_level(struct image_writer *writer, const char *name, int16_t level)
 {
     struct meta_record record;
+    meta_record_init(&record, META_FEATURE_LEVEL);
+    record.feature_level.name = slice_from_string(name);
+    record.feature_level.feature_level = level;
+    return writer->record(writer, &record);
+}
+
+/* metadata.version comes first, as in Kafka: it says how the records after it are to be read. */
+static bool features_write(const struct image *image, struct image_writer *writer)
+{
+    if (image->metadata_version != 0 &&
+        !features_write_level(writer, METADATA_VERSION_FEATURE, image->metadata_version))
+        return false;
     for (int32_t i = 0; i < image->feature_count; i++) {
-        meta_record_init(&record, META_FEATURE_LEVEL);
-        record.feature_level.name = slice_from_string(image->features[i].name);
-        record.feature_level.feature_level = image->features[i].level;
-        if (!writer->record(writer, &record))
+        const struct image_feature *feature = &image->features[i];
+        if (strcmp(feature->name, METADATA_VERSION_FEATURE) != 0 &&
+            !features_write_level(writer, feature->name, feature->level))
             return false;
     }
     return true;

@@ -46,6 +46,18 @@ const struct image_broker *image_broker_by_id(const struct image *image, int32_t
     return NULL;
 }
 
+bool image_broker_is_cordoned(const struct image_broker *broker)
+{
+    for (int32_t i = 0; i < broker->log_dir_count; i++) {
+        bool is_cordoned = false;
+        for (int32_t k = 0; k < broker->cordoned_log_dir_count; k++)
+            is_cordoned |= uuid_equal(broker->log_dirs[i], broker->cordoned_log_dirs[k]);
+        if (!is_cordoned)
+            return false;
+    }
+    return broker->log_dir_count > 0;
+}
+
 const struct image_endpoint *image_broker_endpoint(const struct image *image, const struct image_broker *broker)
 {
     const struct broker_config *config = image->config;
@@ -73,6 +85,11 @@ const struct image_feature *image_feature_named(const struct image *image, const
         if (strcmp(image->features[i].name, name) == 0)
             return &image->features[i];
     return NULL;
+}
+
+bool image_supports(const struct image *image, int16_t level)
+{
+    return image->metadata_version == 0 || image->metadata_version >= level;
 }
 
 /* ---- one topic in one block ------------------------------------------------------------------------------------- */
@@ -220,6 +237,8 @@ void image_release(struct mem *mem, const struct image *held)
     mem_free(mem, image->topics, (size_t)image->_topic_capacity * sizeof *image->topics);
     map_fini(&image->_by_name);
     map_fini(&image->_by_id);
+    for (int i = 0; i < IMAGE_TABLE_COUNT; i++)
+        table_release(mem, image->tables[i]);
     if (image->_shared != NULL)
         shared_release(mem, image->_shared);
     MEM_DELETE(mem, image);

@@ -16,6 +16,7 @@
 #define RINGMAIN_CORE_META_IMAGE_H
 
 #include "core/config/config.h"
+#include "core/meta/version.h"
 #include "io/base/bytes.h"
 #include "io/base/err.h"
 #include "io/base/hash.h"
@@ -68,6 +69,9 @@ struct image_broker {
     int32_t feature_count;
     const struct uuid *log_dirs;
     int32_t log_dir_count;
+    const struct uuid *cordoned_log_dirs; /* they take no new replicas (KIP-1066) */
+    int32_t cordoned_log_dir_count;       /* -1: the broker has not reported them since it registered */
+    bool is_zk_migration;                 /* a broker's is_migrating_zk_broker, a controller's zk_migration_ready */
 };
 
 struct image_feature {
@@ -90,6 +94,17 @@ enum config_resource {
     CONFIG_RESOURCE_GROUP = 32,
 };
 
+/* Entities that are stored as their records, by key (core/meta/table.h). */
+enum image_table_id {
+    IMAGE_ACLS,
+    IMAGE_SCRAM_CREDENTIALS,
+    IMAGE_CLIENT_QUOTAS,
+    IMAGE_DELEGATION_TOKENS,
+    IMAGE_ZK_MIGRATION,
+    IMAGE_UNUSABLE_CONFIGS, /* of a topic that does not exist, or with text that is no C string */
+    IMAGE_TABLE_COUNT,
+};
+
 struct image {
     int64_t offset; /* of the last record in it; -1: none */
     int32_t epoch;  /* of that record */
@@ -105,11 +120,14 @@ struct image {
     int32_t controller_count;
     struct image_feature *features; /* finalized levels, sorted by name */
     int32_t feature_count;
+    int16_t metadata_version;         /* the level of that feature; 0: none is finalized yet */
     struct image_resource *resources; /* sorted by type and name */
     int32_t resource_count;
     int64_t next_producer_id;
+    struct image_table *tables[IMAGE_TABLE_COUNT]; /* NULL: empty */
     const struct broker_config *config; /* this node's: file, cluster default, this broker */
     struct config_layers layers;        /* what config was made from, for DescribeConfigs */
+    struct config_problems skipped;     /* dynamic settings that config does not follow, and why */
     int32_t _references;
     struct image_shared *_shared; /* holds brokers, features, resources and config; counted like a topic */
 };
@@ -118,11 +136,15 @@ const struct image_topic *image_topic_by_name(const struct image *image, struct 
 const struct image_topic *image_topic_by_id(const struct image *image, struct uuid id);
 const struct image_partition *image_partition_at(const struct image_topic *topic, int32_t partition); /* NULL */
 const struct image_broker *image_broker_by_id(const struct image *image, int32_t id);
+/* All of its online log directories are cordoned: it gets no new replicas. */
+bool image_broker_is_cordoned(const struct image_broker *broker);
 /* Where the other nodes reach this broker: under their own inter.broker.listener.name, so all need the same one. NULL:
  * it has no such listener. */
 const struct image_endpoint *image_broker_endpoint(const struct image *image, const struct image_broker *broker);
 const struct image_resource *image_resource_of(const struct image *image, int8_t type, struct slice name);
 const struct image_feature *image_feature_named(const struct image *image, const char *name);
+/* Whether metadata.version is at least `level` (core/meta/version.h), or not finalized yet. */
+bool image_supports(const struct image *image, int16_t level);
 
 /* ---- making images (control shard) ------------------------------------------------------------------------------ */
 

@@ -3,6 +3,7 @@
 #define RINGMAIN_CORE_META_INTERNAL_H
 
 #include "core/meta/builder.h"
+#include "core/meta/table.h"
 
 /* One kind of thing that the cluster's metadata holds. META_RECORD_TABLE says which records belong to it. */
 struct image_entity {
@@ -14,7 +15,8 @@ struct image_entity {
     bool (*write)(const struct image *image, struct image_writer *writer);
 };
 
-#define IMAGE_ENTITY_TABLE(E) E(features) E(nodes) E(configs) E(topics) E(producer_ids)
+#define IMAGE_ENTITY_TABLE(E) \
+    E(features) E(nodes) E(configs) E(topics) E(quotas) E(producer_ids) E(acls) E(scram) E(tokens) E(zk_migration)
 
 #define E(name) extern const struct image_entity image_entity_##name;
 IMAGE_ENTITY_TABLE(E)
@@ -63,5 +65,29 @@ bool builder_own_array(struct image_builder *builder, void **items, int32_t coun
 enum err draft_by_name(struct image_builder *builder, struct slice name, struct draft_topic **draft) MUST_CHECK;
 bool configs_write_resource(struct image_writer *writer, int8_t type, const char *resource,
                             const struct config_setting *settings, int count) MUST_CHECK;
+/* ERR_INVALID: the record would only be stored, not applied (IMAGE_UNUSABLE_CONFIGS). */
+enum err configs_check_usable(struct image_builder *builder, const struct config_record *record) MUST_CHECK;
+/* Kafka keeps a topic's configuration by name: what was set before the topic existed applies to it, and all of it is
+ * removed with the topic. */
+enum err configs_adopt(struct image_builder *builder, struct slice topic) MUST_CHECK;
+enum err configs_forget(struct image_builder *builder, struct slice topic) MUST_CHECK;
+
+/* For the kinds of record that have several versions. */
+bool image_write_record(const struct image *image, struct image_writer *writer, struct meta_record *record) MUST_CHECK;
+
+/* ---- table.c: the three steps of an entity that is stored by key ------------------------------------------------- */
+
+/* Stores the record under the key; NULL removes the key, which need not be there. `key` is finished by this call. */
+enum err table_fold(struct image_builder *builder, enum image_table_id id, struct wire_writer *key,
+                    const struct meta_record *record) MUST_CHECK;
+enum err table_copy(struct image_builder *builder, enum image_table_id id, struct image *image) MUST_CHECK;
+bool table_write(const struct image *image, enum image_table_id id, struct image_writer *writer) MUST_CHECK;
+void table_release(struct mem *mem, struct image_table *table); /* NULL is allowed */
+/* One part of a key: keys are equal exactly when all their parts are. */
+void table_key_add(struct wire_writer *key, struct slice part);
+/* The draft's entries in the order of their keys, in the builder's arena. */
+enum err table_draft(struct image_builder *builder, enum image_table_id id, struct image_entry ***entries,
+                     size_t *count) MUST_CHECK;
+bool table_may_have(const struct image_builder *builder, enum image_table_id id);
 
 #endif

@@ -30,6 +30,17 @@ static struct image_broker *brokers_find(struct image_builder *builder, int32_t 
     return NULL;
 }
 
+/* A null list (count -1) changes nothing. */
+static bool broker_keep_cordons(struct arena *arena, const struct uuid *dirs, int32_t count,
+                                struct image_broker *broker)
+{
+    if (count < 0)
+        return true;
+    broker->cordoned_log_dir_count = count;
+    broker->cordoned_log_dirs = count == 0 ? NULL : arena_copy(arena, dirs, (size_t)count * sizeof *dirs);
+    return count == 0 || broker->cordoned_log_dirs != NULL;
+}
+
 static bool node_keep_lists(struct arena *arena, const struct register_broker_record *record,
                             struct image_broker *broker)
 {
@@ -73,10 +84,14 @@ static enum err broker_fold_registration(struct image_builder *builder, const st
         .incarnation = record->incarnation_id,
         .fenced = record->fenced,
         .in_controlled_shutdown = record->in_controlled_shutdown,
+        .cordoned_log_dir_count = -1,
+        .is_zk_migration = record->is_migrating_zk_broker,
     };
     if (!slice_is_null(record->rack))
         broker.rack = arena_string(&builder->_arena, record->rack.data, record->rack.length);
-    if (!node_keep_lists(&builder->_arena, record, &broker) || !brokers_own(builder))
+    if (!node_keep_lists(&builder->_arena, record, &broker) || !brokers_own(builder) ||
+        !broker_keep_cordons(&builder->_arena, record->cordoned_log_dirs.items, record->cordoned_log_dirs.count,
+                             &broker))
         return ERR_NO_MEMORY;
     struct image_broker *known = brokers_find(builder, broker.id);
     if (known != NULL) {
@@ -94,7 +109,9 @@ static enum err controller_fold_registration(struct image_builder *builder,
                                              const struct register_controller_record *record)
 {
     struct register_broker_record lists = {0};
-    struct image_broker controller = {.id = record->controller_id, .incarnation = record->incarnation_id};
+    struct image_broker controller = {.id = record->controller_id,
+                                      .incarnation = record->incarnation_id,
+                                      .is_zk_migration = record->zk_migration_ready};
     lists.end_points.items = record->end_points.items;
     lists.end_points.count = record->end_points.count;
     lists.features.items = record->features.items;
@@ -145,9 +162,14 @@ static enum err broker_fold_change(struct image_builder *builder,
 {
     enum err err = broker_set_state(builder, record->broker_id, record->broker_epoch, record->fenced,
                                     record->in_controlled_shutdown == 1);
-    if (err != ERR_OK || record->log_dirs.count <= 0)
+    if (err != ERR_OK)
         return err;
     struct image_broker *broker = brokers_find(builder, record->broker_id);
+    if (!broker_keep_cordons(&builder->_arena, record->cordoned_log_dirs.items, record->cordoned_log_dirs.count,
+                             broker))
+        return ERR_NO_MEMORY;
+    if (record->log_dirs.count <= 0)
+        return ERR_OK;
     broker->log_dirs = arena_copy(&builder->_arena, record->log_dirs.items,
                                   (size_t)record->log_dirs.count * sizeof *record->log_dirs.items);
     broker->log_dir_count = record->log_dirs.count;
@@ -182,7 +204,8 @@ static enum err node_copy(struct image_broker *to, const struct image_broker *fr
     struct image_supported_feature *features =
         ARENA_ARRAY(arena, struct image_supported_feature, (size_t)from->feature_count + 1);
     struct uuid *dirs = ARENA_ARRAY(arena, struct uuid, (size_t)from->log_dir_count + 1);
-    if (endpoints == NULL || features == NULL || dirs == NULL)
+    if (endpoints == NULL || features == NULL || dirs == NULL ||
+        !broker_keep_cordons(arena, from->cordoned_log_dirs, from->cordoned_log_dir_count, to))
         return ERR_NO_MEMORY;
     for (int32_t i = 0; i < from->endpoint_count; i++) {
         const struct image_endpoint *e = &from->endpoints[i];
@@ -263,12 +286,13 @@ static bool controller_write(const struct image_broker *controller, struct image
     meta_record_init(&record, META_REGISTER_CONTROLLER);
     record.register_controller.controller_id = controller->id;
     record.register_controller.incarnation_id = controller->incarnation;
+    record.register_controller.zk_migration_ready = controller->is_zk_migration;
     RECORD_LIST_OF(record.register_controller.end_points, endpoints, controller->endpoint_count);
     RECORD_LIST_OF(record.register_controller.features, features, controller->feature_count);
     return writer->record(writer, &record);
 }
 
-static bool broker_write(const struct image_broker *broker, struct image_writer *writer)
+static bool broker_write(const struct image *image, const struct image_broker *broker, struct image_writer *writer)
 {
     struct meta_record record;
     struct register_broker_record_broker_endpoint *endpoints = node_record_endpoints(broker, writer->scratch);
@@ -285,7 +309,9 @@ static bool broker_write(const struct image_broker *broker, struct image_writer 
     RECORD_LIST_OF(record.register_broker.end_points, endpoints, broker->endpoint_count);
     RECORD_LIST_OF(record.register_broker.features, features, broker->feature_count);
     RECORD_LIST_OF(record.register_broker.log_dirs, broker->log_dirs, broker->log_dir_count);
-    return writer->record(writer, &record);
+    RECORD_LIST_OF(record.register_broker.cordoned_log_dirs, broker->cordoned_log_dirs, broker->cordoned_log_dir_count);
+    record.register_broker.is_migrating_zk_broker = broker->is_zk_migration;
+    return image_write_record(image, writer, &record);
 }
 
 static bool nodes_write(const struct image *image, struct image_writer *writer)
@@ -294,7 +320,7 @@ static bool nodes_write(const struct image *image, struct image_writer *writer)
         if (!controller_write(&image->controllers[i], writer))
             return false;
     for (int32_t i = 0; i < image->broker_count; i++)
-        if (!broker_write(&image->brokers[i], writer))
+        if (!broker_write(image, &image->brokers[i], writer))
             return false;
     return true;
 }

@@ -4,15 +4,15 @@ enum { FRAME_VERSION = 1 };
 
 struct kind {
     const struct wire_schema *schema;
-    int16_t version;
+    int16_t since; /* metadata.version */
 };
 
 static struct kind kind_of(uint64_t key)
 {
     switch (key) {
-#define R(key_, name, prefix, member, entity, version_)                                                                \
+#define R(key_, name, prefix, member, entity, since_)                                                                  \
     case key_:                                                                                                         \
-        return (struct kind){&prefix##_schema, version_};
+        return (struct kind){&prefix##_schema, since_}  ;
         META_RECORD_TABLE(R)
 #undef R
     default:
@@ -24,6 +24,7 @@ void meta_record_init(struct meta_record *record, enum meta_record_type type)
 {
     memset(record, 0, sizeof *record);
     record->type = type;
+    record->version = kind_of(type).schema->highest;
     wire_set_defaults(kind_of(type).schema->root, &record->topic); /* every member of the union starts there */
 }
 
@@ -44,14 +45,52 @@ struct meta_record *meta_records_add(struct meta_records *records, struct arena 
     return record;
 }
 
+/* Kafka's MetadataVersion.registerBrokerRecordVersion and its siblings. */
+static int16_t newest_version(const struct meta_record *record, int16_t level)
+{
+    switch (record->type) {
+    case META_REGISTER_BROKER:
+        return (int16_t)(1 + (level >= METADATA_VERSION_ZK_MIGRATION) + (level >= METADATA_VERSION_DIRECTORIES) +
+                         (level >= METADATA_VERSION_CORDONS));
+    case META_BROKER_REGISTRATION_CHANGE:
+        return (int16_t)(1 + (level >= METADATA_VERSION_DIRECTORIES) + (level >= METADATA_VERSION_CORDONS));
+    case META_PARTITION:
+    case META_PARTITION_CHANGE:
+        return (int16_t)((level >= METADATA_VERSION_DIRECTORIES) + (level >= METADATA_VERSION_ELR));
+    default:
+        return record->version;
+    }
+}
+
+bool meta_record_fit(struct meta_record *record, int16_t metadata_version)
+{
+    struct kind kind = kind_of(record->type);
+    if (metadata_version == 0)
+        return true;
+    int16_t allowed = newest_version(record, metadata_version);
+    if (record->version > allowed) {
+        record->version = allowed;
+        for (int i = 0; i < kind.schema->root->field_count; i++) {
+            const struct wire_struct one = {.fields = &kind.schema->root->fields[i], .field_count = 1};
+            if (one.fields->since > allowed)
+                wire_set_defaults(&one, &record->topic);
+        }
+    }
+    return metadata_version >= kind.since;
+}
+
 enum err meta_record_encode(const struct meta_record *record, struct wire_writer *writer)
 {
     struct kind kind = kind_of(record->type);
     ASSERT(kind.schema != NULL);
+    if (!slice_is_null(record->verbatim)) {
+        wire_put(writer, record->verbatim.data, record->verbatim.length);
+        return writer->failed ? ERR_NO_MEMORY : ERR_OK;
+    }
     wire_put_uvarint(writer, FRAME_VERSION);
     wire_put_uvarint(writer, record->type);
-    wire_put_uvarint(writer, (uint64_t)kind.version);
-    enum err err = wire_encode(kind.schema, kind.version, &record->topic, writer);
+    wire_put_uvarint(writer, (uint64_t)record->version);
+    enum err err = wire_encode(kind.schema, record->version, &record->topic, writer);
     return writer->failed ? ERR_NO_MEMORY : err;
 }
 
@@ -69,28 +108,26 @@ static bool take_uvarint(struct slice *in, uint64_t *number)
     return false;
 }
 
-/* In a metadata log that Kafka has written: what belongs to users, quotas and rights, which this broker does not have:
- * it refuses to start where it was told to keep them. */
-static bool is_passed_over(uint64_t key)
+static bool is_stored_as_bytes(uint64_t key)
 {
-    static const uint8_t keys[] = {10, 11, 14, 18, 19, 21, 22, 26};
-    return key < 32 && memchr(keys, (int)key, sizeof keys) != NULL;
+    return key == META_ACL || key == META_SCRAM_CREDENTIAL || key == META_CLIENT_QUOTA ||
+           key == META_DELEGATION_TOKEN || key == META_ZK_MIGRATION_STATE;
 }
 
 enum err meta_record_decode(struct slice value, struct arena *arena, struct meta_record *record)
 {
     uint64_t frame, key, version;
     size_t consumed;
+    const struct slice whole = value;
     if (!take_uvarint(&value, &frame) || !take_uvarint(&value, &key) || !take_uvarint(&value, &version))
         return ERR_CORRUPT;
-    if (frame == FRAME_VERSION && is_passed_over(key)) {
-        meta_record_init(record, META_NO_OP);
-        return ERR_OK;
-    }
     struct kind kind = kind_of(key);
     if (frame != FRAME_VERSION || kind.schema == NULL || version > (uint64_t)kind.schema->highest)
         return ERR_UNSUPPORTED;
     meta_record_init(record, (enum meta_record_type)key);
+    record->version = (int16_t)version;
+    if (is_stored_as_bytes(key))
+        record->verbatim = whole;
     enum err err = wire_decode(kind.schema, (int16_t)version, value, arena, &record->topic, &consumed);
     if (err == ERR_OK && consumed != value.length)
         return ERR_CORRUPT;

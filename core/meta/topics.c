@@ -98,7 +98,8 @@ static enum err topics_fold_creation(struct image_builder *builder, const struct
         return ERR_NO_MEMORY;
     draft->name = arena_string(&builder->_arena, name.data, name.length);
     draft->id = record->topic_id;
-    return draft->name == NULL ? ERR_NO_MEMORY : draft_add(builder, draft);
+    err = draft->name == NULL ? ERR_NO_MEMORY : draft_add(builder, draft);
+    return err == ERR_OK ? configs_adopt(builder, name) : err;
 }
 
 static enum err topics_fold_removal(struct image_builder *builder, const struct remove_topic_record *record)
@@ -110,7 +111,7 @@ static enum err topics_fold_removal(struct image_builder *builder, const struct 
     struct slice name = slice_from_string(draft->name);
     map_remove(&builder->_by_name, topic_name_hash(name), draft_has_name, &name);
     draft->removed = true;
-    return ERR_OK;
+    return configs_forget(builder, name);
 }
 
 /* Grows the draft to hold the partition. Later records must fill any holes, or the image is refused. */
@@ -351,6 +352,13 @@ static enum err topics_add_unchanged(const struct image_builder *builder, struct
     return topics_add(image, topic);
 }
 
+/* Both configurations were allocated as zeroes and filled field by field, so their padding is equal. */
+static bool topics_have_other_defaults(const struct image *base, const struct image *image)
+{
+    const void *before = &base->config->topic_defaults, *after = &image->config->topic_defaults;
+    return memcmp(before, after, sizeof(struct topic_config)) != 0;
+}
+
 static enum err topics_copy(struct image_builder *builder, struct image *image)
 {
     const struct image *base = builder->base;
@@ -368,8 +376,7 @@ static enum err topics_copy(struct image_builder *builder, struct image *image)
     if (image->topics == NULL)
         return ERR_NO_MEMORY;
     image->_topic_capacity = capacity;
-    bool repack = base->topic_count > 0 && memcmp(&image->config->topic_defaults, &base->config->topic_defaults,
-                                                  sizeof(struct topic_config)) != 0;
+    bool repack = base->topic_count > 0 && topics_have_other_defaults(base, image);
     for (int32_t b = 0; b < base->topic_count && err == ERR_OK; b++) {
         struct image_topic *topic = base->topics[b];
         if (builder->_draft_count > 0 && topic_is_drafted(builder, topic))
@@ -387,7 +394,8 @@ static enum err topics_copy(struct image_builder *builder, struct image *image)
 
 /* ---- snapshot --------------------------------------------------------------------------------------------------- */
 
-static bool partition_write(const struct image_topic *topic, int32_t index, struct image_writer *writer)
+static bool partition_write(const struct image *image, const struct image_topic *topic, int32_t index,
+                            struct image_writer *writer)
 {
     const struct image_partition *p = &topic->partitions[index];
     struct meta_record record;
@@ -406,10 +414,10 @@ static bool partition_write(const struct image_topic *topic, int32_t index, stru
     RECORD_LIST_OF(r->directories, p->directories, p->directories == NULL ? 0 : p->replica_count);
     RECORD_LIST_OF(r->eligible_leader_replicas, p->elr, p->elr_count == 0 ? -1 : p->elr_count);
     RECORD_LIST_OF(r->last_known_elr, p->last_known_elr, p->last_known_elr_count == 0 ? -1 : p->last_known_elr_count);
-    return writer->record(writer, &record);
+    return image_write_record(image, writer, &record);
 }
 
-static bool topic_write(const struct image_topic *topic, struct image_writer *writer)
+static bool topic_write(const struct image *image, const struct image_topic *topic, struct image_writer *writer)
 {
     struct meta_record record;
     meta_record_init(&record, META_TOPIC);
@@ -418,7 +426,7 @@ static bool topic_write(const struct image_topic *topic, struct image_writer *wr
     if (!writer->record(writer, &record))
         return false;
     for (int32_t i = 0; i < topic->partition_count; i++)
-        if (!partition_write(topic, i, writer))
+        if (!partition_write(image, topic, i, writer))
             return false;
     return configs_write_resource(writer, CONFIG_RESOURCE_TOPIC, topic->name, topic->overrides, topic->override_count);
 }
@@ -426,7 +434,7 @@ static bool topic_write(const struct image_topic *topic, struct image_writer *wr
 static bool topics_write(const struct image *image, struct image_writer *writer)
 {
     for (int32_t i = 0; i < image->topic_count; i++)
-        if (!topic_write(image->topics[i], writer))
+        if (!topic_write(image, image->topics[i], writer))
             return false;
     return true;
 }

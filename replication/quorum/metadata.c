@@ -1,5 +1,7 @@
 #include "replication/quorum/metadata.h"
 
+#include "io/reactor/diag.h"
+
 #include <stdio.h>
 
 struct metadata {
@@ -220,9 +222,23 @@ static void run_turn_end(struct io_hook *hook)
     }
 }
 
+static void warn_of_skipped_settings(const struct metadata *metadata, const struct image *image)
+{
+    const struct config_problems *before = metadata->current == NULL ? NULL : &metadata->current->skipped;
+    for (int i = 0; i < image->skipped.count && (before == NULL || before->items != image->skipped.items); i++) {
+        bool is_new = true;
+        for (int k = 0; before != NULL && k < before->count; k++)
+            is_new &= strcmp(before->items[k].text, image->skipped.items[i].text) != 0;
+        if (is_new)
+            DIAG(metadata->io, DIAG_WARN, "a dynamic setting is not valid on this node and is ignored", "reason=%s",
+                 image->skipped.items[i].text);
+    }
+}
+
 void metadata_published(struct metadata *metadata, const struct image *image)
 {
     ASSERT(metadata->publishing == image);
+    warn_of_skipped_settings(metadata, image);
     replace(metadata, &metadata->current, metadata->publishing);
     replace(metadata, &metadata->opened, NULL);
     replace(metadata, &metadata->publishing, NULL);
@@ -300,7 +316,7 @@ static enum err fold(struct metadata *metadata, struct metadata_change *change)
     image_builder_init(&builder, metadata->mem, latest_image(metadata));
     builder.offset = quorum_end_offset(metadata->quorum); /* records that change no image may lie between */
     for (int i = 0; i < change->count && err == ERR_OK; i++)
-        err = image_builder_apply(&builder, &change->records[i]);
+        err = image_builder_propose(&builder, &change->records[i]);
     if (err == ERR_OK)
         err = image_builder_finish(&builder, offset, quorum_epoch(metadata->quorum), &change->_image);
     image_builder_fini(&builder);

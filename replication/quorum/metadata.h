@@ -72,7 +72,7 @@ void metadata_watch(struct metadata *metadata, struct metadata_watcher *watcher)
 
 struct metadata_change {
     void (*done)(struct metadata_change *change); /* never inside metadata_change */
-    const struct meta_record *records;            /* may go when metadata_change returns */
+    struct meta_record *records;                  /* fitted to metadata.version; may go when metadata_change returns */
     int count;                                    /* 0: done() comes when what is proposed now is published */
     bool is_early; /* done() does not wait for the shards of this node: it comes when it is committed */
     enum err err;

@@ -47,7 +47,7 @@ void handler_ask(int16_t api_key, const void *request, void *response)
 static struct {
     struct io_msg message;
     struct metadata_change change;
-    const struct meta_record *record;
+    struct meta_record record;
     bool is_done;
 } commit;
 
@@ -59,7 +59,7 @@ static void commit_done(struct metadata_change *change)
 
 static void commit_here(struct io_msg *message, struct io *io)
 {
-    commit.change = (struct metadata_change){.done = commit_done, .records = commit.record, .count = 1};
+    commit.change = (struct metadata_change){.done = commit_done, .records = &commit.record, .count = 1};
     struct control *control = broker_control(handler.host.broker)->control;
     assert_int_equal(metadata_change(control->metadata, &commit.change), ERR_OK);
 }
@@ -67,7 +67,7 @@ static void commit_here(struct io_msg *message, struct io *io)
 void handler_commit(const struct meta_record *record)
 {
     struct io *io = broker_control(handler.host.broker)->io;
-    commit.record = record;
+    commit.record = *record;
     commit.is_done = false;
     commit.message.run = commit_here;
     io_post(io, io_shard(io), &commit.message);

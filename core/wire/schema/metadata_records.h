@@ -163,4 +163,79 @@ WIRE_STRUCT(clear_elr_record, CLEAR_ELR_RECORD)
 
 WIRE_SCHEMA(clear_elr_record, ClearElrRecord, 28, 0, 0, 0)
 
+#define ACCESS_CONTROL_ENTRY_RECORD(ONE, LIST, MANY, PART, M) \
+    ONE(M, uuid, id, 0, LAST, NEVER, UNTAGGED, 0)             \
+    ONE(M, i8, resource_type, 0, LAST, NEVER, UNTAGGED, 0)    \
+    ONE(M, str, resource_name, 0, LAST, NEVER, UNTAGGED, 0)   \
+    ONE(M, i8, pattern_type, 0, LAST, NEVER, UNTAGGED, 0)     \
+    ONE(M, str, principal, 0, LAST, NEVER, UNTAGGED, 0)       \
+    ONE(M, str, host, 0, LAST, NEVER, UNTAGGED, 0)            \
+    ONE(M, i8, operation, 0, LAST, NEVER, UNTAGGED, 0)        \
+    ONE(M, i8, permission_type, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(access_control_entry_record, ACCESS_CONTROL_ENTRY_RECORD)
+
+WIRE_SCHEMA(access_control_entry_record, AccessControlEntryRecord, 18, 0, 0, 0)
+
+#define REMOVE_ACCESS_CONTROL_ENTRY_RECORD(ONE, LIST, MANY, PART, M) \
+    ONE(M, uuid, id, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(remove_access_control_entry_record, REMOVE_ACCESS_CONTROL_ENTRY_RECORD)
+
+WIRE_SCHEMA(remove_access_control_entry_record, RemoveAccessControlEntryRecord, 19, 0, 0, 0)
+
+#define USER_SCRAM_CREDENTIAL_RECORD(ONE, LIST, MANY, PART, M) \
+    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)             \
+    ONE(M, i8, mechanism, 0, LAST, NEVER, UNTAGGED, 0)         \
+    ONE(M, bytes, salt, 0, LAST, NEVER, UNTAGGED, 0)           \
+    ONE(M, bytes, stored_key, 0, LAST, NEVER, UNTAGGED, 0)     \
+    ONE(M, bytes, server_key, 0, LAST, NEVER, UNTAGGED, 0)     \
+    ONE(M, i32, iterations, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(user_scram_credential_record, USER_SCRAM_CREDENTIAL_RECORD)
+
+WIRE_SCHEMA(user_scram_credential_record, UserScramCredentialRecord, 11, 0, 0, 0)
+
+#define REMOVE_USER_SCRAM_CREDENTIAL_RECORD(ONE, LIST, MANY, PART, M) \
+    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                    \
+    ONE(M, i8, mechanism, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(remove_user_scram_credential_record, REMOVE_USER_SCRAM_CREDENTIAL_RECORD)
+
+WIRE_SCHEMA(remove_user_scram_credential_record, RemoveUserScramCredentialRecord, 22, 0, 0, 0)
+
+#define CLIENT_QUOTA_RECORD_ENTITY(ONE, LIST, MANY, PART, M) \
+    ONE(M, str, entity_type, 0, LAST, NEVER, UNTAGGED, 0)    \
+    ONE(M, str, entity_name, 0, LAST, 0, UNTAGGED, 0)
+WIRE_STRUCT(client_quota_record_entity, CLIENT_QUOTA_RECORD_ENTITY)
+
+#define CLIENT_QUOTA_RECORD(ONE, LIST, MANY, PART, M)                     \
+    MANY(M, client_quota_record_entity, entity, 0, LAST, NEVER, UNTAGGED) \
+    ONE(M, str, key, 0, LAST, NEVER, UNTAGGED, 0)                         \
+    ONE(M, f64, value, 0, LAST, NEVER, UNTAGGED, 0)                       \
+    ONE(M, bool, remove, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(client_quota_record, CLIENT_QUOTA_RECORD)
+
+WIRE_SCHEMA(client_quota_record, ClientQuotaRecord, 14, 0, 0, 0)
+
+#define DELEGATION_TOKEN_RECORD(ONE, LIST, MANY, PART, M)          \
+    ONE(M, str, owner, 0, LAST, NEVER, UNTAGGED, 0)                \
+    ONE(M, str, requester, 0, LAST, NEVER, UNTAGGED, 0)            \
+    LIST(M, str, renewers, 0, LAST, NEVER, UNTAGGED)               \
+    ONE(M, i64, issue_timestamp, 0, LAST, NEVER, UNTAGGED, 0)      \
+    ONE(M, i64, max_timestamp, 0, LAST, NEVER, UNTAGGED, 0)        \
+    ONE(M, i64, expiration_timestamp, 0, LAST, NEVER, UNTAGGED, 0) \
+    ONE(M, str, token_id, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(delegation_token_record, DELEGATION_TOKEN_RECORD)
+
+WIRE_SCHEMA(delegation_token_record, DelegationTokenRecord, 10, 0, 0, 0)
+
+#define REMOVE_DELEGATION_TOKEN_RECORD(ONE, LIST, MANY, PART, M) \
+    ONE(M, str, token_id, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(remove_delegation_token_record, REMOVE_DELEGATION_TOKEN_RECORD)
+
+WIRE_SCHEMA(remove_delegation_token_record, RemoveDelegationTokenRecord, 26, 0, 0, 0)
+
+#define ZK_MIGRATION_STATE_RECORD(ONE, LIST, MANY, PART, M)     \
+    ONE(M, i8, zk_migration_state, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(zk_migration_state_record, ZK_MIGRATION_STATE_RECORD)
+
+WIRE_SCHEMA(zk_migration_state_record, ZkMigrationStateRecord, 21, 0, 0, 0)
+
 #endif

@@ -330,7 +330,7 @@ static void an_override_wins_over_the_file_and_dynamic_layers_win_over_both(void
     assert_int_equal(f.config->topic_defaults.retention_ms, 9);
     assert_int_equal(f.config->num_partitions, 3); /* read-only: the dynamic value does not count */
     assert_int_equal(f.config->max_connections, 5);
-    assert_true(has_problem(&f, false, 0, "max.connections"));
+    assert_true(has_problem(&f, false, CONFIG_LINE_DYNAMIC, "max.connections"));
     config_effective(&layers, config_broker_key(SLICE_LITERAL("log.retention.ms")), &source);
     assert_int_equal(source, CONFIG_SOURCE_DYNAMIC_DEFAULT);
     end(&f);

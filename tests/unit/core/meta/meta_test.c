@@ -205,8 +205,7 @@ static void records_that_cannot_follow_leave_the_image_as_it_was(void **state)
     char *before = print_image(f.mem, f.image);
     struct meta_record hole[] = {topic_record_of("b", 2), partition_of(2, 1, &one)};
     struct meta_record bad[] = {topic_record_of("a", 3), topic_record_of("c", 1), partition_of(9, 0, &one),
-                                partition_of(1, -1, &one), config_of(2, "nope", "retention.ms", "1"),
-                                topic_record_of("", 5)};
+                                partition_of(1, -1, &one), topic_record_of("", 5)};
     assert_int_equal(fold(&f, hole, 2), ERR_CORRUPT);
     for (size_t i = 0; i < COUNT_OF(bad); i++)
         assert_int_equal(fold(&f, &bad[i], 1), ERR_CORRUPT);

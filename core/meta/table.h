@@ -1,0 +1,27 @@
+/* core/meta/table.h -- metadata entities that the image stores as their records: ACLs, SCRAM credentials, client
+ * quotas, delegation tokens (enum image_table_id).
+ *
+ * An entry is the newest record of its key, byte for byte as it stood in the metadata log, so a snapshot loses nothing
+ * of it. meta_record_decode(entry->value) gives its typed fields. A table that no record has changed is the same object
+ * in the next image: code that derives an index from it compares the pointers to know when to rebuild.
+ *
+ * Core:   as the image. Memory: tables and entries are reference-counted blocks of the builder's mem.
+ */
+#ifndef RINGMAIN_CORE_META_TABLE_H
+#define RINGMAIN_CORE_META_TABLE_H
+
+#include "io/base/bytes.h"
+
+struct image_entry {
+    struct slice key;
+    struct slice value;  /* an encoded record (core/meta/record.h) */
+    int32_t _references; /* 0: in a builder's arena */
+};
+
+struct image_table {
+    size_t count; /* at least 1 */
+    int32_t _references;
+    struct image_entry *entries[]; /* sorted by key */
+};
+
+#endif
