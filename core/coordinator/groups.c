@@ -36,20 +36,19 @@ static void groups_say(struct io *io, const struct group_news *news)
     static const char format[] = "group=%s generation=%d members=%d";
     switch (news->kind) {
     case GROUP_NEWS_REBALANCE:
-        DIAG(io, DIAG_INFO, "a group rebalances", format, news->group, news->generation, news->member_count);
+        DIAG(io, DIAG_DEBUG, "group rebalance started", format, news->group, news->generation, news->member_count);
         break;
     case GROUP_NEWS_STABLE:
-        DIAG(io, DIAG_INFO, "a group is stable", format, news->group, news->generation, news->member_count);
-        break;
     case GROUP_NEWS_EMPTY:
-        DIAG(io, DIAG_INFO, "a group has no members", format, news->group, news->generation, news->member_count);
+        DIAG(io, DIAG_INFO, "group rebalanced", "group=%s generation=%d members=%d duration_ms=%lld reason=\"%s\"",
+             news->group, news->generation, news->member_count, (long long)news->duration_ms, news->reason);
         break;
     case GROUP_NEWS_MEMBER_SILENT:
-        DIAG(io, DIAG_INFO, "a member was silent for its session timeout", format, news->group, news->generation,
-             news->member_count);
+        DIAG(io, DIAG_INFO, "group member removed: no heartbeat within session.timeout.ms", format, news->group,
+             news->generation, news->member_count);
         break;
     case GROUP_NEWS_MEMBER_LATE:
-        DIAG(io, DIAG_INFO, "a member was too late for a rebalance (max.poll.interval.ms)", format, news->group,
+        DIAG(io, DIAG_INFO, "group member removed: it did not rejoin within max.poll.interval.ms", format, news->group,
              news->generation, news->member_count);
         break;
     }
@@ -64,7 +63,7 @@ static void groups_host_drain(struct coordinator_machine *base)
     machine->news_count = 0;
     if (machine->refused_count > 0)
         DIAG(groups_host_io(host), DIAG_WARN,
-             "no memory for more groups, members or offsets; ringmain.memory.bytes allows more",
+             "not enough memory for more groups, members or offsets; raise ringmain.memory.bytes",
              "used=%zu limit=%zu refused=%lld", machine->mem->used, machine->mem->limit,
              (long long)machine->refused_count);
     machine->refused_count = 0;
@@ -91,6 +90,14 @@ static void groups_host_loaded(struct coordinator_machine *base)
     struct groups_host *host = groups_host_of(base);
     group_configure(&host->machine, &host->groups->settings);
     group_loaded(&host->machine);
+    struct group_census census = group_count_modern(&host->machine);
+    const int32_t *counts = census.counts;
+    if (counts[GROUP_TYPE_CONSUMER] + counts[GROUP_TYPE_SHARE] + counts[GROUP_TYPE_STREAMS] > 0)
+        DIAG(groups_host_io(host), DIAG_WARN,
+             "__consumer_offsets holds groups of protocols that this broker does not support; their records and "
+             "offsets are kept, but only clients with group.protocol=classic can join",
+             "consumer_groups=%d share_groups=%d streams_groups=%d group=%s", counts[GROUP_TYPE_CONSUMER],
+             counts[GROUP_TYPE_SHARE], counts[GROUP_TYPE_STREAMS], census.example);
 }
 
 static void groups_host_close(struct coordinator_machine *base)

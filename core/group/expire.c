@@ -37,7 +37,7 @@ static bool add_next_step(struct group_append *append, const struct group *group
     for (const struct list *link = group->parts.next; added && link != &group->parts; link = link->next)
         added = add_tombstones(append, &CONTAINER_OF(link, const struct group_part, in_group)->topics);
     if (added && append->base.count == 0)
-        added = group_store_tombstone(append, group->id);
+        added = modern_store_tombstones(append, group->id) && group_store_tombstone(append, group->id);
     return added;
 }
 
@@ -69,8 +69,12 @@ void group_delete_step(struct group *group, int16_t error)
 
 void group_delete(struct group_machine *machine, struct slice group_id, struct group_call *call)
 {
-    struct group *group = group_find(machine, group_id);
-    if (group == NULL || group->state == GROUP_DEAD)
+    enum group_type type = modern_type_of(machine, group_id);
+    bool may_lack_offsets = type == GROUP_TYPE_CONSUMER || type == GROUP_TYPE_STREAMS;
+    struct group *group = may_lack_offsets ? group_find_or_make(machine, group_id) : group_find(machine, group_id);
+    if (group == NULL && may_lack_offsets)
+        group_answer(machine, call, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    else if (group == NULL || group->state == GROUP_DEAD || type == GROUP_TYPE_SHARE)
         group_answer(machine, call, KAFKA_ERROR_GROUP_ID_NOT_FOUND);
     else if (group->state != GROUP_EMPTY)
         group_answer(machine, call, KAFKA_ERROR_NON_EMPTY_GROUP);
@@ -202,13 +206,21 @@ static void expire_group(struct group *group)
         return; /* not idle: the next time */
     if (base == BASE_NONE && !group_topics_empty(&group->topics))
         return;
+    /* Kafka expires nothing that members subscribe to. Those of a newer type were there until this partition was
+     * loaded, which is when the group's state began. */
+    if (modern_has_members(group->machine, group->id) &&
+        group->machine->wall_ms - group->state_timestamp_ms < group->machine->settings.retention_ms)
+        return;
+    bool is_classic = modern_type_of(group->machine, group->id) == GROUP_TYPE_CLASSIC;
     bool goes = group->state == GROUP_EMPTY && group->pending_count == 0 && list_empty(&group->parts) &&
                 sweep(group, base, NULL) == 0;
-    if (goes && group_begin_delete(group, NULL))
+    if (goes && is_classic && group_begin_delete(group, NULL))
         return;
     struct tombstones tombstones = {.group = group};
     sweep(group, base, &tombstones);
     send_rest(&tombstones);
+    if (!is_classic) /* its own records are left to Kafka */
+        group_remove_if_unused(group->machine, group->id);
 }
 
 void group_expire(struct group_machine *machine)

@@ -66,6 +66,7 @@ void group_init(struct group_machine *machine, struct mem *mem, uint64_t seed)
     list_init(&machine->guards);
     list_init(&machine->commits);
     map_init(&machine->groups, mem);
+    map_init(&machine->modern, mem);
     map_init(&machine->transactions, mem);
     machine_deadlines_init(&machine->deadlines, mem);
     arena_init(&machine->scratch, mem, (size_t)1 << 30);
@@ -93,6 +94,7 @@ void group_fini(struct group_machine *machine)
         group_remove(group);
     }
     ASSERT(machine->transactions.count == 0 && machine->deadline_slots == 0);
+    modern_fini(machine);
     arena_fini(&machine->scratch);
     map_fini(&machine->transactions);
     map_fini(&machine->groups);
@@ -200,19 +202,47 @@ void group_release(struct group *group)
         free_group(group);
 }
 
+void group_remove_if_unused(struct group_machine *machine, struct slice id)
+{
+    struct group *group = group_find(machine, id);
+    if (group != NULL && group->state == GROUP_EMPTY && slice_is_null(group->protocol_type) &&
+        group->pending_count == 0 && group->append_count == 0 && group_topics_empty(&group->topics) &&
+        list_empty(&group->parts))
+        group_remove(group);
+}
+
+void group_printable_id(struct slice id, char text[GROUP_NEWS_ID_BYTES])
+{
+    size_t length = size_min(id.length, GROUP_NEWS_ID_BYTES - 1);
+    for (size_t i = 0; i < length; i++) {
+        char c = (char)id.data[i];
+        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("._-", c);
+        text[i] = plain && c != '\0' ? c : '?';
+    }
+    text[length] = '\0';
+}
+
+void group_note_reason(struct group *group, const char *reason)
+{
+    if (group->rebalance_reason == NULL && group->state != GROUP_PREPARING)
+        group->rebalance_reason = reason;
+}
+
 void group_tell(struct group *group, enum group_news_kind kind)
 {
     struct group_machine *machine = group->machine;
-    if (machine->news_count >= GROUP_NEWS_MAX)
-        return;
-    struct group_news *news = &machine->news[machine->news_count++];
-    size_t length = size_min(group->id.length, sizeof news->group - 1);
-    *news = (struct group_news){.kind = kind, .generation = group->generation, .member_count = group->member_count};
-    for (size_t i = 0; i < length; i++) {
-        char c = (char)group->id.data[i];
-        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("._-", c);
-        news->group[i] = plain && c != '\0' ? c : '?';
-    }
+    struct group_news news = {.kind = kind,
+                              .generation = group->generation,
+                              .member_count = group->member_count,
+                              .reason = group->rebalance_reason,
+                              .duration_ms = machine->now_ms - group->rebalance_began_ms};
+    if (kind == GROUP_NEWS_STABLE || kind == GROUP_NEWS_EMPTY)
+        group->rebalance_reason = NULL;
+    else if (kind != GROUP_NEWS_REBALANCE)
+        group_note_reason(group, "a member timed out");
+    group_printable_id(group->id, news.group);
+    if (machine->news_count < GROUP_NEWS_MAX)
+        machine->news[machine->news_count++] = news;
 }
 
 /* Which state may follow which (ClassicGroupState). DEAD goes back to EMPTY when its tombstone could not be written. */
@@ -234,6 +264,10 @@ void group_move(struct group *group, enum group_state state)
         break;
     case GROUP_DEAD:
         break;
+    }
+    if (state == GROUP_PREPARING && from != GROUP_COMPLETING) {
+        group_note_reason(group, "a member rejoined");
+        group->rebalance_began_ms = group->machine->now_ms;
     }
     group->previous = from;
     group->state = state;
@@ -353,13 +387,16 @@ void group_loaded(struct group_machine *machine)
     LIST_EACH(link, &machine->in_order)
     {
         struct group *group = CONTAINER_OF(link, struct group, link);
+        group->rebalance_reason = NULL; /* replay has added and removed members */
         LIST_EACH(at, &group->members)
         {
             struct group_member *member = CONTAINER_OF(at, struct group_member, link);
             group_heartbeat_in(member, member->session_timeout_ms);
         }
-        if (group->member_count > machine->settings.max_size && group->state == GROUP_STABLE)
-            group_prepare_rebalance(group); /* group.max.size became smaller */
+        if (group->member_count > machine->settings.max_size && group->state == GROUP_STABLE) {
+            group_note_reason(group, "group.max.size was lowered");
+            group_prepare_rebalance(group);
+        }
     }
 }
 

@@ -59,8 +59,13 @@ enum { GROUP_NEWS_MAX = 4, GROUP_NEWS_ID_BYTES = 64 };
 struct group_news {
     enum group_news_kind kind;
     int32_t generation, member_count;
+    const char *reason;              /* STABLE and EMPTY: what started the rebalance */
+    int64_t duration_ms;             /* likewise: how long it took */
     char group[GROUP_NEWS_ID_BYTES]; /* what is not a letter, a digit or one of ._- is a '?'; cut */
 };
+
+/* Only classic groups are served; the others are what Apache Kafka has stored (modern.h). */
+enum group_type { GROUP_TYPE_CLASSIC, GROUP_TYPE_CONSUMER, GROUP_TYPE_SHARE, GROUP_TYPE_STREAMS, GROUP_TYPE_COUNT };
 
 struct group_machine {
     struct list appends;                    /* out: of struct machine_append */
@@ -73,6 +78,7 @@ struct group_machine {
     struct group_settings settings;
     struct map groups;
     struct list in_order; /* of struct group */
+    struct map modern;    /* groups of the other types, by id */
     struct machine_deadlines deadlines;
     uint32_t deadline_slots; /* deadlines that may have to be started */
     struct map transactions; /* by producer id */
@@ -207,6 +213,12 @@ struct group_offset_cursor {
 bool group_next_offset(const struct group *group, struct group_offset_cursor *cursor, struct group_offset *offset);
 int32_t group_member_count(const struct group *group);
 struct group *group_list_next(const struct group_machine *machine, struct group *group, struct group_listing *listing);
+/* The groups that are stored here but not served, by type, and the printable id of one of them ("": there are none). */
+struct group_census {
+    int32_t counts[GROUP_TYPE_COUNT];
+    char example[GROUP_NEWS_ID_BYTES];
+};
+struct group_census group_count_modern(const struct group_machine *machine);
 void group_delete(struct group_machine *machine, struct slice group_id, struct group_call *call);
 
 /* ---- for tests and the simulation -------------------------------------------------------------------------------- */

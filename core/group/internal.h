@@ -3,6 +3,7 @@
 #define RINGMAIN_CORE_GROUP_INTERNAL_H
 
 #include "core/group/group.h"
+#include "core/group/modern.h"
 #include "core/wire/error.h"
 
 typedef struct join_group_request_join_group_request_protocol group_asked_protocol;
@@ -88,6 +89,8 @@ struct group {
     struct group_support *supports;
     int32_t support_count, support_capacity;
     bool new_member_added;
+    const char *rebalance_reason; /* the first since the last rebalance ended; NULL: none is known */
+    int64_t rebalance_began_ms;
     struct group_deadline join_deadline, sync_deadline; /* join: kind INITIAL or JOIN */
     int32_t initial_delay_ms, initial_remaining_ms;
     bool subscribed_known; /* subscribed: a sorted block of names */
@@ -149,6 +152,7 @@ struct group_append {
     /* STATIC: the new member id; FETCH: the group's; TOPIC: the topic's. In the arena or the call's. */
     struct slice name;
     bool require_stable;
+    bool has_group_record; /* the classic one, behind the tombstones of the group's earlier type */
     struct uuid topic_id;
     struct group_offset *items;
     int32_t item_count;
@@ -165,6 +169,9 @@ struct group *group_find(const struct group_machine *machine, struct slice id);
 struct group *group_find_or_make(struct group_machine *machine, struct slice id); /* NULL: no memory */
 void group_remove(struct group *group);  /* out of the machine; freed when nothing of it is on its way */
 void group_release(struct group *group); /* one append has come back */
+void group_remove_if_unused(struct group_machine *machine, struct slice id); /* no classic state and no offsets */
+void group_printable_id(struct slice id, char text[GROUP_NEWS_ID_BYTES]);
+void group_note_reason(struct group *group, const char *reason); /* of the rebalance that follows */
 void group_move(struct group *group, enum group_state state);
 const char *group_state_name(enum group_state state);
 void group_tell(struct group *group, enum group_news_kind kind);
@@ -240,6 +247,7 @@ void group_append_send(struct group_append *append);
 /* The group as it is; with_next: with the members' next_assignment. */
 bool group_store(struct group_append *append, const struct group *group, bool with_next) MUST_CHECK;
 bool group_store_tombstone(struct group_append *append, struct slice group_id) MUST_CHECK;
+bool group_store_raw_tombstone(struct group_append *append, int16_t kind, struct slice rest_of_key) MUST_CHECK;
 bool group_store_offset(struct group_append *append, struct slice group_id, const struct group_offset *offset,
                         int64_t commit_timestamp_ms, int64_t expire_timestamp_ms) MUST_CHECK;
 bool group_store_offset_tombstone(struct group_append *append, struct slice group_id, struct slice topic,

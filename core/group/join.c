@@ -84,7 +84,8 @@ static int16_t check_request(const struct group_machine *machine, const struct j
     if (request->session_timeout_ms < machine->settings.min_session_timeout_ms ||
         request->session_timeout_ms > machine->settings.max_session_timeout_ms)
         return KAFKA_ERROR_INVALID_SESSION_TIMEOUT;
-    if (request->protocols.count > GROUP_PROTOCOLS_MAX || has_repeats(request))
+    if (request->protocols.count > GROUP_PROTOCOLS_MAX || has_repeats(request) ||
+        modern_type_of(machine, request->group_id) == GROUP_TYPE_SHARE)
         return KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL;
     return KAFKA_ERROR_NONE;
 }

@@ -142,6 +142,8 @@ void group_commit(struct group_machine *machine, const struct group_commit *comm
     struct group_member *member = NULL;
     bool is_new = group == NULL;
     int16_t error = is_new ? unknown_group(commit, call->version) : check_commit(group, commit, &member);
+    if (modern_type_of(machine, commit->group_id) == GROUP_TYPE_SHARE)
+        error = KAFKA_ERROR_GROUP_ID_NOT_FOUND; /* as Kafka: a share group has no committed offsets */
     if (error == KAFKA_ERROR_NONE && is_new && group_may_grow(machine))
         group = group_find_or_make(machine, commit->group_id);
     if (error == KAFKA_ERROR_NONE && group == NULL)

@@ -135,6 +135,20 @@ static enum err restore(struct group *group, const struct group_metadata_value *
     return worst;
 }
 
+/* Offsets have their own tombstones and outlive this one, which Kafka also writes when a group changes its type. What
+ * remains is a simple consumer's group. */
+static enum err forget_group(struct group_machine *machine, struct slice id)
+{
+    struct group *group = group_find(machine, id);
+    if (group == NULL)
+        return ERR_OK;
+    if (group->state == GROUP_DEAD || (group_topics_empty(&group->topics) && list_empty(&group->parts))) {
+        group_remove(group);
+        return ERR_OK;
+    }
+    return restore(group, &(struct group_metadata_value){.current_state_timestamp = machine->wall_ms});
+}
+
 static enum err replay_group(struct group_machine *machine, const struct machine_replay *record)
 {
     struct group_metadata_key key;
@@ -142,12 +156,9 @@ static enum err replay_group(struct group_machine *machine, const struct machine
     enum err err = decode_key(machine, &group_metadata_key_schema, record->key, &key);
     if (err != ERR_OK)
         return err;
-    if (slice_is_null(record->value)) {
-        struct group *gone = group_find(machine, key.group);
-        if (gone != NULL)
-            group_remove(gone);
-        return ERR_OK;
-    }
+    modern_supersede(machine, key.group);
+    if (slice_is_null(record->value))
+        return forget_group(machine, key.group);
     err = decode(machine, &group_metadata_value_schema, record->value, &value);
     if (err != ERR_OK)
         return err;
@@ -167,6 +178,6 @@ enum err group_replay(struct group_machine *machine, const struct machine_replay
     case KEY_GROUP:
         return replay_group(machine, record);
     default:
-        return ERR_OK; /* groups of the newer protocols: not ours */
+        return modern_replay(machine, record);
     }
 }

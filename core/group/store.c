@@ -96,14 +96,11 @@ static bool put_part(struct group_append *append, const struct part *part)
     return wire_encode(part->schema, part->version, part->message, &append->bytes) == ERR_OK && !append->bytes.failed;
 }
 
-/* value NULL: a tombstone. Addresses are filled in when the append is sent. */
-static bool add_record(struct group_append *append, const struct part *key, const struct part *value)
+/* The key is written from key_pos on. value NULL: a tombstone. Addresses are filled in when the append is sent. */
+static bool finish_record(struct group_append *append, size_t key_pos, const struct part *value)
 {
-    size_t key_pos = append->bytes.length;
-    if (!make_room(append) || !put_part(append, key))
-        return false;
     size_t value_pos = append->bytes.length;
-    if (value != NULL && !put_part(append, value))
+    if (!make_room(append) || (value != NULL && !put_part(append, value)))
         return false;
     int32_t at = append->base.count++;
     append->positions[2 * at] = key_pos;
@@ -112,6 +109,20 @@ static bool add_record(struct group_append *append, const struct part *key, cons
     append->records[at].value =
         value == NULL ? SLICE_NULL : slice_of(append->bytes.data, append->bytes.length - value_pos);
     return true;
+}
+
+static bool add_record(struct group_append *append, const struct part *key, const struct part *value)
+{
+    size_t key_pos = append->bytes.length;
+    return put_part(append, key) && finish_record(append, key_pos, value);
+}
+
+bool group_store_raw_tombstone(struct group_append *append, int16_t kind, struct slice rest_of_key)
+{
+    size_t key_pos = append->bytes.length;
+    wire_put_i16(&append->bytes, kind);
+    wire_put(&append->bytes, rest_of_key.data, rest_of_key.length);
+    return !append->bytes.failed && finish_record(append, key_pos, NULL);
 }
 
 bool group_append_is_full(const struct group_append *append)
@@ -161,7 +172,8 @@ bool group_store(struct group_append *append, const struct group *group, bool wi
                  &value.members.items[value.members.count++]);
     struct part key_part = {&group_metadata_key_schema, KEY_GROUP, 0, &key};
     struct part value_part = {&group_metadata_value_schema, GROUP_VALUE_VERSION, GROUP_VALUE_VERSION, &value};
-    return add_record(append, &key_part, &value_part);
+    append->has_group_record = true;
+    return modern_store_tombstones(append, group->id) && add_record(append, &key_part, &value_part);
 }
 
 bool group_store_tombstone(struct group_append *append, struct slice group_id)
@@ -259,6 +271,8 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
     int16_t error = machine_append_error(base->error);
     machine->append_count--;
     list_remove(&append->waits);
+    if (append->has_group_record && error == KAFKA_ERROR_NONE)
+        modern_forget(machine, group->id);
     switch (append->kind) {
     case APPEND_NEW:
         group_new_stored(append, error);
