@@ -13,6 +13,7 @@
 #include "core/log/log_follow.h"
 #include "core/partition/lead.h"
 #include "core/partition/internal.h"
+#include "core/partition/stalled_followers.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
@@ -264,6 +265,8 @@ static void begin_wait(struct partition *partition, struct partition_append *app
     count_wait(partition, append);
     append->waits_ns = io_recent_ns(partition->_context->io);
     wait_for_flush(partition, append);
+    if (partition->replicas != NULL)
+        stalled_followers_watch(partition);
 }
 
 bool partition_await_shown(struct partition *partition, struct partition_append *wait)

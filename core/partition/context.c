@@ -2,6 +2,7 @@
 #include "core/partition/context.h"
 
 #include "core/partition/internal.h"
+#include "core/partition/stalled_followers.h"
 
 enum err partition_context_init(struct partition_context *context)
 {
@@ -15,6 +16,7 @@ enum err partition_context_init(struct partition_context *context)
     list_init(&context->follows.reported);
     map_init(&context->idle.by_id, context->mem);
     list_init(&context->idle.by_use);
+    stalled_followers_init(context);
     context->appends.group = mem_alloc(context->mem, partition_group_bytes());
     return context->appends.group == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
@@ -22,6 +24,7 @@ enum err partition_context_init(struct partition_context *context)
 void partition_context_fini(struct partition_context *context)
 {
     io_timer_stop(context->io, &context->flush.timer);
+    io_timer_stop(context->io, &context->stalls.timer);
     io_hook_stop(&context->appends.hook);
     if (context->follows.room != NULL)
         mem_free(context->mem, context->follows.room, follow_room_bytes());

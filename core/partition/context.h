@@ -33,8 +33,8 @@ struct partition_listener {
     void (*corruption_found)(struct partition *partition, const struct log_damage *damage);
     /* A replicated partition came online or went offline, or its leader, replicas or ISR changed. */
     void (*role_changed)(struct partition *partition);
-    /* A follower outside the ISR has caught up and may join it. */
-    void (*follower_caught_up)(struct partition *partition);
+    /* A follower has caught up and may join the ISR, or is stalled and must leave it: partition_isr_open(). */
+    void (*isr_change_due)(struct partition *partition);
     /* Has the cluster fenced this broker, as far as the broker can know? */
     bool (*is_broker_isolated)(const struct partition *partition);
 };
@@ -76,6 +76,10 @@ struct partition_context {
         struct map by_id;   /* of fetch sessions */
         struct list by_use; /* the least recently used first */
     } idle;
+    struct {                 /* stalled_followers.c */
+        struct list watched; /* of struct replicas */
+        struct io_timer timer;
+    } stalls;
     struct throttle leader_throttle, follower_throttle;
 };
 

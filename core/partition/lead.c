@@ -3,11 +3,13 @@
 #include "core/log/log_follow.h"
 #include "core/partition/follow.h"
 #include "core/partition/internal.h"
+#include "core/partition/isr_log.h"
+#include "core/partition/stalled_followers.h"
 #include "core/wire/error.h"
 
 enum { MS = 1000000 };
 
-static struct replicas_leader leader_now(const struct partition *partition)
+struct replicas_leader lead_position(const struct partition *partition)
 {
     const struct partition_context *context = partition->_context;
     int64_t lag_ms = context->config->replica_lag_time_max_ms, most_ms = INT64_MAX / MS / 4;
@@ -15,6 +17,8 @@ static struct replicas_leader leader_now(const struct partition *partition)
                                     .counted_offset = partition_counted_end(partition),
                                     .now_ns = io_now_ns(context->io),
                                     .lag_ns = (lag_ms < most_ms ? lag_ms : most_ms) * MS,
+                                    .stall_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS,
+                                    .fetch_wait_ns = (int64_t)context->config->replica_fetch_wait_max_ms * MS,
                                     .min_in_sync = partition->config->min_insync_replicas};
 }
 
@@ -42,7 +46,7 @@ void lead_advance(struct partition *partition)
     if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_write != NULL)
         return;
     look_at_brokers(partition);
-    const struct replicas_leader leader = leader_now(partition);
+    const struct replicas_leader leader = lead_position(partition);
     int64_t offset = replicas_high_watermark(partition->replicas, &leader);
     if (offset > partition->high_watermark) {
         partition_advance_high_watermark(partition, offset, partition->_hidden_bytes);
@@ -66,8 +70,10 @@ bool partition_knows_its_end(const struct partition *partition)
 
 static void forget_replicas(struct partition *partition)
 {
-    if (partition->replicas != NULL)
-        mem_free(partition->_context->mem, partition->replicas, replicas_bytes(partition->replicas->capacity));
+    if (partition->replicas == NULL)
+        return;
+    list_remove(&partition->replicas->stall.link);
+    mem_free(partition->_context->mem, partition->replicas, replicas_bytes(partition->replicas->capacity));
     partition->replicas = NULL;
 }
 
@@ -83,8 +89,12 @@ static bool has_room(struct partition *partition, int32_t count)
     if (before != NULL)
         memcpy(replicas, before, replicas_bytes(before->capacity));
     replicas->capacity = count;
+    replicas->stall.partition = partition;
+    list_init(&replicas->stall.link);
     forget_replicas(partition);
     partition->replicas = replicas;
+    if (before != NULL) /* requests may be waiting */
+        stalled_followers_watch(partition);
     return true;
 }
 
@@ -128,6 +138,8 @@ static void lead_others(struct partition *partition)
         partition->_context->must_retry = true;
         return;
     }
+    if (!is_new && now->partition_epoch > partition->replicas->isr_epoch)
+        isr_log_change(partition, now->isr, now->isr_count);
     if (is_new || now->partition_epoch > partition->replicas->isr_epoch)
         take_isr(partition, now->partition_epoch, now->isr, now->isr_count);
     lead_advance(partition);
@@ -174,7 +186,7 @@ int16_t lead_check_follower(struct partition *partition, const struct partition_
 
 void lead_note_fetch(struct partition *partition, struct partition_read *read)
 {
-    const struct replicas_leader leader = leader_now(partition);
+    const struct replicas_leader leader = lead_position(partition);
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     if (read->fetch_offset != replica->end_offset)
         idle_followers_wake(partition);
@@ -184,7 +196,7 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
     read->_was_noted = true;
     lead_advance(partition);
     if (!replica->in_isr && !partition->replicas->is_changing && replicas_catches_up(partition->replicas, replica))
-        partition->_context->listener->follower_caught_up(partition);
+        partition->_context->listener->isr_change_due(partition);
 }
 
 static bool is_in(const struct image_broker *broker, struct slice rack)
@@ -231,7 +243,7 @@ bool partition_isr_open(struct partition *partition, bool shrinks)
     if (partition->replicas == NULL || partition->state != PARTITION_ONLINE)
         return false;
     look_at_brokers(partition);
-    const struct replicas_leader leader = leader_now(partition);
+    const struct replicas_leader leader = lead_position(partition);
     return replicas_open_change(partition->replicas, &leader, shrinks);
 }
 
@@ -252,6 +264,7 @@ void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int3
     partition->partition_epoch = partition_epoch;
     partition->isr_count = isr_count;
     idle_followers_wake(partition);
+    isr_log_change(partition, isr, isr_count);
     take_isr(partition, partition_epoch, isr, isr_count);
     lead_advance(partition);
 }

@@ -20,7 +20,10 @@
 #include "core/partition/partition.h"
 #include "core/partition/replicas.h"
 
-/* To be asked after a follower's fetch, and with `shrinks` every replica.lag.time.max.ms / 2. True: the controller is
+/* The leader's own offsets, its clock and its settings, as the rules in replicas.h take them. */
+struct replicas_leader lead_position(const struct partition *partition);
+
+/* To be called when a change is due, and with `shrinks` every replica.lag.time.max.ms / 2. True: the controller is
  * to be asked for replicas_wanted_isr(partition->replicas), with the partition's leader epoch and partition epoch. */
 bool partition_isr_open(struct partition *partition, bool shrinks) MUST_CHECK;
 /* The change is over without an image: the committed ISR counts again (INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED). */

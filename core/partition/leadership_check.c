@@ -5,6 +5,7 @@
  */
 #include "core/partition/lead.h"
 #include "core/partition/internal.h"
+#include "core/partition/stalled_followers.h"
 #include "core/wire/error.h"
 
 #define ROLL_CALL_OF(link) CONTAINER_OF(link, struct partition_roll_call, _link)
@@ -13,6 +14,7 @@ int64_t leadership_check_begin(struct partition *partition)
 {
     wait_queue_move(&partition->replica_waits);
     idle_followers_wake(partition);
+    stalled_followers_watch(partition);
     return ++partition->replicas->call;
 }
 

@@ -29,6 +29,7 @@ static struct replica unknown(int32_t id)
                             .start_offset = -1,
                             .caught_up_ns = INT64_MIN,
                             .fetched_ns = INT64_MIN,
+                            .progress_ns = INT64_MIN,
                             .leader_end_then = INT64_MAX};
 }
 
@@ -42,12 +43,13 @@ void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids
     replicas->high_watermark = high_watermark;
     replicas->stranded_call = 0;
     replicas->is_changing = false;
+    replicas->stall.target = (struct replica_target){0};
     for (int32_t i = 0; i < count; i++) {
         struct replica *replica = &replicas->items[i];
         *replica = unknown(ids[i]);
         replica->in_isr = ids[i] == own_id || contains(isr, isr_count, ids[i]);
         if (replica->in_isr)
-            replica->caught_up_ns = now_ns;
+            replica->caught_up_ns = replica->progress_ns = now_ns;
     }
 }
 
@@ -85,6 +87,8 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
         replica->caught_up_ns = leader->now_ns;
     else if (offset >= replica->leader_end_then && replica->fetched_ns > replica->caught_up_ns)
         replica->caught_up_ns = replica->fetched_ns;
+    if (offset >= leader->end_offset || offset != replica->end_offset)
+        replica->progress_ns = leader->now_ns;
     replica->fetched_ns = leader->now_ns;
     replica->leader_end_then = leader->end_offset;
     replica->end_offset = offset;
@@ -95,13 +99,20 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
 void replicas_stayed(struct replica *replica, int64_t until_ns)
 {
     if (until_ns > replica->fetched_ns)
-        replica->caught_up_ns = replica->fetched_ns = until_ns;
+        replica->caught_up_ns = replica->fetched_ns = replica->progress_ns = until_ns;
 }
 
 static bool is_caught_up(const struct replica *replica, const struct replicas_leader *leader)
 {
+    enum { STALLED_SHARE = 4 };
+    int64_t lag_ns = replica->is_stalled ? leader->stall_ns / STALLED_SHARE : leader->lag_ns;
     return replica->end_offset == leader->end_offset ||
-           (replica->caught_up_ns != INT64_MIN && leader->now_ns - replica->caught_up_ns <= leader->lag_ns);
+           (replica->caught_up_ns != INT64_MIN && leader->now_ns - replica->caught_up_ns <= lag_ns);
+}
+
+bool replicas_holds_watermark(const struct replica *replica, const struct replicas_leader *leader)
+{
+    return replica->in_isr || replica->joins || (replica->may_join && is_caught_up(replica, leader));
 }
 
 static int32_t least_in_sync(const struct replicas *replicas, int32_t min_in_sync)
@@ -116,8 +127,8 @@ int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas
         return replicas->high_watermark;
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
-        bool counts = replica->in_isr || replica->joins || (replica->may_join && is_caught_up(replica, leader));
-        if (replica->id != replicas->own_id && counts && replica->end_offset < lowest)
+        if (replica->id != replicas->own_id && replica->end_offset < lowest &&
+            replicas_holds_watermark(replica, leader))
             lowest = replica->end_offset;
     }
     if (lowest > replicas->high_watermark)
@@ -207,10 +218,14 @@ bool replicas_open_change(struct replicas *replicas, const struct replicas_leade
 {
     if (replicas->is_changing)
         return false;
+    bool has_stalled = false;
+    for (int32_t i = 0; i < replicas->count; i++)
+        has_stalled |= replicas->items[i].in_isr && replicas->items[i].is_stalled;
     for (int32_t i = 0; i < replicas->count; i++) {
         struct replica *replica = &replicas->items[i];
-        replica->leaves = shrinks && replicas_lags(replicas, replica, leader);
-        replica->joins = !shrinks && replicas_catches_up(replicas, replica);
+        replica->leaves =
+            has_stalled ? replica->in_isr && replica->is_stalled : shrinks && replicas_lags(replicas, replica, leader);
+        replica->joins = !has_stalled && !shrinks && replicas_catches_up(replicas, replica);
         replicas->is_changing |= replica->leaves || replica->joins;
     }
     return replicas->is_changing;
@@ -228,6 +243,9 @@ int32_t replicas_wanted_isr(const struct replicas *replicas, const struct replic
 void replicas_drop_change(struct replicas *replicas)
 {
     replicas->is_changing = false;
-    for (int32_t i = 0; i < replicas->count; i++)
-        replicas->items[i].joins = replicas->items[i].leaves = false;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        struct replica *replica = &replicas->items[i];
+        replica->joins = replica->leaves = false;
+        replica->is_stalled &= !replica->in_isr;
+    }
 }

@@ -1,17 +1,21 @@
-/* core/partition/replicas.h -- what a leader knows of a partition's replicas, and what follows from it.
+/* core/partition/replicas.h -- the leader's view of a partition's replicas: their positions, the ISR, and the high
+ * watermark.
  *
- *                       committed ISR          members as the controller has them
- *     a change is open: maximal ISR            committed ones and those that it adds (KIP-497, KIP-966)
- *   high watermark    = lowest end of: this node, the maximal ISR, who is caught up by time and may join
+ *   committed ISR    the ISR as the controller has recorded it
+ *   maximal ISR      the committed ISR plus the replicas that a pending change adds (KIP-497, KIP-966)
+ *   high watermark   the lowest log end offset of the leader, the maximal ISR, and eligible replicas that are caught up
  *
- * Rules: Kafka 4.3.1's Partition and Replica, PartitionState.
- *   1. A fetch at X says that the follower has everything below X.
- *   2. Caught up: now, when X is the leader's end; else at its fetch before, when X is the end of that time.
- *   3. Out of the ISR: its end is not the leader's, and it has not been caught up for replica.lag.time.max.ms.
- *   4. Into it: X >= high watermark and >= the first offset of this leader epoch, and the image lets it (may_join).
- *   5. The high watermark never falls, and stays while the committed ISR is smaller than min.insync.replicas.
- *   6. Not Kafka's: a roll call is answered by a fetch that was sent after it, which the one behind a fetch that has
- *      met it here was. When all of the maximal ISR have answered, none of them led at the time of the call.
+ * Rules 1 to 5 are those of Kafka 4.3.1's Partition and Replica.
+ *   1. A fetch at offset X shows that the follower has every record below X.
+ *   2. The follower is caught up now if X is the leader's log end offset. It was caught up at its previous fetch if X
+ *      is the log end offset of that time.
+ *   3. It leaves the ISR when it is behind and has not been caught up for replica.lag.time.max.ms.
+ *   4. It joins the ISR when X has reached the high watermark and the start of the leader epoch, and it is eligible.
+ *   5. The high watermark never decreases, and stays while the committed ISR is smaller than min.insync.replicas.
+ *   6. A follower confirms a leadership check (a "call") with a fetch that it sent after the check began: the one
+ *      that follows a fetch which has seen the check. When the maximal ISR has confirmed, none of them was leader then.
+ *   7. A stalled follower (replica_stall.h) leaves the ISR at once. Until it has joined again, the high watermark waits
+ *      for it only while it is almost caught up.
  *
  * Invariants: the leader is a member of both ISRs; at most one change is open.
  * Core: (pure) nothing but the struct is touched; time and offsets are arguments. Memory: one block from the caller's
@@ -22,7 +26,9 @@
 
 #include "io/base/bytes.h"
 #include "io/base/check.h"
+#include "io/base/list.h"
 
+struct partition;
 struct resting;
 
 struct replica {
@@ -30,14 +36,23 @@ struct replica {
     bool in_isr;                     /* committed */
     bool joins, leaves;              /* by the change that is open */
     bool may_join;                   /* unfenced, not shutting down, fetches with the broker epoch of the image */
+    bool is_stalled;                 /* rule 7 */
     int64_t broker_epoch;            /* of its last fetch; -1: not said */
     int64_t end_offset;              /* -1: has not fetched in this leader epoch */
     int64_t start_offset;            /* -1: likewise */
     int64_t caught_up_ns;            /* INT64_MIN: never */
     int64_t fetched_ns;              /* last fetch */
+    int64_t progress_ns;             /* last fetch that moved its offset or was at the leader's end */
     int64_t leader_end_then;         /* the leader's end at that time */
     int64_t call_met, call_answered; /* roll calls, by their numbers */
     struct resting *resting;         /* the caller's (idle_followers.h); NULL: its fetches look at the partition */
+};
+
+/* What a request waits for from the followers (replica_stall.h). */
+struct replica_target {
+    int64_t offset;   /* acks=all: the end of its batch; 0: none */
+    int64_t call;     /* a leadership check; 0: none */
+    int64_t since_ns; /* when it began to wait */
 };
 
 struct replicas {
@@ -48,6 +63,12 @@ struct replicas {
     int64_t call;           /* the number of the last roll call */
     int64_t stranded_call;  /* one that was waited for in vain (isolated_leader.c); 0: none in this leader epoch */
     bool is_changing;       /* a change of the ISR is open */
+    struct {
+        struct replica_target target;
+        int32_t checks;              /* in a row, at which min.insync.replicas replicas had reached the target */
+        struct list link;            /* the caller's (stalled_followers.c) */
+        struct partition *partition; /* likewise */
+    } stall;
     struct replica items[];
 };
 
@@ -56,6 +77,8 @@ struct replicas_leader {
     int64_t end_offset;     /* of the log */
     int64_t counted_offset; /* of it, what counts for the high watermark: at level `flushed` what is on the device */
     int64_t now_ns, lag_ns; /* lag: replica.lag.time.max.ms */
+    int64_t stall_ns;       /* ringmain.replica.stall.time.max.ms */
+    int64_t fetch_wait_ns;  /* replica.fetch.wait.max.ms */
     int32_t min_in_sync;    /* min.insync.replicas */
 };
 
@@ -75,8 +98,9 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
                       int64_t broker_epoch, const struct replicas_leader *leader);
 /* At the log's end it has fetched until then, and nobody has told these rules. */
 void replicas_stayed(struct replica *replica, int64_t until_ns);
-/* Where it may be now; never below what it was. Remembers it. */
+/* Advances the high watermark as far as the followers that hold it allow, and returns it. */
 int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader);
+bool replicas_holds_watermark(const struct replica *replica, const struct replicas_leader *leader);
 
 /* Rule 6, for each read of a follower; is_new: the first one of its fetch. True: its next fetch is waited for. */
 bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new);
@@ -94,7 +118,8 @@ bool replicas_may_confirm(const struct replicas *replicas, int32_t min_in_sync);
 bool replicas_lags(const struct replicas *replicas, const struct replica *replica,
                    const struct replicas_leader *leader);
 bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica);
-/* Opens a change when there is one to make and none is open: who leaves and who joins is marked. True: opened. */
+/* Opens a change if none is pending and one is due, and marks who leaves or joins. Stalled followers always leave.
+ * Otherwise `shrinks` chooses between rule 3 and rule 4. True: a change was opened. */
 bool replicas_open_change(struct replicas *replicas, const struct replicas_leader *leader, bool shrinks) MUST_CHECK;
 /* The ISR that the open change asks for. How many. */
 int32_t replicas_wanted_isr(const struct replicas *replicas, const struct replica **members, int32_t capacity);

@@ -40,11 +40,11 @@ static void listener_role_changed(struct partition *partition)
         events->role(events, partition);
 }
 
-static void listener_follower_caught_up(struct partition *partition)
+static void listener_isr_change_due(struct partition *partition)
 {
     struct shard_data_events *events = shard_of(partition)->events;
-    if (events != NULL && events->caught_up != NULL)
-        events->caught_up(events, partition);
+    if (events != NULL && events->isr_change_due != NULL)
+        events->isr_change_due(events, partition);
 }
 
 static bool listener_is_broker_isolated(const struct partition *partition)
@@ -62,6 +62,6 @@ const struct partition_listener shard_partition_listener = {
     .checkpoint_needed = listener_checkpoint_needed,
     .corruption_found = listener_corruption_found,
     .role_changed = listener_role_changed,
-    .follower_caught_up = listener_follower_caught_up,
+    .isr_change_due = listener_isr_change_due,
     .is_broker_isolated = listener_is_broker_isolated,
 };

@@ -406,9 +406,9 @@ static void role_has_changed(struct shard_data_events *events, struct partition 
         alter_partition_watch(&shard->isr);
 }
 
-static void follower_caught_up(struct shard_data_events *events, struct partition *partition)
+static void isr_change_due(struct shard_data_events *events, struct partition *partition)
 {
-    alter_partition_expand(&shard_of(events, partition)->isr, partition);
+    alter_partition_propose(&shard_of(events, partition)->isr, partition);
 }
 
 static bool is_left_out(struct shard_data_events *events)
@@ -433,7 +433,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
     struct broker *broker = &boot->broker;
     boot->data_events = (struct shard_data_events){.damaged = say_damaged,
                                                    .role = role_has_changed,
-                                                   .caught_up = follower_caught_up,
+                                                   .isr_change_due = isr_change_due,
                                                    .is_left_out = is_left_out,
                                                    .moved = partition_has_moved};
     enum err err = control_open_gate(&boot->control, boot->config);

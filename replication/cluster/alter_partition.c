@@ -25,7 +25,7 @@ struct isr_result { /* what the control shard has copied from the response for o
     int32_t *isr;
 };
 
-/* ---- the request --- -------------------------------------------------------------------------------------------- */
+/* ---- the request ------------------------------------------------------------------------------------------------ */
 
 static void isr_send_soon(struct alter_partition_manager *manager)
 {
@@ -47,7 +47,7 @@ static void isr_enqueue(struct alter_partition_manager *manager, struct partitio
     isr_send_soon(manager);
 }
 
-void alter_partition_expand(struct alter_partition_manager *manager, struct partition *partition)
+void alter_partition_propose(struct alter_partition_manager *manager, struct partition *partition)
 {
     if (!manager->is_stopping && partition_isr_open(partition, false))
         isr_enqueue(manager, partition);
@@ -209,7 +209,7 @@ static void isr_send_on_control(struct io_call *call)
     controller_channel_send(manager->options.channel, &exchange->call);
 }
 
-/* ---- the response -- -------------------------------------------------------------------------------------------- */
+/* ---- the response ----------------------------------------------------------------------------------------------- */
 
 static void isr_apply_result(struct alter_partition_manager *manager, const struct isr_result *result)
 {

@@ -42,8 +42,8 @@ struct alter_partition_manager {
 };
 
 void alter_partition_init(struct alter_partition_manager *manager, const struct alter_partition_options *options);
-/* A follower has caught up and may join the ISR. */
-void alter_partition_expand(struct alter_partition_manager *manager, struct partition *partition);
+/* A follower has caught up and may join the ISR, or is stalled and must leave it. */
+void alter_partition_propose(struct alter_partition_manager *manager, struct partition *partition);
 /* The shard leads a partition with followers: starts the periodic check for lagging ones. */
 void alter_partition_watch(struct alter_partition_manager *manager);
 void alter_partition_stop(struct alter_partition_manager *manager);

@@ -7,6 +7,11 @@
 
 #define MS ((int64_t)1000000)
 
+enum {
+    RECONNECT_PAUSE_MAX_MS = 250, /* so that replication resumes soon after a link is repaired */
+    REPEATED_ERROR_MS = 10000,    /* shorter runs of errors are normal while a leader changes */
+};
+
 /* ---- who follows whom ------------------------------------------------------------------------------------------- */
 
 struct key {
@@ -108,6 +113,7 @@ static void follow(struct fetchers *fetchers, struct partition *partition, int32
     if (following->partition != partition || following->leader != leader ||
         following->leader_epoch != partition->leader_epoch) {
         following->pause_until_ns = following->pause_ms = 0;
+        following->error = KAFKA_ERROR_NONE;
         leader->has_news = true;
     }
     following->partition = partition;
@@ -148,11 +154,12 @@ void fetchers_role(struct fetchers *fetchers, struct partition *partition)
 
 /* Mostly one of the two has heard of a change some milliseconds before the other, and acks=all waits meanwhile: so the
  * first pauses are short. */
-static void following_pause(struct following *following)
+static void following_pause(struct following *following, int32_t limit_ms)
 {
     enum { FIRST_MS = 4 };
     const struct fetchers *fetchers = following->leader->fetchers;
     int32_t most_ms = fetchers_image(fetchers)->config->replica_fetch_backoff_ms;
+    most_ms = most_ms < limit_ms ? most_ms : limit_ms;
     int64_t ms = following->pause_ms == 0 ? FIRST_MS : (int64_t)following->pause_ms * 2;
     following->pause_ms = ms < most_ms ? (int32_t)ms : most_ms;
     following->pause_until_ns = io_now_ns(fetchers->io) + following->pause_ms * MS;
@@ -163,7 +170,7 @@ void following_done(struct following *following, bool pauses)
     following->is_busy = false;
     following->leader->busy_count--;
     if (pauses)
-        following_pause(following);
+        following_pause(following, INT32_MAX);
     else
         following->pause_ms = 0;
     following_look(following);
@@ -180,9 +187,10 @@ static void followed(struct partition_follow *follow)
     struct following *following = CONTAINER_OF(follow, struct following, follow);
     if (follow->error == KAFKA_ERROR_CORRUPT_MESSAGE || follow->error == KAFKA_ERROR_INVALID_TXN_STATE ||
         follow->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE)
-        DIAG(following->leader->fetchers->io, DIAG_WARN, "a replica cannot take over what its leader sends",
-             "partition=%d leader=%d error=%s", following->index, following->leader->id,
-             kafka_error_name(follow->error));
+        DIAG(following->leader->fetchers->io, DIAG_WARN, "a replica cannot append the records from its leader",
+             "topic=%s partition=%d leader=%d error=%s",
+             following->partition != NULL ? following->partition->topic : "(deleted)", following->index,
+             following->leader->id, kafka_error_name(follow->error));
     if (follow->error == KAFKA_ERROR_FENCED_LEADER_EPOCH)
         hear_all_again(following->leader);
     /* Of an earlier epoch of this node's own: there is a better question already. */
@@ -195,7 +203,7 @@ bool following_mends(struct following *following, const struct partition_positio
     int64_t offset = partition_follow_mend_offset(partition);
     if (offset < 0)
         return false;
-    DIAG(following->leader->fetchers->io, DIAG_WARN, "a damaged replica is cut back and fetched again from its leader",
+    DIAG(following->leader->fetchers->io, DIAG_WARN, "truncating a corrupt replica to fetch it again from its leader",
          "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index, (long long)offset,
          following->leader->id);
     following->is_busy = true;
@@ -206,9 +214,24 @@ bool following_mends(struct following *following, const struct partition_positio
     return true;
 }
 
+static void following_note_error(struct following *following, int16_t error)
+{
+    struct io *io = following->leader->fetchers->io;
+    if (error == KAFKA_ERROR_NONE || following->error == KAFKA_ERROR_NONE)
+        following->failing_since_ns = io_recent_ns(io);
+    following->error = error;
+    if (error == KAFKA_ERROR_NONE || io_recent_ns(io) - following->failing_since_ns < REPEATED_ERROR_MS * MS)
+        return;
+    following->failing_since_ns = io_recent_ns(io);
+    DIAG(io, DIAG_WARN, "a replica's fetches keep failing, so it does not catch up with its leader",
+         "topic=%s partition=%d leader=%d offset=%lld error=%s", following->partition->topic, following->index,
+         following->leader->id, (long long)following->sent.fetch_offset, kafka_error_name(error));
+}
+
 static void take(struct following *following, const struct fetch_response_partition_data *data)
 {
     struct partition *partition = following->partition;
+    following_note_error(following, data->error_code);
     following->is_busy = true;
     following->leader->busy_count++;
     if (data->error_code == KAFKA_ERROR_OFFSET_OUT_OF_RANGE) {
@@ -232,7 +255,7 @@ static void take(struct following *following, const struct fetch_response_partit
     following->follow.offset =
         partition_follow_common(partition, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
     if (following->follow.offset < following->sent.fetch_offset) /* else only an epoch without records goes */
-        DIAG(following->leader->fetchers->io, DIAG_INFO, "a replica is cut back to where it agrees with its leader",
+        DIAG(following->leader->fetchers->io, DIAG_INFO, "truncating a replica whose log diverges from its leader",
              "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
              (long long)following->follow.offset, following->leader->id);
     hear_all_again(following->leader);
@@ -247,11 +270,11 @@ static void note_session(struct leader *leader, int16_t error, int32_t session_i
     leader->session_epoch = !goes_on ? 0 : leader->session_epoch == INT32_MAX ? 1 : leader->session_epoch + 1;
 }
 
-static void pause_all(struct leader *leader)
+static void pause_all(struct leader *leader, int32_t limit_ms)
 {
     list_splice(&leader->due, &leader->settled);
     LIST_EACH(link, &leader->due)
-    following_pause(CONTAINER_OF(link, struct following, link));
+    following_pause(CONTAINER_OF(link, struct following, link), limit_ms);
 }
 
 static void answered(struct node_call *call)
@@ -262,14 +285,14 @@ static void answered(struct node_call *call)
     if (call->err != ERR_OK || peer_decode(&call->got, &response) != ERR_OK) {
         note_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         if (call->err != ERR_CANCELED) /* at another address: at once */
-            pause_all(leader);
+            pause_all(leader, RECONNECT_PAUSE_MAX_MS);
         leader_look(leader);
         return;
     }
     note_session(leader, response.error_code, response.session_id);
     if (response.error_code != KAFKA_ERROR_NONE && response.error_code != KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND &&
         response.error_code != KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH)
-        pause_all(leader);
+        pause_all(leader, INT32_MAX);
     for (int32_t t = 0; t < response.responses.count && !leader->fetchers->is_stopping; t++) {
         const struct fetch_response_fetchable_topic_response *topic = &response.responses.items[t];
         for (int32_t i = 0; i < topic->partitions.count; i++) {

@@ -19,7 +19,9 @@ struct following {
     struct uuid topic_id;
     int32_t index;
     int64_t pause_until_ns;
-    int32_t pause_ms;               /* the last one; 0: it has gone well since */
+    int32_t pause_ms; /* the last one; 0: it has gone well since */
+    int16_t error;    /* of the fetches since failing_since_ns; NONE: the last one succeeded */
+    int64_t failing_since_ns;
     int32_t leader_epoch;           /* as the last image said */
     struct partition_position sent; /* as the session knows it */
     bool in_session, is_asked;      /* is_asked: the request that is open names it */

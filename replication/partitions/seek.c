@@ -46,7 +46,7 @@ static void cut(struct seek *seek, int64_t offset, bool restarts)
 {
     struct following *following = seek->following;
     struct leader *leader = seek->leader;
-    DIAG(leader->fetchers->io, DIAG_INFO, "a replica is cut: its leader's log ends or begins elsewhere",
+    DIAG(leader->fetchers->io, DIAG_INFO, "truncating a replica whose fetch offset is out of range",
          "topic=%s partition=%d offset=%lld begins_anew=%s leader=%d", following->partition->topic, following->index,
          (long long)offset, restarts ? "true" : "false", leader->id);
     following->follow =
