@@ -22,6 +22,8 @@
 #include "io/reactor/diag.h"
 #include "io/reactor/fs.h"
 #include "io/reactor/io.h"
+#include "io/reactor/lookup.h"
+#include "io/reactor/socket_health.h"
 
 /* The calls of io.h of the same names. io.c has checked the arguments that do not depend on the machine. */
 struct io_backend {
@@ -47,12 +49,16 @@ struct io_backend {
 
     void (*watch)(struct io *io, struct io_op *op, int descriptor); /* NULL: not here */
     enum err (*resolve)(struct io *io, const char *host, uint16_t port, struct io_address *address);
+    void (*lookup)(struct io *io, const char *host, bool refreshes, struct io_lookup *lookup); /* of a name only */
     enum err (*listen)(struct io *io, struct io_listener *listener, const struct io_address *address,
                        const struct io_listen_options *options);
     void (*listen_stop)(struct io *io, struct io_listener *listener);
     void (*connect)(struct io *io, struct io_op *op, const struct io_address *address);
     void (*connect_stop)(struct io *io, struct io_op *op);
     void (*no_linger)(struct io *io, io_socket socket);
+    void (*keep_alive)(struct io *io, io_socket socket);
+    struct io_socket_health (*socket_health)(struct io *io, io_socket socket);
+    bool (*peer_has_closed)(struct io *io, io_socket socket);
     enum err (*socket_buffers)(struct io *io, io_socket socket, int send_bytes, int receive_bytes);
     void (*receive_start)(struct io *io, struct io_receiver *receiver);
     void (*receive_stop)(struct io *io, struct io_receiver *receiver);

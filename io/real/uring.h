@@ -184,6 +184,7 @@ void uring_write_durable(struct io *io, struct io_op *op, io_file file, const vo
                          int64_t pos);
 void uring_sync(struct io *io, struct io_op *op, io_file file);
 void uring_writeback(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
+void uring_address_from(const struct sockaddr_storage *from, struct io_address *address);
 enum err uring_resolve(struct io *io, const char *host, uint16_t port, struct io_address *address);
 enum err uring_listen(struct io *io, struct io_listener *listener, const struct io_address *address,
                       const struct io_listen_options *options);

@@ -1,6 +1,8 @@
 /* The ring of one shard: set-up, what the kernel has, one turn of the loop. */
 #include "io/real/fs_posix.h"
 #include "io/real/mem_real.h"
+#include "io/real/resolver.h"
+#include "io/real/tcp_health.h"
 #include "io/real/uring.h"
 
 #include <errno.h>
@@ -733,11 +735,15 @@ const struct io_backend uring_backend = {
     .writeback = uring_writeback,
     .watch = watch,
     .resolve = uring_resolve,
+    .lookup = resolver_lookup,
     .listen = uring_listen,
     .listen_stop = uring_listen_stop,
     .connect = uring_connect,
     .connect_stop = uring_connect_stop,
     .no_linger = uring_no_linger,
+    .keep_alive = tcp_health_keep_alive,
+    .socket_health = tcp_health_read,
+    .peer_has_closed = tcp_health_peer_has_closed,
     .socket_buffers = uring_socket_buffers,
     .receive_start = uring_receive_start,
     .receive_stop = uring_receive_stop,

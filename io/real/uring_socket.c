@@ -39,7 +39,7 @@ static socklen_t to_sockaddr(const struct io_address *address, struct sockaddr_i
     return sizeof(ipv4);
 }
 
-static void from_sockaddr(const struct sockaddr_storage *from, struct io_address *address)
+void uring_address_from(const struct sockaddr_storage *from, struct io_address *address)
 {
     *address = (struct io_address){.is_ipv6 = from->ss_family == AF_INET6};
     if (address->is_ipv6) {
@@ -75,7 +75,7 @@ enum err uring_resolve(struct io *io, const char *host, uint16_t port, struct io
     struct sockaddr_storage storage = {0};
     memcpy(&storage, best->ai_addr, best->ai_addrlen);
     freeaddrinfo(found);
-    from_sockaddr(&storage, address);
+    uring_address_from(&storage, address);
     address->port = port;
     return ERR_OK;
 }
@@ -117,7 +117,7 @@ static enum err bind_and_listen(int fd, const struct io_address *address, const 
     if (getsockname(fd, (struct sockaddr *)&bound, &length) != 0)
         return err_from_errno(errno);
     struct io_address found;
-    from_sockaddr(&bound, &found);
+    uring_address_from(&bound, &found);
     *port = found.port;
     return ERR_OK;
 }
@@ -200,7 +200,7 @@ static void hand_over(struct io_listener *listener, int fd)
     }
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     struct io_address peer;
-    from_sockaddr(&name, &peer);
+    uring_address_from(&name, &peer);
     listener->accepted(listener, fd, &peer);
 }
 

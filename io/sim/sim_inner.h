@@ -5,6 +5,7 @@
 
 #include "io/reactor/backend.h"
 #include "io/sim/sim.h"
+#include "io/sim/sim_routes.h"
 
 enum { SIM_NODES_MAX = 64 };
 
@@ -25,6 +26,21 @@ struct sim_due {
     struct sim_event *event;
 };
 
+struct sim_routes {
+    struct sim_name {
+        char host[IO_HOST_SIZE];
+        struct io_addresses addresses;
+    } names[SIM_NAMES_MAX];
+    int name_count;
+    bool is_name_server_silent, has_backoff;
+    uint64_t lookup_count;
+    struct sim_node *floating[SIM_FLOATING_MAX];
+    struct sim_rule {
+        int port;
+        enum sim_firewall verdict;
+    } rules[SIM_NODES_MAX][SIM_NODES_MAX]; /* by client and server */
+};
+
 struct sim {
     int64_t now_ns;
     int64_t wall_ms;
@@ -37,6 +53,7 @@ struct sim {
     struct sim_node *nodes[SIM_NODES_MAX];
     int node_count;
     int blocked[SIM_NODES_MAX][SIM_NODES_MAX]; /* by sender and receiver: a port of sim_block_port */
+    struct sim_routes routes;
     struct sim_socket **sockets; /* by handle; handles are never used twice */
     int socket_count, socket_capacity;
     struct list listeners; /* struct sim_listener */
@@ -70,6 +87,7 @@ struct sim_node {
     int64_t wall_offset_ms;
     bool silent; /* off by a power cut: peers hear nothing until it is on again */
     uint16_t next_port;
+    struct sim_lookup *lookups;
     struct list jobs; /* struct io_job waiting for a worker */
     int busy_workers;
     uint64_t allocations, allocation_fails_at;
@@ -119,6 +137,13 @@ void sim_disk_close(struct sim_disk *disk, io_file file);
 bool sim_disk_is_cold(struct sim_disk *disk);
 int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim); /* when an operation that starts now ends */
 
+/* sim_routes.c */
+enum err sim_names_query(struct sim_node *node, const char *host, struct io_addresses *found);
+void sim_lookup(struct io *io, const char *host, bool refreshes, struct io_lookup *lookup);
+void sim_lookups_free(struct sim_node *node);
+/* What becomes of a SYN now. With SIM_ACCEPT it arrives at *target. */
+enum sim_firewall sim_route(struct sim_node *from, const struct io_address *address, struct sim_node **target);
+
 /* sim_net.c */
 void sim_net_turn(struct sim_shard *shard);    /* accepts, bytes that have arrived */
 void sim_net_node_gone(struct sim_node *node); /* every socket and listener of it */
@@ -134,6 +159,9 @@ void sim_receive_into(struct io *io, struct io_op *op, io_socket socket, void *b
 void sim_send(struct io *io, struct io_send *send);
 void sim_shutdown(struct io *io, io_socket socket);
 void sim_no_linger(struct io *io, io_socket socket);
+void sim_keep_alive(struct io *io, io_socket socket);
+struct io_socket_health sim_socket_health(struct io *io, io_socket socket);
+bool sim_peer_has_closed(struct io *io, io_socket socket);
 void sim_close_socket(struct io *io, io_socket socket);
 
 #endif

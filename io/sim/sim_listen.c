@@ -5,6 +5,7 @@
 
 enum { FIRST_PORT = 40000 };
 static const int64_t connect_limit_ns = 2000000000;
+static const int64_t syn_retry_ns = 1000000000, syn_limit_ns = 127000000000; /* with backoff: Linux's defaults */
 
 struct sim_listener {
     struct list link;      /* of sim->listeners */
@@ -17,11 +18,6 @@ struct sim_listener {
 };
 
 /* ---- listening --------------------------------------------------------------------------------------------------- */
-
-static bool is_any(const struct io_address *address)
-{
-    return address->bytes[0] == 0 || address->bytes[0] == 127;
-}
 
 static bool is_taken(struct sim_node *node, uint16_t port, bool joins)
 {
@@ -129,19 +125,9 @@ struct connect_event {
     struct sim_shard *shard;
     struct io_op *op;
     struct io_address address;
-    int64_t limit_ns;
+    int64_t limit_ns, backoff_ns;
     bool stopped; /* io_connect_stop */
 };
-
-static struct sim_node *node_at(struct sim_shard *from, const struct io_address *address)
-{
-    struct sim *sim = from->node->sim;
-    if (is_any(address))
-        return from->node;
-    int index = address->bytes[3] - 1;
-    bool known = address->bytes[0] == 10 && index >= 0 && index < sim->node_count;
-    return known ? sim->nodes[index] : NULL;
-}
 
 /* Shards that share a port share its connections by chance. */
 static struct sim_listener *find_listener(struct sim *sim, const struct sim_node *node, uint16_t port)
@@ -170,7 +156,7 @@ static void meet(struct connect_event *connect, struct sim_listener *listener)
     near->peer = far;
     far->peer = near;
     sim_node_address(near->node, (uint16_t)(FIRST_PORT + near->node->next_port++), &near->name);
-    far->name = connect->address;
+    far->name = near->dialed = far->dialed = connect->address;
     near->port = far->port = connect->address.port;
     if (listener->backlog_count == listener->backlog_capacity) {
         listener->backlog_capacity = listener->backlog_capacity == 0 ? 8 : 2 * listener->backlog_capacity;
@@ -195,18 +181,23 @@ static void try_connect(struct sim_event *event)
         free(connect);
         return;
     }
-    struct sim_node *target = node_at(shard, &connect->address);
-    bool silent = target != NULL && (target->silent || sim_is_blocked(shard->node, target, connect->address.port) ||
-                                     sim_is_blocked(target, shard->node, connect->address.port));
-    if (silent && sim->now_ns < connect->limit_ns) {
-        sim_event_at(sim, event, sim->now_ns + BLOCKED_RETRY_NS);
+    struct sim_node *target;
+    enum sim_firewall verdict = sim_route(shard->node, &connect->address, &target);
+    if (verdict == SIM_DROP && sim->now_ns < connect->limit_ns) {
+        if (sim->routes.has_backoff)
+            connect->backoff_ns = connect->backoff_ns == 0 ? syn_retry_ns : 2 * connect->backoff_ns;
+        sim_event_at(sim, event, sim->now_ns + (sim->routes.has_backoff ? connect->backoff_ns : BLOCKED_RETRY_NS));
         return;
     }
-    struct sim_listener *listener = target == NULL || silent ? NULL : find_listener(sim, target, connect->address.port);
+    static const enum err errors[] = {[SIM_ACCEPT] = ERR_REFUSED,
+                                      [SIM_DROP] = ERR_TIMEOUT,
+                                      [SIM_REJECT] = ERR_REFUSED,
+                                      [SIM_NO_ROUTE] = ERR_UNREACHABLE};
+    struct sim_listener *listener = verdict == SIM_ACCEPT ? find_listener(sim, target, connect->address.port) : NULL;
     if (listener != NULL)
         meet(connect, listener);
     else
-        sim_complete(shard, connect->op, silent ? ERR_TIMEOUT : ERR_REFUSED, IO_NONE);
+        sim_complete(shard, connect->op, errors[verdict], IO_NONE);
     connect->op->_private[0] = 0; /* too late to stop it */
     free(connect);
 }
@@ -220,7 +211,8 @@ void sim_connect(struct io *io, struct io_op *op, const struct io_address *addre
                                       .shard = shard,
                                       .op = op,
                                       .address = *address,
-                                      .limit_ns = sim->now_ns + connect_limit_ns};
+                                      .limit_ns = sim->now_ns +
+                                                  (sim->routes.has_backoff ? syn_limit_ns : connect_limit_ns)};
     op->_private[0] = (uint64_t)(uintptr_t)connect;
     sim_event_at(sim, &connect->event, sim_delay(sim, sim->network.delay_min_ns, sim->network.delay_max_ns));
 }
@@ -228,6 +220,9 @@ void sim_connect(struct io *io, struct io_op *op, const struct io_address *addre
 void sim_connect_stop(struct io *io, struct io_op *op)
 {
     struct connect_event *connect = (struct connect_event *)(uintptr_t)op->_private[0];
-    if (connect != NULL)
-        connect->stopped = true;
+    if (connect == NULL)
+        return;
+    connect->stopped = true;
+    if (connect->backoff_ns > 0)
+        sim_event_at(connect->shard->node->sim, &connect->event, connect->shard->node->sim->now_ns);
 }

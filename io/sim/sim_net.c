@@ -12,7 +12,9 @@ enum {
     SEGMENT_BYTES = 64 << 10,
     DRIBBLE_BYTES = 16,
     SHOW_BYTES = 32 << 10, /* at once, to a receiver in small mode */
+    RETRANSMIT_MIN_NS = 200000000,
 };
+static const int64_t retransmit_max_ns = 120000000000;
 
 /* io_receiver._state */
 enum { RECEIVER_ON = 1, RECEIVER_STOPPING = 2 };
@@ -57,6 +59,7 @@ struct sim_socket *sim_socket_new(struct sim *sim, struct sim_shard *shard)
     socket->sim = sim;
     socket->shard = shard;
     socket->node = shard->node;
+    socket->heard_ns = sim->now_ns;
     list_init(&socket->coming);
     list_init(&socket->link);
     if (sim->socket_count == sim->socket_capacity) {
@@ -121,6 +124,11 @@ static void break_socket(struct sim_socket *socket)
     make_readable(socket);
 }
 
+void sim_socket_reset(struct sim_socket *socket)
+{
+    break_socket(socket);
+}
+
 /* ---- segments
  * ------------------------------------------------------------------------------------------------------------- */
 
@@ -154,6 +162,8 @@ static void put_on_way(struct sim_socket *to, enum segment_kind kind, const uint
         segment->time_ns = to->coming_ns;
     to->coming_ns = segment->time_ns;
     to->coming_bytes += length;
+    if (to->peer != NULL)
+        to->peer->sent_ns = sim->now_ns;
     list_push_back(&to->coming, &segment->link);
     sim_note_bytes(sim, 'n', segment->data, length);
     pump_from(to, sim->now_ns);
@@ -194,6 +204,8 @@ static void arrive(struct sim_socket *socket, struct segment *segment)
 {
     struct sim *sim = socket->sim;
     socket->coming_bytes -= segment->length;
+    socket->backoff_ns = 0;
+    socket->heard_ns = sim->now_ns;
     if (segment->kind == SEGMENT_BREAK) {
         break_socket(socket);
         return;
@@ -220,12 +232,24 @@ static void arrive(struct sim_socket *socket, struct segment *segment)
     break_socket(socket);
 }
 
+/* Without backoff, and after its longest wait, sim_block_port starts the pump again. */
+static void retransmit_later(struct sim_socket *socket)
+{
+    if (!socket->sim->routes.has_backoff || socket->backoff_ns >= retransmit_max_ns)
+        return;
+    socket->backoff_ns = socket->backoff_ns == 0 ? RETRANSMIT_MIN_NS : 2 * socket->backoff_ns;
+    pump_from(socket, socket->sim->now_ns + socket->backoff_ns);
+}
+
 static void pump_due(struct sim_event *event)
 {
     struct sim_socket *socket = CONTAINER_OF(event, struct sim_socket, pump);
-    if (list_empty(&socket->coming) ||
-        (socket->peer != NULL && sim_is_blocked(socket->peer->node, socket->node, socket->port)))
+    if (list_empty(&socket->coming))
         return;
+    if (socket->peer != NULL && sim_is_blocked(socket->peer->node, socket->node, socket->port)) {
+        retransmit_later(socket);
+        return;
+    }
     struct segment *segment = CONTAINER_OF(socket->coming.next, struct segment, link);
     if (segment->time_ns <= socket->sim->now_ns) {
         list_remove(&segment->link);
@@ -496,10 +520,43 @@ void sim_no_linger(struct io *io, io_socket handle)
     own_socket(io, handle)->no_linger = true;
 }
 
-/* What waits before a blocked way is still with its sender. */
+bool sim_peer_has_closed(struct io *io, io_socket handle)
+{
+    return is_over(own_socket(io, handle));
+}
+
+void sim_keep_alive(struct io *io, io_socket handle)
+{
+    own_socket(io, handle)->keeps_alive = true;
+}
+
+/* Acknowledgments and keepalive probes are not sent as segments: they get through whenever both directions are open. */
+struct io_socket_health sim_socket_health(struct io *io, io_socket handle)
+{
+    struct sim_socket *socket = own_socket(io, handle);
+    const struct sim_socket *peer = socket->peer;
+    struct sim *sim = socket->sim;
+    struct io_socket_health health = {.round_trip_ms = 2 * sim->network.delay_max_ns / 1000000};
+    if (peer == NULL || socket->broken)
+        return health;
+    bool is_cut = peer->node->silent || sim_is_blocked(socket->node, peer->node, socket->port) ||
+                  sim_is_blocked(peer->node, socket->node, socket->port);
+    bool is_retransmitting = peer->backoff_ns > 0 && !list_empty(&peer->coming);
+    if (!is_cut && !is_retransmitting)
+        socket->heard_ns = sim->now_ns;
+    bool has_probed = socket->keeps_alive && sim->now_ns - socket->heard_ns >= IO_KEEPALIVE_MS * (int64_t)1000000;
+    bool has_sent = socket->sent_ns >= socket->heard_ns && sim->now_ns - socket->sent_ns >= RETRANSMIT_MIN_NS;
+    health.is_unacknowledged = is_retransmitting || (is_cut && (has_probed || has_sent));
+    health.last_ack_ms = (sim->now_ns - socket->heard_ns) / 1000000;
+    return health;
+}
+
+/* What waits before a blocked way, or for its retransmission, is still with its sender. */
 static void drop_unsent(struct sim_socket *socket)
 {
-    if (!socket->no_linger || socket->peer == NULL || !sim_is_blocked(socket->node, socket->peer->node, socket->port))
+    if (!socket->no_linger || socket->peer == NULL)
+        return;
+    if (!sim_is_blocked(socket->node, socket->peer->node, socket->port) && socket->peer->backoff_ns == 0)
         return;
     throw_away_coming(socket->peer);
     answer_closed(socket);

@@ -13,6 +13,7 @@ struct sim_socket {
     struct sim_shard *shard; /* NULL: closed, or its node is gone */
     struct sim_socket *peer; /* NULL: it has no way back any more */
     struct io_address name;
+    struct io_address dialed; /* by the side that connected */
     uint16_t port;         /* to which the connection was made */
     struct sim_event pump; /* the first of `coming` arrives; not planned while its way is blocked */
     uint8_t *in;
@@ -21,7 +22,10 @@ struct sim_socket {
     size_t coming_bytes;
     int64_t coming_ns; /* of the last one: they stay in order */
     bool ended;        /* the peer has finished */
-    bool broken, no_linger;
+    bool broken, no_linger, keeps_alive;
+    int64_t backoff_ns; /* before the next retransmission to it; 0: nothing was dropped */
+    int64_t heard_ns;   /* when a segment last arrived, or the path was last seen to work */
+    int64_t sent_ns;    /* when it last sent a segment */
     bool shut;        /* by this side */
     struct list link; /* of shard->readable */
     bool is_readable;
@@ -36,6 +40,8 @@ struct sim_socket *sim_socket_new(struct sim *sim, struct sim_shard *shard);
 
 /* Nobody is left to close it: its peer gets a reset. */
 void sim_socket_abandon(struct sim_socket *socket);
+
+void sim_socket_reset(struct sim_socket *socket); /* this side of the connection, at once */
 
 bool sim_is_blocked(const struct sim_node *from, const struct sim_node *to, uint16_t port);
 

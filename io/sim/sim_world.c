@@ -372,9 +372,11 @@ static void writeback(struct io *io, struct io_op *op, io_file file, int64_t pos
 
 static enum err resolve(struct io *io, const char *host, uint16_t port, struct io_address *address)
 {
-    if (strcmp(host, "localhost") != 0)
+    struct io_addresses found;
+    if (sim_names_query(sim_shard_of(io)->node, host, &found) != ERR_OK)
         return ERR_NOT_FOUND;
-    sim_node_address(sim_shard_of(io)->node, port, address);
+    *address = found.items[0];
+    address->port = port;
     return ERR_OK;
 }
 
@@ -406,11 +408,15 @@ static const struct io_backend sim_backend = {
     .sync = sync_later,
     .writeback = writeback,
     .resolve = resolve,
+    .lookup = sim_lookup,
     .listen = sim_listen,
     .listen_stop = sim_listen_stop,
     .connect = sim_connect,
     .connect_stop = sim_connect_stop,
     .no_linger = sim_no_linger,
+    .keep_alive = sim_keep_alive,
+    .socket_health = sim_socket_health,
+    .peer_has_closed = sim_peer_has_closed,
     .socket_buffers = socket_buffers,
     .receive_start = sim_receive_start,
     .receive_stop = sim_receive_stop,
@@ -485,6 +491,7 @@ static size_t take_shards(struct sim_node *node)
     size_t left = 0;
     node->life++;
     sim_net_node_gone(node);
+    sim_lookups_free(node);
     list_init(&node->jobs);
     for (int i = 0; i < node->shard_count; i++) {
         struct sim_shard *shard = &node->shards[i];
