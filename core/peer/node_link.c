@@ -1,6 +1,9 @@
 #include "core/peer/node_link.h"
 
+static const int64_t name_check_interval_ns = 2000000000;
+
 static void node_link_advance(struct node_link *link);
+static void node_link_move(struct node_link *link);
 
 /* ---- telling ---------------------------------------------------------------------------------------------------- */
 
@@ -30,8 +33,12 @@ static void node_link_turn_end(struct io_hook *hook)
 static void node_link_answered(struct peer_call *got)
 {
     struct node_call *call = CONTAINER_OF(got, struct node_call, got);
+    struct node_link *link = call->_owner;
     call->err = got->err;
+    link->_has_lost_call |= got->err != ERR_OK;
     call->done(call);
+    if (link->_peer.state == PEER_UP) /* the call has a response, and done() has not rejected it */
+        link_log_success(&link->_log, &link->_peer, link->purpose);
 }
 
 static void node_link_send(struct node_link *link, struct node_call *call)
@@ -40,6 +47,9 @@ static void node_link_send(struct node_link *link, struct node_call *call)
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
     call->got = (struct peer_call){.done = node_link_answered, .arena = call->arena, .timeout_ms = call->timeout_ms};
+    call->_owner = link;
+    if (!peer_awaits_response(&link->_peer))
+        link->_log.attempt_ns = io_now_ns(link->_io);
     bool fits = version >= 0 && version >= call->version_min;
     call->err =
         fits ? peer_send(&link->_peer, &call->got, call->api_key, (int16_t)version, call->request) : ERR_UNSUPPORTED;
@@ -51,7 +61,11 @@ static void node_link_send(struct node_link *link, struct node_call *call)
 
 static void node_link_connect(struct node_link *link)
 {
-    link->_peer.address = link->_address;
+    link->_log.attempt_ns = link->_name_checked_ns = io_now_ns(link->_io);
+    link->_peer.endpoint = link->_endpoint;
+    link->_peer.node_id = link->_node_id;
+    link->_peer.cluster_id = link->_cluster_id;
+    link->_peer.detects_stalls = link->detects_stalls;
     link->_peer.client_id = link->client_id;
     link->_peer.drops_unsent = link->drops_unsent;
     link->_peer.connect_timeout_ms = link->connect_timeout_ms;
@@ -60,31 +74,30 @@ static void node_link_connect(struct node_link *link)
         node_link_fail_waiting(link, err);
 }
 
-static void node_link_look_up(struct io_job *job, struct fs *fs)
+/* A node that cannot confirm its id may be the wrong one, reached by an outdated address. So between requests its name
+ * is resolved again now and then, and the connection is closed once the name no longer has that address. */
+static void node_link_check_name(struct node_link *link)
 {
-    struct node_link *link = CONTAINER_OF(job, struct node_link, _lookup);
-    link->_lookup_err = io_resolve(link->_io, link->_lookup_host, link->_lookup_port, &link->_address);
-}
-
-static void node_link_looked_up(struct io_job *job)
-{
-    struct node_link *link = CONTAINER_OF(job, struct node_link, _lookup);
-    link->_is_looking_up = false;
-    bool is_old = link->_lookup_port != link->_port || strcmp(link->_lookup_host, link->_host) != 0;
-    if (link->_lookup_err != ERR_OK && !is_old)
-        node_link_fail_waiting(link, link->_lookup_err);
-    else if (!is_old && !link->_is_closing && !list_empty(&link->_waiting))
-        node_link_connect(link);
-    node_link_advance(link);
+    struct peer *peer = &link->_peer;
+    struct io_lookup lookup;
+    if (peer->is_verified || link->_node_id < 0 || peer_awaits_response(peer) ||
+        io_now_ns(link->_io) - link->_name_checked_ns < name_check_interval_ns)
+        return;
+    link->_name_checked_ns = io_now_ns(link->_io);
+    io_lookup_refresh(link->_io, peer->endpoint.host, &lookup);
+    if (lookup.addresses.count > 0 && io_addresses_find(&lookup.addresses, &peer->dialer.address) < 0)
+        node_link_move(link);
 }
 
 /* What comes next, whatever has just ended. */
 static void node_link_advance(struct node_link *link)
 {
+    if (link->_peer.state == PEER_UP && !list_empty(&link->_waiting))
+        node_link_check_name(link);
     if (link->_peer.state == PEER_UP && !link->_is_closing)
         for (struct list *it; (it = list_pop_front(&link->_waiting)) != NULL;)
             node_link_send(link, CONTAINER_OF(it, struct node_call, _link));
-    if (link->_peer.state != PEER_OFF || link->_is_looking_up)
+    if (link->_peer.state != PEER_OFF)
         return;
     if (link->_is_closing) {
         void (*closed)(struct node_link *) = link->_closed;
@@ -97,17 +110,10 @@ static void node_link_advance(struct node_link *link)
     }
     if (list_empty(&link->_waiting))
         return;
-    if (link->_host[0] == '\0') {
+    if (link->_endpoint.host[0] == '\0')
         node_link_fail_waiting(link, ERR_NOT_FOUND);
-    } else if (io_address_parse(link->_host, link->_port, &link->_address)) {
+    else
         node_link_connect(link);
-    } else {
-        memcpy(link->_lookup_host, link->_host, sizeof link->_host);
-        link->_lookup_port = link->_port;
-        link->_lookup = (struct io_job){.work = node_link_look_up, .done = node_link_looked_up};
-        link->_is_looking_up = true;
-        io_job_start(link->_io, &link->_lookup);
-    }
 }
 
 static void node_link_is_connected(struct peer *peer)
@@ -118,6 +124,10 @@ static void node_link_is_connected(struct peer *peer)
 static void node_link_is_down(struct peer *peer, enum err why)
 {
     struct node_link *link = CONTAINER_OF(peer, struct node_link, _peer);
+    bool has_failed = link->_has_lost_call || !list_empty(&link->_waiting) || why == ERR_WRONG_NODE;
+    if (has_failed && why != ERR_CANCELED && !link->_was_moved && !link->_is_closing)
+        link_log_failure(&link->_log, peer, link->purpose, why);
+    link->_has_lost_call = false;
     if (!link->_was_moved || link->_is_closing)
         node_link_fail_waiting(link, why); /* whoever asked does it again, after a pause of its own */
     link->_was_moved = false;
@@ -136,6 +146,11 @@ void node_link_ask(struct node_link *link, struct node_call *call)
 bool node_link_is_up(const struct node_link *link)
 {
     return link->_peer.state == PEER_UP;
+}
+
+bool node_link_is_off(const struct node_link *link)
+{
+    return link->_peer.state == PEER_OFF;
 }
 
 void node_link_range(const struct node_link *link, int16_t api_key, int16_t *lowest, int16_t *highest)
@@ -160,20 +175,49 @@ void node_link_mean(struct node_link *link, int64_t life)
     link->_life = life;
 }
 
+void node_link_set_target(struct node_link *link, const struct node_target *target)
+{
+    link->_cluster_id = target->cluster_id;
+    if (link->_node_id == target->node_id && link->_endpoint.port == target->port &&
+        link->_endpoint.security == target->security && slice_equal_string(target->host, link->_endpoint.host))
+        return;
+    if (link->_node_id != target->node_id || target->node_id < 0)
+        link->_log = (struct link_log){.is_reported = false};
+    link->_node_id = target->node_id;
+    link->_endpoint.security = target->security;
+    bool fits = stream_endpoint_set(&link->_endpoint, target->host, target->port);
+    MAYBE(fits); /* no name is longer: requests fail as without a target */
+    node_link_move(link);
+}
+
 void node_link_aim(struct node_link *link, struct slice host, uint16_t port)
 {
-    size_t length = host.length < NODE_LINK_HOST_SIZE ? host.length : 0; /* no name is longer */
-    if (link->_port == port && slice_equal_string(host, link->_host))
+    node_link_set_target(link, &(struct node_target){.node_id = -1, .host = host, .port = port});
+}
+
+void node_link_reject(struct node_link *link)
+{
+    if (link->_peer.state == PEER_UP)
+        peer_fail(&link->_peer, ERR_WRONG_NODE);
+}
+
+void node_link_rotate(struct node_link *link)
+{
+    if (link->_peer.state != PEER_UP || link->_peer.dialer.addresses.count < 2)
         return;
-    memcpy(link->_host, host.data == NULL ? (const uint8_t *)"" : host.data, length);
-    link->_host[length] = '\0';
-    link->_port = port;
+    dialer_skip_address(&link->_peer.dialer);
     node_link_move(link);
 }
 
 void node_link_init(struct node_link *link, struct io *io)
 {
-    *link = (struct node_link){._io = io, .connect_timeout_ms = 5000, ._hook.run = node_link_turn_end};
+    *link = (struct node_link){.connect_timeout_ms = 5000,
+                               .purpose = "inter-broker",
+                               .drops_unsent = true,
+                               .detects_stalls = true,
+                               ._io = io,
+                               ._node_id = -1,
+                               ._hook.run = node_link_turn_end};
     peer_init(&link->_peer, io);
     link->_peer.up = node_link_is_connected;
     link->_peer.down = node_link_is_down;

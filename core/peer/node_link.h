@@ -3,18 +3,25 @@
  *
  *   node_link_ask -> [looks the name up] -> [connects] -> sent in order -> done(), with the answer or why there is none
  *
- * A connection that broke is made anew by the next request, and each request that was on its way is told so: it may
- * have been carried out. Nothing is asked twice by itself.
+ * A broken connection is opened again by the next request, and each request that was in flight fails: it may have been
+ * carried out. Nothing is retried here. A link
+ *   - tries all addresses of a name, and the last known ones while the name does not resolve (io/stream/dialer.h);
+ *   - closes a connection that has reached another node or cluster, and resolves the name again (core/peer/peer.h);
+ *   - fails its requests with ERR_STALLED about two seconds after the network stops delivering (io/stream/stream.h),
+ *     and connects again within 300 ms of its repair, provided that a request is waiting;
+ *   - discards unsent bytes when a connection ends, so that a request that has failed is not delivered later;
+ *   - logs its failures (core/peer/link_log.h): its users need not.
  *
  * Core: the shard that owns the io. Memory: struct node_link must stay until node_link_close has told. Errors:
- * ERR_NOT_FOUND: the name has no address; ERR_UNSUPPORTED: that node does not serve the API; else those of core/peer.
+ * ERR_NOT_FOUND: the link has no target; ERR_UNSUPPORTED: that node does not serve the API; else those of core/peer.
  */
 #ifndef RINGMAIN_CORE_PEER_NODE_LINK_H
 #define RINGMAIN_CORE_PEER_NODE_LINK_H
 
+#include "core/peer/link_log.h"
 #include "core/peer/peer.h"
 
-enum { NODE_LINK_HOST_SIZE = 256 };
+enum { NODE_LINK_HOST_SIZE = IO_HOST_SIZE };
 
 /* A request and its answer, embedded by its user; zero-initialise. Until done() it belongs to the link. */
 struct node_call {
@@ -28,38 +35,55 @@ struct node_call {
     enum err err;         /* in done() */
     struct peer_call got; /* in done(), without an error: for peer_decode */
     struct list _link;
+    struct node_link *_owner;
+};
+
+struct node_target {
+    int32_t node_id;        /* negative: any node, as at a bootstrap server */
+    const char *cluster_id; /* outlives the link; NULL: not known yet */
+    struct slice host;      /* copied; empty: there is no target */
+    uint16_t port;
+    enum stream_security security;
 };
 
 struct node_link {
     struct slice client_id;
     int32_t connect_timeout_ms;
-    bool drops_unsent; /* as a peer's */
+    const char *purpose;               /* for the log, such as "replica-fetcher" */
+    bool drops_unsent, detects_stalls; /* as a peer's; both are on after node_link_init */
 
     struct io *_io;
     struct peer _peer;
-    char _host[NODE_LINK_HOST_SIZE]; /* empty: nobody to ask */
-    uint16_t _port;
+    struct stream_endpoint _endpoint;
+    int32_t _node_id;
+    const char *_cluster_id;
     int64_t _life;
     struct list _waiting; /* not sent yet */
     struct list _failed;  /* their done() is due at the end of the turn */
     struct io_hook _hook;
-    struct io_job _lookup;
-    struct io_address _address;
-    enum err _lookup_err;
-    uint16_t _lookup_port;
-    char _lookup_host[NODE_LINK_HOST_SIZE];
+    struct link_log _log;
+    int64_t _name_checked_ns;
+    bool _has_lost_call; /* with the connection that is ending */
     bool _is_looking_up, _is_closing, _was_moved;
     void (*_closed)(struct node_link *link);
 };
 
 void node_link_init(struct node_link *link, struct io *io);
 /* Who is asked from now on; at another address the connection to the old one ends, and with it what was on its way. */
+void node_link_set_target(struct node_link *link, const struct node_target *target);
+/* The same for any node at a plaintext endpoint. */
 void node_link_aim(struct node_link *link, struct slice host, uint16_t port);
+/* A response has shown that the connection leads to another node or cluster: it is closed, and the next one prefers
+ * another address of the name. */
+void node_link_reject(struct node_link *link);
+/* The node is of no help now. If its name has other addresses, the connection is closed and the next one is tried. */
+void node_link_rotate(struct node_link *link);
 /* Which life of that node is meant: a broker's epoch, a leader's. A connection to an earlier one ends as at another
  * address, since a machine that has lost power closes none. */
 void node_link_mean(struct node_link *link, int64_t life);
 void node_link_ask(struct node_link *link, struct node_call *call);
 bool node_link_is_up(const struct node_link *link);
+bool node_link_is_off(const struct node_link *link); /* it has no connection, and is not opening or closing one */
 /* What that node has said of an API when it was connected to; highest -1: it does not serve it. */
 void node_link_range(const struct node_link *link, int16_t api_key, int16_t *lowest, int16_t *highest);
 /* Ends the connection; everything is told, then closed(), never inside. Afterwards it may be freed. */

@@ -3,11 +3,19 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 
-enum { HELLO_VERSION = 3, HELLO_BYTES = 1 << 20, KEPT_BYTES = 512 << 10 };
+enum { HELLO_VERSION = 3, HELLO_VERIFYING_VERSION = 5, HELLO_BYTES = 1 << 20, KEPT_BYTES = 512 << 10 };
+
+/* The first check comes later than the response to an idle fetch (500 ms), so a healthy link makes no system call. */
+enum { STALL_FIRST_CHECK_NS = 600000000, STALL_CHECK_NS = 250000000 };
 
 /* ---- the end of a connection ------------------------------------------------------------------------------------ */
 
 static void peer_try_again(struct peer *peer);
+
+static bool peer_expects_node(const struct peer *peer)
+{
+    return peer->node_id >= 0 && peer->cluster_id != NULL;
+}
 
 static void peer_end(struct peer *peer, enum err why)
 {
@@ -17,10 +25,10 @@ static void peer_end(struct peer *peer, enum err why)
     peer->_was_agreeing = peer->state == PEER_AGREEING;
     peer->_why = why;
     peer->state = PEER_CLOSING;
-    if (peer->_connecting)
-        io_connect_stop(peer->_io, &peer->_connect);
-    else if (peer->_socket != IO_NONE)
-        io_shutdown(peer->_io, peer->_socket);
+    dialer_stop(&peer->dialer);
+    if (!stream_is_open(&peer->_stream))
+        return;
+    stream_shutdown(&peer->_stream);
 }
 
 static void peer_tell(struct list *calls, enum err err)
@@ -47,18 +55,26 @@ static void peer_tell_all(struct peer *peer, enum err err)
 static void peer_finish_closing(struct peer *peer)
 {
     ASSERT(peer->state == PEER_CLOSING);
-    if (peer->_connecting || peer->_receiving || peer->_sending)
+    if (dialer_is_busy(&peer->dialer) || peer->_receiving || peer->_sending)
         return;
-    if (peer->_socket != IO_NONE)
-        io_close_socket(peer->_io, peer->_socket);
-    peer->_socket = IO_NONE;
+    bool was_connected = stream_is_open(&peer->_stream);
+    stream_close(&peer->_stream);
     peer->_frame = NULL;
     peer->_head_length = 0;
     wire_writer_clear(&peer->_out);
     wire_writer_clear(&peer->_next);
-    /* Some nodes close the connection at an ApiVersions that they do not know. */
+    /* Some servers close the connection at an ApiVersions that they do not know. No node of a KRaft cluster does, and
+     * the oldest version would skip the check of its id. */
     bool is_lost = peer->_why == ERR_CLOSED || peer->_why == ERR_RESET;
-    if (peer->_was_agreeing && is_lost && !peer->_asks_plainly) {
+    if (peer->_was_agreeing && is_lost && peer->_hello_version > 0 && !peer_expects_node(peer)) {
+        peer->_hello_version = 0;
+        peer_try_again(peer);
+        return;
+    }
+    if (was_connected && peer->_why != ERR_CANCELED)
+        dialer_skip_address(&peer->dialer);
+    if (peer->_was_agreeing && peer->_why == ERR_WRONG_NODE &&
+        ++peer->_wrong_node_count < peer->dialer.addresses.count) {
         peer_try_again(peer);
         return;
     }
@@ -71,7 +87,13 @@ static void peer_finish_closing(struct peer *peer)
 
 void peer_close(struct peer *peer)
 {
+    peer->_was_agreeing = false; /* if it is closing already: no other try */
     peer_end(peer, ERR_CANCELED);
+}
+
+void peer_fail(struct peer *peer, enum err why)
+{
+    peer_end(peer, why);
 }
 
 /* ---- time ------------------------------------------------------------------------------------------------------- */
@@ -99,10 +121,35 @@ static int64_t peer_deadline_ns(const struct peer *peer)
     return first_ns;
 }
 
+bool peer_awaits_response(const struct peer *peer)
+{
+    return !list_empty(&peer->_calls);
+}
+
+static int64_t peer_stall_check_ns(const struct peer *peer)
+{
+    if (!peer->detects_stalls || !peer_awaits_response(peer))
+        return INT64_MAX;
+    int64_t sent_ns = CONTAINER_OF(peer->_calls.next, struct peer_call, _link)->_sent_ns;
+    int64_t first_ns = (sent_ns > peer->_heard_ns ? sent_ns : peer->_heard_ns) + STALL_FIRST_CHECK_NS;
+    int64_t next_ns = peer->_stall_checked_ns + STALL_CHECK_NS;
+    return first_ns > next_ns ? first_ns : next_ns;
+}
+
+static void peer_check_stall(struct peer *peer)
+{
+    if (io_now_ns(peer->_io) < peer_stall_check_ns(peer))
+        return;
+    peer->_stall_checked_ns = io_now_ns(peer->_io);
+    if (stream_is_stalled(&peer->_stream))
+        peer_end(peer, ERR_STALLED);
+}
+
 /* Only ever brought forward here; a timer that fires too early looks again. */
 static void peer_watch(struct peer *peer)
 {
-    int64_t deadline_ns = peer_deadline_ns(peer);
+    int64_t deadline_ns = peer_deadline_ns(peer), check_ns = peer_stall_check_ns(peer);
+    deadline_ns = check_ns < deadline_ns ? check_ns : deadline_ns;
     if (io_timer_running(&peer->_timer) && peer->_timer.deadline_ns <= deadline_ns)
         return;
     if (io_timer_start(peer->_io, &peer->_timer, deadline_ns) != ERR_OK)
@@ -114,7 +161,9 @@ static void peer_look_at_clock(struct io_timer *timer)
     struct peer *peer = CONTAINER_OF(timer, struct peer, _timer);
     peer->_was_agreeing = false; /* if it is closing: there is no time left for another try */
     if (peer->state != PEER_CLOSING && io_now_ns(peer->_io) >= peer_deadline_ns(peer))
-        peer_end(peer, ERR_TIMEOUT);
+        peer_end(peer, dialer_awaits_name(&peer->dialer) ? ERR_DNS_FAILED : ERR_TIMEOUT);
+    if (peer->state != PEER_CLOSING)
+        peer_check_stall(peer);
     if (peer->state != PEER_CLOSING)
         peer_watch(peer);
 }
@@ -139,7 +188,7 @@ static void peer_send_next(struct peer *peer)
     peer->_send.pieces = &peer->_piece;
     peer->_send.count = 1;
     peer->_sending = true;
-    io_send(peer->_io, &peer->_send, peer->_socket);
+    stream_send(&peer->_stream, &peer->_send);
 }
 
 static void peer_sent(struct io_send *send)
@@ -299,7 +348,7 @@ static void peer_receive(struct peer *peer)
     }
     ASSERT(room > 0);
     peer->_receiving = true;
-    io_receive_into(peer->_io, &peer->_receive, peer->_socket, to, room);
+    stream_receive_into(&peer->_stream, &peer->_receive, to, room);
 }
 
 static void peer_received(struct io_op *op)
@@ -336,8 +385,12 @@ static void peer_say_hello(struct peer *peer)
     WIRE_DEFAULTS(api_versions_request_schema, &request);
     request.client_software_name = SLICE_LITERAL("ringmain");
     request.client_software_version = SLICE_LITERAL(RINGMAIN_VERSION);
+    if (peer->_hello_version >= HELLO_VERIFYING_VERSION) {
+        request.cluster_id = slice_from_string(peer->cluster_id);
+        request.node_id = peer->node_id;
+    }
     arena_reset(&peer->_arena);
-    enum err err = peer_put(peer, &peer->_hello, API_VERSIONS, peer->_asks_plainly ? 0 : HELLO_VERSION, &request);
+    enum err err = peer_put(peer, &peer->_hello, API_VERSIONS, peer->_hello_version, &request);
     if (err != ERR_OK)
         peer_end(peer, err);
 }
@@ -360,9 +413,15 @@ static void peer_agreed(struct peer_call *hello)
     struct api_versions_response response;
     if (hello->err != ERR_OK)
         return; /* the end is told by down() */
-    bool is_refused = hello->body.length >= 2 && get_i16(hello->body.data) == KAFKA_ERROR_UNSUPPORTED_VERSION;
-    if (is_refused && !peer->_asks_plainly) {
-        peer->_asks_plainly = true;
+    int16_t error = hello->body.length >= 2 ? get_i16(hello->body.data) : KAFKA_ERROR_NONE;
+    bool is_refused = error == KAFKA_ERROR_UNSUPPORTED_VERSION;
+    peer->is_verified = peer->_hello_version >= HELLO_VERIFYING_VERSION;
+    if (peer->is_verified && error == KAFKA_ERROR_REBOOTSTRAP_REQUIRED) {
+        peer_end(peer, ERR_WRONG_NODE);
+        return;
+    }
+    if (is_refused && peer->_hello_version > 0) {
+        peer->_hello_version = peer->_hello_version > HELLO_VERSION ? HELLO_VERSION : 0;
         peer_say_hello(peer);
         return;
     }
@@ -391,24 +450,22 @@ int peer_version(const struct peer *peer, int16_t api_key)
 static void peer_connect(struct peer *peer)
 {
     peer->state = PEER_CONNECTING;
-    peer->_connecting = true;
-    io_connect(peer->_io, &peer->_connect, &peer->address);
+    dialer_start(&peer->dialer, &peer->endpoint, &peer->_stream);
 }
 
-static void peer_connected(struct io_op *op)
+static void peer_connected(struct dialer *dialer, enum err err)
 {
-    struct peer *peer = CONTAINER_OF(op, struct peer, _connect);
-    peer->_connecting = false;
-    if (op->err == ERR_OK)
-        peer->_socket = (io_socket)op->result;
-    else
-        peer_end(peer, op->err);
+    struct peer *peer = CONTAINER_OF(dialer, struct peer, dialer);
+    if (err != ERR_OK)
+        peer_end(peer, err);
     if (peer->state == PEER_CLOSING) {
         peer_finish_closing(peer);
         return;
     }
     if (peer->drops_unsent)
-        io_no_linger(peer->_io, peer->_socket);
+        stream_discard_on_close(&peer->_stream);
+    if (peer->detects_stalls)
+        stream_watch(&peer->_stream);
     peer->state = PEER_AGREEING;
     peer_receive(peer);
     peer_say_hello(peer);
@@ -418,7 +475,6 @@ static void peer_connected(struct io_op *op)
 static void peer_try_again(struct peer *peer)
 {
     list_init(&peer->_calls);
-    peer->_asks_plainly = true;
     peer->_was_agreeing = false;
     peer_connect(peer);
 }
@@ -431,16 +487,21 @@ enum err peer_open(struct peer *peer)
     if (err != ERR_OK)
         return err;
     peer->_open_until_ns = until_ns;
-    peer->_asks_plainly = peer->_was_agreeing = false;
+    peer->_hello_version = peer_expects_node(peer) ? HELLO_VERIFYING_VERSION : HELLO_VERSION;
+    peer->_was_agreeing = false;
+    peer->_wrong_node_count = 0;
+    if (peer->address.port != 0) {
+        io_address_format(&peer->address, peer->endpoint.host);
+        peer->endpoint.port = peer->address.port;
+    }
     peer_connect(peer);
     return ERR_OK;
 }
 
 void peer_init(struct peer *peer, struct io *io)
 {
-    *peer =
-        (struct peer){._io = io, ._socket = IO_NONE, .answer_max_bytes = PEER_ANSWER_MAX, .connect_timeout_ms = 30000};
-    peer->_connect.done = peer_connected;
+    *peer = (struct peer){._io = io, .node_id = -1, .answer_max_bytes = PEER_ANSWER_MAX, .connect_timeout_ms = 30000};
+    dialer_init(&peer->dialer, io, peer_connected);
     peer->_receive.done = peer_received;
     peer->_send.done = peer_sent;
     peer->_timer.fire = peer_look_at_clock;
@@ -459,6 +520,7 @@ void peer_fini(struct peer *peer)
     if (peer->state != PEER_OFF) {
         peer->state = PEER_CLOSING;
         io_timer_stop(peer->_io, &peer->_timer);
+        dialer_fini(&peer->dialer);
         peer_tell_all(peer, ERR_CLOSED);
     }
     arena_fini(&peer->_arena);

@@ -13,14 +13,17 @@
  * a follower can append from there; of smaller ones the few bytes are copied once.
  * Core: the shard that owns the io. Memory: requests are encoded into the peer's own buffers, the request struct may go
  * after peer_send; struct peer must stay until down(). Errors: no memory for an answer ends the connection.
- * Source: KIP-35 and KIP-511 (ApiVersions: a node that does not know our version of it answers in its oldest).
+ * Connecting (io/stream/dialer.h) tries all addresses of the endpoint. With a node id and a cluster id, the handshake
+ * names the node that is expected; another one refuses, and the next address is tried (in the end: ERR_WRONG_NODE).
+ * Source: KIP-35 and KIP-511 (ApiVersions: a node that does not know our version of it answers in its oldest), KIP-1242
+ * (the check of node and cluster; Apache Kafka before 4.4 does not have it).
  */
 #ifndef RINGMAIN_CORE_PEER_PEER_H
 #define RINGMAIN_CORE_PEER_PEER_H
 
 #include "core/wire/api.h"
 #include "io/base/arena.h"
-#include "io/reactor/io.h"
+#include "io/stream/dialer.h"
 
 enum { PEER_HEAD_BYTES = 4096, PEER_APIS = 96, PEER_ANSWER_MAX = 256 << 20 };
 
@@ -47,18 +50,25 @@ struct peer {
     bool drops_unsent;          /* at its end: a request that was given up does not arrive later */
     int32_t connect_timeout_ms; /* until up() */
     size_t answer_max_bytes;    /* a longer one ends the connection with ERR_LIMIT */
-    struct io_address address;
+    bool detects_stalls;        /* ends with ERR_STALLED when the network stops delivering (stream_is_stalled) */
+    struct stream_endpoint endpoint;
+    struct io_address address; /* if it has a port, peer_open makes it the endpoint */
+    int32_t node_id;           /* expected there; negative: any */
+    const char *cluster_id;    /* likewise; NULL: any. Stays until down() */
 
-    enum peer_state state; /* to be read */
+    enum peer_state state; /* to be read, as are the next two */
+    bool is_verified;      /* while it is up: the node has confirmed its id and cluster */
+    struct dialer dialer;
     struct io *_io;
     enum err _why; /* it is closing */
-    io_socket _socket;
-    bool _asks_plainly; /* in the oldest version of ApiVersions */
-    bool _was_agreeing, _connecting, _receiving, _sending;
+    struct stream _stream;
+    int16_t _hello_version; /* of ApiVersions */
+    int _wrong_node_count;  /* since peer_open */
+    bool _was_agreeing, _receiving, _sending;
     int32_t _next_id;
-    int64_t _open_until_ns, _heard_ns;
+    int64_t _open_until_ns, _heard_ns, _stall_checked_ns;
     struct io_timer _timer; /* runs while it is not off */
-    struct io_op _connect, _receive;
+    struct io_op _receive;
     struct io_send _send;
     struct io_piece _piece;
     struct wire_writer _out, _next;        /* bytes that are being sent, and those behind them */
@@ -80,6 +90,9 @@ void peer_fini(struct peer *peer);
 enum err peer_open(struct peer *peer) MUST_CHECK;
 /* down() follows, with ERR_CANCELED; harmless when it is off or closing. */
 void peer_close(struct peer *peer);
+/* The same with a reason of the caller's, such as ERR_WRONG_NODE. The next peer_open prefers another address. */
+void peer_fail(struct peer *peer, enum err why);
+bool peer_awaits_response(const struct peer *peer);
 /* The highest version of an API that both sides know, while it is up; -1: there is none. */
 int peer_version(const struct peer *peer, int16_t api_key);
 /* request: the API's struct. An error means that nothing was started: ERR_CLOSED: it is not up; ERR_NO_MEMORY;

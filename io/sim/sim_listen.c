@@ -207,12 +207,12 @@ void sim_connect(struct io *io, struct io_op *op, const struct io_address *addre
     struct sim_shard *shard = sim_shard_of(io);
     struct sim *sim = shard->node->sim;
     struct connect_event *connect = sim_new(sizeof(*connect));
-    *connect = (struct connect_event){.event = {.node = shard->node, .run = try_connect, .drop = drop_connect},
-                                      .shard = shard,
-                                      .op = op,
-                                      .address = *address,
-                                      .limit_ns = sim->now_ns +
-                                                  (sim->routes.has_backoff ? syn_limit_ns : connect_limit_ns)};
+    *connect =
+        (struct connect_event){.event = {.node = shard->node, .run = try_connect, .drop = drop_connect},
+                               .shard = shard,
+                               .op = op,
+                               .address = *address,
+                               .limit_ns = sim->now_ns + (sim->routes.has_backoff ? syn_limit_ns : connect_limit_ns)};
     op->_private[0] = (uint64_t)(uintptr_t)connect;
     sim_event_at(sim, &connect->event, sim_delay(sim, sim->network.delay_min_ns, sim->network.delay_max_ns));
 }

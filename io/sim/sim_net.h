@@ -14,8 +14,8 @@ struct sim_socket {
     struct sim_socket *peer; /* NULL: it has no way back any more */
     struct io_address name;
     struct io_address dialed; /* by the side that connected */
-    uint16_t port;         /* to which the connection was made */
-    struct sim_event pump; /* the first of `coming` arrives; not planned while its way is blocked */
+    uint16_t port;            /* to which the connection was made */
+    struct sim_event pump;    /* the first of `coming` arrives; not planned while its way is blocked */
     uint8_t *in;
     size_t in_start, in_end, in_capacity;
     struct list coming; /* struct segment */
@@ -26,8 +26,8 @@ struct sim_socket {
     int64_t backoff_ns; /* before the next retransmission to it; 0: nothing was dropped */
     int64_t heard_ns;   /* when a segment last arrived, or the path was last seen to work */
     int64_t sent_ns;    /* when it last sent a segment */
-    bool shut;        /* by this side */
-    struct list link; /* of shard->readable */
+    bool shut;          /* by this side */
+    struct list link;   /* of shard->readable */
     bool is_readable;
     struct io_receiver *receiver;
     struct io_op *into;

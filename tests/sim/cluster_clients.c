@@ -42,6 +42,7 @@ void asker_open(struct asker *asker, struct cluster *cluster, void (*step_of)(st
         char host[32];
         snprintf(host, sizeof host, "10.0.0.%d", i + 1);
         node_link_init(&asker->links[i], io);
+        asker->links[i].drops_unsent = asker->links[i].detects_stalls = false; /* as Kafka's clients */
         asker->links[i].client_id = SLICE_LITERAL("sim");
         asker->links[i].connect_timeout_ms = CONNECT_MS;
         node_link_aim(&asker->links[i], slice_from_string(host), PORT);
