@@ -126,7 +126,7 @@ static void begin(struct partition *partition, struct partition_follow *follow, 
     follow->_room = NULL;
     follow->_stage = stage;
     follow->_restarts = restarts;
-    follow->_appends_then = false;
+    follow->_appends_then = follow->_refetches = false;
     follow->_is_parked = true;
     follow->_timer = (struct io_timer){.fire = run_timer};
     follow->_hook = (struct io_hook){.run = run_hook};
@@ -397,11 +397,25 @@ static void restart_below(struct partition_follow *follow)
     run_again(follow, 0);
 }
 
+/* The response is dropped; the next fetch begins at the leader's log start offset. */
+static void follow_refetch(struct partition_follow *follow)
+{
+    follow->offset = follow->log_start_offset;
+    follow->_refetches = follow->_restarts = true;
+    follow->_appends_then = false;
+    follow->_stage = FOLLOW_TRUNCATE;
+    run_again(follow, 0);
+}
+
 static void append_step(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
     if (!may_append(follow))
         return;
+    if (refetch_is_needed(partition, follow)) {
+        follow_refetch(follow);
+        return;
+    }
     struct log_batches *batches = &follow->_room->batches;
     for (;;) {
         int appended = 0;
@@ -581,7 +595,7 @@ static void truncate_step(struct partition_follow *follow)
         log_truncate(partition->log, &follow->_cut);
         return;
     }
-    if (follow->offset != log_mend_offset(partition->log))
+    if (!follow->_refetches && follow->offset != log_mend_offset(partition->log))
         say_unclean(partition, follow->offset);
     partition->_checkpoint.cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
     if (!follow->_restarts && follow->offset > log_start_offset(partition->log) &&

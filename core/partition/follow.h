@@ -90,6 +90,7 @@ struct partition_follow {
     int64_t _from;
     uint8_t _stage;
     bool _restarts, _appends_then, _memory_failed;
+    bool _refetches; /* the log is discarded on purpose, and nothing is lost (refetch.c) */
     bool _is_parked; /* has not begun: the partition is about to go on in another directory (log_dir_move.h) */
 };
 void partition_follow_append(struct partition *partition, struct partition_follow *follow);

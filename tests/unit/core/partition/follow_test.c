@@ -273,6 +273,41 @@ static void a_partition_that_leaves_waits_for_no_flush(void **state)
     assert_int_equal(follow_answers, 1);
 }
 
+/* One batch at `offset`, from a leader whose high watermark is 100. Its timestamp is from 1970. */
+static int64_t end_after_fetching(int64_t offset, int32_t leader_epoch)
+{
+    struct sent_batches sent = {.length = 0};
+    add_batch(&sent, offset, 5, -1, -1, 0);
+    assert_int_equal(take_over(sent_slice(&sent), leader_epoch, 100, 0), KAFKA_ERROR_NONE);
+    return partition_log_end(first());
+}
+
+static void an_old_compacted_log_is_fetched_again_when_the_leader_skips_offsets(void **state)
+{
+    topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    topic.config.delete_retention_ms = 86400000;
+    led_by(2, 5, 3, 3);
+    assert_int_equal(end_after_fetching(3, 5), 4);
+    assert_int_equal(end_after_fetching(9, 5), 10); /* a copy from the start may have gaps */
+    assert_int_equal(take_over(SLICE_NULL, 5, 10, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(end_after_fetching(10, 5), 11); /* behind again, but nothing is skipped */
+    assert_int_equal(end_after_fetching(20, 5), 0);
+    assert_int_equal(end_after_fetching(9, 5), 10);
+    assert_int_equal(end_after_fetching(20, 5), 21);
+    led_by(3, 6, 3, 3); /* this leader may have compacted further */
+    assert_int_equal(end_after_fetching(30, 6), 0);
+}
+
+static void a_log_within_the_retention_time_is_not_fetched_again(void **state)
+{
+    topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    topic.config.delete_retention_ms = INT64_MAX;
+    led_by(2, 5, 3, 3);
+    assert_int_equal(end_after_fetching(0, 5), 1);
+    assert_int_equal(take_over(SLICE_NULL, 5, 1, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(end_after_fetching(20, 5), 21);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,6 +324,8 @@ int main(void)
         ON_DISK(the_high_watermark_outlives_a_stop),
         ON_DISK(the_high_watermark_is_written_soon),
         ON_DISK(a_log_that_begins_anew_survives_a_stop),
+        ON_DISK(an_old_compacted_log_is_fetched_again_when_the_leader_skips_offsets),
+        ON_DISK(a_log_within_the_retention_time_is_not_fetched_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -241,12 +241,38 @@ static void compaction_leaves_what_ends_a_transaction_of_a_snapshot(void **state
     }
 }
 
+static int64_t compacted_bytes(void)
+{
+    for (int i = 0; i < 4; i++) {
+        fill();
+        take_snapshot();
+        compact();
+    }
+    return log_size_bytes(first()->log);
+}
+
+static void markers_stay_while_a_replica_is_out_of_sync(void **state)
+{
+    enum { MARKERS = 100, MARKER_BYTES_MIN = BATCH_HEADER_BYTES + 10 };
+    compacted();
+    first()->isr_count = 0; /* fewer than its replicas */
+    topic.config.min_insync_replicas = 0;
+    for (int i = 0; i < MARKERS; i++) {
+        write_batch(7, 0, SLICE_LITERAL("key"), 1);
+        assert_int_equal(end_transaction(7, i % 2 == 0, 5), KAFKA_ERROR_NONE);
+    }
+    assert_true(compacted_bytes() > MARKERS * MARKER_BYTES_MIN);
+    first()->isr_count = 1;
+    assert_true(compacted_bytes() < MARKERS * MARKER_BYTES_MIN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(every_restart_keeps_what_is_stable_and_what_was_aborted),
         ON_DISK(compaction_leaves_what_ends_a_transaction_of_a_snapshot),
         ON_DISK(deleted_records_do_not_hold_readers_back),
+        ON_DISK(markers_stay_while_a_replica_is_out_of_sync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
