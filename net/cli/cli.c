@@ -2,8 +2,10 @@
 
 #include "core/wire/error.h"
 #include "io/real/console.h"
+#include "net/broker/forwardable.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -68,6 +70,7 @@ static int take_value(struct cli *cli, const struct cli_option *option, const ch
 {
     if (option->count == NULL) {
         *option->texts = text;
+        cli->has_bootstrap |= option->texts == &cli->bootstrap;
     } else {
         if (*option->count == CLI_REPEAT_MAX)
             return wrong(cli, "too many times:", option->name);
@@ -164,6 +167,37 @@ int cli_misused(const struct cli *cli)
     return CLI_USAGE;
 }
 
+bool cli_error(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    fputs("ringmain: ", stderr);
+    vfprintf(stderr, format, args);
+    fputc('\n', stderr);
+    va_end(args);
+    return false;
+}
+
+int cli_status_timeout_ms(const struct cli *cli)
+{
+    return cli->timeout != NULL ? cli->client.timeout_ms : CLIENT_SLOW_MS;
+}
+
+/* The command keeps waiting, since an election may be about to end, but the operator learns what for. */
+static void cli_report_slow(const char *host, uint16_t port, int16_t api_key)
+{
+    if (api_key < 0)
+        cli_error("The broker at %s:%u does not respond to a new connection. Still waiting.", host, (unsigned)port);
+    else if (forwardable_index(api_key) >= 0)
+        cli_error("The broker at %s:%u has not responded to %s yet. This request needs the active controller, so the "
+                  "controller quorum may be down: run `ringmain cluster describe`. Still waiting.",
+                  host, (unsigned)port, wire_api_find(api_key)->name);
+    else
+        cli_error("The broker at %s:%u has not responded to %s yet: run `ringmain cluster describe` to check the "
+                  "cluster. Still waiting.",
+                  host, (unsigned)port, wire_api_find(api_key)->name);
+}
+
 bool cli_connect(struct cli *cli)
 {
     int64_t timeout = 30000;
@@ -178,6 +212,7 @@ bool cli_connect(struct cli *cli)
         client_close(&cli->client);
         return false;
     }
+    cli->client.on_slow = cli_report_slow;
     arena_init(&cli->arena, cli->client.mem, (size_t)1 << 30);
     return true;
 }
@@ -199,7 +234,10 @@ bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *reques
 
 bool cli_refused(const char *what, struct slice name, int16_t error, struct slice message)
 {
-    fprintf(stderr, "ringmain: %s '%.*s': %s: ", what, SLICE_ARG(name), kafka_error_name(error));
+    fprintf(stderr, "ringmain: %s", what);
+    if (!slice_is_null(name))
+        fprintf(stderr, " '%.*s'", SLICE_ARG(name));
+    fprintf(stderr, ": %s: ", kafka_error_name(error));
     if (message.length > 0)
         fprintf(stderr, "%.*s", SLICE_ARG(message));
     else

@@ -35,6 +35,7 @@ struct cli {
     /* Options of every command that talks to a broker: */
     const char *bootstrap;
     const char *timeout;
+    bool has_bootstrap; /* --bootstrap was given */
     bool json;
     bool local;            /* talks to no broker: has no such options; prints no JSON */
     const char *json_help; /* what --json does; NULL: one document */
@@ -60,8 +61,12 @@ bool cli_connect(struct cli *cli);
 void cli_disconnect(struct cli *cli);
 /* Calls a broker; false: said why. */
 bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *request, void *response);
-/* Says a protocol error by its name and what to do. Always false. */
+/* Prints a protocol error by its name, and what to do. `name` may be null. Always false. */
 bool cli_refused(const char *what, struct slice name, int16_t error, struct slice message);
+/* Prints "ringmain: ", the sentence and a newline to standard error. Always false. */
+bool cli_error(const char *format, ...) PRINTF_LIKE(1, 2);
+/* For commands that report on the cluster's health: --timeout if it was given, otherwise CLIENT_SLOW_MS. */
+int cli_status_timeout_ms(const struct cli *cli);
 int cli_order(struct slice a, struct slice b); /* of names, neither null: <0, 0, >0 */
 /* A whole number (from least to most), or complains and gives false. */
 bool cli_number(const char *option, const char *text, int64_t *value);

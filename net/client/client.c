@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HOST_MAX = 256, ANSWER_ARENA_BYTES = 64 << 20 };
+enum { HOST_MAX = 256, ANSWER_ARENA_BYTES = 64 << 20, NEXT_BOOTSTRAP_MS = 250 };
 
 struct client_request {
     struct peer_call call;
@@ -26,13 +26,30 @@ struct client_link {
 
 static enum err complain(struct client *client, const struct client_link *link, enum err err, const char *what)
 {
-    snprintf(client->why, sizeof client->why, "%s:%u: %s: %s", link->host, (unsigned)link->port, what, err_text(err));
+    snprintf(client->why, sizeof client->why, "The %s request to %s:%u failed: %s.", what, link->host,
+             (unsigned)link->port, err == ERR_UNSUPPORTED ? "the broker does not support it" : err_text(err));
     return err;
+}
+
+/* Of the links of one node; for the bootstrap addresses, each has its own reason. */
+static void complain_of_connections(struct client *client, int32_t node)
+{
+    size_t length = 0;
+    for (int i = 0; i < client->_link_count && length < sizeof client->why; i++) {
+        const struct client_link *link = client->_links[i];
+        if (link->node == node)
+            length +=
+                (size_t)snprintf(client->why + length, sizeof client->why - length, "%sCannot connect to %s:%u: %s.",
+                                 length == 0 ? "" : " ", link->host, (unsigned)link->port,
+                                 link->why == ERR_NOT_FOUND ? "the host name does not resolve"
+                                 : link->why == ERR_TIMEOUT ? "no response in time"
+                                                            : err_text(link->why));
+    }
 }
 
 static enum err client_out_of_memory(struct client *client)
 {
-    snprintf(client->why, sizeof client->why, "out of memory");
+    snprintf(client->why, sizeof client->why, "Out of memory.");
     return ERR_NO_MEMORY;
 }
 
@@ -45,12 +62,42 @@ static void client_look_around(struct client *client)
         machine_turn(client->machine, false);
 }
 
-static void client_await_answer(struct client *client, struct client_link *link, const bool *is_done)
+struct client_watch {
+    struct io_timer timer;
+    struct client *client;
+    const struct client_link *link;
+    int16_t api_key;
+};
+
+static void client_watch_fired(struct io_timer *timer)
 {
+    struct client_watch *watch = CONTAINER_OF(timer, struct client_watch, timer);
+    watch->client->on_slow(watch->link->host, watch->link->port, watch->api_key);
+    watch->client->on_slow = NULL;
+}
+
+/* Reports a long wait to client->on_slow. A group rebalance is expected to take long. */
+static void client_watch_start(struct client_watch *watch, struct client *client, const struct client_link *link,
+                               int16_t api_key)
+{
+    *watch =
+        (struct client_watch){.timer.fire = client_watch_fired, .client = client, .link = link, .api_key = api_key};
+    if (client->on_slow == NULL || client->timeout_ms <= CLIENT_SLOW_MS || api_key == API_JOIN_GROUP ||
+        api_key == API_SYNC_GROUP)
+        return;
+    enum err err = io_timer_start(client->io, &watch->timer, io_now_ns(client->io) + CLIENT_SLOW_MS * (int64_t)1000000);
+    MAYBE(err == ERR_OK); /* only the notice is lost */
+}
+
+static void client_await_answer(struct client *client, struct client_link *link, const struct client_request *one)
+{
+    struct client_watch watch;
+    client_watch_start(&watch, client, link, one->call.api_key);
     client->_awaited = link;
-    while (!*is_done)
+    while (!one->is_done)
         client->turn(client);
     client->_awaited = NULL;
+    io_timer_stop(client->io, &watch.timer);
 }
 
 struct client_pause {
@@ -104,25 +151,68 @@ static void link_close(struct client *client, struct client_link *link)
     link->in_flight = 0;
 }
 
-/* Connects when it is not. */
-static enum err link_ready(struct client *client, struct client_link *link)
+static void link_open(struct client *client, struct client_link *link)
 {
     while (link->peer.state == PEER_CLOSING)
         client->turn(client);
-    if (link->peer.state == PEER_UP)
-        return ERR_OK;
-    enum err err = io_resolve(client->io, link->host, link->port, &link->peer.address);
-    if (err != ERR_OK)
-        return complain(client, link, err, "cannot find the host");
+    link->why = io_resolve(client->io, link->host, link->port, &link->peer.address);
     client_look_around(client); /* names may take their time */
-    err = peer_open(&link->peer);
-    client->_awaited = link;
-    while (err == ERR_OK && link->peer.state != PEER_UP && link->peer.state != PEER_OFF)
+    link->peer.connect_timeout_ms = client->timeout_ms;
+    if (link->why == ERR_OK)
+        link->why = peer_open(&link->peer);
+}
+
+/* The node's link that is up, or NULL. *is_pending: one of its links is still connecting. */
+static struct client_link *link_that_is_up(const struct client *client, int32_t node, bool *is_pending)
+{
+    *is_pending = false;
+    for (int i = 0; i < client->_link_count; i++) {
+        struct client_link *link = client->_links[i];
+        if (link->node == node && link->peer.state == PEER_UP)
+            return link;
+        *is_pending |= link->node == node && link->peer.state != PEER_OFF;
+    }
+    return NULL;
+}
+
+/* Returns early when a link is up, all have failed or a signal arrives. wait_ms -1: no limit. */
+static struct client_link *link_await(struct client *client, int32_t node, int wait_ms)
+{
+    struct client_pause pause = {.timer.fire = client_pause_over};
+    struct client_link *link;
+    bool is_pending;
+    int interrupts = client->interrupts;
+    if (wait_ms >= 0)
+        pause.is_over =
+            io_timer_start(client->io, &pause.timer, io_now_ns(client->io) + (int64_t)wait_ms * 1000000) != ERR_OK;
+    while ((link = link_that_is_up(client, node, &is_pending)) == NULL && is_pending && !pause.is_over &&
+           client->interrupts == interrupts)
         client->turn(client);
-    client->_awaited = NULL;
-    if (err == ERR_OK && link->peer.state == PEER_OFF)
-        err = link->why;
-    return err == ERR_OK ? ERR_OK : complain(client, link, err, "cannot connect");
+    io_timer_stop(client->io, &pause.timer);
+    return link;
+}
+
+/* Tries the node's addresses in order, without waiting for one that is silent, and keeps the first that responds. */
+static struct client_link *link_connect(struct client *client, int32_t node, const struct client_link *first)
+{
+    struct client_watch watch;
+    struct client_link *link = NULL;
+    int interrupts = client->interrupts, left = 0;
+    for (int i = 0; i < client->_link_count; i++)
+        left += client->_links[i]->node == node;
+    client_watch_start(&watch, client, first, -1);
+    for (int i = 0; left > 0 && link == NULL && client->interrupts == interrupts; i++)
+        if (client->_links[i]->node == node) {
+            link_open(client, client->_links[i]);
+            link = link_await(client, node, --left == 0 ? -1 : NEXT_BOOTSTRAP_MS);
+        }
+    io_timer_stop(client->io, &watch.timer);
+    for (int i = 0; i < client->_link_count; i++)
+        if (client->_links[i]->node == node && client->_links[i] != link && client->_links[i]->peer.state != PEER_OFF)
+            link_close(client, client->_links[i]);
+    if (link == NULL)
+        complain_of_connections(client, node);
+    return link;
 }
 
 void client_go_on(struct client *client)
@@ -173,7 +263,6 @@ static struct client_link *add_link(struct client *client, int32_t node, struct 
     memcpy(link->host, host.data, host.length);
     peer_init(&link->peer, client->io);
     link->peer.client_id = SLICE_LITERAL("ringmain");
-    link->peer.connect_timeout_ms = client->timeout_ms;
     link->peer.up = link_up;
     link->peer.down = link_down;
     for (int i = 0; i < CLIENT_IN_FLIGHT_MAX; i++)
@@ -194,7 +283,8 @@ static enum err add_bootstrap(struct client *client, const char *text)
         size_t host = colon == NULL ? 0 : (size_t)(colon - text);
         bool bracketed = host >= 2 && text[0] == '[' && text[host - 1] == ']';
         if (port < 1 || port > 65535 || host == 0) {
-            snprintf(client->why, sizeof client->why, "'%.*s' is not HOST:PORT", (int)length, text);
+            snprintf(client->why, sizeof client->why, "The address '%.*s' is not of the form HOST:PORT.", (int)length,
+                     text);
             return ERR_INVALID;
         }
         if (add_link(client, CLIENT_ANY_BROKER, slice_of(text + bracketed, host - 2 * (size_t)bracketed),
@@ -202,6 +292,8 @@ static enum err add_bootstrap(struct client *client, const char *text)
             return client_out_of_memory(client);
         text += length + (text[length] == ',');
     }
+    if (client->_link_count == 0)
+        snprintf(client->why, sizeof client->why, "The list of bootstrap addresses is empty.");
     return client->_link_count > 0 ? ERR_OK : ERR_INVALID;
 }
 
@@ -270,23 +362,35 @@ enum err client_know(struct client *client, int32_t node, struct slice host, int
     for (int i = 0; i < client->_link_count; i++)
         if (client->_links[i]->node == node)
             return ERR_OK;
+    if (client->_link_count == CLIENT_LINKS_MAX) {
+        snprintf(client->why, sizeof client->why, "This tool supports at most %d brokers and bootstrap addresses.",
+                 CLIENT_LINKS_MAX);
+        return ERR_LIMIT;
+    }
     return add_link(client, node, host, (uint16_t)port) == NULL ? client_out_of_memory(client) : ERR_OK;
 }
 
 static struct client_link *find_link(struct client *client, int32_t node)
 {
-    bool is_known = false;
-    for (int i = 0; i < client->_link_count; i++) {
-        struct client_link *link = client->_links[i];
-        if (link->node != node)
-            continue;
-        is_known = true;
-        if (link_ready(client, link) == ERR_OK)
-            return link;
-    }
-    if (!is_known)
-        snprintf(client->why, sizeof client->why, "broker %d is not known", node);
+    bool is_pending;
+    struct client_link *link = link_that_is_up(client, node, &is_pending);
+    if (link != NULL)
+        return link;
+    for (int i = 0; i < client->_link_count; i++)
+        if (client->_links[i]->node == node)
+            return link_connect(client, node, client->_links[i]);
+    snprintf(client->why, sizeof client->why, "Broker %d is not among the live brokers of the cluster.", node);
     return NULL;
+}
+
+bool client_bootstrap_address(struct client *client, struct slice *host, int32_t *port)
+{
+    const struct client_link *link = find_link(client, CLIENT_ANY_BROKER);
+    if (link == NULL)
+        return false;
+    *host = slice_from_string(link->host);
+    *port = link->port;
+    return true;
 }
 
 int client_version(struct client *client, int32_t node, int16_t api_key)
@@ -319,7 +423,7 @@ enum err client_call(struct client *client, int32_t node, int16_t api_key, const
         err = link_start(client, link, &one, arena, api_key, version, request);
     if (err != ERR_OK)
         return err;
-    client_await_answer(client, link, &one.is_done);
+    client_await_answer(client, link, &one);
     if (one.call.err == ERR_OK && expects_no_answer(api_key, request))
         return ERR_OK;
     err = one.call.err == ERR_OK ? peer_decode(&one.call, response) : one.call.err;
@@ -359,7 +463,7 @@ enum err client_receive(struct client *client, int32_t node, void *response, str
     if (link == NULL)
         return ERR_CLOSED;
     struct client_request *one = &link->requests[link->first % CLIENT_IN_FLIGHT_MAX];
-    client_await_answer(client, link, &one->is_done);
+    client_await_answer(client, link, one);
     link->first++;
     link->in_flight--;
     struct peer_call answer = one->call;

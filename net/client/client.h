@@ -17,6 +17,7 @@
 #include "io/real/machine.h"
 
 enum { CLIENT_ANY_BROKER = -1, CLIENT_NOT_THERE = -2, CLIENT_LINKS_MAX = 64, CLIENT_IN_FLIGHT_MAX = 8 };
+enum { CLIENT_SLOW_MS = 2500 };
 
 struct client_link;
 
@@ -28,6 +29,8 @@ struct client {
     int timeout_ms; /* of connecting, and of each call without a byte of its answer */
     int interrupts; /* client_open_catching: signals that have come since client_go_on */
     char why[512];
+    /* Optional. Called once, when a connection (api_key -1) or a response has taken CLIENT_SLOW_MS. */
+    void (*on_slow)(const char *host, uint16_t port, int16_t api_key);
     struct client_link *_awaited; /* whose answer is waited for: a signal closes it */
     const char *_bootstrap;
     struct client_link *_links[CLIENT_LINKS_MAX];
@@ -55,6 +58,8 @@ enum err client_receive(struct client *client, int32_t node, void *response, str
 /* The version that a call would use; -1: the broker does not have the API; CLIENT_NOT_THERE: there is no telling, see
  * client->why. Connects when needed. */
 int client_version(struct client *client, int32_t node, int16_t api_key);
+/* Connects to the first bootstrap address that responds and returns it. False: see client->why. */
+bool client_bootstrap_address(struct client *client, struct slice *host, int32_t *port);
 /* Lets time pass, between tries; a signal ends it. */
 void client_pause(struct client *client, int ms);
 /* No more tries: a signal has come, or it is later than until_ns. */

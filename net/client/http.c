@@ -59,8 +59,9 @@ static bool split_place(const char *place, char host[HOST_BYTES], uint16_t *port
     long number = strtol(colon + 1, &end, 10);
     if (colon[1] == '\0' || *end != '\0' || number < 1 || number > 65535)
         return false;
-    memcpy(host, place, (size_t)(colon - place));
-    host[colon - place] = '\0';
+    size_t bracket = place[0] == '[' && colon[-1] == ']', length = (size_t)(colon - place) - 2 * bracket;
+    memcpy(host, place + bracket, length);
+    host[length] = '\0';
     *port = (uint16_t)number;
     return true;
 }
@@ -113,6 +114,7 @@ static enum err receive_all(struct get *get, uint8_t **data, size_t *capacity, s
         if (err != ERR_OK || get->op.err != ERR_OK || get->op.result == 0)
             return err != ERR_OK ? err : get->op.err;
         *length += (size_t)get->op.result;
+        get->deadline_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
     }
 }
 
@@ -160,7 +162,7 @@ enum err http_get(struct client *client, const char *place, const char *path, st
     size_t capacity = 0, length = 0;
     *body = SLICE_NULL;
     if (!split_place(place, host, &port)) {
-        snprintf(client->why, sizeof client->why, "'%s' is not HOST:PORT", place);
+        snprintf(client->why, sizeof client->why, "The address '%s' is not of the form HOST:PORT.", place);
         return ERR_INVALID;
     }
     get.deadline_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
@@ -183,7 +185,10 @@ enum err http_get(struct client *client, const char *place, const char *path, st
         io_close_socket(client->io, get.socket);
     io_timer_stop(client->io, &get.timer);
     if (err != ERR_OK)
-        snprintf(client->why, sizeof client->why, "http://%s%s: %s", place, path,
-                 err == ERR_NOT_FOUND ? "there is no such page" : err_text(err));
+        snprintf(client->why, sizeof client->why, "Cannot read http://%s%s: %s.", place, path,
+                 err == ERR_NOT_FOUND && length > 0 ? "the HTTP status is not 200"
+                 : err == ERR_NOT_FOUND             ? "the host name does not resolve"
+                 : err == ERR_TIMEOUT               ? "no response in time"
+                                                    : err_text(err));
     return err;
 }
