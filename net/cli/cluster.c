@@ -14,10 +14,14 @@ struct cluster_subcommand {
 
 static const struct cluster_subcommand cluster_subcommands[] = {
     {"describe", "", "Show the brokers, the controller quorum and all problems.", .run = cluster_describe},
-    {"add", "BROKER", "Reassign a fair share of the replicas to a broker.", .run = cluster_add, .argument_count = 1},
-    {"drain", "BROKER", "Reassign all replicas of a broker to the others.", .run = cluster_drain, .argument_count = 1},
+    {"add", "BROKER", "Uncordon a broker and reassign its share of the replicas to it.", .run = cluster_add,
+     .argument_count = 1},
+    {"drain", "BROKER", "Cordon a broker and reassign its replicas to the others.", .run = cluster_drain,
+     .argument_count = 1},
     {"rebalance", "", "Even out replicas, bytes and leaders across the brokers.", .run = cluster_rebalance},
     {"cancel", "", "Cancel all reassignments in progress.", .run = cluster_cancel},
+    {"cordon", "BROKER", "Stop placing new partitions on a broker.", .run = cluster_cordon, .argument_count = 1},
+    {"uncordon", "BROKER", "Place new partitions on a broker again.", .run = cluster_uncordon, .argument_count = 1},
     {"remove", "BROKER", "Unregister a broker that is drained and stopped.", .run = cluster_remove,
      .argument_count = 1},
     {"voters", "", "Show the voters and observers of the controller quorum.", .run = cluster_show_voters},

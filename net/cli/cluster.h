@@ -20,6 +20,8 @@ int cluster_add(struct cli *cli, const struct cluster_options *options);
 int cluster_drain(struct cli *cli, const struct cluster_options *options);
 int cluster_rebalance(struct cli *cli, const struct cluster_options *options);
 int cluster_cancel(struct cli *cli, const struct cluster_options *options);
+int cluster_cordon(struct cli *cli, const struct cluster_options *options);
+int cluster_uncordon(struct cli *cli, const struct cluster_options *options);
 int cluster_remove(struct cli *cli, const struct cluster_options *options);
 int cluster_show_voters(struct cli *cli, const struct cluster_options *options);
 int cluster_upgrade_voters(struct cli *cli, const struct cluster_options *options);

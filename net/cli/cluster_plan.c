@@ -1,238 +1,304 @@
-/* `ringmain cluster add|drain|rebalance|cancel|remove`: plans partition reassignments and executes them. */
-#include "core/wire/error.h"
+/* `ringmain cluster add|drain|rebalance`: builds a reassignment plan from the cluster view, shows it and executes it. */
 #include "net/cli/cluster.h"
-#include "net/cli/cluster_move.h"
+#include "net/cli/cluster_health.h"
+#include "net/cli/cluster_settings.h"
 #include "net/cli/spread.h"
 
 enum plan_goal { PLAN_REBALANCE, PLAN_ADD, PLAN_DRAIN };
 
-static bool same_rack(struct slice a, struct slice b)
+struct plan {
+    struct cli *cli;
+    enum plan_goal goal;
+    struct cluster_view view;
+    struct cluster_broker *target; /* the broker that is added or drained; NULL for PLAN_REBALANCE */
+    struct spread spread;
+    struct spread_broker *before;
+    struct cluster_moves moves;
+    int32_t stuck; /* replicas that cannot leave the drained broker */
+};
+
+/* ---- planning ---------------------------------------------------------------------------------------------------- */
+
+static bool plan_same_rack(struct slice a, struct slice b)
 {
     return a.length == b.length && (a.length == 0 || memcmp(a.data, b.data, a.length) == 0);
 }
 
-/* The view in places instead of ids. */
-static bool draw(struct cluster_view *view, enum plan_goal goal, const struct cluster_options *options,
-                 struct spread *spread)
+static void plan_load_brokers(struct plan *plan)
 {
-    struct arena *arena = &view->cli->arena;
-    spread->broker_count = view->broker_count;
-    spread->partition_count = view->partition_count;
-    spread->brokers = ARENA_ARRAY(arena, struct spread_broker, (size_t)view->broker_count + 1);
-    spread->partitions = ARENA_ARRAY(arena, struct spread_partition, (size_t)view->partition_count + 1);
-    if (spread->brokers == NULL || spread->partitions == NULL)
-        return cli_out_of_memory();
+    const struct cluster_view *view = &plan->view;
     for (int32_t i = 0; i < view->broker_count; i++) {
         const struct cluster_broker *broker = &view->brokers[i];
         int32_t rack = 0;
-        while (rack < i && !same_rack(view->brokers[rack].rack, broker->rack))
+        while (rack < i && !plan_same_rack(view->brokers[rack].rack, broker->rack))
             rack++;
-        spread->brokers[i] = (struct spread_broker){.id = broker->id,
-                                                    .rack = rack,
-                                                    .is_usable = broker->state == CLUSTER_UP &&
-                                                                 (goal != PLAN_DRAIN || broker->id != options->node),
-                                                    .only_gives = goal == PLAN_ADD && broker->id != options->node};
+        plan->spread.brokers[i] = (struct spread_broker){
+            .id = broker->id,
+            .rack = rack,
+            .is_usable = broker == plan->target ? plan->goal == PLAN_ADD : cluster_is_usable(broker),
+            .only_gives = plan->goal == PLAN_ADD && broker != plan->target};
     }
-    for (int32_t i = 0; i < view->partition_count; i++) {
-        const struct cluster_partition *from = &view->partitions[i];
-        struct spread_partition *to = &spread->partitions[i];
-        to->wanted = ARENA_ARRAY(arena, int32_t, (size_t)from->replicas.count + 1);
-        if (to->wanted == NULL)
-            return cli_out_of_memory();
-        to->bytes = from->bytes;
-        for (int32_t k = 0; k < from->replicas.count; k++)
-            if (!cluster_has(from->removing, from->replicas.items[k])) /* of a move under way: where it will be */
-                to->wanted[to->count++] = (int32_t)(cluster_find_broker(view, from->replicas.items[k]) - view->brokers);
-    }
-    spread_count(spread);
+}
+
+/* A partition that is being reassigned is planned from where it will be. */
+static bool plan_load_partition(struct plan *plan, const struct cluster_partition *from, struct spread_partition *to)
+{
+    const struct cluster_view *view = &plan->view;
+    to->bytes = from->bytes;
+    to->is_pinned = from->leader < 0;
+    to->factor = cluster_internal_factor(view, from->topic);
+    to->wanted = ARENA_ARRAY(&plan->cli->arena, int32_t,
+                             (size_t)from->replicas.count + (to->factor > 0 ? (size_t)view->broker_count : 1));
+    if (to->wanted == NULL)
+        return cli_out_of_memory();
+    for (int32_t k = 0; k < from->replicas.count; k++)
+        if (!cluster_has(from->removing, from->replicas.items[k]))
+            to->wanted[to->count++] = (int32_t)(cluster_find_broker(view, from->replicas.items[k]) - view->brokers);
     return true;
 }
 
-/* What differs from how it is now. */
-static bool list_moves(struct cluster_view *view, const struct spread *spread, struct cluster_moves *list)
+static bool plan_load(struct plan *plan)
 {
-    struct arena *arena = &view->cli->arena;
-    list->items = ARENA_ARRAY(arena, struct cluster_move, (size_t)view->partition_count + 1);
-    if (list->items == NULL)
+    const struct cluster_view *view = &plan->view;
+    struct arena *arena = &plan->cli->arena;
+    size_t brokers = (size_t)view->broker_count + 1, partitions = (size_t)view->partition_count + 1;
+    plan->spread = (struct spread){.brokers = ARENA_ARRAY(arena, struct spread_broker, brokers),
+                                   .broker_count = view->broker_count,
+                                   .partitions = ARENA_ARRAY(arena, struct spread_partition, partitions),
+                                   .partition_count = view->partition_count};
+    plan->before = ARENA_ARRAY(arena, struct spread_broker, brokers);
+    plan->moves.items = ARENA_ARRAY(arena, struct cluster_move, partitions);
+    plan->moves.count = 0;
+    if (plan->spread.brokers == NULL || plan->spread.partitions == NULL || plan->before == NULL ||
+        plan->moves.items == NULL)
         return cli_out_of_memory();
-    for (int32_t i = 0; i < view->partition_count; i++) {
-        const struct spread_partition *plan = &spread->partitions[i];
-        const struct cluster_partition *partition = &view->partitions[i];
-        int32_t *ids = ARENA_ARRAY(arena, int32_t, (size_t)plan->count + 1), at = 0;
-        struct cluster_move *move = &list->items[list->count];
-        bool differs = false;
+    plan_load_brokers(plan);
+    for (int32_t i = 0; i < view->partition_count; i++)
+        if (!plan_load_partition(plan, &view->partitions[i], &plan->spread.partitions[i]))
+            return false;
+    spread_count(&plan->spread);
+    memcpy(plan->before, plan->spread.brokers, brokers * sizeof *plan->before);
+    return true;
+}
+
+static bool plan_differs(const struct cluster_partition *partition, struct cluster_ids wanted)
+{
+    int32_t at = 0;
+    for (int32_t k = 0; k < partition->replicas.count; k++) {
+        int32_t id = partition->replicas.items[k];
+        if (!cluster_has(partition->removing, id) && (at == wanted.count || wanted.items[at++] != id))
+            return true;
+    }
+    return at != wanted.count;
+}
+
+/* The goal is not reached before the reassignments that an earlier run has started are complete. */
+static bool plan_waits_for(const struct plan *plan, const struct cluster_partition *partition)
+{
+    if (plan->target == NULL)
+        return cluster_is_reassigning(partition) && partition->leader >= 0;
+    return cluster_has(plan->goal == PLAN_ADD ? partition->adding : partition->removing, plan->target->id);
+}
+
+static bool plan_list_moves(struct plan *plan)
+{
+    for (int32_t i = 0; i < plan->view.partition_count; i++) {
+        const struct spread_partition *planned = &plan->spread.partitions[i];
+        const struct cluster_partition *partition = &plan->view.partitions[i];
+        int32_t *ids = ARENA_ARRAY(&plan->cli->arena, int32_t, (size_t)planned->count + 1);
         if (ids == NULL)
             return cli_out_of_memory();
-        *move = (struct cluster_move){.partition = partition, .wanted = {ids, plan->count}};
-        for (int32_t k = 0; k < plan->count; k++) {
-            ids[k] = spread->brokers[plan->wanted[k]].id;
-            while (at < partition->replicas.count && cluster_has(partition->removing, partition->replicas.items[at]))
-                at++;
-            differs = differs || partition->replicas.items[at++] != ids[k];
-            move->bytes += cluster_has(partition->replicas, ids[k]) ? 0 : partition->bytes;
+        struct cluster_move move = {.partition = partition, .wanted = {ids, planned->count}};
+        for (int32_t k = 0; k < planned->count; k++) {
+            ids[k] = plan->spread.brokers[planned->wanted[k]].id;
+            move.bytes += cluster_has(partition->replicas, ids[k]) ? 0 : partition->bytes;
         }
-        list->count += differs;
+        move.state = plan_differs(partition, move.wanted) ? MOVE_PLANNED : MOVE_RUNNING;
+        if (move.state == MOVE_PLANNED || plan_waits_for(plan, partition))
+            plan->moves.items[plan->moves.count++] = move;
     }
     return true;
 }
 
-static void show_plan(const struct cluster_moves *list, const struct spread *spread, const struct spread_broker *before,
-                      bool json)
+static bool plan_build(struct plan *plan)
+{
+    if (!plan_load(plan))
+        return false;
+    if (plan->goal == PLAN_DRAIN) {
+        plan->stuck = spread_drain(&plan->spread, (int32_t)(plan->target - plan->view.brokers));
+    } else {
+        spread_grow(&plan->spread);
+        spread_even(&plan->spread);
+    }
+    return plan_list_moves(plan);
+}
+
+/* ---- showing ----------------------------------------------------------------------------------------------------- */
+
+static void plan_print_json(const struct plan *plan)
 {
     int64_t bytes = 0;
     json_t *items = json_array();
-    for (int32_t i = 0; i < list->count; i++) {
-        const struct cluster_move *move = &list->items[i];
+    for (int32_t i = 0; i < plan->moves.count; i++) {
+        const struct cluster_move *move = &plan->moves.items[i];
+        if (move->state != MOVE_PLANNED)
+            continue;
         bytes += move->bytes;
         json_array_append_new(items, json_pack("{s:o,s:i,s:o,s:o,s:I}", "topic", cli_json_text(move->partition->topic),
                                                "partition", move->partition->index, "from",
                                                cluster_json_ids(move->partition->replicas), "to",
                                                cluster_json_ids(move->wanted), "bytes", (json_int_t)move->bytes));
     }
-    if (json) {
-        cli_print_json(json_pack("{s:o,s:I}", "moves", items, "bytes", (json_int_t)bytes));
-        return;
+    cli_print_json(json_pack("{s:o,s:I}", "moves", items, "bytes", (json_int_t)bytes));
+}
+
+static void plan_print_table(const struct plan *plan)
+{
+    int64_t bytes = 0;
+    int32_t planned = 0;
+    for (int32_t i = 0; i < plan->moves.count; i++) {
+        bytes += plan->moves.items[i].bytes;
+        planned += plan->moves.items[i].state == MOVE_PLANNED;
     }
-    json_decref(items);
-    printf("%d of %d partitions change, %.1f MB are copied\n  broker      replicas           leads          data MB\n",
-           list->count, list->view->partition_count, (double)bytes / 1e6);
-    for (int32_t i = 0; i < spread->broker_count; i++) {
-        const struct spread_broker *old = &before[i], *then = &spread->brokers[i];
-        printf("  %6d  %6d > %-6d  %5d > %-5d  %8.1f > %.1f\n", then->id, old->replicas, then->replicas, old->first,
-               then->first, (double)(old->load - (int64_t)old->replicas * SPREAD_REPLICA_BYTES) / 1e6,
-               (double)(then->load - (int64_t)then->replicas * SPREAD_REPLICA_BYTES) / 1e6);
+    printf("The plan reassigns %d of %d partitions and copies %.1f MB.\n", planned, plan->view.partition_count,
+           (double)bytes / 1e6);
+    if (planned < plan->moves.count)
+        printf("It also waits for reassignments that are already in progress: %d.\n", plan->moves.count - planned);
+    printf("  broker      replicas        leaders         data MB\n");
+    for (int32_t i = 0; i < plan->spread.broker_count; i++) {
+        const struct spread_broker *old = &plan->before[i], *then = &plan->spread.brokers[i];
+        const struct cluster_broker *broker = &plan->view.brokers[i];
+        const char *note = broker->state != CLUSTER_UP               ? "  fenced: gets no replicas"
+                           : broker->is_cordoned && !then->is_usable ? "  cordoned: gets no replicas"
+                                                                     : "";
+        printf("  %6d  %6d > %-6d  %5d > %-5d  %8.1f > %.1f%s\n", then->id, old->replicas, then->replicas, old->first,
+               then->first, (double)old->load / 1e6, (double)then->load / 1e6, note);
     }
 }
 
-static int carry_out_plan(struct cluster_moves *list, const struct cluster_options *options)
+/* ---- executing --------------------------------------------------------------------------------------------------- */
+
+static bool plan_look(struct plan *plan, int32_t node)
+{
+    if (!cluster_look_patiently(&plan->view, plan->cli) || !cluster_require_whole_view(&plan->view))
+        return false;
+    plan->target = cluster_find_broker(&plan->view, node);
+    if (plan->goal == PLAN_ADD && (plan->target == NULL || plan->target->state != CLUSTER_UP))
+        return cli_error("Broker %d is not running. Start a new broker with `ringmain start --join HOST:PORT`.", node);
+    if (plan->goal == PLAN_DRAIN && plan->target == NULL)
+        return cli_error("There is no broker %d.", node);
+    return true;
+}
+
+/* The cordon comes first, so that no new partition arrives while the others leave. A broker that cannot be drained
+ * completely is not cordoned: the cluster needs it for new topics, too. */
+static bool plan_execute_drain(struct plan *plan)
+{
+    enum { ROUNDS = 3 };
+    int32_t id = plan->target->id;
+    bool is_cordoned = false;
+    if (plan->target->state != CLUSTER_UP) {
+        cli_error("Warning: broker %d is not running and cannot be cordoned. If it comes back, it gets new partitions.",
+                  id);
+    } else if (plan->stuck == 0) {
+        is_cordoned = cluster_cordon_broker(plan->cli, id);
+        if (!is_cordoned && plan->cli->client.interrupts == 0)
+            cli_error("Warning: broker %d is drained without a cordon, so it may get new partitions.", id);
+    }
+    if (is_cordoned && !plan->cli->json)
+        printf("Broker %d is cordoned and gets no new partitions. `ringmain cluster uncordon %d` undoes that.\n", id,
+               id);
+    fflush(stdout);
+    for (int round = 0; round < ROUNDS; round++) { /* topics may have been created since the plan was built */
+        if (!cluster_carry_out(&plan->moves))
+            return false;
+        if (plan->stuck > 0 || plan->target->state == CLUSTER_GONE)
+            return true;
+        if (!plan_look(plan, id) || !plan_build(plan))
+            return false;
+        if (plan->moves.count == 0)
+            return true;
+    }
+    return cli_error("Broker %d keeps getting new partitions.", id);
+}
+
+static bool plan_execute(struct plan *plan)
+{
+    fflush(stdout);
+    if (plan->goal == PLAN_DRAIN)
+        return plan_execute_drain(plan);
+    if (plan->goal == PLAN_ADD && plan->target->is_cordoned && !cluster_uncordon_broker(plan->cli, plan->target->id))
+        return false;
+    return cluster_carry_out(&plan->moves);
+}
+
+static bool plan_report_stuck(const struct plan *plan)
+{
+    return cli_error("Broker %d cannot be drained completely: %d of its partitions are offline, or already have a "
+                     "replica on every other broker that is neither fenced nor cordoned. Add a broker, bring the "
+                     "others back, or lower the replication factor.",
+                     plan->target->id, plan->stuck);
+}
+
+static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_options *options)
 {
     int64_t megabytes = 0, at_once = 10;
     if ((options->throttle != NULL && !cli_number_in("--throttle", options->throttle, 1, 1000000, &megabytes)) ||
         (options->at_once != NULL && !cli_number_in("--at-once", options->at_once, 1, 10000, &at_once)))
         return CLI_USAGE;
-    if (!options->execute) {
-        if (list->count > 0 && !list->view->cli->json)
-            printf("nothing has moved yet: --execute carries this out\n");
-        return CLI_OK;
-    }
-    fflush(stdout);
-    list->throttle = megabytes * 1000000;
-    list->at_once = (int32_t)at_once;
-    if (!cluster_carry_out(list))
+    struct plan plan = {.cli = cli, .goal = goal};
+    plan.moves =
+        (struct cluster_moves){.view = &plan.view, .at_once = (int32_t)at_once, .throttle = megabytes * 1000000};
+    if (!plan_look(&plan, options->node) || !plan_build(&plan))
         return CLI_FAILED;
-    if (!list->view->cli->json)
-        printf("done\n");
-    return CLI_OK;
-}
-
-static int plan(struct cluster_view *view, enum plan_goal goal, const struct cluster_options *options)
-{
-    struct spread spread = {0};
-    struct cluster_moves list = {.view = view};
-    if (!draw(view, goal, options, &spread))
-        return CLI_FAILED;
-    struct spread_broker *before =
-        arena_copy(&view->cli->arena, spread.brokers, ((size_t)spread.broker_count + 1) * sizeof *before);
-    if (before == NULL)
-        return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
-    int32_t stuck = goal == PLAN_DRAIN ? spread_drain(&spread) : 0;
-    if (goal != PLAN_DRAIN)
-        spread_even(&spread);
-    if (!list_moves(view, &spread, &list))
-        return CLI_FAILED;
-    show_plan(&list, &spread, before, view->cli->json);
-    int code = carry_out_plan(&list, options);
-    if (stuck == 0 || code != CLI_OK)
-        return code;
-    fprintf(stderr,
-            "ringmain: %d partitions need every broker that is there: add one, or give their topics fewer replicas\n",
-            stuck);
-    return CLI_FAILED;
-}
-
-static int remove_broker(struct cluster_view *view, int32_t id)
-{
-    struct unregister_broker_request request;
-    struct unregister_broker_response response;
-    const struct cluster_broker *broker = cluster_find_broker(view, id);
-    if (broker->state == CLUSTER_UP || broker->replicas > 0) {
-        fprintf(stderr, "ringmain: broker %d %s\n", id,
-                broker->replicas > 0 ? "has replicas: `ringmain cluster drain` moves them to others"
-                                     : "is up: stop it first");
-        return CLI_FAILED;
-    }
-    WIRE_DEFAULTS(unregister_broker_request_schema, &request);
-    request.broker_id = id;
-    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_UNREGISTER_BROKER, &request, &response))
-        return CLI_FAILED;
-    if (response.error_code != KAFKA_ERROR_NONE) {
-        cli_refused("cannot remove broker", slice_from_string(view->cli->words[1]), response.error_code,
-                    response.error_message);
-        return CLI_FAILED;
-    }
-    if (view->cli->json)
-        cli_print_json(json_pack("{s:i}", "removed", id));
+    if (cli->json)
+        plan_print_json(&plan);
     else
-        printf("broker %d is removed\n", id);
-    return CLI_OK;
-}
-
-static int cancel(struct cluster_view *view)
-{
-    int32_t count = cluster_cancel_moves(view);
-    if (count < 0)
+        plan_print_table(&plan);
+    if (options->execute && !plan_execute(&plan))
         return CLI_FAILED;
-    if (view->cli->json)
-        cli_print_json(json_pack("{s:i}", "canceled", count));
-    else
-        printf("%d moves are taken back\n", count);
+    if (!cli->json && !options->execute && plan.moves.count > 0)
+        printf("Nothing was changed. Add --execute to carry out this plan.\n");
+    if (plan.stuck > 0) {
+        fflush(stdout);
+        plan_report_stuck(&plan);
+        return CLI_FAILED;
+    }
+    if (!cli->json && options->execute)
+        printf("The plan is done.\n");
     return CLI_OK;
-}
-
-static bool plan_look(struct cluster_view *view, struct cli *cli, int32_t node)
-{
-    if (!cluster_look(view, cli))
-        return false;
-    if (node < 0 || cluster_find_broker(view, node) != NULL)
-        return true;
-    fprintf(stderr, "ringmain: there is no broker %d\n", node);
-    return false;
 }
 
 int cluster_add(struct cli *cli, const struct cluster_options *options)
 {
-    struct cluster_view view;
-    if (!cluster_look(&view, cli))
-        return CLI_FAILED;
-    const struct cluster_broker *broker = cluster_find_broker(&view, options->node);
-    if (broker == NULL || broker->state != CLUSTER_UP) {
-        fprintf(stderr, "ringmain: broker %d is not up: `ringmain start --join HOST:PORT` starts a new one\n",
-                options->node);
-        return CLI_FAILED;
-    }
-    return view.is_whole ? plan(&view, PLAN_ADD, options) : CLI_FAILED;
+    return plan_run(cli, PLAN_ADD, options);
 }
 
 int cluster_drain(struct cli *cli, const struct cluster_options *options)
 {
-    struct cluster_view view;
-    return plan_look(&view, cli, options->node) && view.is_whole ? plan(&view, PLAN_DRAIN, options) : CLI_FAILED;
+    return plan_run(cli, PLAN_DRAIN, options);
 }
 
 int cluster_rebalance(struct cli *cli, const struct cluster_options *options)
 {
-    struct cluster_view view;
-    return cluster_look(&view, cli) && view.is_whole ? plan(&view, PLAN_REBALANCE, options) : CLI_FAILED;
+    return plan_run(cli, PLAN_REBALANCE, options);
 }
 
 int cluster_cancel(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    return cluster_look(&view, cli) ? cancel(&view) : CLI_FAILED;
-}
-
-int cluster_remove(struct cli *cli, const struct cluster_options *options)
-{
-    struct cluster_view view;
-    return plan_look(&view, cli, options->node) ? remove_broker(&view, options->node) : CLI_FAILED;
+    if (!cluster_look_patiently(&view, cli) || !cluster_require_quorum(&view))
+        return CLI_FAILED;
+    if (!view.knows_reassignments) {
+        cli_error("The active controller did not list the reassignments in progress.");
+        return CLI_FAILED;
+    }
+    int32_t count = cluster_cancel_moves(&view);
+    if (count < 0)
+        return CLI_FAILED;
+    if (cli->json)
+        cli_print_json(json_pack("{s:i}", "canceled", count));
+    else
+        printf("Canceled %d reassignment%s and removed the replication throttles.\n", count, count == 1 ? "" : "s");
+    return CLI_OK;
 }

@@ -1,6 +1,7 @@
 #include "net/cli/cluster_view.h"
 
 #include "core/wire/error.h"
+#include "net/cli/cluster_survey.h"
 
 #include <stdlib.h>
 
@@ -26,6 +27,29 @@ struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int3
         if (view->brokers[i].id == id)
             return &view->brokers[i];
     return NULL;
+}
+
+bool cluster_is_reassigning(const struct cluster_partition *partition)
+{
+    return partition->adding.count + partition->removing.count > 0;
+}
+
+bool cluster_is_usable(const struct cluster_broker *broker)
+{
+    return broker->state == CLUSTER_UP && !broker->is_cordoned;
+}
+
+int32_t cluster_internal_factor(const struct cluster_view *view, struct slice topic)
+{
+    bool is_offsets = slice_equal_string(topic, "__consumer_offsets");
+    int32_t factor = 0;
+    if (!is_offsets && !slice_equal_string(topic, "__transaction_state"))
+        return 0;
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        int32_t here = is_offsets ? view->brokers[i].offsets_factor : view->brokers[i].transactions_factor;
+        factor = here > factor ? here : factor;
+    }
+    return factor;
 }
 
 static int by_place(const void *a, const void *b)
@@ -57,14 +81,16 @@ static bool ask_brokers(struct cluster_view *view)
     struct describe_cluster_request request;
     struct describe_cluster_response response;
     WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    if (!client_bootstrap_address(&view->cli->client, &view->bootstrap_host, &view->bootstrap_port))
+        return cli_error("%s", view->cli->client.why);
     request.include_fenced_brokers =
         client_version(&view->cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER) >= FIRST_WITH_FENCED;
     if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response))
         return false;
     if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot describe", SLICE_LITERAL("cluster"), response.error_code, response.error_message);
+        return cli_refused("Cannot describe the cluster", SLICE_NULL, response.error_code, response.error_message);
     view->id = response.cluster_id;
-    view->controller = response.controller_id;
+    view->controller = response.controller_id; /* any live broker; the quorum's leader replaces it */
     view->broker_count = response.brokers.count;
     view->brokers = ARENA_ARRAY(&view->cli->arena, struct cluster_broker, (size_t)response.brokers.count + 1);
     if (view->brokers == NULL)
@@ -144,126 +170,86 @@ static bool ask_partitions(struct cluster_view *view)
         }
     if (view->partition_count > 1)
         qsort(view->partitions, (size_t)view->partition_count, sizeof *view->partitions, by_place);
-    return count_replicas(view);
+    return true;
 }
 
-bool cluster_look_at_moves(struct cluster_view *view)
+void cluster_take_reassignments(struct cluster_view *view, const struct list_partition_reassignments_response *response)
 {
-    struct list_partition_reassignments_request request;
-    struct list_partition_reassignments_response response;
-    WIRE_DEFAULTS(list_partition_reassignments_request_schema, &request);
-    request.timeout_ms = view->cli->client.timeout_ms;
-    request.topics.count = -1; /* all */
-    if (client_version(&view->cli->client, CLIENT_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS) == -1)
-        return true;
-    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, &request, &response))
-        return false;
-    if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot list the moves of", SLICE_LITERAL("cluster"), response.error_code,
-                           response.error_message);
     for (int32_t i = 0; i < view->partition_count; i++)
         view->partitions[i].adding.count = view->partitions[i].removing.count = 0;
-    for (int32_t i = 0; i < response.topics.count; i++)
-        for (int32_t k = 0; k < response.topics.items[i].partitions.count; k++) {
+    for (int32_t i = 0; i < response->topics.count; i++)
+        for (int32_t k = 0; k < response->topics.items[i].partitions.count; k++) {
             const struct list_partition_reassignments_response_ongoing_partition_reassignment *from =
-                &response.topics.items[i].partitions.items[k];
+                &response->topics.items[i].partitions.items[k];
             struct cluster_partition *to =
-                cluster_find_partition(view, response.topics.items[i].name, from->partition_index);
+                cluster_find_partition(view, response->topics.items[i].name, from->partition_index);
             if (to == NULL)
-                continue; /* it has been made since */
+                continue; /* it was created after the metadata was read */
             to->replicas = (struct cluster_ids){from->replicas.items, from->replicas.count};
             to->adding = (struct cluster_ids){from->adding_replicas.items, from->adding_replicas.count};
             to->removing = (struct cluster_ids){from->removing_replicas.items, from->removing_replicas.count};
         }
-    return true;
-}
-
-/* ---- sizes ------------------------------------------------------------------------------------------------------- */
-
-static void add_sizes(struct cluster_view *view, struct cluster_broker *broker,
-                      const struct describe_log_dirs_response_describe_log_dirs_result *directory)
-{
-    if (directory->total_bytes >= 0 && directory->usable_bytes >= 0) {
-        broker->disk_bytes = (broker->disk_bytes < 0 ? 0 : broker->disk_bytes) + directory->total_bytes;
-        broker->free_bytes = (broker->free_bytes < 0 ? 0 : broker->free_bytes) + directory->usable_bytes;
-    }
-    for (int32_t i = 0; i < directory->topics.count; i++)
-        for (int32_t k = 0; k < directory->topics.items[i].partitions.count; k++) {
-            const struct describe_log_dirs_response_describe_log_dirs_partition *log =
-                &directory->topics.items[i].partitions.items[k];
-            struct cluster_partition *partition =
-                cluster_find_partition(view, directory->topics.items[i].name, log->partition_index);
-            broker->bytes += log->partition_size;
-            if (partition != NULL && log->partition_size > partition->bytes)
-                partition->bytes = log->partition_size;
-        }
-}
-
-static bool ask_sizes(struct cluster_view *view, struct cluster_broker *broker)
-{
-    struct describe_log_dirs_request request;
-    struct describe_log_dirs_response response;
-    WIRE_DEFAULTS(describe_log_dirs_request_schema, &request);
-    request.topics.count = -1; /* all */
-    if (!cli_call(view->cli, broker->id, API_DESCRIBE_LOG_DIRS, &request, &response))
-        return false;
-    if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot ask for the sizes of", broker->host, response.error_code, SLICE_NULL);
-    broker->bytes = 0;
-    for (int32_t i = 0; i < response.results.count; i++)
-        if (response.results.items[i].error_code == KAFKA_ERROR_NONE) /* else it is offline */
-            add_sizes(view, broker, &response.results.items[i]);
-    return true;
+    view->knows_reassignments = true;
 }
 
 /* ---- the quorum -------------------------------------------------------------------------------------------------- */
 
-static bool ask_quorum(struct cluster_view *view)
+const struct describe_quorum_response_partition_data *cluster_quorum(const struct cluster_view *view)
 {
-    struct describe_quorum_request_partition_data partition = {0};
-    struct describe_quorum_request_topic_data topic = {.topic_name = SLICE_LITERAL("__cluster_metadata")};
-    struct describe_quorum_request request;
-    struct describe_quorum_response response;
-    WIRE_DEFAULTS(describe_quorum_request_schema, &request);
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
-    request.topics.items = &topic;
-    request.topics.count = 1;
-    view->quorum_leader = view->quorum_epoch = -1;
-    if (client_version(&view->cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_QUORUM) == -1)
-        return true;
-    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_DESCRIBE_QUORUM, &request, &response))
-        return false;
-    if (response.error_code != KAFKA_ERROR_NONE || response.topics.count != 1 ||
-        response.topics.items[0].partitions.count != 1 ||
-        response.topics.items[0].partitions.items[0].error_code != KAFKA_ERROR_NONE)
-        return true; /* there is no leader */
-    const struct describe_quorum_response_partition_data *from = &response.topics.items[0].partitions.items[0];
-    int32_t *voters = ARENA_ARRAY(&view->cli->arena, int32_t, (size_t)from->current_voters.count + 1);
-    if (voters == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < from->current_voters.count; i++)
-        voters[i] = from->current_voters.items[i].replica_id;
-    view->quorum = response;
-    view->quorum_leader = from->leader_id;
-    view->quorum_epoch = from->leader_epoch;
-    view->voters = (struct cluster_ids){voters, from->current_voters.count};
-    return true;
+    return &view->quorum.topics.items[0].partitions.items[0];
 }
 
-bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli)
+/* The leader reports the current time as its own last fetch. DescribeQuorum version 0 has no times at all. */
+int64_t cluster_member_silence_ms(const struct cluster_view *view, const cluster_member *member)
 {
-    *view = (struct cluster_view){.cli = cli};
-    return ask_brokers(view) && ask_quorum(view);
+    const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
+    int64_t now_ms = member->last_fetch_timestamp;
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (quorum->current_voters.items[i].last_fetch_timestamp > now_ms)
+            now_ms = quorum->current_voters.items[i].last_fetch_timestamp;
+    if (now_ms < 0)
+        return 0;
+    return member->last_fetch_timestamp < 0 ? INT64_MAX : now_ms - member->last_fetch_timestamp;
+}
+
+bool cluster_member_is_down(const struct cluster_view *view, const cluster_member *member)
+{
+    enum { DOWN_AFTER_MS = 1500 }; /* three missed fetches: the leader holds each for at most 500 ms */
+    return cluster_member_silence_ms(view, member) > DOWN_AFTER_MS;
+}
+
+const struct describe_quorum_response_listener *cluster_voter_listener(const struct cluster_view *view, int32_t id)
+{
+    for (int32_t i = 0; i < view->quorum.nodes.count; i++)
+        if (view->quorum.nodes.items[i].node_id == id && view->quorum.nodes.items[i].listeners.count > 0)
+            return &view->quorum.nodes.items[i].listeners.items[0];
+    return NULL;
+}
+
+/* ---- building a view --------------------------------------------------------------------------------------------- */
+
+static bool view_build(struct cluster_view *view, struct cli *cli, enum survey_scope scope)
+{
+    int timeout_ms = cli->client.timeout_ms, limit_ms = cli_status_timeout_ms(cli);
+    int64_t deadline_ns = io_now_ns(cli->client.io) + (int64_t)limit_ms * 1000000;
+    *view = (struct cluster_view){.cli = cli, .is_whole = true, .quorum_leader = -1, .quorum_epoch = -1};
+    cli->client.timeout_ms = limit_ms;
+    bool ok = ask_brokers(view) && (scope == SURVEY_QUORUM || ask_partitions(view));
+    cli->client.timeout_ms = timeout_ms;
+    return ok && cluster_survey(view, scope, deadline_ns) && count_replicas(view);
 }
 
 bool cluster_look(struct cluster_view *view, struct cli *cli)
 {
-    *view = (struct cluster_view){.cli = cli, .is_whole = true};
-    if (!ask_brokers(view) || !ask_partitions(view) || !cluster_look_at_moves(view) || !ask_quorum(view))
-        return false;
-    for (int32_t i = 0; i < view->broker_count; i++)
-        if (view->brokers[i].state == CLUSTER_UP && !ask_sizes(view, &view->brokers[i]))
-            view->is_whole = false;
-    return cli->client.interrupts == 0;
+    return view_build(view, cli, SURVEY_ALL);
+}
+
+bool cluster_look_patiently(struct cluster_view *view, struct cli *cli)
+{
+    return view_build(view, cli, SURVEY_ALL_PATIENTLY);
+}
+
+bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli)
+{
+    return view_build(view, cli, SURVEY_QUORUM);
 }

@@ -13,10 +13,10 @@ _ringmain() {
     topic) more="create list describe alter delete --partitions --replication-factor --replica-assignment --config --validate" ;;
     config) more="describe alter topic broker --all --set --delete" ;;
     produce) more="--key-separator --null --header --compression --acks --no-idempotence --transactional-id --transaction-timeout-ms --partition" ;;
-    consume) more="--group --instance --partition --beginning --end --offset --timestamp --count --exit --format" ;;
+    consume) more="--group --instance --partition --beginning --end --offset --timestamp --count --exit --format --isolation" ;;
     group) more="list describe reset-offsets delete delete-offsets --state --topic --partition --to-earliest --to-latest --to-offset --to-timestamp --by-duration --dry-run" ;;
     txn) more="list describe find-hanging abort-hanging --state --producer-id --running-longer-than --pattern --partition --start-offset --dry-run" ;;
-    cluster) more="describe rebalance add drain cancel remove voters upgrade-voters add-voter remove-voter --execute --throttle --at-once" ;;
+    cluster) more="describe rebalance add drain cordon uncordon cancel remove voters upgrade-voters add-voter remove-voter --execute --throttle --at-once" ;;
     top) more="--metrics --interval --count --partitions" ;;
     dump) more="--records --verify" common="--help" ;;
     recover) common="--help" ;;

@@ -2,10 +2,22 @@
 
 #include <stddef.h>
 
-static int64_t weight_of(const struct spread_partition *partition)
-{
-    return partition->bytes + SPREAD_REPLICA_BYTES;
-}
+enum {
+    SPREAD_BYTES_PERCENT = 10,     /* brokers that differ by less count as even */
+    SPREAD_REPLICAS_PERCENT = 2,   /* the same for counts; a difference of one is always even */
+    SPREAD_LEAST_MEAN = 256 << 10, /* in a nearly empty cluster, a few bytes must not outweigh the counts */
+};
+
+/* Per usable broker. */
+struct spread_means {
+    double bytes, replicas;
+};
+
+/* Two brokers, and by how much the first exceeds the second. */
+struct spread_pair {
+    int32_t from, to;
+    double excess;
+};
 
 void spread_count(struct spread *spread)
 {
@@ -14,81 +26,31 @@ void spread_count(struct spread *spread)
     for (int32_t i = 0; i < spread->partition_count; i++)
         for (int32_t k = 0; k < spread->partitions[i].count; k++) {
             struct spread_broker *broker = &spread->brokers[spread->partitions[i].wanted[k]];
-            broker->load += weight_of(&spread->partitions[i]);
+            broker->load += spread->partitions[i].bytes;
             broker->replicas++;
             broker->first += k == 0;
         }
 }
 
-static bool has_replica(const struct spread_partition *partition, int32_t broker)
+/* `leaving`: a broker whose replicas the usable ones are about to take over, or -1. */
+static struct spread_means spread_find_means(const struct spread *spread, int32_t leaving)
 {
-    for (int32_t i = 0; i < partition->count; i++)
-        if (partition->wanted[i] == broker)
-            return true;
-    return false;
-}
-
-/* How many of the other replicas share the broker's rack. */
-static int32_t neighbours(const struct spread *spread, const struct spread_partition *partition, int32_t place,
-                          int32_t broker)
-{
-    int32_t count = 0;
-    for (int32_t i = 0; i < partition->count; i++)
-        count += i != place && spread->brokers[partition->wanted[i]].rack == spread->brokers[broker].rack;
-    return count;
-}
-
-static void move(struct spread *spread, struct spread_partition *partition, int32_t place, int32_t to)
-{
-    struct spread_broker *from = &spread->brokers[partition->wanted[place]], *other = &spread->brokers[to];
-    from->load -= weight_of(partition);
-    other->load += weight_of(partition);
-    from->replicas--;
-    other->replicas++;
-    from->first -= place == 0;
-    other->first += place == 0;
-    partition->wanted[place] = to;
-}
-
-/* The best new place of a replica: a rack of its own first, then the least load. -1: none. */
-static int32_t best_place(const struct spread *spread, const struct spread_partition *partition, int32_t place)
-{
-    int32_t best = -1, best_neighbours = 0;
+    struct spread_means means = {0};
+    int32_t usable = 0;
     for (int32_t i = 0; i < spread->broker_count; i++) {
-        if (!spread->brokers[i].is_usable || has_replica(partition, i))
-            continue;
-        int32_t here = neighbours(spread, partition, place, i);
-        if (best < 0 || here < best_neighbours ||
-            (here == best_neighbours && spread->brokers[i].load < spread->brokers[best].load)) {
-            best = i;
-            best_neighbours = here;
+        usable += spread->brokers[i].is_usable;
+        if (spread->brokers[i].is_usable || i == leaving) {
+            means.bytes += (double)spread->brokers[i].load;
+            means.replicas += spread->brokers[i].replicas;
         }
     }
-    return best;
+    means.bytes /= usable > 0 ? usable : 1;
+    means.replicas /= usable > 0 ? usable : 1;
+    return (struct spread_means){means.bytes > SPREAD_LEAST_MEAN ? means.bytes : SPREAD_LEAST_MEAN,
+                                 means.replicas > 1 ? means.replicas : 1};
 }
 
-int32_t spread_drain(struct spread *spread)
-{
-    int32_t stuck = 0;
-    for (int32_t i = 0; i < spread->partition_count; i++) {
-        struct spread_partition *partition = &spread->partitions[i];
-        bool is_stuck = false;
-        for (int32_t k = 0; k < partition->count; k++) {
-            if (spread->brokers[partition->wanted[k]].is_usable)
-                continue;
-            int32_t to = best_place(spread, partition, k);
-            if (to >= 0)
-                move(spread, partition, k, to);
-            is_stuck = is_stuck || to < 0;
-        }
-        stuck += is_stuck;
-    }
-    return stuck;
-}
-
-/* ---- evenly ------------------------------------------------------------------------------------------------------ */
-
-static int32_t place_of(const struct spread_partition *partition, int32_t broker)
+static int32_t spread_place_of(const struct spread_partition *partition, int32_t broker)
 {
     for (int32_t i = 0; i < partition->count; i++)
         if (partition->wanted[i] == broker)
@@ -96,63 +58,222 @@ static int32_t place_of(const struct spread_partition *partition, int32_t broker
     return -1;
 }
 
-/* Of the partitions that may go from one broker to the other, the one that comes nearest to the middle. */
-static struct spread_partition *best_to_move(const struct spread *spread, int32_t from, int32_t to, int32_t *place)
+/* How many replicas other than the one at `place` are in the broker's rack. */
+static int32_t spread_rack_mates(const struct spread *spread, const struct spread_partition *partition, int32_t place,
+                                 int32_t broker)
 {
-    int64_t gap = spread->brokers[from].load - spread->brokers[to].load, best_rest = gap;
-    struct spread_partition *best = NULL;
-    for (int32_t i = 0; i < spread->partition_count; i++) {
-        struct spread_partition *partition = &spread->partitions[i];
-        int64_t rest = gap - 2 * weight_of(partition);
-        rest = rest < 0 ? -rest : rest;
-        int32_t at = rest < best_rest ? place_of(partition, from) : -1;
-        if (at < 0 || has_replica(partition, to) ||
-            neighbours(spread, partition, at, to) > neighbours(spread, partition, at, from))
+    int32_t count = 0;
+    for (int32_t i = 0; i < partition->count; i++)
+        count += i != place && spread->brokers[partition->wanted[i]].rack == spread->brokers[broker].rack;
+    return count;
+}
+
+static void spread_put(struct spread *spread, struct spread_partition *partition, int32_t place, int32_t to)
+{
+    spread->brokers[to].load += partition->bytes;
+    spread->brokers[to].replicas++;
+    spread->brokers[to].first += place == 0;
+    partition->wanted[place] = to;
+}
+
+static void spread_move(struct spread *spread, struct spread_partition *partition, int32_t from, int32_t to)
+{
+    int32_t place = spread_place_of(partition, from);
+    spread->brokers[from].load -= partition->bytes;
+    spread->brokers[from].replicas--;
+    spread->brokers[from].first -= place == 0;
+    spread_put(spread, partition, place, to);
+}
+
+/* ---- draining and growing ---------------------------------------------------------------------------------------- */
+
+/* The best broker for the replica at `place`: a rack of its own first, then the least added imbalance. -1: none. */
+static int32_t spread_best_broker(const struct spread *spread, struct spread_means means,
+                                  const struct spread_partition *partition, int32_t place)
+{
+    int32_t best = -1, best_mates = 0;
+    double best_cost = 0;
+    for (int32_t i = 0; i < spread->broker_count; i++) {
+        const struct spread_broker *broker = &spread->brokers[i];
+        if (!broker->is_usable || spread_place_of(partition, i) >= 0)
             continue;
-        best = partition;
-        best_rest = rest;
-        *place = at;
+        int32_t mates = spread_rack_mates(spread, partition, place, i);
+        double cost = (double)partition->bytes * (double)broker->load / (means.bytes * means.bytes) +
+                      broker->replicas / (means.replicas * means.replicas);
+        if (best < 0 || mates < best_mates || (mates == best_mates && cost < best_cost)) {
+            best = i;
+            best_mates = mates;
+            best_cost = cost;
+        }
     }
     return best;
 }
 
-/* From the fullest broker that can give to the emptiest that can take. */
-static bool move_one(struct spread *spread, int64_t least_gap)
+static int spread_size_class(int64_t bytes)
 {
-    int64_t widest = least_gap;
-    struct spread_partition *found = NULL;
-    int32_t found_place = 0, found_to = 0;
-    for (int32_t from = 0; from < spread->broker_count; from++)
-        for (int32_t to = 0; to < spread->broker_count; to++) {
-            const struct spread_broker *full = &spread->brokers[from], *empty = &spread->brokers[to];
-            int32_t place = 0;
-            if (!full->is_usable || !empty->is_usable || empty->only_gives || full->load - empty->load <= widest)
-                continue;
-            struct spread_partition *partition = best_to_move(spread, from, to, &place);
-            if (partition == NULL)
-                continue;
-            widest = full->load - empty->load;
-            found = partition;
-            found_place = place;
-            found_to = to;
-        }
-    if (found != NULL)
-        move(spread, found, found_place, found_to);
-    return found != NULL;
+    return bytes <= 0 ? 0 : 64 - __builtin_clzll((uint64_t)bytes);
 }
 
-/* The preferred leader of partitions of a broker that leads many becomes the replica that leads fewest. */
-static bool even_leaders(struct spread *spread)
+/* Large partitions are placed first, so that the small ones can fill the gaps. */
+int32_t spread_drain(struct spread *spread, int32_t broker)
+{
+    struct spread_means means = spread_find_means(spread, broker);
+    for (int size = spread_size_class(INT64_MAX); size >= 0; size--)
+        for (int32_t i = 0; i < spread->partition_count; i++) {
+            struct spread_partition *partition = &spread->partitions[i];
+            if (partition->is_pinned || spread_size_class(partition->bytes) != size)
+                continue;
+            int32_t place = spread_place_of(partition, broker);
+            int32_t to = place < 0 ? -1 : spread_best_broker(spread, means, partition, place);
+            if (to >= 0)
+                spread_move(spread, partition, broker, to);
+        }
+    return spread->brokers[broker].replicas;
+}
+
+void spread_grow(struct spread *spread)
+{
+    struct spread_means means = spread_find_means(spread, -1);
+    for (int32_t i = 0; i < spread->partition_count; i++) {
+        struct spread_partition *partition = &spread->partitions[i];
+        while (!partition->is_pinned && partition->count < partition->factor) {
+            int32_t to = spread_best_broker(spread, means, partition, partition->count);
+            if (to < 0)
+                break;
+            spread_put(spread, partition, partition->count++, to);
+        }
+    }
+}
+
+/* ---- balancing --------------------------------------------------------------------------------------------------- */
+
+static bool spread_may_move(const struct spread *spread, const struct spread_partition *partition, int32_t from,
+                            int32_t to)
+{
+    int32_t place = partition->is_pinned ? -1 : spread_place_of(partition, from);
+    return place >= 0 && spread_place_of(partition, to) < 0 &&
+           spread_rack_mates(spread, partition, place, to) <= spread_rack_mates(spread, partition, place, from);
+}
+
+/* Of the partitions that may move between the brokers, the one whose size is nearest to `bytes`. NULL: none. */
+static struct spread_partition *spread_nearest(const struct spread *spread, int32_t from, int32_t to, double bytes)
+{
+    struct spread_partition *best = NULL;
+    double best_distance = 0;
+    for (int32_t i = 0; i < spread->partition_count; i++) {
+        struct spread_partition *partition = &spread->partitions[i];
+        double distance = (double)partition->bytes - bytes;
+        distance = distance < 0 ? -distance : distance;
+        if ((best == NULL || distance < best_distance) && spread_may_move(spread, partition, from, to)) {
+            best = partition;
+            best_distance = distance;
+        }
+    }
+    return best;
+}
+
+/* The gain of a move is largest for a partition of half the difference in bytes. */
+static bool spread_try_move(struct spread *spread, struct spread_means means, struct spread_pair pair)
+{
+    const double least_gain = 1e-12; /* above rounding errors, which could otherwise move a replica back and forth */
+    const struct spread_broker *from = &spread->brokers[pair.from], *to = &spread->brokers[pair.to];
+    double gap = (double)(from->load - to->load);
+    struct spread_partition *partition = spread_nearest(spread, pair.from, pair.to, gap / 2);
+    if (partition == NULL)
+        return false;
+    double bytes = (double)partition->bytes;
+    double gain = bytes * (gap - bytes) / (means.bytes * means.bytes) +
+                  (from->replicas - to->replicas - 1) / (means.replicas * means.replicas);
+    if (gain <= least_gain)
+        return false;
+    spread_move(spread, partition, pair.from, pair.to);
+    return true;
+}
+
+/* Exchanges a large replica for a small one, which evens out bytes and keeps the counts. */
+static bool spread_try_swap(struct spread *spread, struct spread_means means, struct spread_pair pair)
+{
+    enum { COPIED_PER_GAINED = 8 }; /* two nearly equal partitions are not worth copying */
+    double gap = (double)(spread->brokers[pair.from].load - spread->brokers[pair.to].load);
+    if (spread->brokers[pair.from].only_gives || gap <= means.bytes * SPREAD_BYTES_PERCENT / 100)
+        return false;
+    struct spread_partition *small = spread_nearest(spread, pair.to, pair.from, 0);
+    struct spread_partition *large =
+        small == NULL ? NULL : spread_nearest(spread, pair.from, pair.to, (double)small->bytes + gap / 2);
+    if (large == NULL)
+        return false;
+    if ((double)(large->bytes - small->bytes) >= gap)
+        small = spread_nearest(spread, pair.to, pair.from, (double)large->bytes - gap / 2);
+    double shifted = (double)(large->bytes - small->bytes);
+    double gained = shifted < gap - shifted ? shifted : gap - shifted;
+    if (gained * COPIED_PER_GAINED <= (double)large->bytes + (double)small->bytes)
+        return false;
+    spread_move(spread, large, pair.from, pair.to);
+    spread_move(spread, small, pair.to, pair.from);
+    return true;
+}
+
+/* 0: the two count as even, or `to` may not take from `from`. */
+static double spread_excess(struct spread_means means, const struct spread_broker *from, const struct spread_broker *to)
+{
+    if (!from->is_usable || !to->is_usable || to->only_gives)
+        return 0;
+    double bytes = (double)(from->load - to->load) / means.bytes;
+    double replicas = (from->replicas - to->replicas) / means.replicas;
+    return (bytes * 100 > SPREAD_BYTES_PERCENT ? bytes : 0) +
+           (replicas * 100 > SPREAD_REPLICAS_PERCENT && from->replicas - to->replicas > 1 ? replicas : 0);
+}
+
+static bool spread_pair_is_before(struct spread_pair a, struct spread_pair b)
+{
+    if (a.excess != b.excess)
+        return a.excess > b.excess;
+    return a.from != b.from ? a.from < b.from : a.to < b.to;
+}
+
+/* The most uneven pair behind `failed` in the order of spread_pair_is_before. Its excess is 0 if there is none. */
+static struct spread_pair spread_next_pair(const struct spread *spread, struct spread_means means,
+                                           struct spread_pair failed)
+{
+    struct spread_pair best = {0};
+    for (int32_t from = 0; from < spread->broker_count; from++)
+        for (int32_t to = 0; to < spread->broker_count; to++) {
+            struct spread_pair pair = {from, to, spread_excess(means, &spread->brokers[from], &spread->brokers[to])};
+            if (pair.excess > best.excess && spread_pair_is_before(failed, pair))
+                best = pair;
+        }
+    return best;
+}
+
+/* Works on the most uneven pair of brokers that can be improved, until there is none. True: something has moved. */
+static bool spread_even_replicas(struct spread *spread, struct spread_means means)
+{
+    struct spread_pair failed = {.excess = __builtin_inf()}, pair;
+    bool has_moved = false;
+    while ((pair = spread_next_pair(spread, means, failed)).excess > 0) {
+        if (spread_try_move(spread, means, pair) || spread_try_swap(spread, means, pair))
+            has_moved = true;
+        else
+            failed = pair;
+    }
+    return has_moved;
+}
+
+/* Makes the usable replica that leads the fewest partitions the preferred leader. True: something has changed. */
+static bool spread_even_leaders(struct spread *spread)
 {
     bool has_changed = false;
     for (int32_t i = 0; i < spread->partition_count; i++) {
         struct spread_partition *partition = &spread->partitions[i];
-        int32_t best = 0;
-        for (int32_t k = 1; k < partition->count; k++)
-            if (spread->brokers[partition->wanted[k]].first < spread->brokers[partition->wanted[best]].first)
+        if (partition->is_pinned || partition->count == 0 || !spread->brokers[partition->wanted[0]].is_usable)
+            continue;
+        int32_t best = 0, old = partition->wanted[0];
+        for (int32_t k = 1; k < partition->count; k++) {
+            const struct spread_broker *broker = &spread->brokers[partition->wanted[k]];
+            if (broker->is_usable && broker->first < spread->brokers[partition->wanted[best]].first)
                 best = k;
-        int32_t old = partition->count == 0 ? 0 : partition->wanted[0];
-        if (best == 0 || spread->brokers[old].first - spread->brokers[partition->wanted[best]].first < 2)
+        }
+        if (spread->brokers[old].first - spread->brokers[partition->wanted[best]].first < 2)
             continue;
         spread->brokers[old].first--;
         spread->brokers[partition->wanted[best]].first++;
@@ -165,17 +286,9 @@ static bool even_leaders(struct spread *spread)
 
 void spread_even(struct spread *spread)
 {
-    enum { TOLERATED_PERCENT = 10 };
-    int64_t total = 0, usable = 0, most = 0;
-    for (int32_t i = 0; i < spread->broker_count; i++) {
-        total += spread->brokers[i].is_usable ? spread->brokers[i].load : 0;
-        usable += spread->brokers[i].is_usable;
+    struct spread_means means = spread_find_means(spread, -1);
+    while (spread_even_replicas(spread, means)) { /* every step lowers the sum that spread.h describes */
     }
-    for (int32_t i = 0; i < spread->partition_count; i++)
-        most += spread->partitions[i].count;
-    int64_t least_gap = usable == 0 ? 0 : total / usable * TOLERATED_PERCENT / 100;
-    while (most-- > 0 && move_one(spread, least_gap)) {
-    }
-    while (even_leaders(spread)) { /* each change brings two numbers nearer to each other */
+    while (spread_even_leaders(spread)) { /* every change brings two counts closer together */
     }
 }

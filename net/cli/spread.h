@@ -1,7 +1,10 @@
-/* net/cli/spread.h -- where replicas should lie: off a broker that is to go, or evenly over all.
+/* net/cli/spread.h -- plans replica assignments: away from a broker that is drained, or evenly across all brokers.
  *
- * Works on a picture of the cluster; `wanted` of each partition begins as its replicas and is what should be. A replica
- * never leaves a partition with fewer racks than before, and few moves that help are better than many.
+ * `wanted` of each partition starts as its current replicas and ends as the plan. Only usable brokers get replicas or
+ * become preferred leaders, and balancing never leaves a partition on fewer racks than before.
+ *
+ * Bytes and replica counts are balanced together: a step is taken if it lowers the sum, over the usable brokers, of
+ * (bytes / mean bytes)^2 + (replicas / mean replicas)^2. So the search ends, and a second plan moves nothing.
  *
  * Pure. Memory: the caller's.
  */
@@ -11,21 +14,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { SPREAD_REPLICA_BYTES = 1 << 20 }; /* what an empty replica counts for */
-
 struct spread_broker {
     int32_t id;
     int32_t rack;            /* equal numbers: the same rack */
-    bool is_usable;          /* alive, and not to be emptied */
+    bool is_usable;          /* neither fenced nor cordoned nor being drained */
     bool only_gives;         /* spread_even moves no replica to it */
-    int64_t load;            /* by `wanted` */
-    int32_t replicas, first; /* how many; of how many partitions it is the preferred leader */
+    int64_t load;            /* bytes, by `wanted` */
+    int32_t replicas, first; /* how many it has, and of how many it is the preferred leader */
 };
 
 struct spread_partition {
     int64_t bytes;   /* of one replica */
-    int32_t *wanted; /* places in `brokers`; the first is the preferred leader */
+    int32_t *wanted; /* indexes into `brokers`; the first is the preferred leader */
     int32_t count;
+    int32_t factor; /* spread_grow adds replicas up to this count, for which `wanted` has capacity */
+    bool is_pinned; /* it cannot be reassigned, because it has no leader to copy from */
 };
 
 struct spread {
@@ -35,10 +38,12 @@ struct spread {
     int32_t partition_count;
 };
 
-void spread_count(struct spread *spread); /* load, replicas and first of the brokers */
-/* Replicas leave brokers that are not usable; the partitions for which there is no other broker. */
-int32_t spread_drain(struct spread *spread);
-/* Moves replicas from full to empty brokers while that makes a difference, then evens out who leads. */
+void spread_count(struct spread *spread); /* sets load, replicas and first of the brokers */
+/* Moves all replicas away from the broker with this index. Returns how many have to stay. */
+int32_t spread_drain(struct spread *spread, int32_t broker);
+/* Adds replicas to partitions that have fewer than their `factor`, as far as there are usable brokers. */
+void spread_grow(struct spread *spread);
+/* Evens out bytes and replica counts, then the preferred leaders. */
 void spread_even(struct spread *spread);
 
 #endif

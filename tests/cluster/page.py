@@ -115,7 +115,7 @@ def add_and_remove_a_controller(page: Page) -> None:
     page.refuses(f"add-voter 5 {page.net}.5:9093", "start it first")
     page.refuses(f"add-voter 2 {page.net}.2:9093", "already")
     page.refuses("add-voter 5 nowhere", "HOST:PORT")
-    page.refuses("remove-voter 5", "no voter")
+    page.refuses("remove-voter 5", "not a voter")
     path = page.folder / "controller.properties"
     written = (TOP / "docs/clusters.md").read_text().split("```properties\n")[1].split("```")[0]
     path.write_text(written.replace("kafka", f"{page.net}.").replace("/srv/ringmain-data", str(page.cluster.node(5).data)))
@@ -127,6 +127,7 @@ def add_and_remove_a_controller(page: Page) -> None:
     page.stop(5)
     done = page.run("cluster", "remove-voter", "5")
     page.check("it is removed", done.returncode == 0 and sorted(page.state()["quorum"]["voters"]) == [1, 2, 3], done)
+    page.check("remove-voter warns of auto-join", "auto.join" in done.stderr, done)
 
 
 @scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rb,Rc", start=False)

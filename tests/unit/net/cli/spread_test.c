@@ -71,7 +71,7 @@ static void a_broker_is_emptied_and_nothing_else_moves(void **state)
     p.brokers[1].is_usable = false;
     remember(&p);
     assert_int_equal(p.brokers[1].replicas, 20);
-    assert_int_equal(spread_drain(&p.spread), 0);
+    assert_int_equal(spread_drain(&p.spread, 1), 0);
     assert_int_equal(p.brokers[1].replicas, 0);
     assert_int_equal(moved(&p), 20);
     for (int i = 0; i < 4; i++)
@@ -85,7 +85,7 @@ static void partitions_without_another_broker_are_counted(void **state)
     draw(&p, 3, 10, 3, 3);
     p.brokers[2].is_usable = false;
     remember(&p);
-    assert_int_equal(spread_drain(&p.spread), 10);
+    assert_int_equal(spread_drain(&p.spread, 2), 10);
     assert_int_equal(moved(&p), 0);
 }
 
@@ -150,6 +150,83 @@ static void only_the_added_broker_takes_replicas(void **state)
     assert_int_equal(moved(&p), 10);
 }
 
+static void fenced_brokers_get_neither_replicas_nor_leaderships(void **state)
+{
+    static struct picture p;
+    draw(&p, 5, 40, 2, 5);
+    for (int32_t i = 0; i < 40; i++) { /* all are led by broker 0 and followed by 1 or 2; 3 and 4 are empty */
+        p.places[i][0] = 0;
+        p.places[i][1] = 1 + i % 2;
+    }
+    p.brokers[1].is_usable = p.brokers[3].is_usable = false;
+    remember(&p);
+    spread_even(&p.spread);
+    assert_int_equal(p.brokers[1].replicas, 20);
+    assert_int_equal(p.brokers[1].first, 0);
+    assert_int_equal(p.brokers[3].replicas, 0);
+    assert_in_range(p.brokers[4].replicas, 19, 21);
+    p.brokers[0].is_usable = false;
+    assert_int_equal(spread_drain(&p.spread, 0), 0);
+    assert_int_equal(p.brokers[1].replicas, 20);
+    assert_int_equal(p.brokers[3].replicas, 0);
+}
+
+static void assert_even(const struct picture *p, int32_t first, int32_t replicas, int64_t bytes)
+{
+    for (int32_t i = first; i < p->spread.broker_count; i++) {
+        assert_in_range(p->brokers[i].replicas, replicas - 1, replicas + 1);
+        assert_in_range(p->brokers[i].load, bytes * 85 / 100, bytes * 115 / 100);
+    }
+}
+
+static void bytes_and_counts_become_even_together(void **state)
+{
+    static struct picture p;
+    for (int64_t large = 200 << 10; large <= (int64_t)200 << 30; large <<= 10) {
+        draw(&p, 3, 36, 1, 1); /* equal counts, and all of the data on the first broker */
+        for (int32_t i = 0; i < 36; i += 3)
+            p.partitions[i].bytes = large;
+        remember(&p);
+        spread_even(&p.spread);
+        assert_even(&p, 0, 12, 4 * large);
+        assert_int_equal(moved(&p), 16);
+        remember(&p);
+        spread_even(&p.spread);
+        assert_int_equal(moved(&p), 0);
+        p.brokers[0].is_usable = false;
+        assert_int_equal(spread_drain(&p.spread, 0), 0);
+        assert_even(&p, 1, 18, 6 * large);
+    }
+}
+
+static void offline_partitions_stay_where_they_are(void **state)
+{
+    static struct picture p;
+    draw(&p, 3, 9, 1, 1);
+    p.partitions[0].is_pinned = true;
+    p.brokers[0].is_usable = false;
+    remember(&p);
+    assert_int_equal(spread_drain(&p.spread, 0), 1);
+    assert_int_equal(p.places[0][0], 0);
+}
+
+static void partitions_grow_to_their_factor_on_usable_brokers(void **state)
+{
+    static struct picture p;
+    draw(&p, 3, 12, 1, 3);
+    p.brokers[2].is_usable = false;
+    for (int32_t i = 0; i < 12; i++) {
+        p.places[i][0] = 0;
+        p.partitions[i].factor = i < 6 ? 3 : 0;
+    }
+    remember(&p);
+    spread_grow(&p.spread);
+    assert_int_equal(p.brokers[1].replicas, 6);
+    assert_int_equal(p.brokers[2].replicas, 0);
+    assert_int_equal(p.partitions[5].count, 2);
+    assert_int_equal(p.partitions[6].count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +235,10 @@ int main(void)
         cmocka_unit_test(an_empty_broker_gets_its_share),
         cmocka_unit_test(random_clusters_become_even_and_racks_stay_apart),
         cmocka_unit_test(only_the_added_broker_takes_replicas),
+        cmocka_unit_test(fenced_brokers_get_neither_replicas_nor_leaderships),
+        cmocka_unit_test(bytes_and_counts_become_even_together),
+        cmocka_unit_test(offline_partitions_stay_where_they_are),
+        cmocka_unit_test(partitions_grow_to_their_factor_on_usable_brokers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
