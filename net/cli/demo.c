@@ -4,15 +4,17 @@
 
 #include <errno.h>
 
-enum { NODES = 3, START_MS = 60000, LOOK_MS = 250, REST_MS = 5000, STOP_MS = 20000 };
+enum { NODES = 3, DEFAULT_PORT = 9092, START_MS = 60000, LOOK_MS = 250, REST_MS = 5000, STOP_MS = 20000 };
 
 struct demo {
     struct cli cli;
     const char *directory;
     int port;
     char hosts[128];
-    int processes[NODES]; /* -1: none runs */
-    int rest_ms[NODES];   /* until one that ended starts again */
+    int processes[NODES];     /* -1: none runs */
+    int rest_ms[NODES];       /* until one that ended starts again */
+    struct io_listener probe; /* binds each port once, to see that it is free */
+    bool is_probing;
 };
 
 static bool start_node(struct demo *demo, int node)
@@ -116,18 +118,58 @@ static bool end_nodes(struct demo *demo)
 
 static void say_what_to_try(const struct demo *demo)
 {
-    printf("A cluster of %d nodes runs on %s, with its data in %s. In another terminal:\n"
-           "  ringmain topic create greetings --partitions 3\n"
-           "  echo 'hello' | ringmain produce greetings\n"
-           "  ringmain cluster describe\n"
-           "  kill -9 %d           (node 2: see who leads now; it comes back after %d seconds)\n"
-           "Ctrl-C ends it.\n",
-           NODES, demo->hosts, demo->directory, demo->processes[1], REST_MS / 1000);
+    char option[48] = "";
+    if (demo->port != DEFAULT_PORT)
+        snprintf(option, sizeof option, " --bootstrap 127.0.0.1:%d", demo->port);
+    printf("A cluster of %d nodes is running on %s, with its data in %s. Try this in another terminal:\n"
+           "  ringmain topic create greetings --partitions 3%s\n"
+           "  echo 'hello' | ringmain produce greetings%s\n"
+           "  ringmain cluster describe%s\n"
+           "  kill -9 %d           (kills node 2 to show a failover; it restarts after %d seconds)\n"
+           "Press Ctrl-C to stop the cluster.\n",
+           NODES, demo->hosts, demo->directory, option, option, option, demo->processes[1], REST_MS / 1000);
     fflush(stdout);
+}
+
+static void probe_accepted(struct io_listener *listener, io_socket socket, const struct io_address *peer)
+{
+    io_close_socket(CONTAINER_OF(listener, struct demo, probe)->cli.client.io, socket);
+}
+
+static void probe_stopped(struct io_listener *listener)
+{
+    CONTAINER_OF(listener, struct demo, probe)->is_probing = false;
+}
+
+/* Otherwise the nodes would fail one by one, and whatever has the ports could be taken for the demo. */
+static bool ports_are_free(struct demo *demo)
+{
+    struct client *client = &demo->cli.client;
+    for (int i = 0; i < 2 * NODES; i++) {
+        char host[24];
+        struct io_address address;
+        int port = demo->port + i % 2;
+        snprintf(host, sizeof host, "127.0.0.%d", i / 2 + 1);
+        demo->probe = (struct io_listener){.accepted = probe_accepted, .stopped = probe_stopped};
+        enum err err = io_address_parse(host, (uint16_t)port, &address)
+                           ? io_listen(client->io, &demo->probe, &address, &(struct io_listen_options){.backlog = 1})
+                           : ERR_INVALID;
+        if (err != ERR_OK)
+            return cli_error(
+                "The demo cannot listen on %s:%d: %s. It needs ports %d and %d; choose others with --port.", host, port,
+                err == ERR_BUSY ? "the port is already in use" : err_text(err), demo->port, demo->port + 1);
+        demo->is_probing = true;
+        io_listen_stop(client->io, &demo->probe);
+        while (demo->is_probing)
+            client->turn(client);
+    }
+    return true;
 }
 
 static int run(struct demo *demo)
 {
+    if (!ports_are_free(demo))
+        return CLI_FAILED;
     enum err err = fs_make_directories(io_fs(demo->cli.client.io), demo->directory);
     bool ok = err == ERR_OK;
     if (!ok)
@@ -148,7 +190,7 @@ static int run(struct demo *demo)
 int demo_command(int argc, char **argv)
 {
     const char *port = NULL;
-    int64_t number = 9092;
+    int64_t number = DEFAULT_PORT;
     struct demo demo = {.directory = "./ringmain-demo"};
     const struct cli_option options[] = {
         {"--port", "N", "of the brokers on 127.0.0.1, .2 and .3 (9092); the next one is taken as well",

@@ -2,7 +2,8 @@
  */
 #include "io/real/console.h"
 #include "net/cli/cli.h"
-#include "net/cli/top_sample.h"
+#include "net/cli/top_health.h"
+#include "net/cli/top_node.h"
 #include "net/client/http.h"
 
 #include <stdio.h>
@@ -17,6 +18,8 @@ struct top {
     struct arena text[2]; /* of the samples, in turn */
     struct top_sample samples[2];
     struct top_pair pair;
+    struct top_node node; /* of --bootstrap */
+    struct top_health health;
 };
 
 /* ---- how numbers look -------------------------------------------------------------------------------------------- */
@@ -81,10 +84,7 @@ static double sum_value(const struct top_sample *sample, const char *name)
 static void show_head(const struct top_pair *pair)
 {
     const struct top_sample *now = pair->now;
-    struct slice info = SLICE_LITERAL("");
-    for (size_t i = 0; i < now->count; i++)
-        if (top_is_named(now->lines[i].key, "ringmain_build_info"))
-            info = now->lines[i].key;
+    struct slice info = top_build_info(now);
     int64_t up = (int64_t)top_value(now, "ringmain_uptime_seconds");
     printf("ringmain %.*s  node %.*s  cluster %.*s  up %lldh %02lldm %02llds\n", SLICE_ARG(top_label(info, "version")),
            SLICE_ARG(top_label(info, "node")), SLICE_ARG(top_label(info, "cluster")), (long long)(up / 3600),
@@ -117,8 +117,11 @@ static void show_replication(const struct top_pair *pair)
     for (size_t i = 0; i < now->count; i++)
         if (top_is_named(now->lines[i].key, "ringmain_replica_lag_records") && now->lines[i].value > lag)
             lag = now->lines[i].value;
-    printf("brokers %.0f, fenced %.0f  controller %.0f, epoch %.0f\n", up, fenced,
-           top_value(now, "ringmain_quorum_leader"), top_value(now, "ringmain_quorum_epoch"));
+    char controller[16] = "none";
+    if (top_quorum_leader(now) >= 0)
+        snprintf(controller, sizeof controller, "%d", top_quorum_leader(now));
+    printf("brokers %.0f, fenced %.0f  active controller %s, epoch %.0f\n", up, fenced, controller,
+           top_value(now, "ringmain_quorum_epoch"));
     printf("leads %.0f, under-replicated %.0f, below min ISR %.0f  ISR changes -%.0f +%.0f\n",
            sum_value(now, "ringmain_leader_partitions"), sum_value(now, "ringmain_under_replicated_partitions"),
            sum_value(now, "ringmain_under_min_isr_partitions"), sum_growth(pair, "ringmain_isr_shrinks_total"),
@@ -261,7 +264,7 @@ static json_t *real_or_null(double value)
 }
 
 /* Every number, and how much the counters have grown a second. */
-static void show_json(const struct top_pair *pair)
+static void show_json(const struct top_pair *pair, const char *problem)
 {
     json_t *values = json_object(), *rates = json_object();
     for (size_t i = 0; i < pair->now->count; i++) {
@@ -272,12 +275,13 @@ static void show_json(const struct top_pair *pair)
         if (memmem(key, length, "_total", 6) != NULL || memmem(key, length, "_count", 6) != NULL)
             json_object_setn_new(rates, key, length, real_or_null(rate(pair, top_line_growth(pair, line))));
     }
-    cli_print_json(json_pack("{s:f,s:o,s:o}", "seconds", pair->seconds, "values", values, "rates", rates));
+    cli_print_json(json_pack("{s:f,s:o,s:o,s:s?}", "seconds", pair->seconds, "values", values, "rates", rates,
+                             "problem", problem));
 }
 
 /* ---- the loop ---------------------------------------------------------------------------------------------------- */
 
-static bool take(struct top *top, int which)
+static enum err take(struct top *top, int which)
 {
     struct client *client = &top->cli->client;
     struct slice text;
@@ -287,23 +291,33 @@ static bool take(struct top *top, int which)
     if (err == ERR_OK) {
         err = top_sample_read(&top->samples[which], client->mem, text, io_now_ns(client->io));
         if (err != ERR_OK)
-            snprintf(client->why, sizeof client->why, "http://%s/metrics: %s", top->place, err_text(err));
+            snprintf(client->why, sizeof client->why, "Cannot parse http://%s/metrics: %s.", top->place, err_text(err));
     }
-    if (err == ERR_OK)
-        return true;
-    fprintf(stderr, "ringmain: %s\n", client->why);
-    return false;
+    if (err != ERR_OK)
+        cli_error("%s%s", client->why,
+                  top->node.id < 0 || top->node.is_overridden
+                      ? ""
+                      : " That is the broker's ringmain.metrics.host and ringmain.metrics.port; a loopback address "
+                        "works only on its own machine.");
+    else if (!top_node_check(&top->node, top->place, &top->samples[which]))
+        err = ERR_INVALID;
+    else
+        top_health_note(&top->health, &top->samples[which]);
+    return err;
 }
 
 /* False: nobody reads it any more, or it cannot be written. */
 static bool show(struct top *top, bool live)
 {
+    const char *problem = top_health_problem(&top->health, top->pair.now);
     if (top->cli->json) {
-        show_json(&top->pair);
+        show_json(&top->pair, problem);
         return cli_flush();
     }
     if (live)
         printf("\033[H\033[2J"); /* home, clear */
+    if (problem != NULL)
+        printf("WARNING: %s\n\n", problem);
     show_head(&top->pair);
     show_replication(&top->pair);
     show_shards(&top->pair);
@@ -313,15 +327,33 @@ static bool show(struct top *top, bool live)
     return cli_flush();
 }
 
+/* A view without --count outlasts a node that hangs for a while. If the quorum may have stalled, the sample is put off
+ * until that is certain, so that no screen shows a broken cluster as healthy. */
+static bool take_next(struct top *top, int which)
+{
+    enum err err = take(top, which);
+    int doubt_ms = err == ERR_OK ? top_health_doubt_ms(&top->health, &top->samples[which]) : 0;
+    if (doubt_ms > 0) {
+        client_pause(&top->cli->client, doubt_ms);
+        err = take(top, which);
+    }
+    while (err == ERR_TIMEOUT && top->count == 0)
+        err = take(top, which);
+    return err == ERR_OK;
+}
+
 static int watch(struct top *top)
 {
     bool live = console_is_terminal() && top->count != 1;
-    if (!take(top, 0))
+    if (take(top, 0) != ERR_OK)
         return CLI_FAILED;
+    const char *problem = top_health_problem(&top->health, &top->samples[0]);
+    if (problem != NULL && top->interval_ms > TOP_STALL_MS) /* the first screen is too far away */
+        cli_error("%s", problem);
     for (int64_t i = 0; top->count == 0 || i < top->count; i++) {
         int now = (int)((i + 1) % 2);
         client_pause(&top->cli->client, (int)top->interval_ms);
-        if (!take(top, now))
+        if (!take_next(top, now))
             return CLI_FAILED;
         top->pair = (struct top_pair){.before = &top->samples[1 - now], .now = &top->samples[now]};
         top->pair.seconds = (double)(top->pair.now->time_ns - top->pair.before->time_ns) / 1e9;
@@ -341,7 +373,7 @@ static bool options_are_good(struct top *top, const char *interval, const char *
 int top_command(int argc, char **argv)
 {
     const char *interval = "1000", *count = "0", *hottest = "10";
-    struct top top = {.place = "127.0.0.1:9404"};
+    struct top top = {0};
     const struct cli_option options[] = {
         {"--metrics", "HOST:PORT", "where the broker serves metrics (default 127.0.0.1:9404)", .texts = &top.place},
         {"--interval", "MS", "between two pictures (default 1000)", .texts = &interval},
@@ -364,7 +396,10 @@ int top_command(int argc, char **argv)
         return CLI_FAILED;
     for (int i = 0; i < 2; i++)
         arena_init(&top.text[i], cli.client.mem, SAMPLE_BYTES);
-    code = watch(&top);
+    cli.client.timeout_ms = cli_status_timeout_ms(&cli);
+    cli.client.on_slow = NULL;
+    top.place = top_node_find(&top.node, &cli, top.place);
+    code = top.place == NULL ? CLI_FAILED : watch(&top);
     for (int i = 0; i < 2; i++) {
         top_sample_fini(&top.samples[i]);
         arena_fini(&top.text[i]);

@@ -137,6 +137,14 @@ bool top_is_named(struct slice key, const char *name)
            (key.length == length || key.data[length] == '{');
 }
 
+struct slice top_build_info(const struct top_sample *sample)
+{
+    for (size_t i = 0; i < sample->count; i++)
+        if (top_is_named(sample->lines[i].key, "ringmain_build_info"))
+            return sample->lines[i].key;
+    return SLICE_LITERAL("");
+}
+
 struct slice top_label(struct slice key, const char *name)
 {
     char wanted[64];

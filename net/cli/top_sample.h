@@ -41,6 +41,8 @@ double top_growth(const struct top_pair *pair, const char *key, ...) PRINTF_LIKE
 double top_line_growth(const struct top_pair *pair, const struct top_line *line);
 /* The value of a label within a key; null: it has none of that name. */
 struct slice top_label(struct slice key, const char *name);
+/* The key of ringmain_build_info, whose labels name the node and its cluster; empty if there is none. */
+struct slice top_build_info(const struct top_sample *sample);
 bool top_is_named(struct slice key, const char *name); /* name or name{...} */
 /* A quantile of what a Prometheus histogram has got between the samples, in seconds; 0: nothing. `labels` without le.
  */

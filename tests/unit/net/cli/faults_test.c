@@ -199,7 +199,7 @@ static void turn(struct client *client)
 
 static bool needs_broker(const char *line)
 {
-    static const char *const alone[] = {"dump", "format", "recover"};
+    static const char *const alone[] = {"dump", "format", "recover", "top "};
     for (size_t i = 0; i < COUNT_OF(alone); i++)
         if (strncmp(line, alone[i], strlen(alone[i])) == 0)
             return false;
