@@ -3,6 +3,7 @@
 #include "core/wire/compress.h"
 #include "core/wire/old_messages.h"
 #include "core/wire/error.h"
+#include "net/cli/aborted.h"
 #include "net/cli/consumer.h"
 #include "net/cli/print.h"
 
@@ -66,6 +67,7 @@ static int16_t ask_leader(struct consumer *consumer, const struct position *posi
     topic.partitions.items = &partition;
     topic.partitions.count = 1;
     request.replica_id = -1;
+    request.isolation_level = consumer->reads_committed; /* the end is then the last stable offset */
     request.timeout_ms = client->timeout_ms;
     request.topics.items = &topic;
     request.topics.count = 1;
@@ -97,13 +99,23 @@ bool consumer_ask_offset(struct consumer *consumer, const struct position *posit
     }
 }
 
+/* With --isolation committed, an offset above the last stable offset may still be below the high watermark. */
+static bool is_in_log(struct consumer *consumer, const struct position *position)
+{
+    struct consumer uncommitted = *consumer;
+    int64_t end;
+    uncommitted.reads_committed = false;
+    return consumer->reads_committed && consumer_ask_offset(&uncommitted, position, FROM_END, &end) &&
+           consumer->offset <= end;
+}
+
 static bool find_offsets(struct consumer *consumer)
 {
     for (int32_t i = 0; i < consumer->position_count; i++) {
         struct position *position = &consumer->positions[i];
         if (!consumer_ask_offset(consumer, position, FROM_END, &position->stop))
             return false;
-        if (consumer->exit_at_end && consumer->offset > position->stop) /* else the broker says it */
+        if (consumer->exit_at_end && consumer->offset > position->stop && !is_in_log(consumer, position))
             return cli_refused("cannot fetch", consumer->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
         if (consumer->offset >= 0)
             position->next = consumer->offset;
@@ -208,16 +220,21 @@ static enum err print_batch(struct consumer *consumer, struct position *position
 }
 
 /* The batches of one partition's answer; the last may be cut off. */
-static bool print_batches(struct consumer *consumer, struct position *position, struct slice data)
+static bool print_batches(struct consumer *consumer, struct position *position,
+                          const struct fetch_response_partition_data *fetched)
 {
     struct batch_header header;
+    struct slice data = fetched->records.data;
+    struct aborted_filter aborted;
+    aborted_begin(&aborted, fetched->aborted_transactions.items,
+                  consumer->reads_committed ? fetched->aborted_transactions.count : 0);
     while (!consumer_finished(consumer) && data.length > 0) {
         enum err err = batch_read_stored(data.data, data.length, &header);
         if (err == ERR_AGAIN || (err == ERR_OK && header.size > data.length))
             return true;
         if (err == ERR_OK && header.magic < BATCH_MAGIC)
             err = print_old_messages(consumer, position, &header, data.data);
-        else if (err == ERR_OK)
+        else if (err == ERR_OK && !aborted_skips(&aborted, &header, data))
             err = header.magic == BATCH_MAGIC ? print_batch(consumer, position, &header, data.data) : ERR_UNSUPPORTED;
         if (err == ERR_CLOSED)
             return false;
@@ -251,7 +268,7 @@ static bool take_answer(struct consumer *consumer, const struct fetch_response *
             consumer->stale |= data->error_code != KAFKA_ERROR_NONE;
             if (data->error_code != KAFKA_ERROR_NONE)
                 consumer->trouble = data->error_code;
-            else if (!print_batches(consumer, position, data->records.data))
+            else if (!print_batches(consumer, position, data))
                 return false;
         }
     return true;
@@ -283,6 +300,7 @@ static bool fetch(struct consumer *consumer, int32_t leader, bool wait)
         partition->partition_max_bytes = PARTITION_BYTES;
     }
     request.max_wait_ms = wait ? WAIT_MS : 0;
+    request.isolation_level = consumer->reads_committed;
     request.min_bytes = 1;
     request.max_bytes = 16 * PARTITION_BYTES;
     request.topics.items = &topic;
@@ -367,6 +385,9 @@ static bool choose(struct consumer *consumer, const char *const *texts)
         if (texts[i] != NULL && !cli_number_in(names[i], texts[i], 0, most[i], values[i]))
             return false;
     }
+    consumer->reads_committed = strcmp(texts[4], "committed") == 0;
+    if (!consumer->reads_committed && strcmp(texts[4], "uncommitted") != 0)
+        return cli_error("--isolation must be committed or uncommitted, not '%s'.", texts[4]);
     const char *wrong = format_check(consumer->format);
     if (wrong != NULL)
         fprintf(stderr, "--format: %s\n", wrong);
@@ -375,7 +396,7 @@ static bool choose(struct consumer *consumer, const char *const *texts)
 
 int consume_command(int argc, char **argv)
 {
-    const char *texts[4] = {NULL};
+    const char *texts[5] = {[4] = "uncommitted"};
     const char *group = NULL, *instance = NULL;
     bool beginning = false, end = false;
     struct consumer consumer = {.only = -1, .offset = -1, .timestamp = FROM_BEGINNING, .count = -1, .format = "%v\\n"};
@@ -389,6 +410,8 @@ int consume_command(int argc, char **argv)
         {"--instance", "ID", "as this static member of the group", .texts = &instance},
         {"--count", "N", "stop after so many records", .texts = &texts[3]},
         {"--exit", NULL, "stop at what was the end when the command began", .flag = &consumer.exit_at_end},
+        {"--isolation", "LEVEL", "Read committed records only, or uncommitted ones too (default uncommitted).",
+         .texts = &texts[4]},
         {"--format", "TEXT",
          "%k key %v or %s value %K %S their lengths %o offset %p partition %t topic %T time %h headers %%; \\n \\t \\r "
          "\\xHH",

@@ -27,6 +27,7 @@ struct consumer {
     const char *format;
     int64_t only, offset, timestamp, count; /* -1: all partitions; -1: not given; special or milliseconds; -1: all */
     bool exit_at_end;
+    bool reads_committed; /* --isolation committed */
     int64_t printed;
     bool stale;               /* leaders must be asked again */
     int16_t trouble;          /* why */

@@ -1,0 +1,197 @@
+"""The command line on broken clusters: it says what is wrong, quickly, and its plans avoid fenced and cordoned brokers."""
+
+from __future__ import annotations
+
+import json
+import socket
+import subprocess
+import time
+from typing import Any
+
+from tests.harness.nodes import Cluster, Node, free_port, wait_for
+from tests.harness.scenario import Tier, scenario
+
+PROMISED_SECONDS = 3.0
+SLACK_SECONDS = 1.5  # for starting a process on a busy machine; the default --timeout is 30 s
+SMALL = {"ringmain.shards": "1"}
+
+
+class Tools:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.problems: list[str] = []
+
+    def check(self, what: str, good: object, detail: object = "") -> None:
+        if not good:
+            self.problems.append(f"not true: {what}: {detail}")
+
+    def start(self, line: str, *through: Node) -> subprocess.Popen[str]:
+        bootstrap = ",".join(node.address for node in through)
+        words = [self.cluster.binary, *line.split(), "--bootstrap", bootstrap]
+        return subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+    def run(self, line: str, *through: Node) -> subprocess.CompletedProcess[str]:
+        process = self.start(line, *through)
+        out, err = process.communicate(timeout=300)
+        return subprocess.CompletedProcess(line, process.returncode, out, err)
+
+    def quickly(self, lines: list[str], *through: Node) -> list[subprocess.CompletedProcess[str]]:
+        """Runs the commands side by side and checks that all of them end in the promised time."""
+        began = time.monotonic()
+        processes = [self.start(line, *through) for line in lines]
+        outputs = [process.communicate(timeout=60) for process in processes]
+        seconds = time.monotonic() - began
+        self.check(f"{lines} end within 3 s", seconds < PROMISED_SECONDS + SLACK_SECONDS, seconds)
+        return [subprocess.CompletedProcess(p.args, p.returncode, *output) for p, output in zip(processes, outputs, strict=True)]
+
+    def describe(self, through: Node) -> Any:
+        return json.loads(self.run("cluster describe --json --timeout 10000", through).stdout)
+
+    def broker(self, node: Node) -> Any:
+        return next(b for b in self.describe(self.cluster.node(1))["brokers"] if b["id"] == node.id)
+
+
+def kinds(description: Any) -> set[str]:
+    return {problem["kind"] for problem in description["problems"]}
+
+
+def start_with_metrics(cluster: Cluster) -> None:
+    for node in cluster.nodes:
+        node.settings |= {"ringmain.metrics.host": node.host, "ringmain.metrics.port": str(free_port(node.host))}
+    cluster.start()
+
+
+def expect_no_quorum(tools: Tools, survivor: Node, lost: list[Node]) -> None:
+    lines = ["cluster describe", "cluster describe --json", "cluster voters", "cluster rebalance", "top --count 1"]
+    table, document, voters, plan, top = tools.quickly(lines, *lost, survivor)
+    for done in (table, document, voters, plan):
+        tools.check("the command fails and names the quorum", done.returncode == 1 and "quorum" in done.stderr, done)
+    for node in lost:
+        tools.check("describe names the dead voter", f"Voter {node.id} at {node.host}" in table.stdout, table.stdout)
+    tools.check("describe spares the live voter", f"Voter {survivor.id}" not in table.stdout, table.stdout)
+    tools.check("the JSON names the problem", "no_quorum" in kinds(json.loads(document.stdout)), document.stdout)
+    tools.check("top warns", "WARNING" in top.stdout and "quorum" in top.stdout, top)
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False)
+def tools_report_a_lost_quorum(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    start_with_metrics(cluster)
+    leader = cluster.node(cluster.node(1).known_controller())
+    first, second = (node for node in cluster.nodes if node is not leader)
+    healthy = tools.describe(first)
+    tools.check("a follower names the active controller", healthy["controller"] == leader.id and not healthy["problems"], healthy)
+    top = tools.run("top --count 1 --timeout 10000", second)
+    tools.check("top shows the bootstrap broker", f"node {second.id} " in top.stdout and "WARNING" not in top.stdout, top)
+
+    second.kill()
+    wait_for(lambda: second.id not in cluster.alive(), 30, 0.2)
+    done = tools.run("cluster describe --timeout 10000", first)
+    tools.check("one dead voter is a warning", done.returncode == 0 and f"Warning: Voter {second.id}" in done.stdout, done)
+
+    leader.pause()
+    expect_no_quorum(tools, first, [leader, second])
+    create = tools.start("topic create waits", first)
+    hung = tools.quickly(["cluster describe", "top --count 1"], leader)
+    for done in hung:
+        tools.check("a hung broker is named", done.returncode == 1 and leader.address in done.stderr, done)
+    assert create.stderr is not None
+    tools.check("a waiting command says why", "active controller" in create.stderr.readline())
+    create.kill()
+    create.wait()
+    leader.resume()
+    return tools.problems
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False)
+def tools_distrust_a_leader_without_followers(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    start_with_metrics(cluster)
+    leader = cluster.node(cluster.node(1).known_controller())
+    followers = [node for node in cluster.nodes if node is not leader]
+    for node in followers:
+        node.pause()
+    table, top = tools.quickly(["cluster describe", "top --count 1"], leader)
+    tools.check("describe fails", table.returncode == 1 and "quorum" in table.stderr, table)
+    tools.check("top warns", "WARNING" in top.stdout, top)
+    for node in followers:
+        node.resume()
+    return tools.problems
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False)
+def tools_notice_shared_addresses(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    first, second = cluster.nodes
+    metrics = {"ringmain.metrics.host": first.host, "ringmain.metrics.port": str(free_port(first.host))}
+    first.settings |= metrics
+    second.settings |= metrics | {"advertised.listeners": f"PLAINTEXT://{first.address}"}
+    for node in cluster.nodes:
+        node.format()
+        node.start()
+    wait_for(lambda: cluster.alive() == [1, 2], 30, 0.2)
+    done = tools.run("cluster describe", first)
+    tools.check("a duplicate address is an error", done.returncode == 1 and f"same address, {first.address}" in done.stdout, done)
+    done = tools.run("top --count 1 --interval 10 --timeout 10000", second)
+    tools.check("top refuses another node's metrics", done.returncode == 1 and not done.stdout and "node 1" in done.stderr, done)
+    return tools.problems
+
+
+@scenario(Tier.CI, nodes="")
+def demo_refuses_busy_ports(cluster: Cluster) -> list[str]:
+    with socket.create_server(("127.0.0.2", 0)) as busy:
+        port = busy.getsockname()[1]
+        words = [cluster.binary, "demo", str(cluster.folder / "demo"), "--port", str(port - 1)]
+        done = subprocess.run(words, capture_output=True, text=True, timeout=20)
+    is_refused = done.returncode == 1 and "already in use" in done.stderr and not (cluster.folder / "demo").exists()
+    return [] if is_refused else [f"the demo did not refuse port {port}: {done}"]
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | {"offsets.topic.replication.factor": "1"})
+def describe_warns_of_an_unreplicated_offsets_topic(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    cluster.create("orders", replicas=2)
+    cluster.run("consume", "orders", "--group", "readers", "--exit")
+    done = tools.run("cluster describe --timeout 10000", cluster.node(1))
+    tools.check("describe warns", done.returncode == 0 and "__consumer_offsets has only 1 replica" in done.stdout, done)
+    cluster.node(2).stop()
+    wait_for(lambda: cluster.alive() == [1], 30, 0.2)
+    done = tools.run("cluster describe --timeout 10000", cluster.node(1))
+    tools.check("offline partitions are an error", done.returncode == 1 and "offline partition" in done.stderr, done)
+    return tools.problems
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb,Rb,Rb", settings=SMALL)
+def throttled_drain_of_a_wide_topic(cluster: Cluster) -> list[str]:
+    """The throttled replicas of all partitions together do not fit into one setting."""
+    tools = Tools(cluster)
+    cluster.create("wide", partitions=2600)
+    done = tools.run("cluster drain 4 --execute --throttle 50 --at-once 10000", cluster.node(1))
+    tools.check("the drain succeeds", done.returncode == 0 and tools.broker(cluster.node(4))["replicas"] == 0, done)
+    done = tools.run("cluster add 4 --execute --throttle 50 --at-once 200", cluster.node(1))
+    tools.check("the broker is added again", done.returncode == 0 and tools.broker(cluster.node(4))["replicas"] > 1900, done)
+    return tools.problems
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL)
+def consume_isolation_levels(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    node = cluster.node(1)
+    cluster.create("ledger", replicas=1)
+    aborted = cluster.folder / "aborted.txt"
+    aborted.write_text("aborted\n" * 30000)  # several batches, sent before the missing second file aborts the transaction
+    for name in ("first", "second"):
+        cluster.run("produce", "ledger", str(aborted), str(cluster.folder / "missing"), "--transactional-id", "writer")
+        cluster.run("produce", "ledger", "--transactional-id", "writer", text=f"{name}\n")
+    words = [cluster.binary, "produce", "ledger", "--transactional-id", "open", "--bootstrap", node.address]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as writer:
+        assert writer.stdin is not None
+        writer.stdin.write("open\n" * 60000)
+        writer.stdin.flush()
+        seen = wait_for(lambda: {"aborted", "open"} <= set(tools.run("consume ledger --exit", node).stdout.split()), 20, 0.2)
+        tools.check("by default aborted and open transactions are read", seen)
+        for options in ("", "--group readers", "--offset 5"):
+            done = tools.run(f"consume ledger --exit --isolation committed {options}", node)
+            tools.check(f"only committed records are read ({options})", done.stdout == "first\nsecond\n", done.stdout[:200] + done.stderr)
+    tools.check("another level is a usage error", tools.run("consume ledger --isolation dirty", node).returncode == 2)
+    return tools.problems
