@@ -1,4 +1,4 @@
-/* `ringmain cluster add|drain|rebalance`: builds a reassignment plan from the cluster view, shows it and executes it. */
+/* `ringmain cluster add|drain|rebalance`: builds a reassignment plan from the cluster view and executes it. */
 #include "net/cli/cluster.h"
 #include "net/cli/cluster_health.h"
 #include "net/cli/cluster_settings.h"

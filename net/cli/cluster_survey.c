@@ -273,7 +273,8 @@ static bool survey_take_quorum(struct survey *survey, const struct describe_quor
 static bool survey_broker_is_failing(const struct survey *survey, int32_t id)
 {
     const struct cluster_broker *broker = cluster_find_broker(survey->view, id);
-    return broker != NULL && !survey_has_response(survey->brokers[broker - survey->view->brokers].configs);
+    return broker != NULL && broker->state == CLUSTER_UP &&
+           !survey_has_response(survey->brokers[broker - survey->view->brokers].configs);
 }
 
 /* A voter that failed a moment ago does not count as down yet, and just after an election a healthy one has
@@ -290,8 +291,7 @@ static bool survey_has_doubtful_voter(const struct survey *survey)
             return true;
         if (voter->replica_id == view->quorum_leader || cluster_member_is_down(view, voter))
             continue;
-        if (silence_ms > SURVEY_DOUBT_MS || (voter->last_fetch_timestamp <= survey->first_quorum_ms &&
-                                             survey_broker_is_failing(survey, voter->replica_id)))
+        if (silence_ms > SURVEY_DOUBT_MS || survey_broker_is_failing(survey, voter->replica_id))
             return true;
     }
     return false;

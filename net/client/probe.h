@@ -4,8 +4,8 @@
  * controller delays no other probe. Probes have no timeout: the caller runs the event loop (client_pause) until a
  * deadline of its choice and then stops those that are left.
  *
- * Thread: the client's. Memory: probes and responses are in the arena; call client_probes_stop before it is reset. Errors:
- * each probe has its own `err`.
+ * Thread: the client's. Memory: probes and responses are in the arena; call client_probes_stop before it is reset.
+ * Errors: each probe has its own `err`.
  */
 #ifndef RINGMAIN_NET_CLIENT_PROBE_H
 #define RINGMAIN_NET_CLIENT_PROBE_H
