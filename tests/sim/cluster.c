@@ -293,12 +293,14 @@ static void close_cluster(struct cluster *cluster)
         if (sim_node_is_on(cluster->hosts[i].node))
             host_crash(&cluster->hosts[i], SIM_KILL);
     cluster_close_clients(cluster);
+    cluster_close_gray(cluster);
     sim_node_crash(cluster->client_node, SIM_KILL);
     sim_close(cluster->sim);
     for (int i = 0; i < cluster->count; i++)
         host_close(&cluster->hosts[i]);
     for (int i = 0; i < PARTITIONS; i++)
         free(cluster->parts[i].ids);
+    free(cluster->gray);
 }
 
 static void storm(struct cluster *cluster, int duration_ms)
@@ -327,6 +329,8 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
     open_cluster(cluster);
     if (cluster->clocks && cluster_one_in(cluster, 4))
         jump_clocks_in_peace(cluster);
+    if (cluster_one_in(cluster, 6))
+        cluster_fail_gray(cluster);
     storm(cluster, cluster_between(cluster, STORM_MIN_MS, STORM_MAX_MS));
     come_right(cluster);
     if (cluster->replaces_disk) {

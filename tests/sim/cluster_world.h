@@ -4,6 +4,7 @@
  *   cluster.c          one seed: its draws, the storm, the end
  *   cluster_nodes.c    settings; nodes that come and go
  *   cluster_faults.c   what goes wrong
+ *   cluster_gray.c     one link or disk fails, and the time that this costs is limited
  *   cluster_inside.c   what must hold between the nodes at any moment
  *   cluster_group.c    members of a group, and who watches its offsets
  *   cluster_clients.c  questions to nodes; writers and a reader
@@ -190,6 +191,7 @@ struct cluster {
     struct reader reader;
     struct admin admin;
     struct cluster_group group;
+    struct cluster_gray *gray; /* NULL: this seed has no gray failure */
     struct cluster_inside inside;
     bool has_txns; /* in their time the scenario's own road waits */
     struct client client;
@@ -230,6 +232,11 @@ void cluster_jump_clock(struct cluster *cluster, int i);
 void cluster_replace_disk(struct cluster *cluster, int i);
 /* A stopped node's logs lose ends that were flushed; it crashes once more while it gets them again. */
 void cluster_lose_ends(struct cluster *cluster, int i);
+
+/* ---- cluster_gray.c ---------------------------------------------------------------------------------------------- */
+
+void cluster_fail_gray(struct cluster *cluster); /* at most once in a seed, while the cluster is healthy */
+void cluster_close_gray(struct cluster *cluster);
 
 /* ---- cluster_inside.c -------------------------------------------------------------------------------------------- */
 
