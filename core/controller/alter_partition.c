@@ -121,7 +121,7 @@ static enum err alter_one(const struct asking *asking, const struct image_topic 
     change.isr = isr;
     change.recovery_state = asked->leader_recovery_state;
     if (controller_allows_unclean(controller, topic))
-        change.election = ELECT_UNCLEAN;
+        change.election = ELECT_UNCLEAN_ALONE;
     enum err err = partition_change_write(&change, controller, &record);
     if (err != ERR_OK)
         return err;

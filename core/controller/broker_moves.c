@@ -11,6 +11,8 @@ struct broker_move {
     bool is_unclean;         /* it may lack what it had acknowledged */
     const struct uuid *lost; /* only replicas in these directories leave */
     int32_t lost_count;
+    struct id_list others; /* brokers that leave together with it */
+    bool has_lost_logs;    /* is_unclean, and known for certain */
 };
 
 static bool has_id(const int32_t *ids, int32_t count, int32_t id)
@@ -35,7 +37,11 @@ static bool is_concerned(const struct broker_move *move, const struct image_part
     int32_t id = move->broker->id;
     if (move->lost != NULL && !lies_in_lost(move, partition))
         return false;
+    for (int32_t i = 0; i < move->others.count; i++)
+        if (has_id(partition->isr, partition->isr_count, move->others.items[i]))
+            return true;
     return (move->returns && partition->leader < 0) ||
+           (move->has_lost_logs && has_id(partition->last_known_elr, partition->last_known_elr_count, id)) ||
            (move->leaves && (has_id(partition->isr, partition->isr_count, id) || partition->leader == id)) ||
            (move->is_unclean && has_id(partition->elr, partition->elr_count, id));
 }
@@ -62,11 +68,15 @@ static enum err move_partitions(struct controller *controller, const struct brok
             if (!partition_change_init(&change, controller, topic, p))
                 return ERR_NO_MEMORY;
             if (controller_allows_unclean(controller, topic))
-                change.election = ELECT_UNCLEAN;
+                change.election = ELECT_UNCLEAN_ALONE;
             if (move->leaves) {
                 change.gone = move->broker->id;
                 id_list_remove(&change.isr, move->broker->id);
             }
+            change.also_gone = move->others;
+            for (int32_t i = 0; i < move->others.count; i++)
+                id_list_remove(&change.isr, move->others.items[i]);
+            change.has_lost_log = move->has_lost_logs;
             if (move->returns)
                 change.alive = move->broker->id;
             if (move->is_unclean)
@@ -91,15 +101,25 @@ static struct broker_registration_change_record *add_change(struct controller *c
     return &record->broker_change;
 }
 
+enum err controller_fence_all(struct controller *controller, const int32_t *ids, int32_t count)
+{
+    struct broker_move move = {.broker = image_broker_by_id(controller->image, ids[0]),
+                               .leaves = true,
+                               .others = {(int32_t *)(uintptr_t)(ids + 1), count - 1}};
+    enum err err = move_partitions(controller, &move);
+    for (int32_t i = 0; i < count && err == ERR_OK; i++) {
+        struct broker_registration_change_record *record =
+            add_change(controller, image_broker_by_id(controller->image, ids[i]));
+        if (record == NULL)
+            return ERR_NO_MEMORY;
+        record->fenced = 1;
+    }
+    return err;
+}
+
 enum err controller_fence(struct controller *controller, const struct image_broker *broker)
 {
-    struct broker_move move = {.broker = broker, .leaves = true};
-    enum err err = move_partitions(controller, &move);
-    struct broker_registration_change_record *record = err == ERR_OK ? add_change(controller, broker) : NULL;
-    if (record == NULL)
-        return ERR_NO_MEMORY;
-    record->fenced = 1;
-    return ERR_OK;
+    return controller_fence_all(controller, &broker->id, 1);
 }
 
 enum err controller_unfence(struct controller *controller, const struct image_broker *broker)
@@ -122,11 +142,26 @@ enum err controller_let_stop(struct controller *controller, const struct image_b
     return move_partitions(controller, &move);
 }
 
-enum err controller_replace_incarnation(struct controller *controller, const struct image_broker *broker, bool is_clean)
+/* The new process found the marker of a clean shutdown that preceded the last registration, so its disk was restored
+ * from a snapshot; or it has none of the log directories that the broker had. */
+static bool has_lost_logs(const struct image_broker *broker, const struct broker_registration_request *request)
 {
-    const struct image_feature *elr = image_feature_named(controller->image, CONTROLLER_ELR_FEATURE);
+    if (request->previous_broker_epoch >= 0)
+        return request->previous_broker_epoch < broker->epoch;
+    for (int32_t i = 0; i < request->log_dirs.count; i++)
+        for (int32_t d = 0; d < broker->log_dir_count; d++)
+            if (uuid_equal(request->log_dirs.items[i], broker->log_dirs[d]))
+                return false;
+    return broker->log_dir_count > 0;
+}
+
+enum err controller_replace_incarnation(struct controller *controller, const struct image_broker *broker,
+                                        const struct broker_registration_request *request)
+{
+    bool is_clean = request != NULL && request->previous_broker_epoch == broker->epoch;
     struct broker_move move = {
-        .broker = broker, .leaves = true, .is_unclean = !is_clean && elr != NULL && elr->level > 0};
+        .broker = broker, .leaves = true, .is_unclean = !is_clean && controller_has_elr(controller->image)};
+    move.has_lost_logs = move.is_unclean && request != NULL && has_lost_logs(broker, request);
     return move_partitions(controller, &move);
 }
 

@@ -22,6 +22,8 @@ struct controller_ids {
     struct uuid (*next)(struct controller_ids *ids);
 };
 
+struct recovery;
+
 struct controller {
     const struct image *image;
     struct arena *arena;
@@ -30,6 +32,7 @@ struct controller {
     int16_t kraft_version;       /* only for features: in, and out as it was asked to be */
     int64_t next_offset;         /* where the records will begin; 0: right behind the image */
     struct meta_records records; /* out */
+    const struct recovery *recovery; /* only for unclean elections: what the replicas have reported; may be NULL */
 };
 
 /* The topics in which coordinators keep their records. */
@@ -73,8 +76,6 @@ enum err controller_elect_leaders(struct controller *controller, const struct el
                                   struct elect_leaders_response *response) MUST_CHECK;
 /* Partitions whose preferred replica does not lead get it back where it can, 1,000 at once; *more: there are others. */
 enum err controller_balance_leaders(struct controller *controller, bool *more) MUST_CHECK;
-/* Partitions without a leader that would rather lose records (unclean.leader.election.enable). */
-enum err controller_elect_unclean(struct controller *controller) MUST_CHECK;
 enum err controller_alter_reassignments(struct controller *controller,
                                         const struct alter_partition_reassignments_request *request,
                                         struct alter_partition_reassignments_response *response) MUST_CHECK;

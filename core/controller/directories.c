@@ -59,7 +59,7 @@ static enum err assign_one(struct controller *controller, const struct image_bro
     if (!partition_change_init(&change, controller, topic, index))
         return ERR_NO_MEMORY;
     change.gone = broker->id;
-    change.election = controller_allows_unclean(controller, topic) ? ELECT_UNCLEAN : ELECT_ANY;
+    change.election = controller_allows_unclean(controller, topic) ? ELECT_UNCLEAN_ALONE : ELECT_ANY;
     id_list_remove(&change.isr, broker->id);
     return partition_change_write(&change, controller, &record);
 }

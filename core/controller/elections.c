@@ -1,7 +1,8 @@
-/* Leaders: on demand (ElectLeaders, KIP-460), back to the preferred ones by and by, for partitions that have none. */
+/* Leaders: on demand (ElectLeaders, KIP-460), back to the preferred ones by and by. */
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
+#include "core/controller/recovery.h"
 
 enum { ASKED_PREFERRED = 0, ASKED_UNCLEAN = 1 };
 
@@ -27,6 +28,8 @@ static struct verdict elect_one(struct controller *controller, struct slice topi
     if (!partition_change_init(&change, controller, topic, index))
         return NO_MEMORY;
     change.election = is_unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;
+    if (is_unclean)
+        change.most_complete = recovery_best_replica(controller->recovery, image, topic, index);
     if (partition_change_write(&change, controller, &record) != ERR_OK)
         return NO_MEMORY;
     if (record != NULL)
@@ -95,56 +98,32 @@ enum err controller_elect_leaders(struct controller *controller, const struct el
 
 /* ---- by itself -------------------------------------------------------------------------------------------------- */
 
-/* At most `most` partitions of those that `wants`; *more: there are others. */
-static enum err elect_where(struct controller *controller,
-                            bool (*wants)(const struct controller *, const struct image_topic *, int32_t index),
-                            enum election election, int32_t most, bool *more)
+enum err controller_balance_leaders(struct controller *controller, bool *more)
 {
+    enum { ELECTIONS_AT_ONCE = 1000 };
     const struct image *image = controller->image;
     int32_t changed = 0;
     *more = false;
     for (int32_t t = 0; t < image->topic_count; t++)
         for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
+            const struct image_partition *partition = &image->topics[t]->partitions[p];
             struct partition_change change;
             const struct partition_change_record *record;
-            if (!wants(controller, image->topics[t], p))
+            if (partition->replica_count == 0 || partition->leader == partition->replicas[0])
                 continue;
-            if (changed == most) {
+            if (changed == ELECTIONS_AT_ONCE) {
                 *more = true;
                 return ERR_OK;
             }
             if (!partition_change_init(&change, controller, image->topics[t], p))
                 return ERR_NO_MEMORY;
-            change.election = election;
+            change.election = ELECT_PREFERRED;
             enum err err = partition_change_write(&change, controller, &record);
             if (err != ERR_OK)
                 return err;
             changed += record != NULL;
         }
     return ERR_OK;
-}
-
-static bool has_another_leader(const struct controller *controller, const struct image_topic *topic, int32_t index)
-{
-    const struct image_partition *partition = &topic->partitions[index];
-    return partition->replica_count > 0 && partition->leader != partition->replicas[0];
-}
-
-static bool may_lose_records(const struct controller *controller, const struct image_topic *topic, int32_t index)
-{
-    return topic->partitions[index].leader < 0 && controller_allows_unclean(controller, topic);
-}
-
-enum err controller_balance_leaders(struct controller *controller, bool *more)
-{
-    enum { ELECTIONS_AT_ONCE = 1000 };
-    return elect_where(controller, has_another_leader, ELECT_PREFERRED, ELECTIONS_AT_ONCE, more);
-}
-
-enum err controller_elect_unclean(struct controller *controller)
-{
-    bool more;
-    return elect_where(controller, may_lose_records, ELECT_UNCLEAN, INT32_MAX, &more);
 }
 
 /* ---- the only node ---------------------------------------------------------------------------------------------- */

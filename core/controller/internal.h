@@ -43,14 +43,26 @@ enum err settle_leaders(struct controller *controller, struct controller_places 
 enum err controller_fence(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
 enum err controller_unfence(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
 enum err controller_let_stop(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
-/* Another process takes its place. is_clean: with all that the one before had acknowledged. */
+/* Fences brokers that failed together in one step, so that none of them inherits a partition from another. */
+enum err controller_fence_all(struct controller *controller, const int32_t *ids, int32_t count) MUST_CHECK;
+/* A new process registers under the broker's id. request NULL: the id was not registered. */
 enum err controller_replace_incarnation(struct controller *controller, const struct image_broker *broker,
-                                        bool is_clean) MUST_CHECK;
+                                        const struct broker_registration_request *request) MUST_CHECK;
 /* It is unregistered: out of the in-sync sets, and no longer eligible where it was. */
 enum err controller_dismiss(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
 enum err controller_lose_directories(struct controller *controller, const struct image_broker *broker,
                                      const struct uuid *lost, int32_t count) MUST_CHECK;
 bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic);
+
+bool controller_has_elr(const struct image *image);
+
+/* recovery_queries.c */
+struct recovery_partition;
+struct recovery_partition *recovery_find(const struct recovery *recovery, struct uuid topic_id, int32_t index);
+/* The partition is still offline, in the same leader epoch and with the same replicas. */
+bool recovery_is_current(const struct recovery_partition *partition, const struct image *image);
+/* -1: the replica cannot be elected now. */
+int64_t recovery_broker_epoch(const struct image *image, const struct image_partition *state, int32_t broker_id);
 
 struct placement {
     const int32_t **replicas; /* out: per partition */

@@ -54,6 +54,7 @@ bool partition_change_init(struct partition_change *change, struct controller *c
         .gone = -1,
         .alive = -1,
         .unclean_stop = -1,
+        .most_complete = -1,
         .recovery_state = now->leader_recovery_state,
     };
     return copy_ids(arena, &change->replicas, now->replicas, now->replica_count, 0) &&
@@ -88,6 +89,12 @@ bool controller_replica_is_online(const struct image_broker *broker, const struc
     return true;
 }
 
+bool controller_has_elr(const struct image *image)
+{
+    const struct image_feature *elr = image_feature_named(image, CONTROLLER_ELR_FEATURE);
+    return elr != NULL && elr->level > 0;
+}
+
 bool controller_is_acceptable(const struct image *image, const struct image_partition *partition, int32_t id)
 {
     const struct image_broker *broker = image_broker_by_id(image, id);
@@ -106,7 +113,8 @@ struct choosing {
 
 static bool is_acceptable(const struct choosing *choosing, int32_t id)
 {
-    if (id == choosing->change->gone || !id_list_has(&choosing->replicas, id))
+    if (id == choosing->change->gone || id_list_has(&choosing->change->also_gone, id) ||
+        !id_list_has(&choosing->replicas, id))
         return false;
     return id == choosing->change->alive || controller_is_acceptable(choosing->image, choosing->now, id);
 }
@@ -128,11 +136,26 @@ static bool choose_first(struct choosing *choosing, bool (*may)(const struct cho
     return false;
 }
 
+static bool choose_unclean(struct choosing *choosing)
+{
+    const struct partition_change *change = choosing->change;
+    int32_t alive_count = 0;
+    for (int32_t i = 0; i < choosing->replicas.count; i++)
+        alive_count += is_acceptable(choosing, choosing->replicas.items[i]);
+    if (change->election != ELECT_UNCLEAN && (change->election != ELECT_UNCLEAN_ALONE || alive_count > 1))
+        return false;
+    choosing->leader = change->most_complete;
+    return is_acceptable(choosing, change->most_complete) || choose_first(choosing, is_acceptable);
+}
+
 static void elect_leader(struct choosing *choosing)
 {
     const struct image_partition *now = choosing->now;
     bool prefers_first = choosing->change->election == ELECT_PREFERRED && choosing->replicas.count > 0;
     choosing->is_unclean = false;
+    choosing->leader = choosing->change->most_complete;
+    if (is_valid(choosing, choosing->leader))
+        return;
     choosing->leader = prefers_first ? choosing->replicas.items[0] : now->leader;
     if (is_valid(choosing, choosing->leader))
         return;
@@ -140,12 +163,13 @@ static void elect_leader(struct choosing *choosing)
     if (is_valid(choosing, now->leader) || choose_first(choosing, is_valid))
         return;
     choosing->is_unclean = true;
+    /* Kafka elects the last known leader whatever its log holds. Here only if there is no other log to compare. */
     if (choosing->has_elr && choosing->isr.count == 0 && choosing->elr.count == 0 && now->last_known_elr_count == 1 &&
-        is_acceptable(choosing, now->last_known_elr[0])) {
-        choosing->leader = now->last_known_elr[0]; /* nobody can know more than who led last */
+        choosing->replicas.count == 1 && is_acceptable(choosing, now->last_known_elr[0])) {
+        choosing->leader = now->last_known_elr[0];
         return;
     }
-    if (choosing->change->election == ELECT_UNCLEAN && choose_first(choosing, is_acceptable))
+    if (choose_unclean(choosing))
         return;
     choosing->is_unclean = false;
     choosing->leader = -1;
@@ -213,14 +237,33 @@ static void write_leader(const struct choosing *choosing, struct partition_chang
         loses_replica |= !id_list_has(&choosing->replicas, now->replicas[i]);
     if (choosing->leader != now->leader || loses_replica)
         record->leader = choosing->leader; /* the same one again: an epoch in which who left is a stranger */
+}
+
+/* While there is no leader: the last one, as in Kafka, and behind it the replicas that have left the ELR through an
+ * unclean shutdown (KIP-966). A replica that is known to have lost its log is removed. False: no memory. */
+static bool write_last_known_elr(const struct choosing *choosing, struct arena *arena,
+                                 struct partition_change_record *record)
+{
+    const struct image_partition *now = choosing->now;
+    const struct partition_change *change = choosing->change;
+    struct id_list known = {0};
     if (!choosing->has_elr)
-        return;
-    if (record->leader == -1 && now->last_known_elr_count == 0 && now->leader >= 0) {
-        record->last_known_elr.items = (int32_t *)(uintptr_t)&now->leader;
-        record->last_known_elr.count = 1;
-    } else if (choosing->leader >= 0 && now->last_known_elr_count > 0) {
-        record->last_known_elr.count = 0;
+        return true;
+    if (choosing->leader < 0) {
+        if (!copy_ids(arena, &known, now->last_known_elr, now->last_known_elr_count, 2))
+            return false;
+        if (known.count == 0 && now->leader >= 0)
+            known.items[known.count++] = now->leader;
+        struct id_list elr = {(int32_t *)(uintptr_t)now->elr, now->elr_count};
+        bool has_restarted = change->gone == change->unclean_stop; /* and was not unregistered */
+        if (change->has_lost_log && choosing->replicas.count > 1)
+            id_list_remove(&known, change->unclean_stop);
+        else if (has_restarted && id_list_has(&elr, change->unclean_stop) && !id_list_has(&known, change->unclean_stop))
+            known.items[known.count++] = change->unclean_stop;
     }
+    if (!is_same(&known, now->last_known_elr, now->last_known_elr_count))
+        SET_LIST(record->last_known_elr, known);
+    return true;
 }
 
 /* Kafka's word for a new replica's place: the broker's only directory; which of several, it will say itself. */
@@ -287,7 +330,6 @@ enum err partition_change_write(const struct partition_change *change, struct co
                                 const struct partition_change_record **result)
 {
     const struct image *image = controller->image;
-    const struct image_feature *elr = image_feature_named(image, CONTROLLER_ELR_FEATURE);
     struct choosing choosing = {.change = change,
                                 .image = image,
                                 .now = &change->topic->partitions[change->index],
@@ -296,7 +338,7 @@ enum err partition_change_write(const struct partition_change *change, struct co
                                 .replicas = change->replicas,
                                 .adding = change->adding,
                                 .removing = change->removing,
-                                .has_elr = elr != NULL && elr->level > 0};
+                                .has_elr = controller_has_elr(image)};
     int8_t recovery_state = change->recovery_state;
     *result = NULL;
     complete_reassignment(&choosing);
@@ -317,7 +359,7 @@ enum err partition_change_write(const struct partition_change *change, struct co
         return ERR_NO_MEMORY;
     struct partition_change_record *says = &record->partition_change;
     write_leader(&choosing, says);
-    if (!write_lists(&choosing, controller, says))
+    if (!write_last_known_elr(&choosing, controller->arena, says) || !write_lists(&choosing, controller, says))
         return ERR_NO_MEMORY;
     if (recovery_state != choosing.now->leader_recovery_state)
         says->leader_recovery_state = recovery_state;

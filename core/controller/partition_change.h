@@ -18,9 +18,10 @@ struct id_list {
 };
 
 enum election {
-    ELECT_ANY,       /* the present leader, else the first replica that may */
-    ELECT_PREFERRED, /* the first replica before the present leader */
-    ELECT_UNCLEAN,   /* if nobody may: whoever is alive, at the price of records */
+    ELECT_ANY,           /* the present leader, else the first replica that may */
+    ELECT_PREFERRED,     /* the first replica before the present leader */
+    ELECT_UNCLEAN,       /* if nobody may: whoever is alive, at the price of records */
+    ELECT_UNCLEAN_ALONE, /* the same if only one replica is alive; among several, recovery.h compares the logs first */
 };
 
 struct partition_change {
@@ -28,9 +29,12 @@ struct partition_change {
     int32_t index;
     enum election election;
     struct id_list replicas, isr, adding, removing, elr; /* wanted; as they are after partition_change_init */
-    int32_t gone;         /* a broker that counts as not alive whatever the image says; -1: none */
-    int32_t alive;        /* one that counts as alive; -1: none */
-    int32_t unclean_stop; /* one that came back without what it had acknowledged; -1: none */
+    int32_t gone;             /* a broker that counts as not alive whatever the image says; -1: none */
+    int32_t alive;            /* one that counts as alive; -1: none */
+    int32_t unclean_stop;     /* one that came back without what it had acknowledged; -1: none */
+    bool has_lost_log;        /* unclean_stop is known to have another disk, or an older copy of its own */
+    struct id_list also_gone; /* further brokers like `gone` */
+    int32_t most_complete;    /* the replica to prefer because of its log; -1: not known */
     int8_t recovery_state;
     const struct uuid *directories; /* one for each replica that the partition has; NULL: those stay as they are */
 };

@@ -112,12 +112,16 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     if (response->error_code != KAFKA_ERROR_NONE)
         return ERR_OK;
     bool is_same_life = known != NULL && uuid_equal(known->incarnation, request->incarnation_id);
+    if (known != NULL && !is_same_life && !known->fenced && !sessions_may_remove(sessions, image, known->id, now_ms)) {
+        response->error_code = KAFKA_ERROR_NOT_CONTROLLER; /* every broker retries this one, and logs nothing */
+        return ERR_OK;
+    }
     int64_t epoch = is_same_life ? known->epoch : controller_next_offset(controller);
     if (known != NULL && !is_same_life) {
         sessions_forget(sessions, known->id);
-        err = controller_replace_incarnation(controller, known, request->previous_broker_epoch == known->epoch);
+        err = controller_replace_incarnation(controller, known, request);
     } else if (known == NULL) { /* its id may be that of an unregistered one, whose records it has not */
-        err = controller_replace_incarnation(controller, &(struct image_broker){.id = request->broker_id}, false);
+        err = controller_replace_incarnation(controller, &(struct image_broker){.id = request->broker_id}, NULL);
     }
     struct meta_record *record =
         err == ERR_OK ? meta_records_add(&controller->records, controller->arena, META_REGISTER_BROKER) : NULL;

@@ -1,6 +1,7 @@
 #include "core/controller/sessions.h"
 
 #include "core/controller/internal.h"
+#include "core/controller/partition_change.h"
 
 enum broker_state { BROKER_FENCED, BROKER_SERVING, BROKER_STOPPING, BROKER_MAY_STOP /* fenced, and told so */ };
 
@@ -8,7 +9,8 @@ enum { QUICK_COUNT = 4, STEADY_MAX = 1024, DOUBT_PART = 8 /* of quick_timeout_ms
 
 void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t quick_timeout_ms)
 {
-    *sessions = (struct sessions){.mem = mem, .timeout_ms = timeout_ms, .quick_timeout_ms = quick_timeout_ms};
+    *sessions =
+        (struct sessions){.mem = mem, .timeout_ms = timeout_ms, .quick_timeout_ms = quick_timeout_ms, .failure_ms = -1};
 }
 
 static int64_t patience_ms(const struct sessions *sessions, const struct session *session)
@@ -24,7 +26,7 @@ static void session_hear(const struct sessions *sessions, struct session *sessio
     session->missed_ms = -1;
     bool is_quick = session->heard_ms >= 0 && (now_ms - session->heard_ms) * 2 < sessions->quick_timeout_ms;
     session->quick_count = !is_quick ? 0 : session->quick_count < STEADY_MAX ? session->quick_count + 1 : STEADY_MAX;
-    session->heard_ms = now_ms;
+    session->heard_ms = session->alive_ms = now_ms;
     session->is_doubted = false;
 }
 
@@ -65,6 +67,8 @@ static struct session *session_add(struct sessions *sessions, const struct image
                                 .heard_ms = -1,
                                 .steady_count = QUICK_COUNT,
                                 .missed_ms = -1,
+                                .alive_ms = -1,
+                                .checked_ms = -1,
                                 .applied = -1,
                                 .stops_behind = -1};
     return session;
@@ -73,6 +77,7 @@ static struct session *session_add(struct sessions *sessions, const struct image
 enum err sessions_begin(struct sessions *sessions, const struct image *image, int64_t now_ms)
 {
     sessions->count = 0;
+    sessions->failure_ms = -1;
     for (int32_t i = 0; i < image->broker_count; i++) {
         if (image->brokers[i].fenced)
             continue;
@@ -113,10 +118,26 @@ void sessions_miss(struct sessions *sessions, int32_t id)
     session->quick_count = 0;
 }
 
+void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms)
+{
+    struct session *session = session_of(sessions, id);
+    if (session != NULL)
+        session->alive_ms = now_ms;
+}
+
+static bool needs_check(const struct sessions *sessions, const struct image_broker *broker)
+{
+    const struct session *session = session_of(sessions, broker->id);
+    return !broker->fenced && session != NULL && session->heard_ms >= 0 && session->alive_ms < sessions->failure_ms &&
+           session->checked_ms != sessions->failure_ms;
+}
+
 /* When its silence begins to tell; -1: it was asked already, or is nobody whose silence does. */
 static int64_t doubt_ms(const struct sessions *sessions, const struct image *image, const struct image_broker *broker)
 {
     const struct session *session = session_of(sessions, broker->id);
+    if (broker->id != image->node_id && needs_check(sessions, broker))
+        return sessions->failure_ms;
     if (broker->fenced || broker->id == image->node_id || session == NULL || session->heard_ms < 0 ||
         session->is_doubted || session->quick_count < session->steady_count ||
         sessions->quick_timeout_ms >= sessions->timeout_ms)
@@ -130,7 +151,11 @@ const struct image_broker *sessions_doubt(struct sessions *sessions, const struc
         int64_t at_ms = doubt_ms(sessions, image, &image->brokers[i]);
         if (at_ms < 0 || now_ms < at_ms)
             continue;
-        session_of(sessions, image->brokers[i].id)->is_doubted = true;
+        struct session *session = session_of(sessions, image->brokers[i].id);
+        if (needs_check(sessions, &image->brokers[i]))
+            session->checked_ms = sessions->failure_ms;
+        else
+            session->is_doubted = true;
         return &image->brokers[i];
     }
     return NULL;
@@ -245,18 +270,68 @@ static int64_t ends_ms(const struct sessions *sessions, const struct image_broke
     return session == NULL || session->heard_ms < 0 ? 0 : session->heard_ms + patience_ms(sessions, session);
 }
 
+/* Some partition would be left with an ISR of which no member is known to have outlived the failure. */
+static bool strands_partition(const struct sessions *sessions, const struct image *image, const struct id_list *failed)
+{
+    for (int32_t t = 0; t < image->topic_count; t++)
+        for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
+            const struct image_partition *partition = &image->topics[t]->partitions[p];
+            int32_t leaving = 0, remaining = 0;
+            bool has_survivor = false;
+            for (int32_t i = 0; i < partition->isr_count; i++)
+                leaving += id_list_has(failed, partition->isr[i]);
+            for (int32_t i = 0; leaving > 0 && !has_survivor && i < partition->isr_count; i++) {
+                const struct image_broker *broker = image_broker_by_id(image, partition->isr[i]);
+                if (broker == NULL || broker->fenced || id_list_has(failed, broker->id))
+                    continue;
+                const struct session *session = session_of(sessions, broker->id);
+                has_survivor = session != NULL && session->alive_ms >= sessions->failure_ms;
+                remaining++;
+            }
+            if (remaining > 0 && !has_survivor)
+                return true;
+        }
+    return false;
+}
+
+/* It ends by itself: each of the others either shows that it is alive, or its session expires too. */
+static bool must_defer(struct sessions *sessions, const struct image *image, const struct id_list *failed,
+                       int64_t now_ms)
+{
+    if (sessions->failure_ms < 0)
+        sessions->failure_ms = now_ms;
+    sessions->deferred_ms = now_ms;
+    if (failed->count > 0 && controller_has_elr(image) && strands_partition(sessions, image, failed))
+        return true;
+    sessions->failure_ms = -1;
+    return false;
+}
+
+bool sessions_may_remove(struct sessions *sessions, const struct image *image, int32_t id, int64_t now_ms)
+{
+    return !must_defer(sessions, image, &(struct id_list){&id, 1}, now_ms);
+}
+
 enum err controller_fence_silent(struct controller *controller, struct sessions *sessions, int64_t now_ms, bool *fenced)
 {
     const struct image *image = controller->image;
+    struct id_list failed = {0};
     *fenced = false;
-    for (int32_t i = 0; i < image->broker_count && !*fenced; i++) { /* one at a time: the next sees what came of it */
+    for (int32_t i = 0; i < image->broker_count; i++) {
         int64_t at_ms = ends_ms(sessions, &image->brokers[i]);
         if (at_ms < 0 || now_ms < at_ms)
             continue;
-        *fenced = true;
-        return controller_fence(controller, &image->brokers[i]);
+        if (failed.items == NULL)
+            failed.items = ARENA_ARRAY(controller->arena, int32_t, (size_t)image->broker_count);
+        if (failed.items == NULL)
+            return ERR_NO_MEMORY;
+        failed.items[failed.count++] = image->brokers[i].id;
     }
-    return ERR_OK;
+    if (must_defer(sessions, image, &failed, now_ms) || failed.count == 0)
+        return ERR_OK;
+    *fenced = true;
+    /* Without the ELR an ISR keeps its last member, so brokers must leave it one at a time. */
+    return controller_fence_all(controller, failed.items, controller_has_elr(image) ? failed.count : 1);
 }
 
 int64_t sessions_next_deadline(const struct sessions *sessions, const struct image *image)
@@ -264,6 +339,8 @@ int64_t sessions_next_deadline(const struct sessions *sessions, const struct ima
     int64_t first = -1;
     for (int32_t i = 0; i < image->broker_count; i++) {
         int64_t end_ms = ends_ms(sessions, &image->brokers[i]), late_ms = doubt_ms(sessions, image, &image->brokers[i]);
+        if (sessions->failure_ms >= 0 && end_ms <= sessions->deferred_ms)
+            continue; /* it waits for news of the others, not for a time */
         int64_t at_ms = late_ms >= 0 && late_ms < end_ms ? late_ms : end_ms;
         if (at_ms >= 0 && (first < 0 || at_ms < first))
             first = at_ms;

@@ -15,6 +15,10 @@
  * steady four times as long before it is doubted again, so that an overloaded node does not lose its partitions again
  * and again.
  *
+ * A failed broker leaves an ISR only when one of the remaining members is known to have outlived it, or has failed as
+ * well; brokers that failed together are fenced together. Otherwise a power failure would shrink the ISR onto one dead
+ * broker after the other, and the last of them would be the only replica known to have every record.
+ *
  * Registration opens no session; any heartbeat does, a fenced broker's, too. A new controller gives each broker that is
  * not fenced a full session and fenced ones none (KAFKA-19130).
  *
@@ -34,6 +38,8 @@ struct session {
     int32_t quick_count;  /* heartbeats in a row that came much earlier than quick_timeout_ms */
     int32_t steady_count; /* so many of them and its silence means something */
     int64_t missed_ms;    /* when it was heard of last before it was missed; -1: it is not */
+    int64_t alive_ms;     /* of the last heartbeat or response to a probe; -1: none in this term */
+    int64_t checked_ms;   /* the failure_ms for which it was last named by sessions_doubt */
     bool is_doubted;      /* since it was heard of */
     int64_t applied;      /* the last metadata offset that it has applied */
     int64_t stops_behind; /* STOPPING: the offset at which that was decided; -1: not stopping */
@@ -45,6 +51,8 @@ struct sessions {
     int32_t count, capacity;
     int64_t timeout_ms;
     int64_t quick_timeout_ms; /* of a broker that sends heartbeats often; 0: of none */
+    int64_t failure_ms;       /* since when a failed broker waits to be fenced; -1: none does */
+    int64_t deferred_ms;      /* when that was last put off */
 };
 
 void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t quick_timeout_ms);
@@ -57,7 +65,11 @@ int64_t sessions_heard_ms(const struct sessions *sessions, int32_t id); /* -1: n
 void sessions_forget(struct sessions *sessions, int32_t id);
 /* The same for one that does not answer; it may live. */
 void sessions_miss(struct sessions *sessions, int32_t id);
-/* A broker whose heartbeat is late, so that somebody should ask it whether it lives; each is named once. NULL: none. */
+/* The broker is alive now, although this is not a heartbeat. */
+void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms);
+/* Whether a failed broker may leave its ISRs now; if not, sessions_doubt names the brokers to check. */
+bool sessions_may_remove(struct sessions *sessions, const struct image *image, int32_t id, int64_t now_ms);
+/* A broker to probe: its heartbeat is late, or another broker has failed. Each is named once. NULL: none. */
 const struct image_broker *sessions_doubt(struct sessions *sessions, const struct image *image, int64_t now_ms);
 /* This node itself has hung for so long: it could hear of nobody. */
 void sessions_excuse(struct sessions *sessions, int64_t hung_ms, int64_t now_ms);
@@ -74,7 +86,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
                               const struct broker_heartbeat_request *request, int64_t now_ms,
                               struct broker_heartbeat_response *response) MUST_CHECK;
 /* The broker's process has ended for certain (its connections are closed and its port refuses), or its session is over:
- * fenced at once. False: there is nobody to fence. */
+ * fenced, together with all others that are in this state. False: there is nobody to fence. */
 enum err controller_fence_silent(struct controller *controller, struct sessions *sessions, int64_t now_ms,
                                  bool *fenced) MUST_CHECK;
 /* When somebody is to be fenced or doubted; -1: nobody. */

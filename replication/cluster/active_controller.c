@@ -3,6 +3,7 @@
 #include "io/reactor/diag.h"
 #include "replication/cluster/controller_call.h"
 #include "replication/cluster/broker_probe.h"
+#include "replication/cluster/lifecycle.h"
 
 enum {
     ACTIVE_ARENA_BYTES = 256 << 20,
@@ -52,7 +53,6 @@ static struct sessions *active_open_sessions(struct active_controller *active)
         return NULL;
     active->_epoch = epoch;
     active->_balance_ms = now_ms + config->leader_imbalance_check_interval_seconds * 1000;
-    active->_unclean_ms = now_ms + config->unclean_leader_election_interval_ms;
     active->_idle_ms = now_ms;
     active_probe_all(active);
     return &active->_sessions;
@@ -92,10 +92,14 @@ static bool active_has_others(const struct active_controller *active, const stru
 
 static void active_log_fenced(const struct active_controller *active, const struct controller *controller)
 {
-    const struct meta_record *last = &controller->records.items[controller->records.count - 1];
-    if (last->type == META_BROKER_REGISTRATION_CHANGE)
-        DIAG(active_io(active), DIAG_WARN, "fencing a broker whose session has expired", "broker=%d partitions=%d",
-             (int)last->broker_change.broker_id, controller->records.count - 1);
+    int partition_count = 0;
+    for (int i = 0; i < controller->records.count; i++) {
+        const struct meta_record *record = &controller->records.items[i];
+        partition_count += record->type == META_PARTITION_CHANGE; /* these come first */
+        if (record->type == META_BROKER_REGISTRATION_CHANGE)
+            DIAG(active_io(active), DIAG_WARN, "fencing a broker whose session has expired", "broker=%d partitions=%d",
+                 (int)record->broker_change.broker_id, partition_count);
+    }
 }
 
 /* The first thing that is due and leads to records; the others follow when those are committed. */
@@ -108,6 +112,9 @@ static enum err active_decide(struct active_controller *active, struct controlle
                                                                                                          : ERR_OK;
     if (controller->image->feature_count == 0 && active->level_count > 0)
         return controller_begin_cluster(controller, active->levels, active->level_count);
+    const struct image_broker *own = image_broker_by_id(controller->image, active->node->id);
+    if (own != NULL && own->epoch == active->own_broker->epoch)
+        sessions_confirm(&active->_sessions, own->id, now_ms);
     enum err err = controller_fence_silent(controller, &active->_sessions, now_ms, &fenced);
     if (err == ERR_OK && fenced)
         active_log_fenced(active, controller);
@@ -116,10 +123,6 @@ static enum err active_decide(struct active_controller *active, struct controlle
             err = controller_balance_leaders(controller, &more);
         if (err == ERR_OK && !more)
             active->_balance_ms = now_ms + config->leader_imbalance_check_interval_seconds * 1000;
-    }
-    if (err == ERR_OK && controller->records.count == 0 && now_ms >= active->_unclean_ms) {
-        err = controller_elect_unclean(controller);
-        active->_unclean_ms = now_ms + config->unclean_leader_election_interval_ms;
     }
     int64_t idle_ms = config->metadata_max_idle_interval_ms;
     if (err == ERR_OK && controller->records.count == 0 && idle_ms > 0 && now_ms >= active->_idle_ms) {
@@ -133,7 +136,6 @@ static void active_wait(struct active_controller *active, const struct image *im
 {
     int64_t next_ms = sessions_next_deadline(&active->_sessions, image);
     next_ms = next_ms < 0 || next_ms > active->_balance_ms ? active->_balance_ms : next_ms;
-    next_ms = next_ms > active->_unclean_ms ? active->_unclean_ms : next_ms;
     if (image->config->metadata_max_idle_interval_ms > 0)
         next_ms = next_ms > active->_idle_ms ? active->_idle_ms : next_ms;
     if (has_failed)
@@ -202,20 +204,24 @@ static void active_epoch_changed(struct metadata_watcher *watcher)
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
-void active_controller_init(struct active_controller *active, const struct cluster_node *node)
+void active_controller_init(struct active_controller *active, const struct cluster_node *node,
+                            const struct lifecycle *own_broker)
 {
     *active = (struct active_controller){.node = node,
+                                         .own_broker = own_broker,
                                          ._next_ms = -1,
                                          ._watcher.changed = active_epoch_changed,
                                          ._timer.fire = active_timer,
                                          ._hook.run = active_run};
     list_init(&active->_probes);
+    leader_recovery_init(&active->recovery, node);
     metadata_watch(node->metadata, &active->_watcher);
 }
 
 bool active_controller_is_idle(const struct active_controller *active)
 {
-    return !active->_is_changing && (active->node == NULL || list_empty(&active->_probes));
+    return !active->_is_changing && leader_recovery_is_idle(&active->recovery) &&
+           (active->node == NULL || list_empty(&active->_probes));
 }
 
 void active_controller_stop(struct active_controller *active)
@@ -223,6 +229,7 @@ void active_controller_stop(struct active_controller *active)
     active->_is_stopping = true;
     io_timer_stop(active_io(active), &active->_timer);
     probes_stop(&active->_probes);
+    leader_recovery_stop(&active->recovery);
 }
 
 void active_controller_fini(struct active_controller *active)
@@ -230,6 +237,7 @@ void active_controller_fini(struct active_controller *active)
     if (active->node == NULL)
         return;
     io_hook_stop(&active->_hook);
+    leader_recovery_fini(&active->recovery);
     probes_free(&active->_probes, active_io(active));
     sessions_fini(&active->_sessions);
 }

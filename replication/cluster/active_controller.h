@@ -2,7 +2,7 @@
  *
  *   a broker's session expires, or its process ends  -> the broker is fenced, and its partitions get new leaders
  *   leader.imbalance.check.interval.seconds          -> preferred leader election
- *   unclean.leader.election.interval.ms              -> unclean election for offline partitions that allow it
+ *   a partition has no leader                        -> the logs of its replicas are compared (leader_recovery.h)
  *   metadata.max.idle.interval.ms                    -> a NoOpRecord, so that every node can measure its lag
  *   the metadata log is empty                        -> the feature levels of a new cluster
  *
@@ -18,27 +18,33 @@
 #define RINGMAIN_REPLICATION_CLUSTER_ACTIVE_CONTROLLER_H
 
 #include "core/controller/sessions.h"
+#include "replication/cluster/leader_recovery.h"
 #include "replication/cluster/node.h"
+
+struct lifecycle;
 
 struct active_controller {
     const struct cluster_node *node;
     const struct controller_feature *levels; /* for a new cluster; set before the event loop runs */
     int level_count;
+    const struct lifecycle *own_broker;
+    struct leader_recovery recovery;
     struct sessions _sessions;
     bool _has_sessions;
     int32_t _epoch; /* the quorum epoch that they belong to */
     struct metadata_watcher _watcher;
     struct io_timer _timer;
     struct io_hook _hook;
-    int64_t _balance_ms, _unclean_ms, _idle_ms; /* when each is due */
-    int64_t _next_ms;                           /* of the timer; -1: it does not run */
+    int64_t _balance_ms, _idle_ms; /* when each is due */
+    int64_t _next_ms;              /* of the timer; -1: it does not run */
     struct metadata_change _change;
     struct arena _arena; /* of the change */
     bool _is_changing, _is_stopping;
     struct list _probes;
 };
 
-void active_controller_init(struct active_controller *active, const struct cluster_node *node);
+void active_controller_init(struct active_controller *active, const struct cluster_node *node,
+                            const struct lifecycle *own_broker);
 /* Checks soon what is due: a broker has registered, or a session has begun or ended. */
 void active_controller_check(struct active_controller *active);
 /* The sessions of this quorum epoch; NULL: no memory. Only where this node is the active controller. */

@@ -65,6 +65,11 @@ static void probe_connect(struct probe *probe)
 
 static void probe_answered(struct peer *peer)
 {
+    struct probe *probe = CONTAINER_OF(peer, struct probe, peer);
+    if (probe_is_wanted(probe)) {
+        sessions_confirm(&probe->active->_sessions, probe->broker_id, io_now_ns(probe_io(probe)) / 1000000);
+        active_controller_check(probe->active);
+    }
     peer_close(peer);
 }
 

@@ -1,5 +1,7 @@
 #include "replication/cluster/member.h"
 
+#include "replication/cluster/event_log.h"
+
 #include <stdio.h>
 
 void cluster_member_init(struct cluster_member *member, const struct cluster_node *node)
@@ -7,7 +9,7 @@ void cluster_member_init(struct cluster_member *member, const struct cluster_nod
     member->node = *node;
     snprintf(member->node.client_id, sizeof member->node.client_id, "%d", (int)node->id);
     controller_channel_init(&member->channel, &member->node, &member->active);
-    active_controller_init(&member->active, &member->node);
+    active_controller_init(&member->active, &member->node, &member->lifecycle);
     liveness_init(&member->liveness, &member->node);
     lifecycle_init(&member->lifecycle, &member->channel, &member->liveness, &member->replica_dirs);
     member->registrar = (struct controller_registrar){.channel = &member->channel};
@@ -16,6 +18,10 @@ void cluster_member_init(struct cluster_member *member, const struct cluster_nod
 
 void cluster_member_apply(struct cluster_member *member, const struct image *image)
 {
+    const struct image *before = metadata_current(member->node.metadata);
+    if (before != NULL && metadata_is_active(member->node.metadata))
+        event_log_write(member->node.io, before, image);
+    leader_recovery_apply(&member->active.recovery);
     liveness_apply(&member->liveness, image);
     lifecycle_apply(&member->lifecycle, image);
     controller_registrar_apply(&member->registrar, image);

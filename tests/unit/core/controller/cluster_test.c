@@ -108,20 +108,22 @@ static void whoever_comes_back_leads_where_the_cluster_allows_it(void **state)
     }
 }
 
-static void after_unclean_restarts_only_the_last_leader_leads(void **state)
+/* Kafka elects the last leader here. Ringmain compares the logs first (recovery_test.c). */
+static void after_unclean_restarts_nobody_leads_before_the_logs_are_compared(void **state)
 {
     struct cluster *cluster = *state;
     create(cluster, "t", (int32_t[]){1, 2, 3}, 3);
+    create(cluster, "single", (int32_t[]){1}, 1);
     for (int32_t id = 3; id >= 1; id--)
         fence(cluster, id);
     restart_uncleanly(cluster, 1, 2);
     restart_uncleanly(cluster, 2, 2);
-    assert_string_equal(told(cluster, "t"), "-1 - - 1");
+    assert_string_equal(told(cluster, "t"), "-1 - - 12");
     unfence(cluster, 2);
-    assert_string_equal(told(cluster, "t"), "-1 - - 1");
     unfence(cluster, 1);
-    assert_string_equal(told(cluster, "t"), "1 1 - -");
-    assert_int_equal(first_partition(cluster, "t")->leader_recovery_state, 1);
+    assert_string_equal(told(cluster, "t"), "-1 - - 12");
+    assert_string_equal(told(cluster, "single"), "1 1 - -");
+    assert_int_equal(first_partition(cluster, "single")->leader_recovery_state, 1);
 }
 
 static void a_clean_restart_keeps_a_replica_eligible(void **state)
@@ -158,6 +160,7 @@ static void who_is_silent_is_fenced(void **state)
         unfence(cluster, id);
     assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), 10000);
     cluster->now_ms = 10000;
+    unfence(cluster, 3); /* a member of the ISR is known to have outlived it */
     struct controller controller = cluster_controller(cluster);
     assert_int_equal(controller_fence_silent(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
     assert_true(fenced);
@@ -566,7 +569,7 @@ static void who_led_last_and_was_moved_away_does_not_lead(void **state)
     restart_uncleanly(cluster, 1, 2);
     restart_uncleanly(cluster, 2, 2);
     unfence(cluster, 3);
-    assert_string_equal(told(cluster, "t"), "-1 - - 3");
+    assert_string_equal(told(cluster, "t"), "-1 - - 32");
     unfence(cluster, 2);
     assert_string_equal(told(cluster, "t"), "2 2 - -");
 }
@@ -577,7 +580,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(who_left_last_may_lead_again),
         CLUSTER_TEST(whoever_comes_back_leads_where_the_cluster_allows_it),
-        CLUSTER_TEST(after_unclean_restarts_only_the_last_leader_leads),
+        CLUSTER_TEST(after_unclean_restarts_nobody_leads_before_the_logs_are_compared),
         CLUSTER_TEST(a_clean_restart_keeps_a_replica_eligible),
         CLUSTER_TEST(a_second_process_with_the_same_id_is_refused),
         CLUSTER_TEST(who_is_silent_is_fenced),

@@ -1,0 +1,331 @@
+/* Elections by log comparison: which reports are enough, and that brokers which fail together are fenced together. */
+#include "core/controller/recovery.h"
+#include "core/wire/error.h"
+#include "tests/unit/core/controller/cluster.h"
+
+#include <stdio.h>
+
+enum { WAIT_MS = 10000, NO_MARKER = -1 };
+
+/* A replica's log as a broker would report it. */
+struct paper_log {
+    int32_t last_epoch;
+    int64_t end_offset;
+    bool is_apache, is_silent;
+};
+
+static struct recovery recovery;
+static struct paper_log logs[5]; /* by broker id */
+static uint8_t lives;
+static int request_count;
+
+static const struct image_topic *topic_of(const struct cluster *cluster)
+{
+    return image_topic_by_name(cluster->image, SLICE_LITERAL("t"));
+}
+
+static void set_config(struct cluster *cluster, const char *key, const char *value)
+{
+    struct meta_record record;
+    meta_record_init(&record, META_CONFIG);
+    record.config.resource_type = CONFIG_RESOURCE_TOPIC;
+    record.config.resource_name = SLICE_LITERAL("t");
+    record.config.name = slice_from_string(key);
+    record.config.value = slice_from_string(value);
+    cluster_commit(cluster, &(struct meta_records){&record, 1, 1});
+}
+
+/* Topic t on brokers 1, 2 and 3, in leader epoch 1000. */
+static int set_up(void **state)
+{
+    cluster_set_up(state);
+    struct cluster *cluster = *state;
+    struct controller controller = cluster_controller(cluster);
+    struct create_topics_request_creatable_replica_assignment assignment = {.broker_ids = {(int32_t[]){1, 2, 3}, 3}};
+    struct create_topics_request_creatable_topic topic = {
+        .name = SLICE_LITERAL("t"), .num_partitions = -1, .replication_factor = -1, .assignments = {&assignment, 1}};
+    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = 1000};
+    struct create_topics_response response;
+    assert_int_equal(controller_create_topics(&controller, &request, &response), ERR_OK);
+    for (int i = 0; i < controller.records.count; i++)
+        if (controller.records.items[i].type == META_PARTITION)
+            controller.records.items[i].partition.leader_epoch = 1000;
+    cluster_commit(cluster, &controller.records);
+    set_config(cluster, "min.insync.replicas", "1");
+    recovery_init(&recovery, cluster->mem);
+    lives = 1;
+    request_count = 0;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    recovery_clear(&recovery);
+    return cluster_tear_down(state);
+}
+
+/* "leader isr elr last-known", and " unclean" after an unclean election. */
+static const char *partition_text(const struct cluster *cluster)
+{
+    static char text[128];
+    const struct image_partition *partition = &topic_of(cluster)->partitions[0];
+    const int32_t *lists[] = {partition->isr, partition->elr, partition->last_known_elr};
+    const int32_t counts[] = {partition->isr_count, partition->elr_count, partition->last_known_elr_count};
+    int at = snprintf(text, sizeof text, "%d", partition->leader);
+    for (int list = 0; list < 3; list++) {
+        at += snprintf(text + at, sizeof text - (size_t)at, " %s", counts[list] == 0 ? "-" : "");
+        for (int32_t i = 0; i < counts[list]; i++)
+            at += snprintf(text + at, sizeof text - (size_t)at, "%d", lists[list][i]);
+    }
+    snprintf(text + at, sizeof text - (size_t)at, "%s", partition->leader_recovery_state == 1 ? " unclean" : "");
+    return text;
+}
+
+static bool fence_expired(struct cluster *cluster)
+{
+    struct controller controller = cluster_controller(cluster);
+    bool fenced;
+    assert_int_equal(controller_fence_silent(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return fenced;
+}
+
+static void cut_power(struct cluster *cluster)
+{
+    cluster->now_ms += 9000;
+    assert_true(fence_expired(cluster));
+}
+
+static void restart(struct cluster *cluster, int32_t id, int64_t marker, struct paper_log log)
+{
+    assert_int_equal(cluster_register(cluster, id, ++lives, marker), 0);
+    cluster_heartbeat(cluster, id, false, false);
+    logs[id] = log;
+}
+
+static void serve_query(struct cluster *cluster, int32_t id)
+{
+    const struct fetch_request *request = recovery_build_request(&recovery, id, cluster->now_ms, &cluster->arena);
+    const struct fetch_request_fetch_partition *query = &request->topics.items[0].partitions.items[0];
+    struct fetch_response_partition_data data = {.diverging_epoch.epoch = -1};
+    struct fetch_response_fetchable_topic_response topic = {.topic_id = topic_of(cluster)->id,
+                                                            .partitions = {&data, 1}};
+    int32_t epoch = query->last_fetched_epoch;
+    if (epoch == logs[id].last_epoch || (epoch == query->current_leader_epoch && !logs[id].is_apache))
+        data.diverging_epoch =
+            (struct fetch_response_epoch_end_offset){.epoch = epoch, .end_offset = logs[id].end_offset};
+    else if (epoch < logs[id].last_epoch)
+        data.diverging_epoch = (struct fetch_response_epoch_end_offset){.epoch = epoch, .end_offset = 0};
+    else
+        data.error_code = KAFKA_ERROR_OFFSET_OUT_OF_RANGE;
+    request_count++;
+    recovery_take_response(
+        &recovery, id, logs[id].is_silent ? NULL : &(struct fetch_response){.responses = {&topic, 1}}, cluster->now_ms);
+}
+
+/* The controller's work after so much time. */
+static const char *recover(struct cluster *cluster, int64_t after_ms)
+{
+    cluster->now_ms += after_ms;
+    assert_int_equal(recovery_update(&recovery, cluster->image, cluster->now_ms), ERR_OK);
+    for (int32_t id = 1; id <= 4; id++)
+        while (recovery_has_queries(&recovery, id, cluster->now_ms))
+            serve_query(cluster, id);
+    struct controller controller = cluster_controller(cluster);
+    assert_int_equal(controller_recover_leaders(&controller, &recovery, cluster->now_ms, NULL), ERR_OK);
+    if (controller.records.count > 0)
+        cluster_commit(cluster, &controller.records);
+    return partition_text(cluster);
+}
+
+#define LOG(epoch, end) ((struct paper_log){.last_epoch = (epoch), .end_offset = (end)})
+
+static void two_of_three_lead_after_a_power_failure(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    assert_string_equal(partition_text(cluster), "-1 - 123 1");
+    restart(cluster, 3, NO_MARKER, LOG(1000, 200));
+    assert_string_equal(recover(cluster, 0), "-1 - 12 13");
+    restart(cluster, 2, NO_MARKER, LOG(1000, 200));
+    assert_string_equal(recover(cluster, 0), "2 23 - -");
+    assert_int_equal(request_count, 4);
+}
+
+static void a_restored_last_leader_loses_to_a_longer_log(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 100));
+    assert_string_equal(recover(cluster, 0), "-1 - 23 1");
+    assert_string_equal(recover(cluster, WAIT_MS - 1), "-1 - 23 1");
+    restart(cluster, 3, NO_MARKER, LOG(1000, 200));
+    assert_string_equal(recover(cluster, 0), "3 3 - -");
+}
+
+static void a_newer_epoch_beats_a_longer_log(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(17, 900));
+    restart(cluster, 2, NO_MARKER, LOG(18, 200));
+    assert_string_equal(recover(cluster, 0), "2 2 - -");
+    assert_true(request_count <= 2 * 12);
+}
+
+static void the_only_member_leads_after_the_wait(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster_heartbeat(cluster, 2, true, false);
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 200));
+    assert_string_equal(recover(cluster, 0), "-1 - - 1");
+    assert_string_equal(recover(cluster, WAIT_MS), "1 1 - -");
+}
+
+static void a_member_that_is_behind_another_replica_waits_for_all(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster_heartbeat(cluster, 2, true, false);
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 100));
+    restart(cluster, 2, NO_MARKER, LOG(1000, 150));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - - 1");
+    restart(cluster, 3, NO_MARKER, LOG(1000, 200));
+    assert_string_equal(recover(cluster, 0), "3 3 - -");
+}
+
+static void replicas_outside_the_last_known_isr_never_lead_without_it(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster_heartbeat(cluster, 2, true, false);
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 2, NO_MARKER, LOG(1000, 100));
+    restart(cluster, 3, NO_MARKER, LOG(1000, 150));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 1 1");
+    set_config(cluster, "unclean.leader.election.enable", "true");
+    assert_string_equal(recover(cluster, 0), "3 3 - - unclean");
+}
+
+static void an_unclean_election_on_request_takes_the_most_complete_log(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster_heartbeat(cluster, 2, true, false);
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 2, NO_MARKER, LOG(1000, 100));
+    restart(cluster, 3, NO_MARKER, LOG(1000, 150));
+    recover(cluster, 0);
+    struct controller controller = cluster_controller(cluster);
+    struct elect_leaders_request request = {.election_type = 1, .topic_partitions.count = -1, .timeout_ms = 1000};
+    struct elect_leaders_response response;
+    controller.recovery = &recovery;
+    assert_int_equal(controller_elect_leaders(&controller, &request, &response), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    assert_string_equal(partition_text(cluster), "3 3 - - unclean");
+}
+
+static void a_marker_of_an_earlier_shutdown_removes_a_member(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    restart(cluster, 1, image_broker_by_id(cluster->image, 1)->epoch - 1, LOG(1000, 100));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 23 -");
+    restart(cluster, 2, NO_MARKER, LOG(1000, 200));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, WAIT_MS), "2 2 - -");
+}
+
+static void without_fsync_two_of_three_are_not_enough(void **state)
+{
+    struct cluster *cluster = *state;
+    set_config(cluster, "ringmain.durability", "os");
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 100));
+    restart(cluster, 2, NO_MARKER, LOG(1000, 150));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 3 12");
+    restart(cluster, 3, NO_MARKER, LOG(1000, 120));
+    assert_string_equal(recover(cluster, 0), "2 2 - -");
+}
+
+static void two_apache_brokers_are_not_enough(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, (struct paper_log){1000, 100, .is_apache = true});
+    restart(cluster, 2, NO_MARKER, (struct paper_log){-1, 0, .is_apache = true});
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 3 12");
+    restart(cluster, 3, NO_MARKER, (struct paper_log){1000, 120, .is_apache = true});
+    assert_string_equal(recover(cluster, 0), "3 3 - -");
+}
+
+static void a_report_ends_with_its_process(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 300));
+    recover(cluster, 0);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 100));
+    restart(cluster, 2, NO_MARKER, LOG(1000, 200));
+    assert_string_equal(recover(cluster, 0), "2 2 - -");
+}
+
+static void behind_a_firewall_the_last_known_leader_is_elected(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    for (int32_t id = 3; id >= 1; id--)
+        restart(cluster, id, NO_MARKER, (struct paper_log){.is_silent = true});
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 29000), "-1 - - 132");
+    assert_string_equal(recover(cluster, 1000), "1 1 - - unclean");
+}
+
+static void a_failed_broker_is_fenced_when_another_member_is_known_to_live(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster->now_ms += 100;
+    sessions_miss(&cluster->sessions, 1);
+    assert_false(fence_expired(cluster));
+    assert_int_equal(cluster_register(cluster, 1, 2, NO_MARKER), KAFKA_ERROR_NOT_CONTROLLER);
+    for (int32_t id = 2; id <= 4; id++)
+        assert_int_equal(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms)->id, id);
+    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms));
+    assert_true(sessions_next_deadline(&cluster->sessions, cluster->image) > cluster->now_ms);
+    sessions_miss(&cluster->sessions, 2);
+    sessions_confirm(&cluster->sessions, 4, cluster->now_ms);
+    assert_false(fence_expired(cluster));
+    sessions_confirm(&cluster->sessions, 3, cluster->now_ms);
+    assert_true(fence_expired(cluster));
+    assert_string_equal(partition_text(cluster), "3 3 - -");
+}
+
+int main(void)
+{
+#define RECOVERY_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        RECOVERY_TEST(two_of_three_lead_after_a_power_failure),
+        RECOVERY_TEST(a_restored_last_leader_loses_to_a_longer_log),
+        RECOVERY_TEST(a_newer_epoch_beats_a_longer_log),
+        RECOVERY_TEST(the_only_member_leads_after_the_wait),
+        RECOVERY_TEST(a_member_that_is_behind_another_replica_waits_for_all),
+        RECOVERY_TEST(replicas_outside_the_last_known_isr_never_lead_without_it),
+        RECOVERY_TEST(an_unclean_election_on_request_takes_the_most_complete_log),
+        RECOVERY_TEST(a_marker_of_an_earlier_shutdown_removes_a_member),
+        RECOVERY_TEST(without_fsync_two_of_three_are_not_enough),
+        RECOVERY_TEST(two_apache_brokers_are_not_enough),
+        RECOVERY_TEST(a_report_ends_with_its_process),
+        RECOVERY_TEST(behind_a_firewall_the_last_known_leader_is_elected),
+        RECOVERY_TEST(a_failed_broker_is_fenced_when_another_member_is_known_to_live),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
