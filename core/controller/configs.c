@@ -353,12 +353,30 @@ static enum err add_record(const struct alter *alter, const char *name, const ch
     return err;
 }
 
+/* LogConfig.validateTurningOffRemoteStorageWithDelete: the records in remote storage are given up only explicitly. */
+static struct verdict check_remote_storage(const struct alter *alter)
+{
+    struct topic_config before;
+    config_resolve_topic(alter->controller->image->config, alter->before, alter->before_count, &before);
+    if (alter->type != CONFIG_RESOURCE_TOPIC || !before.remote_storage_enable)
+        return GOOD;
+    struct topic_config after;
+    config_resolve_topic(alter->controller->image->config, alter->after, alter->after_count, &after);
+    return after.remote_log_delete_on_disable
+               ? GOOD
+               : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_CONFIG,
+                        "Turning remote storage off gives up the records that are only there. To do so, set "
+                        "remote.storage.enable=false together with remote.log.delete.on.disable=true.");
+}
+
 static struct verdict finish(const struct alter *alter)
 {
     struct verdict verdict = alter->type == CONFIG_RESOURCE_TOPIC
                                  ? check_topic_settings(alter->controller->arena, alter->controller->image->config,
                                                         alter->after, alter->after_count)
                                  : check_broker_settings(alter);
+    if (!is_bad(verdict))
+        verdict = check_remote_storage(alter);
     for (int i = 0; i < alter->before_count && !is_bad(verdict); i++) {
         struct slice name = slice_from_string(alter->before[i].name);
         if (find_setting(alter->after, alter->after_count, name) < 0)

@@ -562,7 +562,8 @@ void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
             MAYBE(ignored == ERR_OK); /* Ringmain reads it all the same */
             ignored = log_dirs_write_manifest(dirs, fs, i);
             MAYBE(ignored == ERR_OK);
-            write_marker(dir, fs, dirs->epoch);
+            if (!log_dirs_holds_unrecovered(dirs, i))
+                write_marker(dir, fs, dirs->epoch);
         }
         if (dir->lock != IO_NONE)
             fs_close(fs, dir->lock);

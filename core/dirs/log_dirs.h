@@ -122,6 +122,9 @@ bool log_dirs_lack_some(const struct log_dirs *dirs); /* or have failed since */
 bool log_dirs_has(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 /* A partition is deleted, or moved to other nodes. Should it come again, it does not get what the start has found. */
 void log_dirs_leave(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
+/* The log that the start has found is not opened. Its checkpoint entries are kept as they are; and if its directory
+ * was not shut down cleanly, it gets no clean-shutdown marker, because this log still needs recovery. */
+void log_dirs_hold(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 /* Another log gets this name: from the next report on, the checkpoints say nothing of what the start has found. */
 void log_dirs_forget(struct log_dirs *dirs, struct slice topic, int32_t partition);
 /* Where a partition lay at the start, by its id: between sort and forget. False: not in this directory. */

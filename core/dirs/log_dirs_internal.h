@@ -42,6 +42,7 @@ struct log_dirs_found {
     bool was_changed; /* since the clean stop, by hand: moved here, or restored */
     bool is_nameless; /* has records, but no partition.metadata */
     _Atomic(bool) claimed;    /* a shard has asked for it: it is of the cluster as this node knows it */
+    _Atomic(bool) is_held;    /* log_dirs_hold */
     _Atomic(bool) has_left;   /* since the start: what was found is another log's, or nobody's */
     struct slice description; /* in the manifest; empty: none */
     int64_t modified_ms;
@@ -140,5 +141,7 @@ enum err log_dirs_settle(struct log_dirs *dirs, int dir, enum err err, const cha
 bool log_dirs_path_of(const char *directory, const char *name, char path[FS_PATH_MAX]) MUST_CHECK;
 
 struct log_dirs_found *log_dirs_lookup(const struct log_dirs *dirs, struct slice topic, int32_t partition);
+
+bool log_dirs_holds_unrecovered(const struct log_dirs *dirs, int dir); /* see log_dirs_hold */
 
 #endif

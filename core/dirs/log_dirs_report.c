@@ -41,6 +41,28 @@ void log_dirs_forget(struct log_dirs *dirs, struct slice topic, int32_t partitio
         atomic_store_explicit(&found->reported, true, memory_order_relaxed);
 }
 
+void log_dirs_hold(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
+{
+    if (log_dirs_has(dirs, topic, partition, topic_id))
+        atomic_store_explicit(&log_dirs_lookup(dirs, topic, partition)->is_held, true, memory_order_relaxed);
+}
+
+static bool found_is_held(const struct log_dirs_found *found)
+{
+    return found->is_held && !found->reported && !found->has_left;
+}
+
+bool log_dirs_holds_unrecovered(const struct log_dirs *dirs, int dir)
+{
+    MAP_EACH(i, &dirs->found)
+    {
+        const struct log_dirs_found *found = dirs->found.entries[i].value;
+        if (found->dir == dir && !dirs->dirs[dir].clean && found_is_held(found))
+            return true;
+    }
+    return false;
+}
+
 /* Replaces what the shard reported before. */
 static enum err keep(struct log_dirs *dirs, const struct log_dirs_report *report)
 {
@@ -104,13 +126,14 @@ void log_dirs_report(struct log_dirs *dirs, struct io *io, struct log_dirs_repor
  * ----------------------------------------------------------------------------------------------------------- */
 
 /* What was found at open and no shard has told of yet: until each has, dropping it would forget log starts. */
-static void add_found(const struct log_dirs *dirs, int dir, int kind, struct log_dirs_lines *lines)
+static void add_found(const struct log_dirs *dirs, int dir, int kind, bool only_held, struct log_dirs_lines *lines)
 {
     MAP_EACH(i, &dirs->found)
     {
         const struct log_dirs_found *found = dirs->found.entries[i].value;
         bool only_some = kind == CHECKPOINT_LOG_START || kind == CHECKPOINT_CLEANED;
-        if (found->dir == dir && !found->reported && (!only_some || found->offsets[kind] > 0))
+        if (found->dir == dir && (only_held ? found_is_held(found) : !found->reported) &&
+            (!only_some || found->offsets[kind] > 0))
             add_line(lines, slice_of(found->topic, found->topic_length), found->partition, found->offsets[kind]);
     }
 }
@@ -128,8 +151,7 @@ static void make_file(const struct log_dirs *dirs, int dir, int kind, struct che
     struct log_dirs_lines rest;
     checkpoint_text_init(&rest.text, dirs->mem);
     rest.count = 0;
-    if (!all_reported(dirs))
-        add_found(dirs, dir, kind, &rest);
+    add_found(dirs, dir, kind, all_reported(dirs), &rest);
     int32_t count = rest.count;
     size_t place = (size_t)dir * CHECKPOINT_KINDS + (size_t)kind;
     for (int s = 0; s < dirs->shard_count; s++)

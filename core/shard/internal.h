@@ -173,4 +173,10 @@ void shutdown_fire(struct io_timer *timer); /* shutdown.c */
 /* shard_data.c: one of an apply's parts is done. */
 void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply *apply);
 
+/* ---- tiered.c ---------------------------------------------------------------------------------------------------- */
+
+/* True: the topic uses tiered storage, and the partition is now offline instead of being opened. */
+bool tiered_keep_offline(struct partition *partition);
+void tiered_note_config(struct partition *partition, const struct topic_config *next); /* before it takes effect */
+
 #endif

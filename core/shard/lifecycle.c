@@ -407,7 +407,7 @@ void shard_open_partition(struct shard_data *data, struct shard_data_apply *appl
         partition->_is_missing = false;
         partition->state = PARTITION_CREATING;
     }
-    if (partition->state != PARTITION_CREATING || partition->_task != NULL)
+    if (partition->state != PARTITION_CREATING || partition->_task != NULL || tiered_keep_offline(partition))
         return;
     enum err err = place_and_open(data, partition, apply);
     if (err != ERR_OK)
@@ -421,6 +421,7 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     bool moved = partition->leader_epoch != now->leader_epoch;
     /* The controller's answer to the leader may come before the image that has it. */
     bool is_outrun = !moved && now->partition_epoch < partition->partition_epoch;
+    tiered_note_config(partition, &topic->config);
     partition->config = &topic->config;
     partition->image = now;
     partition->internal = topic->is_internal;

@@ -39,6 +39,9 @@ static bool replica_dirs_is_elsewhere(const struct cluster_node *node, const str
 static bool replica_dirs_is_lost(const struct cluster_node *node, const struct image_partition *known,
                                  const struct partition *partition)
 {
+    /* A tiered replica is offline but not gone. It counts as lost only to pass the leadership to another replica. */
+    if (partition->config->remote_storage_enable && (known->leader != node->id || known->isr_count < 2))
+        return false;
     return partition->state == PARTITION_OFFLINE && partition->_dir < 0 && !log_dirs_lack_some(node->dirs) &&
            (known->leader == node->id ||
             !uuid_equal(controller_directory_of(known, node->id), CONTROLLER_DIRECTORY_LOST));
@@ -95,7 +98,8 @@ static void replica_dirs_call_all(struct replica_dirs *dirs, void (*run)(struct 
 void replica_dirs_check(struct replica_dirs *dirs)
 {
     const struct cluster_node *node = dirs->channel->node;
-    if (dirs->lifecycle->state != LIFECYCLE_SERVING || !dirs->lifecycle->_has_others)
+    if (dirs->lifecycle->state != LIFECYCLE_SERVING || !dirs->lifecycle->_has_others ||
+        !image_supports(metadata_current(node->metadata), METADATA_VERSION_DIRECTORIES))
         return;
     dirs->_is_wanted = dirs->_lists != NULL;
     if (dirs->_is_wanted)
