@@ -70,10 +70,15 @@ static void broker_queue_aim(struct broker_queue *queue, const struct image *ima
 {
     const struct image_endpoint *endpoint = broker_queue_endpoint(image, queue->node_id);
     if (endpoint == NULL) { /* fails the request in flight now, not at its timeout */
-        node_link_aim(&queue->_link, SLICE_LITERAL(""), 0);
+        node_link_set_target(&queue->_link,
+                             &(struct node_target){.node_id = queue->node_id, .host = SLICE_LITERAL("")});
         return;
     }
-    node_link_aim(&queue->_link, slice_from_string(endpoint->host), endpoint->port);
+    node_link_set_target(&queue->_link, &(struct node_target){.node_id = queue->node_id,
+                                                              .cluster_id = image->cluster_id,
+                                                              .host = slice_from_string(endpoint->host),
+                                                              .port = endpoint->port,
+                                                              .security = (enum stream_security)endpoint->security});
     node_link_mean(&queue->_link, image_broker_by_id(image, queue->node_id)->epoch);
 }
 

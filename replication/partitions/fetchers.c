@@ -49,7 +49,11 @@ static void aim(struct leader *leader)
     const struct image_endpoint *endpoint = broker == NULL ? NULL : image_broker_endpoint(image, broker);
     if (endpoint == NULL)
         return;
-    node_link_aim(&leader->node, slice_from_string(endpoint->host), endpoint->port);
+    node_link_set_target(&leader->node, &(struct node_target){.node_id = broker->id,
+                                                              .cluster_id = image->cluster_id,
+                                                              .host = slice_from_string(endpoint->host),
+                                                              .port = endpoint->port,
+                                                              .security = (enum stream_security)endpoint->security});
     node_link_mean(&leader->node, broker->epoch);
 }
 
@@ -80,6 +84,7 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     node_link_init(&leader->node, fetchers->io);
     snprintf(leader->client_id, sizeof leader->client_id, "broker-%d-fetcher-%d", fetchers->options.node_id,
              io_shard(fetchers->io));
+    leader->node.purpose = "replica-fetcher";
     leader->node.client_id = slice_from_string(leader->client_id);
     list_push_back(&fetchers->leaders, &leader->link);
     return leader;
@@ -414,7 +419,7 @@ void leader_look(struct leader *leader)
 bool leader_is_idle(const struct leader *leader)
 {
     return !leader->is_asking && !leader->is_nudging && leader->busy_count == 0 && !seek_is_open(leader) &&
-           leader->node._peer.state == PEER_OFF && !leader->node._is_looking_up;
+           node_link_is_off(&leader->node);
 }
 
 static void look_whether_stopped(struct io_hook *hook)
