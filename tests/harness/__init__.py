@@ -1,10 +1,12 @@
 """Code that the Python tests share.
 
+  broker        a single Ringmain node
   nodes         Ringmain and Apache Kafka nodes as processes, and clusters of them
   network       a network namespace for each node, with links that can be cut
   frames        request frames and record batches as bytes
   wire          any Kafka message as a dictionary, encoded with the schemas in Apache Kafka's jar
   topics, load  producing, consuming and comparing replicas; an idempotent load that verifies its records
+  transactions  a transactional client that verifies exactly-once delivery
   programs      test clients and released versions of Ringmain, built on demand
   requirements  what a test needs from the machine
   results       the counts of passed, failed and skipped checks

@@ -51,7 +51,7 @@ def previous_release() -> str:
             tree.mkdir(exist_ok=True)
             _run("git", "archive", "--output", tree / "source.tar", PREVIOUS_RELEASE)
             _run("tar", "-xf", tree / "source.tar", "-C", tree)
-            _run("make", "-s", f"-j{os.cpu_count()}", "-C", tree)
+            _run("nice", "make", "-s", f"-j{os.cpu_count()}", "-C", tree)
             (tree / "build/ringmain").rename(target)
             shutil.rmtree(tree)
     return str(target)

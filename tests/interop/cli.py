@@ -3,7 +3,7 @@
 The examples that --help prints run as they stand; --json is JSON whatever happened; exit codes tell wrong words (2) from what
 did not work (1); errors name the cause; readers that go away and full disks; `dump --verify` finds single flipped bits."""
 import glob, json, os, random, re, subprocess, sys, tempfile
-from common import Broker, check, report, wait
+from common import Broker, check, report, skip, wait
 
 ringmain = os.path.abspath(sys.argv[1])
 broker = Broker(ringmain, "auto.create.topics.enable=true", "ringmain.metrics.port=0", "group.initial.rebalance.delay.ms=0")
@@ -43,11 +43,14 @@ def examples():
         said = subprocess.run([ringmain, command, "--help"], capture_output=True, text=True).stdout
         lines = [line.strip() for line in said.split("examples:\n")[1].splitlines()]
         for line in lines:
-            if unlike.search(line) or not os.path.exists("/usr/share/dict/words") and "dict/words" in line:
+            if "dict/words" in line and not os.path.exists("/usr/share/dict/words"):
+                skip(line.strip(), "/usr/share/dict/words is not installed")
+                continue
+            if unlike.search(line):
                 continue
             done = sh(line)
             hung = "abort-hanging" in line # there is none: said so, and no success
-            check("example: " + line, done.returncode == (1 if hung else 0) or hung, "%d %s" % (done.returncode, done.stderr[-300:]))
+            check("example: " + line, done.returncode == (1 if hung else 0), "%d %s" % (done.returncode, done.stderr[-300:]))
     done = sh("timeout -s INT 5 ringmain consume orders --json | head -1")
     check("example: consume --json", json.loads(done.stdout)["topic"] == "orders", done.stdout + done.stderr)
 
@@ -161,10 +164,9 @@ def flips():
     broker.process.wait(90)
     at = broker.dir + "/data/"
     verify = lambda path: subprocess.run([ringmain, "dump", "--verify", path], capture_output=True, text=True, timeout=60)
-    for path in sorted(glob.glob(at + "*/*") + glob.glob(at + "*")):
-        if os.path.isfile(path) and not verify(path).returncode == 0:
-            check("dump: whole files are whole: " + path, False, verify(path).stderr)
-    check("dump: whole files are whole", True)
+    files = sorted(filter(os.path.isfile, glob.glob(at + "*/*") + glob.glob(at + "*")))
+    refused = [(path, verify(path).stderr) for path in files if verify(path).returncode != 0]
+    check("dump: whole files are whole", files and not refused, refused)
     chance = random.Random(7)
     # Of a batch: its offset (the last batch's is checked by nothing else) and leader epoch lie outside of the CRC.
     outside = lambda size: [8 * byte + bit for byte in range(16, size) for bit in range(8)]

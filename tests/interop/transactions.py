@@ -12,7 +12,7 @@ clients = sys.argv[2:]
 COUNTS = {**os.environ, "TRANSACT_COUNTS_OFFSETS": "1"}
 
 def topic(broker, name):
-    broker.command("topic", "create", name, "--partitions", "3")
+    broker.run("topic", "create", name, "--partitions", "3")
 
 def kcat(broker, topic, *arguments, input=None):
     return subprocess.run(["kcat", "-q", "-b", broker.address, "-t", topic, *arguments], input=input, capture_output=True,
@@ -129,22 +129,22 @@ def with_command(broker):
     """ringmain produce --transactional-id, and ringmain txn on what a killed one leaves open."""
     topic(broker, "typed")
     type_in = lambda id, text: check("ringmain produce as " + id,
-                                     broker.command("produce", "typed", "--transactional-id", id, input=text).returncode == 0)
+                                     broker.run("produce", "typed", "--transactional-id", id, text=text).returncode == 0)
     type_in("typist", "".join("word%d\n" % i for i in range(5000)))
     exactly_once("ringmain produce", broker, "typed", 5000)
     left = subprocess.Popen([ringmain, "produce", "typed", "--transactional-id", "gone", "--bootstrap", broker.address],
                             stdin=subprocess.PIPE, text=True)
     left.stdin.write("never\n")
     left.stdin.flush()
-    wait(lambda: "Ongoing" in broker.command("txn", "describe", "gone").stdout)  # others have transactions here, too
+    wait(lambda: "Ongoing" in broker.run("txn", "describe", "gone").stdout)  # others have transactions here, too
     left.kill()
     left.wait()
-    said = broker.json("txn", "describe", "gone")[0]
+    said = broker.query("txn", "describe", "gone")[0]
     check("ringmain txn describe", said["state"] == "Ongoing", str(said))
     type_in("gone", "again\n")
     seen = collections.Counter(read(broker, "typed", "read_committed"))
     check("ringmain produce takes over", seen["again"] == 1 and seen["never"] == 0, str(seen.most_common(3)))
-    said = broker.command("txn", "find-hanging", "typed")
+    said = broker.run("txn", "find-hanging", "typed")
     check("ringmain txn find-hanging: none", said.returncode == 0, said.stdout + said.stderr)
 
 def undisturbed():

@@ -6,8 +6,12 @@ import socket
 import sys
 from pathlib import Path
 
-import raw
-from one_broker import Broker, Checks, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness import frames
+from tests.harness.broker import Broker
+from tests.harness.nodes import wait_for
+from tests.harness.results import Results
 
 LIMIT = 200
 PARTITIONS = 30
@@ -16,7 +20,7 @@ PARTITIONS = 30
 def is_served(broker: Broker) -> bool:
     try:
         with broker.connect(5) as s:
-            return len(raw.ask(s, 18, 0, b"")) > 0
+            return len(frames.call(s, 18, 0, b"")) > 0
     except OSError:
         return False
 
@@ -37,54 +41,52 @@ def all_are_written(client: socket.socket, topic: str, count: int) -> bool:
     missing = list(range(count))
 
     def try_missing() -> bool:
-        codes = raw.produce(client, topic, missing, raw.one_batch(100))
+        codes = frames.produce(client, topic, missing, frames.random_batch(100))
         missing[:] = [p for p, code in zip(missing, codes, strict=True) if code != 0]
         return not missing
 
     return wait_for(try_missing, 20)
 
 
-def try_connections(checks: Checks, broker: Broker) -> None:
+def try_connections(checks: Results, broker: Broker) -> None:
     with broker.connect() as client:
-        raw.create_topic(client, "before", 1)
+        frames.create_topic(client, "before", 1)
         for turn in ("the first time", "the second time"):
             others = crowd(broker)
-            checks.check(f"it is said what to raise, {turn}", wait_for(lambda: broker.says("LimitNOFILE"), 10),
-                         broker.last_lines())
+            checks.check(f"it is said what to raise, {turn}", wait_for(lambda: broker.logged("LimitNOFILE"), 10),
+                         broker.log_tail())
             checks.check(f"one too many is not served, {turn}", not is_served(broker))
-            checks.check(f"a client goes on, {turn}", raw.produce(client, "before", [0], raw.one_batch(100)) == [0])
+            checks.check(f"a client goes on, {turn}", frames.produce(client, "before", [0], frames.random_batch(100)) == [0])
             topic = turn.replace(" ", "-")
-            raw.create_topic(client, topic, PARTITIONS)
-            checks.check(f"logs have room, {turn}", all_are_written(client, topic, PARTITIONS), broker.last_lines())
+            frames.create_topic(client, topic, PARTITIONS)
+            checks.check(f"logs have room, {turn}", all_are_written(client, topic, PARTITIONS), broker.log_tail())
             for other in others:
                 other.close()
             checks.check(f"others are served again, {turn}", wait_for(lambda: is_served(broker), 10),
-                         broker.last_lines())
+                         broker.log_tail())
 
 
-def try_logs(checks: Checks, broker: Broker) -> None:
+def try_logs(checks: Results, broker: Broker) -> None:
     """More partitions than descriptors, all of them in use."""
     count = 2 * LIMIT
     with broker.connect() as client:
-        raw.create_topic(client, "many", count)
-        checks.check("more partitions than descriptors", all_are_written(client, "many", count), broker.last_lines())
-        checks.check("others are served then", wait_for(lambda: is_served(broker), 20), broker.last_lines())
+        frames.create_topic(client, "many", count)
+        checks.check("more partitions than descriptors", all_are_written(client, "many", count), broker.log_tail())
+        checks.check("others are served then", wait_for(lambda: is_served(broker), 20), broker.log_tail())
 
 
 def main() -> None:
-    checks = Checks("descriptors")
-    broker = Broker(sys.argv[1], Path(sys.argv[2]), f"log.dirs={sys.argv[2]}/data", "ringmain.shards=1",
+    checks = Results("descriptors")
+    broker = Broker(sys.argv[1], Path(sys.argv[2]), "ringmain.shards=1",
                     descriptors=LIMIT)
-    if not broker.start():
-        sys.exit(f"the broker did not start: {broker.last_lines()}")
+    broker.start()
     try:
         try_connections(checks, broker)
         try_logs(checks, broker)
-        checks.check("the stop is clean", broker.stop(), broker.last_lines())
+        checks.check("the stop is clean", broker.stop(), broker.log_tail())
     finally:
-        if broker.process.poll() is None:
-            broker.kill()
-    checks.end()
+        broker.kill()
+    sys.exit(checks.finish())
 
 
 if __name__ == "__main__":

@@ -7,7 +7,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-from one_broker import Broker, Checks, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.broker import Broker
+from tests.harness.nodes import wait_for
+from tests.harness.results import Results
 
 DRIVE_BYTES = 96 << 20
 RESERVE_BYTES = 32 << 20
@@ -57,18 +61,17 @@ class Drive:
 
 
 def produces(broker: Broker, topic: str) -> bool:
-    return broker.run("produce", topic, text="hello\n" * 10)[0] == 0
+    return broker.run("produce", topic, text="hello\n" * 10).returncode == 0
 
 
 def deletes(broker: Broker, topic: str) -> bool:
-    return broker.run("topic", "delete", topic)[0] == 0
+    return broker.run("topic", "delete", topic).returncode == 0
 
 
 def start(binary: str, drive: Drive) -> Broker:
     broker = Broker(binary, drive.path.parent / (drive.path.name + "-logs"), f"log.dirs={drive.path}/data",
                     f"ringmain.disk.reserve.bytes={RESERVE_BYTES}", "ringmain.shards=1")
-    if not broker.start():
-        sys.exit(f"the broker did not start: {broker.last_lines()}")
+    broker.start()
     for topic in ("first", "second", "third"):
         broker.run("topic", "create", topic)
         produces(broker, topic)
@@ -76,62 +79,60 @@ def start(binary: str, drive: Drive) -> Broker:
     return broker
 
 
-def try_full(checks: Checks, binary: str, drive: Drive, what: str, inodes: bool = False) -> None:
+def try_full(checks: Results, binary: str, drive: Drive, what: str, inodes: bool = False) -> None:
     """While it runs, then at a start after a stop, then at one after a kill."""
     broker = start(binary, drive)
     try:
         (drive.fill_inodes if inodes else drive.fill)()
         if inodes:  # nobody notices before a file is made
             broker.run("topic", "create", "more")
-        checks.check(f"{what}: it is said", wait_for(lambda: broker.says("topics can be deleted"), 10),
-                     broker.last_lines())
-        checks.check(f"{what}: a topic can be deleted while it runs", deletes(broker, "first"), broker.last_lines())
+        checks.check(f"{what}: it is said", wait_for(lambda: broker.logged("topics can be deleted"), 10),
+                     broker.log_tail())
+        checks.check(f"{what}: a topic can be deleted while it runs", deletes(broker, "first"), broker.log_tail())
         for topic, end in (("second", broker.stop), ("third", broker.kill)):
             end()
             (drive.fill_inodes if inodes and not drive.filler.exists() else lambda: None)()
             if not inodes:
                 drive.fill()
-            started = broker.start()
-            checks.check(f"{what}: the broker starts after a {end.__name__}", started, broker.last_lines())
+            started = broker.try_start()
+            checks.check(f"{what}: the broker starts after a {end.__name__}", started, broker.log_tail())
             checks.check(f"{what}: a topic can be deleted then", started and deletes(broker, topic),
-                         broker.last_lines())
+                         broker.log_tail())
         drive.empty()
         broker.run("topic", "create", "fourth")
         checks.check(f"{what}: it goes on without a restart", wait_for(lambda: produces(broker, "fourth"), 20),
-                     broker.last_lines())
-        checks.check(f"{what}: the stop is clean", broker.stop(), broker.last_lines())
+                     broker.log_tail())
+        checks.check(f"{what}: the stop is clean", broker.stop(), broker.log_tail())
     finally:
-        if broker.process.poll() is None:
-            broker.kill()
+        broker.kill()
         drive.close()
 
 
-def try_read_only(checks: Checks, binary: str, drive: Drive) -> None:
+def try_read_only(checks: Results, binary: str, drive: Drive) -> None:
     """As a file system is mounted that its check has found errors in."""
     broker = start(binary, drive)
     try:
-        checks.check("read-only: the stop before is clean", broker.stop(), broker.last_lines())
+        checks.check("read-only: the stop before is clean", broker.stop(), broker.log_tail())
         drive.remount("ro")
-        checks.check("read-only: no start", not broker.start())
-        checks.check("read-only: the reason is said", broker.says("read-only") and broker.says(str(drive.path)),
-                     broker.last_lines())
+        checks.check("read-only: no start", broker.refuses_to_start())
+        checks.check("read-only: the reason is said", broker.logged("read-only") and broker.logged(str(drive.path)),
+                     broker.log_tail())
         drive.remount("rw")
-        checks.check("read-only: it starts when that is over", broker.start(), broker.last_lines())
-        _, text = broker.run("consume", "first", "--beginning", "--exit")
+        checks.check("read-only: it starts when that is over", broker.try_start(), broker.log_tail())
+        text = broker.run("consume", "first", "--beginning", "--exit").stdout
         checks.check("read-only: all records are there", text.count("hello") == 10, text)
-        checks.check("read-only: and more are taken", produces(broker, "first"), broker.last_lines())
+        checks.check("read-only: and more are taken", produces(broker, "first"), broker.log_tail())
     finally:
-        if broker.process.poll() is None:
-            broker.kill()
+        broker.kill()
         drive.close()
 
 
 def main() -> None:
-    checks, binary, directory = Checks("full drives"), os.path.realpath(sys.argv[1]), Path(sys.argv[2])
+    checks, binary, directory = Results("full drives"), os.path.realpath(sys.argv[1]), Path(sys.argv[2])
     try_full(checks, binary, Drive(directory / "space"), "no space")
     try_full(checks, binary, Drive(directory / "inodes", ",nr_inodes=200"), "no inodes", inodes=True)
     try_read_only(checks, binary, Drive(directory / "read-only"))
-    checks.end()
+    sys.exit(checks.finish())
 
 
 if __name__ == "__main__":

@@ -1,9 +1,14 @@
 """Bad input and limits against a running broker, over raw sockets. usage: limits.py HOST PORT PID
-Prints what failed and "limits: N passed, N failed"."""
+Prints what failed and the totals."""
 import os, socket, struct, sys, time
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+from tests.harness import frames
+from tests.harness.frames import batch as one_record, receive as answer, string
+from tests.harness.results import Results
 
 host, port, pid = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
-passed = failed = 0
+results = Results("input")
+check = results.check
 
 def connect():
     s = socket.create_connection((host, port), timeout=10)
@@ -11,21 +16,7 @@ def connect():
     return s
 
 def request(key, version, correlation, body=b""):
-    head = struct.pack(">hhi", key, version, correlation) + struct.pack(">h", 1) + b"x"
-    return struct.pack(">i", len(head + body)) + head + body
-
-def read_exactly(s, n):
-    data = b""
-    while len(data) < n:
-        piece = s.recv(n - len(data))
-        if not piece:
-            raise EOFError
-        data += piece
-    return data
-
-def answer(s):
-    size = struct.unpack(">i", read_exactly(s, 4))[0]
-    return read_exactly(s, size)
+    return frames.request(key, version, body, correlation)
 
 def correlation(s):
     return struct.unpack(">i", answer(s)[:4])[0]
@@ -46,14 +37,6 @@ def status(name):
 
 def descriptors():
     return len(os.listdir("/proc/%d/fd" % pid))
-
-def check(name, ok, detail=""):
-    global passed, failed
-    if ok:
-        passed += 1
-    else:
-        failed += 1
-        print("FAILED limits:", name, detail)
 
 versions = lambda n: request(18, 0, n)
 
@@ -101,9 +84,6 @@ def garbage():
         s.close()
     return healthy()
 
-def string(text):
-    return struct.pack(">h", len(text)) + text.encode()
-
 def ask(key, version, body):
     s = connect()
     s.sendall(request(key, version, 5, body))
@@ -134,32 +114,6 @@ check("CreateTopics 0 and 1 and DeleteTopics 0 are served to old clients", old_v
 for version in (0, 1, 2):
     check("Produce %d closes" % version, closes(request(0, version, 1, struct.pack(">hii", 1, 1000, 0))))
 check("InitProducerId 6 closes", closes(request(22, 6, 1, b"\0\0" + struct.pack(">i", 1000))))
-crc_table = []
-for value in range(256):
-    for _ in range(8):
-        value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
-    crc_table.append(value)
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ crc_table[(crc ^ byte) & 255]
-    return crc ^ 0xFFFFFFFF
-
-def varint(value):
-    value = value << 1 ^ value >> 63
-    out = b""
-    while value > 127:
-        out += bytes([value & 127 | 128])
-        value >>= 7
-    return out + bytes([value])
-
-def one_record(value):
-    body = b"\0" + varint(0) + varint(0) + varint(-1) + varint(len(value)) + value + varint(0)
-    records = varint(len(body)) + body
-    now = int(time.time() * 1000)
-    tail = struct.pack(">hiqqqhii", 0, 0, now, now, -1, -1, -1, 1) + records
-    return struct.pack(">qiib", 0, 9 + len(tail), -1, 2)[:17] + struct.pack(">I", crc32c(tail)) + tail
 
 def produce(correlation, topic, batch):
     body = struct.pack(">hhi", -1, -1, 30000) + struct.pack(">i", 1) + string(topic)
@@ -199,9 +153,9 @@ def others_go_on_while_batches_are_packed():
     s = connect()
     answered = [0] * len(others)
     count = 12
-    frames = b"".join(produce(n, "slow", batch) for n in range(count))
+    requests = b"".join(produce(n, "slow", batch) for n in range(count))
     def feed():
-        s.sendall(frames)
+        s.sendall(requests)
         for n in range(count):
             assert correlation(s) == n
     import threading
@@ -268,5 +222,4 @@ time.sleep(1)
 check("10,000 rounds leak no descriptor", descriptors() <= start + 4, "%d, was %d" % (descriptors(), start))
 check("10,000 rounds leak no memory", status("VmRSS") - resident < 4096, "%d KiB more" % (status("VmRSS") - resident))
 
-print("limits: %d passed, %d failed" % (passed, failed))
-sys.exit(1 if failed else 0)
+sys.exit(results.finish())

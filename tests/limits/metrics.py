@@ -1,17 +1,13 @@
 """Scrapes a running broker. usage: metrics.py URL HOST PORT PID
 Prints what failed and "metrics: N passed, N failed"."""
-import http.client, os, re, socket, struct, sys, threading, time, urllib.parse
+import http.client, os, re, socket, sys, threading, time, urllib.parse
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+from tests.harness import frames
+from tests.harness.results import Results
 
 url, host, port, pid = urllib.parse.urlparse(sys.argv[1]), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
-passed = failed = 0
-
-def check(name, ok, detail=""):
-    global passed, failed
-    if ok:
-        passed += 1
-    else:
-        failed += 1
-        print("FAILED metrics:", name, detail)
+totals = Results("metrics")
+check = totals.check
 
 def ask(method="GET", path="/metrics", body=None):
     c = http.client.HTTPConnection(url.hostname, url.port, timeout=10)
@@ -33,20 +29,15 @@ def total(found, name):
     return sum(v for k, v in found.items() if k == name or k.startswith(name + "{"))
 
 def api_versions(rounds):
-    s = socket.create_connection((host, port), timeout=10)
-    for n in range(rounds):
-        s.sendall(struct.pack(">ihhih", 11, 18, 0, n, 1) + b"x")
-        size = struct.unpack(">i", s.recv(4, socket.MSG_WAITALL))[0]
-        s.recv(size, socket.MSG_WAITALL)
-    s.close()
+    with socket.create_connection((host, port), timeout=10) as s:
+        return [frames.call(s, frames.API_VERSIONS, 0, b"")[4:6] for _ in range(rounds)]
 
 def parse_all(text):
     """As Prometheus reads it, where its own parser is on this machine."""
     try:
         from prometheus_client.parser import text_string_to_metric_families
     except ImportError:
-        print("metrics: no prometheus_client on this machine")
-        check("Prometheus's parser is here", not os.environ.get("INTEROP_REQUIRE_ALL"))
+        totals.skip("Prometheus's parser", "prometheus_client is not installed")
         return
     parsed = {family.name: family for family in text_string_to_metric_families(text)}
     check("its parser finds every family", {f[:-6] if f.endswith("_total") else f for f in families} == set(parsed),
@@ -120,8 +111,7 @@ for junk in (b"\0" * 5000, b"GET " + b"/" * 60000, b"GET /metrics HTTP/1.1\r\n" 
 slow = [socket.create_connection((url.hostname, url.port), timeout=10) for _ in range(60)]  # above the limit
 for s in slow[:20]:
     s.sendall(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n")
-api_versions(100)
-check("Kafka's clients are served beside 60 slow readers", True)
+check("Kafka's clients are served beside 60 slow readers", api_versions(100) == [b"\0\0"] * 100)
 for s in slow:
     s.close()
 time.sleep(0.3)
@@ -132,5 +122,4 @@ def wakeups():
 first = wakeups()
 time.sleep(3)
 check("an idle broker sleeps", wakeups() - first < 40, wakeups() - first)
-print("metrics: %d passed, %d failed" % (passed, failed))
-sys.exit(1 if failed else 0)
+sys.exit(totals.finish())

@@ -1,65 +1,30 @@
 """Very many committed offsets. A day's commits replayed at speed leave small internal topics; 100,000 offsets are loaded in less
 than a second; when the memory for offsets is full, what is new is refused, what is there goes on, and everything loads again.
 usage: offsets.py BINARY DIR [MILLIONS] [SLACK]      SLACK: by how much a busy machine may miss a goal of time"""
-import glob, os, re, signal, socket, struct, subprocess, sys, time, urllib.request
+import glob, os, re, signal, socket, struct, sys, time, urllib.request
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+from tests.harness import frames
+from tests.harness.broker import Broker
+from tests.harness.frames import request as frame, string
+from tests.harness.results import Results
 
 binary, directory = sys.argv[1], sys.argv[2]
 millions, slack = float(sys.argv[3] if len(sys.argv) > 3 else 2), float(sys.argv[4] if len(sys.argv) > 4 else 3)
 PARTITIONS, COORDINATOR_NOT_AVAILABLE, LOADING, NOT_COORDINATOR = 1000, 15, 14, 16
-passed = failed = 0
-
-def check(what, good, detail=""):
-    global passed, failed
-    passed, failed = passed + bool(good), failed + (not good)
-    if not good:
-        print("FAILED offsets: %s %s" % (what, detail))
-
-def string(text):
-    return struct.pack(">h", len(text)) + text.encode()
-
-def frame(key, version, body):
-    data = struct.pack(">hhi", key, version, 1) + string("x") + body
-    return struct.pack(">i", len(data)) + data
+results = Results("offsets")
+check = results.check
 
 def receive(s):
-    data = b""
-    while len(data) < 4 or len(data) < 4 + struct.unpack(">i", data[:4])[0]:
-        piece = s.recv(1 << 20)
-        if not piece:
-            raise EOFError
-        data += piece
-    return data[8:] # without size and correlation id
+    return frames.receive(s)[4:] # without the correlation id
 
-class Node:
+class Node(Broker):
     def __init__(self, name, *settings):
-        self.dir, self.settings = os.path.join(directory, name), settings
-        os.makedirs(self.dir)
-        with socket.socket() as s:
-            s.bind(("127.0.0.1", 0))
-            self.port = s.getsockname()[1]
+        super().__init__(binary, os.path.join(directory, name), "ringmain.shards=1", "offsets.topic.num.partitions=4", *settings)
         self.start()
 
     def start(self):
-        overrides = ["listeners=PLAINTEXT://127.0.0.1:%d" % self.port, "log.dirs=%s/data" % self.dir, "ringmain.shards=1",
-                     "ringmain.metrics.port=0", "offsets.topic.num.partitions=4", *self.settings]
-        self.log = open(self.dir + "/log", "w")
-        self.process = subprocess.Popen([binary, "start"] + [w for o in overrides for w in ("--override", o)],
-                                        stdout=self.log, stderr=subprocess.STDOUT)
-        for _ in range(1000):
-            try:
-                self.s = socket.create_connection(("127.0.0.1", self.port), 60)
-                self.ask(18, 0, b"")
-                return
-            except (OSError, EOFError):
-                time.sleep(0.01)
-        sys.exit("the broker did not start, see %s/log" % self.dir)
-
-    def stop(self, how=signal.SIGTERM):
-        self.process.send_signal(how)
-        self.process.wait(60)
-
-    def said(self):
-        return open(self.dir + "/log").read()
+        super().start()
+        self.s = self.connect(60)
 
     def ask(self, key, version, body):
         self.s.sendall(frame(key, version, body))
@@ -85,8 +50,7 @@ class Node:
                                             string("consumer") + struct.pack(">i", 1) + string("range") + struct.pack(">i", 0))[4:6])[0]
 
     def produces(self, topic):
-        done = subprocess.run([binary, "produce", topic, "--bootstrap", "127.0.0.1:%d" % self.port], input=b"x\n", timeout=60)
-        return done.returncode == 0
+        return self.run("produce", topic, text="x\n").returncode == 0
 
     def loaded(self, groups):
         """All of them have an offset for the first partition."""
@@ -97,8 +61,7 @@ class Node:
         return time.monotonic() < end
 
     def metric(self, name):
-        url = re.search(r'msg="metrics are served" url=(\S+)', self.said()).group(1)
-        text = urllib.request.urlopen(url, timeout=10).read().decode()
+        text = urllib.request.urlopen(self.metrics_url(), timeout=10).read().decode()
         return float(re.search(r"^%s(?:\{[^}]*\})? (\S+)" % name, text, re.M).group(1))
 
 def commit(group, topic, first, count, offset):
@@ -119,11 +82,11 @@ def commit_until_known(node, group):
         if errors(receive(node.s), "day") == {0}:
             return
         time.sleep(0.01)
-    sys.exit("no coordinator, see %s/log" % node.dir)
+    sys.exit("no coordinator, see %s/log" % node.folder)
 
 def stored(node):
     bytes = 0
-    for path in glob.glob(node.dir + "/data/__consumer_offsets-*/*.log"):
+    for path in glob.glob(str(node.data) + "/__consumer_offsets-*/*.log"):
         try:
             bytes += os.path.getsize(path)
         except FileNotFoundError:
@@ -172,7 +135,7 @@ def a_days_commits():
     print("%d offsets loaded; a partition took at most %.3f s" % (len(groups) * PARTITIONS, longest))
     check("100,000 offsets load in less than a second", longest < slack, longest)
     node.stop()
-    check("a clean stop", "clean=true" in node.said(), node.said()[-300:])
+    check("a clean stop", "clean=true" in node.log(), node.log()[-300:])
 
 # ---- memory --------------------------------------------------------------------------------------------------------------
 
@@ -199,7 +162,7 @@ def memory_is_full():
         check(what + ": what is there is found", node.fetch("group-000", "day", 999) == 2 and node.fetch("group-001", "day", 5) == 1)
         check(what + ": nothing else suffers", node.produces("day"))
     in_order("full")
-    check("it is said once", node.said().count("no memory for more groups") >= 1)
+    check("the log says why", node.logged("memory for more groups"))
     for how in (signal.SIGTERM, signal.SIGKILL):
         node.stop(how)
         node.start()
@@ -209,10 +172,9 @@ def memory_is_full():
         node.ask(42, 0, struct.pack(">i", 1) + string("group-%03d" % n))
     check("room that is given back is used", commits("last") == {0} and node.join("last-members") != COORDINATOR_NOT_AVAILABLE)
     node.stop()
-    check("a clean stop of a full node", "clean=true" in node.said(), node.said()[-300:])
+    check("a clean stop of a full node", "clean=true" in node.log(), node.log()[-300:])
 
 os.makedirs(directory, exist_ok=True)
 a_days_commits()
 memory_is_full()
-print("offsets: %d passed, %d failed" % (passed, failed))
-sys.exit(failed > 0)
+sys.exit(results.finish())

@@ -1,32 +1,22 @@
 """Whoever is refused asks the operator, who has the log: each refusal leaves a line there that names its reason.
 usage: refusals.py BINARY DIR. Prints what failed and "refusals: N passed, N failed"."""
-import os, socket, struct, subprocess, sys, time
+import socket, struct, sys, time
 from collections.abc import Callable
-from raw import ask, create_topic, one_batch, produce, string
+from pathlib import Path
 
-binary, work = sys.argv[1], sys.argv[2]
-passed = failed = 0
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness import frames
+from tests.harness.broker import Broker
+from tests.harness.frames import create_topic, produce, random_batch, string
+from tests.harness.results import Results
+
+binary, work = sys.argv[1], Path(sys.argv[2])
+results = Results("refusals")
 
 
-class Broker:
-    def __init__(self, name: str, *settings: str) -> None:
-        with socket.socket() as free:
-            free.bind(("127.0.0.1", 0))
-            self.port = free.getsockname()[1]
-        self.path = os.path.join(work, name)
-        os.makedirs(self.path)
-        wanted = [f"listeners=PLAINTEXT://127.0.0.1:{self.port}", f"log.dirs={self.path}/data", "ringmain.shards=1",
-                  "ringmain.metrics.enable=false", "ringmain.pin.threads=false", *settings]
-        overrides = [word for setting in wanted for word in ("--override", setting)]
-        with open(self.path + "/log", "w") as log:
-            self.process = subprocess.Popen([binary, "start", *overrides], stdout=log, stderr=log)
-        self.seen = 0
-        if not self.says(['msg="ready"']):
-            sys.exit("the broker did not start: " + self.log())
-
-    def log(self) -> str:
-        with open(self.path + "/log") as log:
-            return log.read()
+class Watched(Broker):
+    seen = 0  # lines of the log that have been looked at
 
     def says(self, words: list[str]) -> bool:
         """A line with all of the words comes soon; the next look begins behind it."""
@@ -39,26 +29,14 @@ class Broker:
             time.sleep(0.02)
         return False
 
-    def connect(self) -> socket.socket:
-        return socket.create_connection(("127.0.0.1", self.port), timeout=10)
 
-    def stop(self) -> None:
-        self.process.terminate()
-        self.process.wait(20)
-
-
-def expect(broker: Broker, name: str, cause: Callable[[socket.socket], object], *words: str) -> None:
-    global passed, failed
-    with broker.connect() as s:
+def expect(broker: Watched, name: str, cause: Callable[[socket.socket], object], *words: str) -> None:
+    with broker.connect(10) as s:
         try:
             cause(s)
         except (ConnectionError, IndexError):
             pass # a closed connection is an answer, too
-        if broker.says(list(words)):
-            passed += 1
-        else:
-            failed += 1
-            print("FAILED refusals:", name, words, "\n" + broker.log()[-800:])
+        results.check(name, broker.says(list(words)), f"{words}\n{broker.log()[-800:]}")
 
 
 def send(data: bytes) -> Callable[[socket.socket], object]:
@@ -69,26 +47,26 @@ def send(data: bytes) -> Callable[[socket.socket], object]:
 
 
 def call(key: int, version: int, body: bytes) -> Callable[[socket.socket], object]:
-    return lambda s: ask(s, key, version, body)
+    return lambda s: frames.call(s, key, version, body)
 
 
 def late_transaction(s: socket.socket) -> None:
     """Begun, and left alone for longer than the 300 ms that it asked for."""
     for _ in range(100): # the coordinator may still be loading
-        answer = ask(s, 22, 0, string("late\"one") + struct.pack(">i", 300))
+        answer = frames.call(s, 22, 0, string("late\"one") + struct.pack(">i", 300))
         error, producer, epoch = struct.unpack_from(">hqh", answer, 8)
         if error == 0:
             break
         time.sleep(0.05)
-    ask(s, 24, 0, string("late\"one") + struct.pack(">qhi", producer, epoch, 1) + string("t") + struct.pack(">ii", 1, 0))
+    frames.call(s, 24, 0, string("late\"one") + struct.pack(">qhi", producer, epoch, 1) + string("t") + struct.pack(">ii", 1, 0))
 
 
-def usual_refusals(broker: Broker) -> None:
+def usual_refusals(broker: Watched) -> None:
     with broker.connect() as s:
         create_topic(s, "t", 1)
         create_topic(s, "u", 1)
-        ask(s, 10, 1, string("g") + b"\0") # FindCoordinator makes the coordinators' topics
-        ask(s, 10, 1, string("x") + b"\1")
+        frames.call(s, 10, 1, string("g") + b"\0") # FindCoordinator makes the coordinators' topics
+        frames.call(s, 10, 1, string("x") + b"\1")
     group = string("g") + struct.pack(">i", 1) + string("nobody")
     join = string("g") + struct.pack(">ii", 1, 1) + string("") + string("consumer") + struct.pack(">i", 0)
     expect(broker, "an old client", call(0, 2, bytes(10)), "api=Produce version=2", "UNSUPPORTED_VERSION", "3 to 13")
@@ -99,11 +77,11 @@ def usual_refusals(broker: Broker) -> None:
     expect(broker, "TLS", send(b"\x16\x03\x01\x02\0\1\0"), "TLS")
     expect(broker, "too many copies", call(19, 0, struct.pack(">i", 1) + string("three") +
            struct.pack(">ihiii", 1, 3, 0, 0, 1000)), "INVALID_REPLICATION_FACTOR", 'what="three"', "1 broker(s)")
-    expect(broker, "a batch that is too large", lambda s: produce(s, "t", [0], one_batch(5000)), "MESSAGE_TOO_LARGE",
+    expect(broker, "a batch that is too large", lambda s: produce(s, "t", [0], random_batch(5000)), "MESSAGE_TOO_LARGE",
            "setting=max.message.bytes", 'what="t" partition=0')
-    expect(broker, "the same without an answer", lambda s: produce(s, "u", [0], one_batch(5000), 0), "MESSAGE_TOO_LARGE",
+    expect(broker, "the same without an answer", lambda s: produce(s, "u", [0], random_batch(5000), 0), "MESSAGE_TOO_LARGE",
            'what="u"')
-    expect(broker, "a topic that is not there", lambda s: produce(s, "gone", [0], one_batch(10)),
+    expect(broker, "a topic that is not there", lambda s: produce(s, "gone", [0], random_batch(10)),
            "api=Produce", "UNKNOWN_TOPIC_OR_PARTITION", 'what="gone"')
     expect(broker, "a member of nobody", call(12, 0, group), "api=Heartbeat", "UNKNOWN_MEMBER_ID", 'member_id="nobody"')
     expect(broker, "a session that is too short", call(11, 1, join), "INVALID_SESSION_TIMEOUT",
@@ -114,12 +92,12 @@ def usual_refusals(broker: Broker) -> None:
            "transactional_id=\"late'one\"", "timeout_ms=300")
 
 
-def accepted(broker: Broker) -> socket.socket:
+def accepted(broker: Watched) -> socket.socket:
     """A connection that is served; those before it may still be counted for a moment."""
     for _ in range(100):
         s = broker.connect()
         try:
-            ask(s, 18, 0, b"")
+            frames.call(s, 18, 0, b"")
             broker.seen = len(broker.log().splitlines())
             return s
         except ConnectionError:
@@ -128,7 +106,7 @@ def accepted(broker: Broker) -> socket.socket:
     sys.exit("no connection is taken: " + broker.log()[-500:])
 
 
-def wrong_factors_and_limits(broker: Broker) -> None:
+def wrong_factors_and_limits(broker: Watched) -> None:
     metadata = struct.pack(">i", 1) + string("on-demand")
     expect(broker, "a group without a coordinator", call(10, 1, string("g") + b"\0"),
            "INVALID_REPLICATION_FACTOR", "offsets.topic.replication.factor")
@@ -138,18 +116,16 @@ def wrong_factors_and_limits(broker: Broker) -> None:
 
 
 def main() -> None:
-    os.makedirs(work, exist_ok=True)
-    usual = Broker("usual", "transaction.abort.timed.out.transaction.cleanup.interval.ms=100", "message.max.bytes=2000",
+    usual = Watched(binary, work / "usual", "ringmain.shards=1",
+                    "transaction.abort.timed.out.transaction.cleanup.interval.ms=100", "message.max.bytes=2000",
                    "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
-    wrong = Broker("wrong", "offsets.topic.replication.factor=3", "default.replication.factor=3", "max.connections.per.ip=2")
-    try:
+    wrong = Watched(binary, work / "wrong", "ringmain.shards=1",
+                    "offsets.topic.replication.factor=3", "default.replication.factor=3", "max.connections.per.ip=2")
+    with usual, wrong:
         usual_refusals(usual)
         wrong_factors_and_limits(wrong)
-    finally:
-        usual.stop()
-        wrong.stop()
-    print(f"refusals: {passed} passed, {failed} failed")
-    sys.exit(failed > 0)
+        results.check("both brokers stop cleanly", usual.stop() and wrong.stop())
+    sys.exit(results.finish())
 
 
 main()

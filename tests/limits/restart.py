@@ -1,52 +1,53 @@
 """Stops and starts of a node with many partitions, measured; fails when a goal is missed by more than SLACK (default 3,
 for busy machines; 1 is the goal itself). What a busy machine does to a time only adds to it: the best of up to five tries
 counts. usage: restart.py BINARY DIR [PARTITIONS] [MIB EACH] [SLACK]"""
-import os, signal, socket, subprocess, sys, time
-from raw import ask, create_topic, one_batch, produce
+import os, signal, sys, time
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+from tests.harness.broker import Broker
+from tests.harness.frames import call, create_topic, produce, random_batch
+from tests.harness.results import Results
 
 binary, directory = sys.argv[1], sys.argv[2]
 partitions, mib = int((sys.argv + ["", "", ""])[3] or 1000), float((sys.argv[4:] or ["1"])[0])
 slack = float((sys.argv[5:] or ["3"])[0])
-passed = failed = 0
-
-with socket.socket() as s:
-    s.bind(("127.0.0.1", 0))
-    port = s.getsockname()[1]
+results = Results("restart")
+broker = None
 
 def check(name, value, goal, unit):
-    global passed, failed
-    good = value <= goal * slack
-    passed, failed = passed + good, failed + (not good)
-    print("%s%s: %.1f %s (goal %g)" % ("" if good else "FAILED restart: ", name, value, unit, goal))
+    measured = "%s: %.1f %s (goal %g)" % (name, value, unit, goal)
+    if results.check(measured, value <= goal * slack):
+        print(measured)
 
 def connect():
-    s = socket.create_connection(("127.0.0.1", port), timeout=60)
-    s.settimeout(120)
-    return s
+    return broker.connect(120)
 
-def start(data=directory):
+def start(folder=directory):
     """The node, and how long it took to its first answer. How long a stop takes is measured here: it is not cut off."""
-    settings = ["listeners=PLAINTEXT://127.0.0.1:%d" % port, "log.dirs=" + data, "ringmain.metrics.port=0",
-                "ringmain.stop.timeout.ms=60000"]
+    global broker
+    if broker is None or str(broker.folder) != folder:
+        broker = Broker(binary, folder, "ringmain.stop.timeout.ms=60000", is_measured=True)
     begin = time.monotonic()
-    with open(directory + ".log", "a") as log:
-        node = subprocess.Popen([binary, "start"] + [w for s in settings for w in ("--override", s)], stdout=log, stderr=log)
+    broker.launch()
+    node = broker.process
     while True:
         try:
             s = connect()
-            ask(s, 18, 0, b"")
+            call(s, 18, 0, b"")
             break
         except OSError: # refused; or reset by what the kernel still keeps of a node that was killed
             if node.poll() is not None:
-                sys.exit("the broker did not start, see %s.log" % directory)
+                sys.exit("the broker did not start, see %s" % broker.log_path)
             time.sleep(0.0005)
     return node, (time.monotonic() - begin) * 1000
 
 def stop(node, sign):
     begin = time.monotonic()
     node.send_signal(sign)
-    node.wait()
-    return (time.monotonic() - begin) * 1000
+    code = node.wait()
+    took = (time.monotonic() - begin) * 1000
+    if sign == signal.SIGTERM and code != 0:
+        results.check("a stop is clean", False, "exit code %d %s" % (code, broker.log_tail()))
+    return took
 
 def resident(node):
     return int(next(line for line in open("/proc/%d/status" % node.pid) if line.startswith("VmRSS")).split()[1])
@@ -61,11 +62,12 @@ def create(name, count):
     sys.exit("the topic was not created: %r" % answer)
 
 def fill():
-    batch = one_batch(100000)
+    batch, errors = random_batch(100000), set()
     with connect() as s:
         for _ in range(max(1, int(mib * 1048576 / len(batch)))):
             for first in range(0, partitions, 100):
-                produce(s, "many", range(first, min(partitions, first + 100)), batch)
+                errors |= set(produce(s, "many", range(first, min(partitions, first + 100)), batch))
+    results.check("every partition takes its records", errors == {0}, errors)
 
 def best(goal, attempt):
     """The shortest of up to five; one that meets the goal is enough."""
@@ -119,8 +121,5 @@ if mib > 0:
     time.sleep(0.5)
     check("restart after SIGKILL", best(1000, restart(signal.SIGKILL)), 1000, "ms")
 stop(node, signal.SIGTERM)
-if not open(directory + ".log").read().rstrip().endswith("clean=true"):
-    failed += 1
-    print("FAILED restart: the last stop was not clean")
-print("restart: %d passed, %d failed" % (passed, failed))
-sys.exit(1 if failed else 0)
+results.check("the last stop is clean", broker.log().rstrip().endswith("clean=true"))
+sys.exit(results.finish())

@@ -9,8 +9,12 @@ import threading
 import time
 from pathlib import Path
 
-import raw
-from one_broker import Broker, Checks, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness import frames
+from tests.harness.broker import Broker
+from tests.harness.nodes import wait_for
+from tests.harness.results import Results
 
 MEMORY_BYTES = 128 << 20
 BESIDE_BYTES = 64 << 20  # code, stacks, what the allocator keeps
@@ -36,9 +40,8 @@ class Slow:
 
 
 def produce_request(topic: str, batch: bytes) -> bytes:
-    body = struct.pack(">hhii", -1, 1, 60000, 1) + raw.string(topic) + struct.pack(">iii", 1, 0, len(batch)) + batch
-    frame = struct.pack(">hhi", 0, 7, 1) + raw.string("slow") + body
-    return struct.pack(">i", len(frame)) + frame
+    body = struct.pack(">hhii", -1, 1, 60000, 1) + frames.string(topic) + struct.pack(">iii", 1, 0, len(batch)) + batch
+    return frames.request(frames.PRODUCE, 7, body)
 
 
 def produce(broker: Broker, size: int, results: list[float]) -> None:
@@ -47,7 +50,7 @@ def produce(broker: Broker, size: int, results: list[float]) -> None:
     while time.monotonic() - begin < GIVES_UP_SECONDS:
         try:
             with broker.connect(GIVES_UP_SECONDS) as s:
-                if raw.produce(s, "t", [0], raw.one_batch(size)) == [0]:
+                if frames.produce(s, "t", [0], frames.random_batch(size)) == [0]:
                     results.append(time.monotonic() - begin)
                     return
         except (OSError, socket.timeout):
@@ -55,15 +58,14 @@ def produce(broker: Broker, size: int, results: list[float]) -> None:
 
 
 def main() -> None:
-    checks = Checks("slow producers")
-    broker = Broker(sys.argv[1], Path(sys.argv[2]), f"log.dirs={sys.argv[2]}/data", "ringmain.shards=1",
+    checks = Results("slow producers")
+    broker = Broker(sys.argv[1], Path(sys.argv[2]), "ringmain.shards=1",
                     f"ringmain.memory.bytes={MEMORY_BYTES}", "connections.max.idle.ms=60000")
-    if not broker.start():
-        sys.exit(f"the broker did not start: {broker.last_lines()}")
+    broker.start()
     try:
         with broker.connect() as s:
-            raw.create_topic(s, "t", 1)
-        request = produce_request("t", raw.one_batch(REQUEST_BYTES))
+            frames.create_topic(s, "t", 1)
+        request = produce_request("t", frames.random_batch(REQUEST_BYTES))
         slow = [Slow(broker, request) for _ in range(PRODUCERS)]
         results: list[float] = []
         others = [threading.Thread(target=produce, args=(broker, size, results)) for size in (100, 20_000, 500_000)]
@@ -75,7 +77,7 @@ def main() -> None:
                 producer.send(1)
             most = max(most, broker.resident_bytes())
             time.sleep(0.5)
-        checks.check("the broker goes on", broker.process.poll() is None, broker.last_lines())
+        checks.check("the broker goes on", broker.process.poll() is None, broker.log_tail())
         checks.check("memory stays bounded", most < MEMORY_BYTES + BESIDE_BYTES, f"{most >> 20} MiB")
         checks.check("others are served meanwhile", len(results) == len(others), results)
         for producer in slow:
@@ -85,11 +87,10 @@ def main() -> None:
         checks.check("all is well afterwards", bool(results) and results[0] < 10, results)
         checks.check("memory comes back", wait_for(lambda: broker.resident_bytes() < MEMORY_BYTES, 20),
                      f"{broker.resident_bytes() >> 20} MiB")
-        checks.check("the stop is clean", broker.stop(), broker.last_lines())
+        checks.check("the stop is clean", broker.stop(), broker.log_tail())
     finally:
-        if broker.process.poll() is None:
-            broker.kill()
-    checks.end()
+        broker.kill()
+    sys.exit(checks.finish())
 
 
 if __name__ == "__main__":

@@ -10,22 +10,28 @@ import subprocess
 import sys
 from pathlib import Path
 
-from one_broker import Broker, Checks, free_port, wait_for
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.broker import Broker
+from tests.harness.nodes import free_port, wait_for
+from tests.harness.results import Results
 
 CONTAINER_BYTES = 300 << 20
 
 
-def told_hosts(checks: Checks, binary: str, work: Path) -> None:
+def told_hosts(checks: Results, binary: str, work: Path) -> None:
     """Without a host of its own a listener tells clients the machine's name: they may be on other machines."""
     has_ipv6 = Path("/proc/net/if_inet6").exists()
+    if not has_ipv6:
+        checks.skip("IPv6 listeners", "the kernel has no IPv6")
     for host in ("", "0.0.0.0", *(["[::]"] if has_ipv6 else [])):
         place = work / f"told-{len(host)}"
-        broker = Broker(binary, place, f"log.dirs={place}/data", "ringmain.shards=1")
+        broker = Broker(binary, place, "ringmain.shards=1")
         broker.settings += (f"listeners=PLAINTEXT://{host}:{broker.port}",)
-        if not broker.start():
-            checks.check(f"listeners with '{host}' start", False, broker.last_lines())
+        if not broker.try_start():
+            checks.check(f"listeners with '{host}' start", False, broker.log_tail())
             continue
-        _, text = broker.run("cluster", "describe")
+        text = broker.run("cluster", "describe").stdout
         told = [word for word in text.split() if word.endswith(f":{broker.port}")]
         bad = ("localhost:", "127.", "0.0.0.0:", "[::", ":")
         checks.check(f"'{host}' tells a name that others can use", told != [] and not told[0].startswith(bad), text)
@@ -35,17 +41,14 @@ def told_hosts(checks: Checks, binary: str, work: Path) -> None:
         broker.stop()
 
 
-def refused(checks: Checks, what: str, broker: Broker, *words: str) -> None:
-    started = broker.start()
-    if started:
-        broker.stop()
-    checks.check(f"{what}: refused", not started)
-    checks.check(f"{what}: the reason is said", all(broker.says(word) for word in words), broker.last_lines())
+def refused(checks: Results, what: str, broker: Broker, *words: str) -> None:
+    checks.check(f"{what}: refused", broker.refuses_to_start(), broker.log_tail())
+    checks.check(f"{what}: the reason is said", all(broker.logged(word) for word in words), broker.log_tail())
 
 
-def belongs_to_others(checks: Checks, binary: str, work: Path) -> None:
+def belongs_to_others(checks: Results, binary: str, work: Path) -> None:
     first = Broker(binary, work / "first", f"log.dirs={work}/first/data", f"metadata.log.dir={work}/first/metadata")
-    checks.check("the first of two starts", first.start(), first.last_lines())
+    checks.check("the first of two starts", first.try_start(), first.log_tail())
     same_port = Broker(binary, work / "port", f"log.dirs={work}/port/data")
     same_port.port = first.port
     refused(checks, "the port of another broker", same_port, f":{first.port}")
@@ -57,13 +60,13 @@ def belongs_to_others(checks: Checks, binary: str, work: Path) -> None:
     with open(work / "first/data/.lock", "r+b") as lock:
         fcntl.lockf(lock, fcntl.LOCK_EX)  # as Java's FileChannel.tryLock
         refused(checks, "the data of Apache Kafka", first, "Apache Kafka")
-    checks.check("afterwards it starts again", first.start(), first.last_lines())
+    checks.check("afterwards it starts again", first.try_start(), first.log_tail())
     first.process.send_signal(signal.SIGHUP)  # the terminal is closed
     first.process.wait(60)
-    checks.check("it stops cleanly on SIGHUP", first.says("clean=true"), first.last_lines())
+    checks.check("it stops cleanly on SIGHUP", first.logged("clean=true"), first.log_tail())
 
 
-def files_of_others(checks: Checks, binary: str, work: Path) -> None:
+def files_of_others(checks: Results, binary: str, work: Path) -> None:
     files = {"consumer.properties": ("bootstrap.servers=localhost:9092\ngroup.id=test\n", "another program"),
              "empty.properties": ("", "has no settings"),
              "zookeeper-time.properties": (f"broker.id=0\nlog.dirs={work}/zk\nzookeeper.connect=localhost:2181\n",
@@ -77,12 +80,12 @@ def files_of_others(checks: Checks, binary: str, work: Path) -> None:
 
 def two_listeners(broker: Broker) -> tuple[str, ...]:
     """The controllers' first, as operators write them."""
-    controller = free_port()
+    controller = free_port("127.0.0.1")
     return ("node.id=1", f"listeners=CONTROLLER://127.0.0.1:{controller},PLAINTEXT://127.0.0.1:{broker.port}",
             "controller.listener.names=CONTROLLER", f"controller.quorum.voters=1@127.0.0.1:{controller}")
 
 
-def any_cluster_id(checks: Checks, binary: str, work: Path) -> None:
+def any_cluster_id(checks: Results, binary: str, work: Path) -> None:
     """Kafka formats directories with whatever text it is given."""
     name, file = "my cluster: 1", work / "named/server.properties"
     broker = Broker(binary, work / "named", f"log.dirs={work}/named/data", "ringmain.shards=1")
@@ -91,19 +94,19 @@ def any_cluster_id(checks: Checks, binary: str, work: Path) -> None:
     done = subprocess.run([binary, "format", "--cluster-id", name, "--config", file], capture_output=True, timeout=30,
                           check=False)
     checks.check("a cluster id may be any text", done.returncode == 0, done.stderr.decode())
-    checks.check("a node of such a cluster starts", broker.start(), broker.last_lines())
-    text = broker.run("cluster", "describe")[1]
+    checks.check("a node of such a cluster starts", broker.try_start(), broker.log_tail())
+    text = broker.run("cluster", "describe").stdout
     checks.check("its id is told", name in text, text)
     broker.stop()
 
 
-def says_how_to_begin(checks: Checks, binary: str, work: Path) -> None:
+def says_how_to_begin(checks: Results, binary: str, work: Path) -> None:
     """With an address at which clients are served: not the controllers', which often stands first."""
     broker = Broker(binary, work / "order", f"log.dirs={work}/order/data", "ringmain.shards=1")
     broker.settings += two_listeners(broker)
-    checks.check("a controller's listener may stand first", broker.start(), broker.last_lines())
-    checks.check("clients are sent to the other", wait_for(lambda: broker.says(f"ready on 127.0.0.1:{broker.port}"), 5),
-                 broker.last_lines())
+    checks.check("a controller's listener may stand first", broker.try_start(), broker.log_tail())
+    checks.check("clients are sent to the other", wait_for(lambda: broker.logged(f"ready on 127.0.0.1:{broker.port}"), 5),
+                 broker.log_tail())
     broker.stop()
 
 
@@ -126,21 +129,21 @@ def make_group() -> Path | None:
 class Contained(Broker):
     group = Path()
 
-    def limit(self) -> None:
+    def prepare_process(self) -> None:
         (self.group / "cgroup.procs").write_text(str(os.getpid()))
 
 
-def container(checks: Checks, binary: str, work: Path) -> None:
+def container(checks: Results, binary: str, work: Path) -> None:
     group = make_group()
     if group is None:
-        print("SKIP starts: no control groups to be made here")
+        checks.skip("a container's memory limit", "cannot create a control group")
         return
     broker = Contained(binary, work / "contained", f"log.dirs={work}/contained/data", "ringmain.metrics.enable=true",
                        "ringmain.metrics.port=0", "ringmain.shards=2")
     broker.group = group
     try:
-        checks.check("it starts in a container with little memory", broker.start(), broker.last_lines())
-        address = broker.log.read_text().split("url=http://")[1].split("/metrics")[0]
+        checks.check("it starts in a container with little memory", broker.try_start(), broker.log_tail())
+        address = broker.metrics_url().split("/")[2]
         host, port = address.split(":")
         with socket.create_connection((host, int(port)), 10) as s:
             s.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
@@ -150,18 +153,17 @@ def container(checks: Checks, binary: str, work: Path) -> None:
         checks.check("its budget fits into the container", 0 < budget <= CONTAINER_BYTES, budget)
         broker.stop()
     finally:
-        if broker.process.poll() is None:
-            broker.kill()
+        broker.kill()
         wait_for(lambda: not (group / "cgroup.procs").read_text().strip(), 5)
         group.rmdir()
 
 
 def main() -> None:
-    checks, binary, work = Checks("starts"), os.path.realpath(sys.argv[1]), Path(sys.argv[2]).absolute()
+    checks, binary, work = Results("starts"), os.path.realpath(sys.argv[1]), Path(sys.argv[2]).absolute()
     work.mkdir(parents=True, exist_ok=True)
     for part in (told_hosts, belongs_to_others, files_of_others, any_cluster_id, says_how_to_begin, container):
         part(checks, binary, work)
-    checks.end()
+    sys.exit(checks.finish())
 
 
 if __name__ == "__main__":

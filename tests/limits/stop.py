@@ -4,56 +4,47 @@ processor takes, one syncfs of as many files with as many bytes, and what making
 processor: a stop makes some for each partition, and an ext4 without a journal passes over every inode that was deleted in
 the last minutes before it gives a new one, so that after a test that deleted many a file takes 300 us instead of 15.
 usage: stop.py BINARY [PARTITIONS]"""
-import ctypes, os, shutil, signal, socket, subprocess, sys, tempfile, time
-from raw import ask, create_topic, latest, one_batch, produce
+import ctypes, os, shutil, signal, sys, tempfile, time
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+from tests.harness.broker import Broker
+from tests.harness.frames import call, create_topic, latest, produce, random_batch
+from tests.harness.results import Results
 
 binary = sys.argv[1]
 partitions = int((sys.argv[2:] or ["10000"])[0])
 work = tempfile.mkdtemp()
-directory = work + "/node"
+directory = work + "/data"
 LIMIT_S, OWN_S, PER_TOPIC, PER_REQUEST, ROUNDS, VALUE_BYTES = 5, 2, 1000, 250, 2, 1000
 SYNCS = 4 # of a stop: two for each shard
 MADE = 4 # files of each partition by a stop: two indexes, the producers' snapshot, the checkpoint of the epochs
 topics = {"t%d" % (first // PER_TOPIC): min(PER_TOPIC, partitions - first) for first in range(0, partitions, PER_TOPIC)}
-passed = failed = 0
-
-with socket.socket() as s:
-    s.bind(("127.0.0.1", 0))
-    port = s.getsockname()[1]
-
-def check(name, good, detail=""):
-    global passed, failed
-    passed, failed = passed + bool(good), failed + (not good)
-    if not good:
-        print("FAILED stop:", name, detail)
+results = Results("stop")
+check = results.check
+# How long a stop takes is measured here: the node's own limit is further away.
+broker = Broker(binary, work, "ringmain.stop.timeout.ms=120000", is_measured=True)
 
 def connect():
-    s = socket.create_connection(("127.0.0.1", port), timeout=60)
-    s.settimeout(300)
-    return s
+    return broker.connect(300)
 
 def launch():
-    """How long it takes is measured here: the node's own limit is further away."""
-    settings = ["listeners=PLAINTEXT://127.0.0.1:%d" % port, "log.dirs=" + directory, "ringmain.metrics.port=0",
-                "ringmain.stop.timeout.ms=120000"]
-    with open(directory + ".log", "a") as log:
-        return subprocess.Popen([binary, "start"] + [w for s in settings for w in ("--override", s)], stdout=log, stderr=log)
+    broker.launch()
+    return broker.process
 
 def start():
     node = launch()
     for _ in range(3000):
         try:
             with connect() as s:
-                ask(s, 18, 0, b"")
+                call(s, 18, 0, b"")
             return node
         except OSError:
             if node.poll() is not None:
                 break
             time.sleep(0.01)
-    sys.exit("the broker did not start, see %s.log" % directory)
+    sys.exit("the broker did not start, see %s" % broker.log_path)
 
 def lines(word):
-    with open(directory + ".log") as log:
+    with open(broker.log_path) as log:
         return sum(word in line for line in log)
 
 def processor_s(node):
@@ -77,7 +68,7 @@ def create_all():
             sys.exit("the topic was not created: %r" % answer)
 
 def write_all():
-    batch, errors = one_batch(VALUE_BYTES), set()
+    batch, errors = random_batch(VALUE_BYTES), set()
     with connect() as s:
         for _ in range(ROUNDS):
             for name in topics:
@@ -144,7 +135,7 @@ check("exit code", code == 0, code)
 check("in time", took <= limit)
 check("processor time", own <= OWN_S)
 check("processor time of the kernel", kernel <= max(LIMIT_S, 5 * MADE * made), (kernel, made))
-check("clean", open(directory + ".log").read().rstrip().endswith("clean=true"))
+check("clean", open(broker.log_path).read().rstrip().endswith("clean=true"))
 node = start()
 check("the restart finds every record", all_found() == 0, "%d partitions are not as they were" % all_found())
 node.send_signal(signal.SIGTERM)
@@ -158,5 +149,4 @@ check("told while it starts: exit code", node.wait() == 0)
 check("it had not been ready", lines('msg="ready"') == ready)
 check("clean again", lines("clean=true") == 3, lines("clean=true"))
 shutil.rmtree(work)
-print("stop: %d passed, %d failed" % (passed, failed))
-sys.exit(1 if failed else 0)
+sys.exit(results.finish())
