@@ -2,6 +2,7 @@
  * is mended, so that what lies behind that check is reached. */
 #include "core/wire/batch_convert.h"
 #include "core/wire/crc32c.h"
+#include "core/wire/error.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -30,8 +31,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     arena_init(&arena, &mem, (size_t)64 << 20);
     if (batch_check(slice_of(bytes, length), &rules, &arena, &header, &verdict) &&
         batch_convert(slice_of(bytes, header.size), &rules, (enum compress_codec)(data[0] % 5), INT32_MIN, &arena,
-                      &header, &converted, &verdict))
-        ASSERT(batch_check(converted, &rules, &arena, &header, &verdict) || verdict.error != 0);
+                      &header, &converted, &verdict)) {
+        /* What would be stored is a valid batch with the same records, and can be read again. */
+        struct batch_header stored;
+        struct slice same;
+        ASSERT(batch_check(converted, &rules, &arena, &stored, &verdict));
+        ASSERT(stored.size == converted.length && stored.record_count == header.record_count);
+        ASSERT((stored.attributes & BATCH_CODEC_MASK) == data[0] % 5);
+        ASSERT(batch_convert(converted, &rules, (enum compress_codec)(data[0] % 5), INT32_MIN, &arena, &stored, &same,
+                             &verdict) ||
+               verdict.error == KAFKA_ERROR_MESSAGE_TOO_LARGE); /* the new codec may exceed the limit on the ratio */
+    }
     arena_fini(&arena);
     ASSERT(mem.used == 0);
     free(bytes);
