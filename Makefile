@@ -3,7 +3,8 @@
 #
 #   make            build/ringmain               make SAN=address|thread|undefined   the same in build-<san>/
 #   make test T=produce   builds and runs the unit tests whose path has "produce", without optimization, in build-debug/
-#   make check      lint, unit tests, simulation, interop with the clients found on this machine
+#   make check      lint, unit tests, simulations, and tests of the binary with the clients found on this machine
+#   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
 #   make fuzz       every libFuzzer target for FUZZ_SECONDS (default 60) each
 SHELL := /bin/bash
@@ -66,7 +67,7 @@ endif
 
 Q := $(if $(V),,@)
 
-.PHONY: all deps run check test unit reactor sim interop conformance fuzz lint format install clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
+.PHONY: all deps run check check-all test unit sim interop conformance fuzz lint format install clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
 $(BUILD)/%.o: %.c
@@ -130,13 +131,17 @@ format:
 test:
 	$(Q)$(MAKE) -s DEBUG=1 unit
 
-reactor: $(filter $(BUILD)/tests/unit/io/%,$(UNIT_BIN))
-
 unit: $(if $(T),$(UNIT_BIN),tests)
 	$(Q)tests/support/run_unit.sh $(BUILD) '$(T)'
 
 check: lint tests
 	$(Q)tests/support/run_check.sh $(BUILD)
+
+check-all: $(if $(PARTS),tests,check)
+	$(Q)tests/support/run_beyond_check.sh $(BUILD) $(or $(PARTS),ci rest)
+
+sim: $(SIM_BIN) $(BUILD)/tests/raft/raft
+	$(Q)tests/support/run_sim.sh $(BUILD)
 
 interop: all
 	$(Q)tests/interop/run.sh $(BUILD)/ringmain

@@ -19,6 +19,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tests.harness import load
 from tests.harness.network import Network
 from tests.harness.nodes import Cluster, Node, Plan, wait_for
+from tests.harness.requirements import Need, missing
+from tests.harness.results import Results
 from tests.harness.topics import batches, compare, try_create
 from tests.harness.transactions import Transactions
 
@@ -95,6 +97,10 @@ def main() -> int:
     network = Network.open() if arguments.network else None
     if arguments.network and network is None:
         parser.error("--network needs root and iproute2")
+    results = Results(f"chaos {arguments.nodes}, seed {arguments.seed}")
+    if reason := missing([Need.LIBRDKAFKA, Need.KCAT] + [Need.KAFKA] * ("A" in arguments.nodes)):
+        results.skip("all rounds", reason)
+        return results.finish()
     chance = random.Random(arguments.seed)
     problems: list[str] = []
     rounds, end = 0, time.monotonic() + arguments.seconds
@@ -109,13 +115,14 @@ def main() -> int:
                 problems = one_round(cluster, rounds, chance)
             except RuntimeError as error:
                 problems = [str(error)]
+            problems += cluster.crashes()
+            results.count(not problems)
             print(f"round {rounds}: {problems or 'good'}", flush=True)
         if problems:
             for node in cluster.nodes:
                 node.kill()
             print("the nodes' folders:", shutil.copytree(cluster.folder, f"{cluster.folder}-kept"))
-    print(f"chaos {arguments.nodes}, seed {arguments.seed}: {rounds - bool(problems)} passed, {int(bool(problems))} failed")
-    return int(bool(problems))
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -10,7 +10,9 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP))
 
-from tests.harness.nodes import KAFKA, Cluster, Plan, end_with_parent
+from tests.harness.nodes import Cluster, Plan, end_with_parent
+from tests.harness.requirements import Need, missing
+from tests.harness.results import Results
 
 SETTINGS = {
     "auto.create.topics.enable": "false",
@@ -37,9 +39,10 @@ def obey(clusters: list[Cluster], order: str) -> str:
 
 
 def main() -> int:
-    if not (KAFKA / ".complete").exists():
-        print("SKIP cluster conformance: Kafka's jars are not here")
-        return 0
+    if reason := missing([Need.KAFKA, Need.GO]):
+        results = Results("cluster conformance")
+        results.skip("all", reason)
+        return results.finish()
     PROGRAM.parent.mkdir(parents=True, exist_ok=True)
     subprocess.run(["go", "build", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
     with (

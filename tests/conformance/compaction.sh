@@ -4,16 +4,15 @@
 set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") seed=${2:-1}
-for tool in java mvn go kcat; do
-    command -v $tool >/dev/null || { echo "SKIP compaction conformance: no $tool on this machine"; exit 0; }
-done
+. tests/support/totals.sh
+require "compaction conformance" java mvn go kcat
 . tests/support/broker.sh
 . tests/support/kafka_node.sh
 tests/support/kafka_jars.sh || exit 1
 mkdir -p build/conformance
 (cd tests/conformance && go build -o ../../build/conformance/conformance .) || exit 1
 work=$(mktemp -d)
-trap 'broker_stop; kafka_stop; rm -rf "$work"' EXIT
+trap 'broker_stop; kafka_stop; rm -rf "$work" "$logs"' EXIT
 broker_pid= kafka_pid=
 settings=(auto.create.topics.enable=false log.cleaner.backoff.ms=50 transaction.state.log.num.partitions=3
     log.flush.offset.checkpoint.interval.ms=500)

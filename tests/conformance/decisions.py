@@ -5,7 +5,6 @@ field, as Kafka's own tool reads them: decisions.py BINARY [SEED]"""
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -15,6 +14,8 @@ TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP))
 
 from tests.harness.nodes import Cluster, Plan, wait_for
+from tests.harness.requirements import Need, missing
+from tests.harness.results import Results
 
 PROGRAM = TOP / "build/conformance/conformance"
 STORIES, EVENTS = 60, 40  # each story has brokers and a topic of its own; their ids fit a byte
@@ -74,10 +75,10 @@ def compare_story(lines: list[str], theirs: list[list[Record]], ours: list[list[
 
 def main() -> int:
     binary, seed = sys.argv[1], sys.argv[2] if len(sys.argv) > 2 else "1"
-    if not all(shutil.which(tool) for tool in ("java", "mvn", "go")):
-        print("SKIP decisions: java, mvn and go are needed")
-        return 0
-    subprocess.run([str(TOP / "tests/support/kafka_jars.sh")], check=True)
+    results = Results("decisions")
+    if reason := missing([Need.KAFKA, Need.GO]):
+        results.skip("all", reason)
+        return results.finish()
     subprocess.run(["go", "build", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
     lines, theirs = decide(binary, "A", seed)
     ours = decide(binary, "R", seed)[1]
@@ -85,9 +86,12 @@ def main() -> int:
         print(f"FAILED: of {len(lines)} events Kafka's log has {len(theirs)}, Ringmain's {len(ours)}")
         return 1
     found = [compare_story(lines[at : at + EVENTS], theirs[at : at + EVENTS], ours[at : at + EVENTS]) for at in range(0, len(lines), EVENTS)]
-    passed = sum(is_good for _, is_good in found)
-    print(f"{sum(equal for equal, _ in found)} records are equal\ndecisions: {passed} passed, {len(found) - passed} failed")
-    return passed < len(found)
+    for _, is_good in found:
+        results.count(is_good)
+    compared = sum(equal for equal, _ in found)
+    print(f"{compared} records are equal")
+    results.check("records were compared", compared > 0)
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -3,16 +3,15 @@
 set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") seed=${2:-1}
-for tool in java mvn go; do
-    command -v $tool >/dev/null || { echo "SKIP conformance: no $tool on this machine"; exit 0; }
-done
+. tests/support/totals.sh
+require conformance java mvn go
 . tests/support/broker.sh
 . tests/support/kafka_node.sh
 tests/support/kafka_jars.sh || exit 1
 mkdir -p build/conformance
 (cd tests/conformance && go build -o ../../build/conformance/conformance .) || exit 1
 work=$(mktemp -d)
-trap 'broker_stop; kafka_stop; rm -rf "$work"' EXIT
+trap 'broker_stop; kafka_stop; rm -rf "$work" "$logs"' EXIT
 broker_pid= kafka_pid=
 # Old times stay: Kafka looks for what retention takes half a minute after its start, which slow machines live to see.
 settings=(log.retention.ms=-1 auto.create.topics.enable=false num.partitions=2 offsets.topic.num.partitions=5 group.initial.rebalance.delay.ms=100)
@@ -21,11 +20,12 @@ ours=(ringmain.produce.validation=records)
 kafka_start "$work/kafka" "${settings[@]}" || exit 1
 broker_start "$binary" "$work/ringmain" node.id=1 "${settings[@]}" "${ours[@]}" || exit 1
 if [ -z "${CONFORMANCE_CONTROLLERS:-}" ]; then
-    timeout 300 build/conformance/conformance "$kafka_address" "$broker_address" docs/kafka-differences.md "$seed" || exit 1
+    run brokers 300 build/conformance/conformance "$kafka_address" "$broker_address" docs/kafka-differences.md "$seed"
 fi
 # The controllers' listener, asked by scripted brokers. CONFORMANCE_CONTROLLERS=1: only this.
 broker_stop
 port=$(free_port) controller=$(free_port)
 broker_launch "$binary" "$work/controller" "$port" node.id=1 "${settings[@]}" controller.listener.names=CONTROLLER \
     "listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$controller" || exit 1
-timeout 100 build/conformance/conformance controllers "$kafka_controller" "127.0.0.1:$controller" docs/kafka-differences.md
+run controllers 100 build/conformance/conformance controllers "$kafka_controller" "127.0.0.1:$controller" docs/kafka-differences.md
+finish conformance

@@ -6,9 +6,10 @@ set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") kills=${2:-12} keys=3000
 . tests/support/broker.sh
-command -v kcat >/dev/null || { echo "SKIP compaction: no kcat on this machine"; exit 0; }
+. tests/support/totals.sh
+require compaction kcat
 work=$(mktemp -d)
-trap 'kill -9 "$broker_pid" 2>/dev/null; rm -rf "$work"' EXIT
+trap 'kill -9 "$broker_pid" 2>/dev/null; rm -rf "$work" "$logs"' EXIT
 settings="log.cleaner.backoff.ms=20 log.segment.delete.delay.ms=200 log.flush.offset.checkpoint.interval.ms=1000"
 # shellcheck disable=SC2086
 broker_start "$binary" "$work/node" $settings || exit 1
@@ -93,6 +94,8 @@ if command -v java >/dev/null && [ -f build/kafka/libs/.complete ]; then
     java -cp "build/kafka/libs/*" org.apache.kafka.tools.DumpLogSegments --deep-iteration --files "$files" >"$work/dump" 2>&1 &&
         ! grep -m5 -iE "mismatch|not valid|exception|isvalid: false|corrupt|non-monotonic" "$work/dump" ||
         { echo "FAILED compaction: DumpLogSegments"; failed=1; }
+else
+    skip "DumpLogSegments on compacted logs" "needs java and Apache Kafka's jars"
 fi
-[ $failed -eq 0 ] && echo "compaction: 1 passed, 0 failed" || echo "compaction: 0 passed, 1 failed"
-exit $failed
+passed=$((1 - failed))
+finish compaction

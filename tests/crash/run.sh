@@ -6,11 +6,12 @@ set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") kills=${2:-20} partitions=4
 . tests/support/broker.sh
-command -v kcat >/dev/null || { echo "SKIP crash: no kcat on this machine"; exit 0; }
+. tests/support/totals.sh
+require crash kcat librdkafka
 mkdir -p build/crash
-gcc -O2 -o build/crash/producer tests/crash/producer.c -lrdkafka || { echo "SKIP crash: no librdkafka on this machine"; exit 0; }
+gcc -O2 -o build/crash/producer tests/crash/producer.c -lrdkafka || exit 1
 work=$(mktemp -d)
-trap 'kill -9 "$broker_pid" "${producer:-}" 2>/dev/null; rm -rf "$work"' EXIT
+trap 'kill -9 "$broker_pid" "${producer:-}" 2>/dev/null; rm -rf "$work" "$logs"' EXIT
 broker_start "$binary" "$work/node" "num.partitions=$partitions" || exit 1
 port=$broker_port
 kcat -q -b "$broker_address" -L >/dev/null 2>&1
@@ -51,6 +52,5 @@ for p in problems[:20]: print("FAILED crash:", p)
 print("crash: %d acknowledged, %d read, %d problems" % (acked, len(seen), len(problems)))
 sys.exit(1 if problems or not acked else 0)
 PY
-rc=$?
-[ $rc -eq 0 ] && echo "crash: 1 passed, 0 failed" || echo "crash: 0 passed, 1 failed"
-exit $rc
+failed=$(($? != 0)) passed=$((1 - failed))
+finish crash

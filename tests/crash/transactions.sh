@@ -7,11 +7,12 @@ set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") kills=${2:-20} partitions=3
 . tests/support/broker.sh
-command -v kcat >/dev/null || { echo "SKIP crash: no kcat on this machine"; exit 0; }
+. tests/support/totals.sh
+require transactions kcat librdkafka
 mkdir -p build/crash
-gcc -O2 -o build/crash/transact tests/interop/clients/c/transact.c -lrdkafka || { echo "SKIP crash: no librdkafka on this machine"; exit 0; }
+gcc -O2 -o build/crash/transact tests/interop/clients/c/transact.c -lrdkafka || exit 1
 work=$(mktemp -d)
-trap 'kill "$client" 2>/dev/null; kill -9 "$broker_pid" 2>/dev/null; rm -rf "$work"' EXIT
+trap 'kill "$client" 2>/dev/null; kill -9 "$broker_pid" 2>/dev/null; rm -rf "$work" "$logs"' EXIT
 settings=("group.initial.rebalance.delay.ms=0" "num.partitions=$partitions")
 broker_start "$binary" "$work/node" "${settings[@]}" || exit 1
 port=$broker_port
@@ -30,7 +31,7 @@ for i in $(seq "$kills"); do
     kill -9 "$broker_pid"
     wait "$broker_pid" 2>/dev/null
     sleep 0.1 # its sockets go a little later than itself
-    broker_launch "$binary" "$work/node" "$port" "${settings[@]}" || { echo "crash: 0 passed, 1 failed"; exit 1; }
+    broker_launch "$binary" "$work/node" "$port" "${settings[@]}" || { echo "transactions: 0 passed, 1 failed"; exit 1; }
     done_kills=$i
 done
 wait $client
@@ -40,10 +41,11 @@ timeout 60 kcat -q -b "$broker_address" -t out -C -e -X isolation.level=read_com
 timeout 60 kcat -q -b "$broker_address" -t out -C -e -X isolation.level=read_uncommitted >"$work/all" 2>>"$work/kcat.log"
 broker_stop
 distinct=$(sort -un "$work/committed" | wc -l) read=$(wc -l <"$work/committed") written=$(wc -l <"$work/all")
-echo "crash: $done_kills kills, $distinct of $count records, $read read, $written written"
+echo "transactions: $done_kills kills, $distinct of $count records, $read read, $written written"
 if [ $rc -eq 0 ] && [ "$done_kills" -gt 0 ] && [ "$distinct" -eq "$count" ] && [ "$read" -eq "$count" ] && [ "$written" -gt "$count" ]; then
-    echo "crash: 1 passed, 0 failed"
+    passed=1
 else
-    echo "crash: 0 passed, 1 failed (client exit $rc)"
-    exit 1
+    echo "FAILED transactions: the client exited with $rc"
+    failed=1
 fi
+finish transactions

@@ -4,8 +4,9 @@
 set -u
 cd "$(dirname "$0")/../.."
 seconds=${1:-60} build=build-fuzz
-clang=$(command -v clang || command -v clang-14 || true)
-[ -n "$clang" ] || { echo "SKIP fuzz: no clang on this machine"; echo "0 passed, 0 failed, 1 skipped"; exit 0; }
+. tests/support/totals.sh
+clang=$(command -v clang || command -v clang-14 || echo clang)
+require fuzz "$clang"
 mkdir -p "$build"
 # Everything goes into one archive; a target pulls in what it names, so a new room never breaks the link.
 sources=$(find io core replication net tests/sim/host.c -name "*.c" ! -path net/cli/main.c | sort)
@@ -25,7 +26,7 @@ done | xargs -r -P "$(nproc)" -L 1 sh -c "$clang @$flags -fsanitize=fuzzer-no-li
 rm -f "$build/libringmain.a"
 for source in $sources; do echo "$build/${source%.c}.o"; done | xargs ar rcs "$build/libringmain.a"
 rm -rf "$build/seeds"
-python3 tests/fuzz/seeds.py "$build/seeds"
+python3 tests/fuzz/seeds.py "$build/seeds" || exit 1
 fuzz() { # TARGET
     local target=$1 name kept
     name=$(basename "$target" .c)
@@ -47,5 +48,4 @@ export build clang flags libs seconds
 # One for each core at a time.
 results=$(printf '%s\n' ${FUZZ_ONLY:-tests/fuzz/fuzz_*.c} | xargs -P "$(nproc)" -I{} bash -c 'fuzz {}' | tee >(cat >&2))
 passed=$(grep -c '^ok' <<<"$results") failed=$(grep -c '^FAIL' <<<"$results")
-echo "$passed passed, $failed failed, 0 skipped"
-[ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+finish fuzz

@@ -3,13 +3,14 @@
 # bytes, takes more, compacts, stops and starts again. usage: adopt.sh BINARY
 set -u
 cd "$(dirname "$0")/../.."
-binary=$(realpath "$1") failed=0 passed=0
-for tool in java kcat; do command -v $tool >/dev/null || { echo "SKIP adopt: no $tool on this machine"; exit 0; }; done
-[ -e build/kafka/libs/.complete ] || { echo "SKIP adopt: Kafka's jars are not here"; exit 0; }
+binary=$(realpath "$1")
+. tests/support/totals.sh
+require adopt java mvn kcat
+tests/support/kafka_jars.sh || exit 1
 . tests/support/broker.sh
 . tests/support/kafka_node.sh
 work=$(mktemp -d)
-trap 'kill -9 "${kafka_pid:-0}" "${broker_pid:-0}" 2>/dev/null; rm -rf "$work"' EXIT
+trap 'kill -9 ${kafka_pid:-} ${broker_pid:-} 2>/dev/null; rm -rf "$work" "$logs"' EXIT
 
 check() { # NAME EXPECTED GOT
     if [ "$2" = "$3" ]; then passed=$((passed + 1)); else
@@ -30,6 +31,7 @@ for end in TERM KILL; do
         kcat -q -P -b "$kafka_address" -t plain -K '|' -X acks=all -X enable.idempotence=true
     seq 20000 | awk '{ print "k" $1 % 50 "|" $1 }' | kcat -q -P -b "$kafka_address" -t packed -K '|' -z lz4
     plain=$(read_all "$kafka_address" plain | sort | sha256sum) packed=$(read_all "$kafka_address" packed | sort | sha256sum)
+    check "records that Kafka has stored" 80000 "$({ read_all "$kafka_address" plain; read_all "$kafka_address" packed; } | wc -l)"
     check "refusals on the directory of a running Kafka" 1 "$(start_here "$(free_port)" 2>&1 | grep -c 'in use by another process')"
     kill "-$end" "$kafka_pid"
     wait "$kafka_pid" 2>/dev/null
@@ -52,5 +54,4 @@ for end in TERM KILL; do
         wait "$broker_pid"
     done
 done
-echo "adopt: $passed passed, $failed failed"
-[ $failed -eq 0 ]
+finish adopt

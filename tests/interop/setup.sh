@@ -1,6 +1,7 @@
 #!/bin/bash
 # Builds the client programs whose toolchain is on this machine into build/interop/ (kept between runs), all at once.
-# Prints one line a client: "ready NAME" or "SKIP NAME: reason".
+# Prints one line a client: "ready NAME"; "SKIP NAME: reason" if its toolchain or library is not available;
+# "FAILED NAME: reason" if the client itself does not compile.
 set -u
 cd "$(dirname "$0")/../.."
 here=$PWD/tests/interop/clients out=$PWD/build/interop
@@ -11,23 +12,32 @@ newer() { # RESULT SOURCE...: the result is there and newer than its sources
     shift
     for source in "$@"; do [ "$result" -nt "$source" ] || return 1; done
 }
-setup_c() {
+is_at_least() { printf '%s\n' "$2" "$1" | sort -C -V; } # VERSION LEAST
+
+fetch_c() { gcc -E - <<<'#include <librdkafka/rdkafka.h>' >/dev/null; }
+build_c() {
     newer "$out/c" "$here/c/client.c" || gcc -O2 -o "$out/c" "$here/c/client.c" -lrdkafka -lcrypto || return 1
     newer "$out/c_transact" "$here/c/transact.c" || gcc -O2 -o "$out/c_transact" "$here/c/transact.c" -lrdkafka
 }
-setup_kcat() { command -v kcat; }
-setup_python() {
+fetch_kcat() { :; }
+build_kcat() { :; }
+fetch_python() {
     [ -x "$out/venv/bin/python" ] && "$out/venv/bin/python" -c 'import kafka, lz4, snappy, zstandard, prometheus_client; assert kafka.__version__ == "3.0.12"' && return
     python3 -m venv "$out/venv" || { pip install virtualenv && python3 -m virtualenv "$out/venv"; } || return 1
     "$out/venv/bin/pip" install -q --disable-pip-version-check kafka-python==3.0.12 lz4 python-snappy zstandard crc32c prometheus_client
 }
-setup_go() { newer "$out/go" "$here"/go/* || (cd "$here/go" && go build -o "$out/go" .); }
-setup_js() {
+build_python() { "$out/venv/bin/python" -c 'import ast, sys; ast.parse(open(sys.argv[1]).read())' "$here/python/client.py"; }
+fetch_go() (
+    cd "$here/go" && go mod download && is_at_least "$(go env GOVERSION)" "go$(sed -n 's/^go //p' go.mod)"
+)
+build_go() { newer "$out/go" "$here"/go/* || (cd "$here/go" && go build -o "$out/go" .); }
+fetch_js() {
     mkdir -p "$out/js" && cp "$here"/js/* "$out/js/" || return 1
     [ -d "$out/js/node_modules/kafkajs" ] || (cd "$out/js" && npm install --silent --no-audit --no-fund)
 }
-setup_java() {
-    tests/support/kafka_jars.sh || return 1
+build_js() { node --check "$out/js/client.js"; }
+fetch_java() { is_at_least "$(javac -version 2>&1 | sed -n 's/^javac //p')" 17 && tests/support/kafka_jars.sh; }
+build_java() {
     newer "$out/java.jar" "$here"/java/*.java build/kafka/libs/.complete && return
     local classes=$out/java
     rm -rf "$classes" "$out/java.jsa"
@@ -41,9 +51,15 @@ need() { # NAME TOOL...
     local name=$1 log=$out/setup-$1.log tool
     shift
     for tool in "$@"; do
-        command -v "$tool" >/dev/null || { echo "SKIP $name: no $tool on this machine"; return; }
+        command -v "$tool" >/dev/null || { echo "SKIP $name: $tool is not installed"; return; }
     done
-    if "setup_$name" >"$log" 2>&1; then echo "ready $name"; else echo "SKIP $name: could not be set up, see $log"; fi
+    if ! "fetch_$name" >"$log" 2>&1; then
+        echo "SKIP $name: its library is not available or its toolchain is too old, see $log"
+    elif "build_$name" >>"$log" 2>&1; then
+        echo "ready $name"
+    else
+        echo "FAILED $name: the client does not compile, see $log"
+    fi
 }
 need kcat kcat &
 need c gcc &

@@ -4,8 +4,9 @@
 # mounted). usage: kernel.sh BUILD-FOLDER
 set -u
 cd "$(dirname "$0")/../.."
-build=$1 passed=0 failed=0 patience=${RINGMAIN_TEST_PATIENCE:-1}
+build=$1 patience=${RINGMAIN_TEST_PATIENCE:-1}
 . tests/support/broker.sh
+. tests/support/totals.sh
 work=$(mktemp -d)
 broker_pid=
 trap 'broker_stop; umount "$work/overlay" 2>/dev/null; rm -rf "$work" "$shared"' EXIT
@@ -53,7 +54,6 @@ mkdir -p "$work"/{lower,upper,work,overlay}
 if mount -t overlay overlay -o "lowerdir=$work/lower,upperdir=$work/upper,workdir=$work/work" "$work/overlay" 2>/dev/null; then
     round_trip "on overlayfs" "$work/overlay/node" ""
 else
-    echo "SKIP kernel: overlayfs cannot be mounted here"
+    skip "round trip on overlayfs" "it cannot be mounted here"
 fi
-echo "kernel: $passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+finish kernel

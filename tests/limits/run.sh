@@ -7,7 +7,7 @@ binary=$(realpath "$1")
 . tests/support/broker.sh
 . tests/support/totals.sh
 ulimit -n "$(ulimit -H -n)"
-[ "$(ulimit -n)" -ge 8000 ] || { echo "SKIP limits: at most $(ulimit -n) descriptors on this machine"; exit 0; }
+[ "$(ulimit -n)" -ge 8000 ] || { skip limits "the limit of open files is $(ulimit -n), below 8000"; finish limits; exit; }
 work=$(mktemp -d)
 python=build/interop/venv/bin/python # has Prometheus's parser
 [ -x "$python" ] || python=python3
@@ -40,7 +40,10 @@ stops_in_time() {
     took=$((($(date +%s%N) - begin) / 1000000))
     [ "$took" -lt 5500 ] && grep -q 'clean=true' "$work/node/broker.log" || { echo "it took $took ms"; return 1; }
 }
-wrong_settings_do_not_start() { ! "$binary" start --override no.such=1 --override num.partitions=x >"$work/bad" 2>&1; }
+invalid_setting_is_refused() { # with exit code 2 and the key's name: a crash is not a refusal
+    timeout 30 "$binary" start --override "log.dirs=$work/refused" --override num.partitions=x >"$work/bad" 2>&1
+    [ $? -eq 2 ] && grep -q num.partitions "$work/bad" || { cat "$work/bad"; return 1; }
+}
 
 run offsets 300 python3 tests/limits/offsets.py "$binary" "$work/offsets" &
 offsets=$!
@@ -51,19 +54,17 @@ run refusals 100 python3 tests/limits/refusals.py "$binary" "$work/refusals"
 broker_start "$binary" "$work/node" || exit 1
 echo "idle: $(grep VmRSS "/proc/$broker_pid/status" | tr -s ' \t' ' '), $(ls "/proc/$broker_pid/fd" | wc -l) descriptors"
 run input 200 python3 tests/limits/limits.py 127.0.0.1 "$broker_port" "$broker_pid"
-place=$(sed -n 's|.*msg="metrics are served" url=http://\(.*\)/metrics|\1|p' "$work/node/broker.log")
+place=$(sed -n 's|.* url=http://\(.*\)/metrics|\1|p' "$work/node/broker.log")
 run metrics 100 "$python" tests/limits/metrics.py "http://$place/metrics" 127.0.0.1 "$broker_port" "$broker_pid"
 check "ringmain top" top_shows_it "$place"
 run descriptors 100 python3 tests/limits/descriptors.py "$binary" "$work/descriptors"
 if unshare -rm true 2>/dev/null; then
     run drives 100 unshare -rm python3 tests/limits/full_drive.py "$binary" "$work/drives"
 else
-    echo "SKIP full drives: no user namespaces here, and so no small drives"
+    skip "full drives" "mounting a small tmpfs needs user namespaces"
 fi
 wait $offsets $slow
 run copies 100 python3 tests/limits/copies.py "$binary" "$work/copies"
 check "a clean stop within 5 s" stops_in_time
-check "a wrong setting does not stop the start" wrong_settings_do_not_start
-collect
-echo "limits: $passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+check "an invalid setting is refused" invalid_setting_is_refused
+finish limits

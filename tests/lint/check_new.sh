@@ -1,6 +1,6 @@
 #!/bin/bash
 # The usual tools on new files (new_files.sh says which): clang-format and clang-tidy on C, shellcheck, ruff and mypy on
-# Python, gofmt and go vet. A tool that is not installed is named and passed over, or is a failure with LINT_REQUIRE_ALL=1;
+# Python, gofmt and go vet. A tool that is not installed is named and passed over, or is a failure with RINGMAIN_REQUIRE_ALL=1;
 # tools.sh installs them.
 set -u
 cd "$(dirname "$0")/../.." || exit
@@ -17,7 +17,7 @@ new() { # NAME-OF-ARRAY REGULAR EXPRESSION: fills it with new files; false when 
 
 have() { # TOOL
     command -v "$1" >/dev/null && return 0
-    if [ -n "${LINT_REQUIRE_ALL:-}" ]; then
+    if [ -n "${RINGMAIN_REQUIRE_ALL:-}" ]; then
         echo "$1 is missing"
         fail
     else

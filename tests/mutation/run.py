@@ -94,6 +94,8 @@ def main():
             print("%s %s:%d %s: %s  =>  %s%s" % (word, os.path.basename(path), number, name, old, new,
                                               " (%s)" % by if by not in (None, "?") else ""), flush=True)
     print("%d of %d mistakes caught (%.0f %%)" % (caught, total, 100 * caught / max(total, 1)))
-    sys.exit(caught < BELOW * total)
+    is_enough = total > 0 and caught >= BELOW * total
+    print("mutations: %d passed, %d failed, 0 skipped" % (is_enough, not is_enough))
+    sys.exit(not is_enough)
 
 main()

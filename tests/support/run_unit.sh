@@ -3,25 +3,28 @@
 # usage: run_unit.sh BUILD-FOLDER [NAME-FILTER]; RINGMAIN_TEST_PATIENCE: so many times slower may the machine be
 set -u
 build=$1 filter=${2:-}
-logs=$(mktemp -d)
+. "$(dirname "$0")/totals.sh"
 trap 'rm -rf "$logs"' EXIT
-mapfile -t programs < <(find "$build/tests/unit" -type f -name '*_test' | sort | grep -- "$filter")
+# The sources say which programs there are: one that was not built is a failure, one that is left over is not run.
+mapfile -t programs < <(cd "$(dirname "$0")/../.." && find tests/unit -name '*_test.c' | sort | grep -F -- "$filter" | sed "s|^|$build/|; s|\.c$||")
+[ ${#programs[@]} -gt 0 ] || { echo "FAILED unit: no test's path contains '$filter'"; finish unit; exit; }
 seconds=$((300 * ${RINGMAIN_TEST_PATIENCE:-1}))
 at_once() { # HOW MANY
-    xargs -P "$1" -I{} sh -c 'log="$1/$(echo "$2" | tr / _)"; timeout "$3" "$2" >"$log" 2>&1; echo $? >"$log.rc"' _ "$logs" {} $seconds
+    xargs -r -P "$1" -I{} sh -c 'log="$1/$(echo "$2" | tr / _)"; timeout "$3" "$2" >"$log" 2>&1; echo $? >"$log.exit"' _ "$logs" {} $seconds
 }
 # The machine's own program is alone: it tries to start with little locked memory, and the kernel counts that of all of a
 # user's rings together.
 printf '%s\n' "${programs[@]}" | grep 'io/real/machine_test$' | at_once 1
 printf '%s\n' "${programs[@]}" | grep -v 'io/real/machine_test$' | at_once "$(nproc)"
-passed=0 failed=0
 for p in "${programs[@]}"; do
-    log="$logs/$(echo "$p" | tr / _)"; rc=$(cat "$log.rc")
+    log="$logs/$(echo "$p" | tr / _)"; rc=$(cat "$log.exit")
     ok=$(sed -n 's/^\[  PASSED  \] \([0-9]*\) test.*/\1/p' "$log" | awk '{s+=$1} END {print s+0}')
     bad=$(sed -n 's/^\[  FAILED  \] \([0-9]*\) test.*/\1/p' "$log" | awk '{s+=$1} END {print s+0}')
+    none=$(sed -n 's/^\[  SKIPPED \] \([0-9]*\) test.*/\1/p' "$log" | awk '{s+=$1} END {print s+0}')
+    [ "$none" -eq 0 ] || sed -n "s|^\[  SKIPPED \] \([^0-9]\)|SKIP $p: \1|p" "$log" | sort -u
+    [ $((ok + none)) -gt 0 ] || [ -n "${RINGMAIN_TEST:-}" ] || [ "$bad" -ne 0 ] || bad=1 # it ran no test
     if [ "$rc" -ne 0 ] && [ "$bad" -eq 0 ]; then bad=1; fi
     if [ "$bad" -ne 0 ]; then echo "--- $p (exit $rc)"; grep -v -E '^\[ (RUN|      OK) ' "$log" | tail -40; fi
-    passed=$((passed + ok)) failed=$((failed + bad))
+    passed=$((passed + ok)) failed=$((failed + bad)) skipped=$((skipped + none))
 done
-echo "unit: $passed passed, $failed failed"
-[ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+finish unit

@@ -1,33 +1,79 @@
-# Sourced by scripts that run several tests and add up their totals: the last line "N passed, N failed[, N skipped]" of each.
-#   run NAME SECONDS COMMAND...     what it says appears when it ends, in one piece; several may run at once (with &)
-#   collect                         after all: adds up passed, failed and skipped, and says once more what failed; a test
-#                                   without an end is a failure
+# Sourced by test scripts. Every suite ends with the line "NAME: N passed, N failed, N skipped", and these functions add them up.
+#   run NAME SECONDS COMMAND...     runs a suite and prints its output when it ends; several may run at once (with &)
+#   step NAME SECONDS COMMAND...    the same for a command without totals, which counts as one test
+#   skip WHAT REASON                counts a test that cannot run on this machine
+#   require NAME TOOL...            ends the script as skipped unless the tools are installed; "librdkafka" means its headers
+#   finish NAME                     adds up, prints the totals, and fails if anything failed or nothing was counted
+# A suite has failed if it exits with an error, prints no totals or counts nothing. With RINGMAIN_REQUIRE_ALL=1, which CI sets,
+# a skip is counted as a failure.
 passed=0 failed=0 skipped=0
 logs=$(mktemp -d)
 
 run() { # NAME SECONDS COMMAND...
-    local name=$1 seconds=$2 begin=$SECONDS rc
+    local name=$1 seconds=$2 begin=$SECONDS log rc
     shift 2
-    echo 1 >"$logs/$name.rc"
-    timeout "$seconds" "$@" >"$logs/$name" 2>&1 </dev/null
+    log=$(mktemp "$logs/${name//\//_}.XXXXXX") # two suites may have the same name
+    echo 1 >"$log.rc"
+    timeout "$seconds" "$@" >"$log" 2>&1 </dev/null
     rc=$?
-    echo $rc >"$logs/$name.rc"
-    { flock 8; cat "$logs/$name"; echo "== $name: exit $rc after $((SECONDS - begin)) s"; } 8>"$logs/.lock"
+    echo $rc >"$log.rc"
+    { flock 8; cat "$log"; echo "== $name: exit $rc after $((SECONDS - begin)) s"; } 8>"$logs/.lock"
     return $rc
 }
 
+step() { # NAME SECONDS COMMAND...
+    run "$1" "$2" bash -c '"${@:2}" && echo "$1: 1 passed, 0 failed, 0 skipped"' step "$1" "${@:3}"
+}
+
+skip() { # WHAT REASON
+    echo "SKIP $1: $2"
+    skipped=$((skipped + 1))
+}
+
+installed() { # TOOL
+    if [ "$1" = librdkafka ]; then
+        gcc -E - <<<'#include <librdkafka/rdkafka.h>' >/dev/null 2>&1
+    else
+        command -v "$1" >/dev/null
+    fi
+}
+
+require() { # NAME TOOL...
+    local tool
+    for tool in "${@:2}"; do
+        installed "$tool" && continue
+        skip "$1" "$tool is not installed"
+        finish "$1"
+        exit
+    done
+}
+
 collect() {
-    local rc line ok bad none
+    local rc line ok bad none why
     number() { sed -n "s/.*[^0-9]\([0-9][0-9]*\) $1.*/\1/p" <<<" $line"; }
     for rc in "$logs"/*.rc; do
-        line=$(grep -E '[0-9]+ passed, [0-9]+ failed' "${rc%.rc}" | tail -1)
-        ok=$(number passed) bad=$(number failed) none=$(number skipped)
-        [ "$(cat "$rc")" -ne 0 ] && [ "${bad:-0}" -eq 0 ] && bad=1
-        if [ "${bad:-0}" -ne 0 ]; then
-            echo "--- failed: $(basename "${rc%.rc}") (exit $(cat "$rc"))"
-            grep -iE '^not ok|^FAIL|failed|error|missed|expected' "${rc%.rc}" | grep -vE ' 0 failed' | cut -c1-300 | tail -12
+        [ -e "$rc" ] || continue
+        line=$(grep -aE '[0-9]+ passed, [0-9]+ failed' "${rc%.rc}" | tail -1)
+        ok=$(number passed) bad=$(number failed) none=$(number skipped) why="exit $(cat "$rc")"
+        [ $((ok + bad + none)) -eq 0 ] && bad=1 why+=", no test was counted"
+        [ "$(cat "$rc")" -ne 0 ] && [ "$bad" -eq 0 ] && bad=1
+        if [ "$bad" -ne 0 ]; then
+            echo "--- failed: $(basename "${rc%.*.rc}") ($why)"
+            grep -aiE '^not ok|^FAIL|failed|error|missed|expected' "${rc%.rc}" | grep -avE ' 0 failed' | cut -c1-300 | tail -12
         fi
-        passed=$((passed + ${ok:-0})) failed=$((failed + ${bad:-0})) skipped=$((skipped + ${none:-0}))
+        [ "${none:-0}" -eq 0 ] || grep -a '^SKIP' "${rc%.rc}" | sort -u
+        passed=$((passed + ok)) failed=$((failed + bad)) skipped=$((skipped + none))
     done
     rm -rf "$logs"
+}
+
+finish() { # [NAME]
+    collect
+    if [ -n "${RINGMAIN_REQUIRE_ALL:-}" ] && [ "$skipped" -gt 0 ]; then
+        echo "FAILED${1:+ $1}: $skipped tests could not run, and RINGMAIN_REQUIRE_ALL is set"
+        failed=$((failed + skipped)) skipped=0
+    fi
+    [ $((passed + failed + skipped)) -gt 0 ] || { echo "FAILED${1:+ $1}: no test was counted"; failed=1; }
+    echo "${1:+$1: }$passed passed, $failed failed, $skipped skipped"
+    [ "$failed" -eq 0 ]
 }

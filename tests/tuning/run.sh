@@ -3,7 +3,8 @@
 # together; the broker starts with the sample configuration. usage: run.sh BINARY
 set -u
 cd "$(dirname "$0")/../.."
-binary=$(realpath "$1") passed=0 failed=0 skipped=0
+binary=$(realpath "$1")
+. tests/support/totals.sh
 work=$(mktemp -d)
 broker_pid=
 trap '[ -n "$broker_pid" ] && kill -9 "$broker_pid" 2>/dev/null; rm -rf "$work"' EXIT
@@ -123,8 +124,7 @@ if command -v systemd-analyze >/dev/null; then
     is "systemd understands the unit" eval 'systemd-analyze verify --man=no "$work/ringmain.service" 2>&1 | tee "$work/said"; ! grep -q "ringmain.service" "$work/said"'
     is "io_uring passes the unit's filter" eval 'systemd-analyze syscall-filter @aio | grep -q io_uring_enter && systemd-analyze syscall-filter @system-service | grep -q "@aio"'
 else
-    skipped=$((skipped + 1))
-    echo "SKIP tuning: no systemd-analyze on this machine"
+    skip "the systemd unit" "systemd-analyze is not installed"
 fi
 
 # The sample configuration, with a place and a port of our own.
@@ -140,5 +140,4 @@ is "the sample configuration starts a broker" grep -q 'msg="ready"' "$work/log"
 is "without a complaint" eval '! grep "level=warn\|level=error" "$work/log" | grep -qv "a place that does not last"'
 broker_stop
 broker_pid=
-echo "tuning: $passed passed, $failed failed, $skipped skipped"
-[ "$failed" -eq 0 ]
+finish tuning

@@ -1,0 +1,77 @@
+#!/bin/bash
+# The tests that `make check` leaves out, in parts. .ci/run runs the parts of "ci", `make check-all` those of "ci" and "rest".
+# usage: run_beyond_check.sh BUILD-FOLDER ci|rest|PART...
+set -u
+cd "$(dirname "$0")/../.." || exit
+binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
+shift
+. tests/support/totals.sh
+ci="instrumented conformance clusters peers benchmark"
+rest="more_conformance more_clusters more_peers chaos fuzz mutations old_kernel"
+
+sanitizers() {
+    local san walk
+    for san in address undefined; do
+        run "unit tests, SAN=$san" 900 make -s -j"$(nproc)" SAN=$san unit
+    done
+    run "reactor and mailbox, SAN=thread" 600 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit
+    run "simulation, SAN=address" 300 build-address/tests/sim/sim --seeds 60
+    for walk in cuts io allocations; do
+        run "walk over $walk, SAN=address" 300 build-address/tests/sim/sim --walk "$walk" --workers 2 --every 100
+    done
+    run "fuzz smoke" 600 tests/fuzz/run.sh 5
+}
+
+part_instrumented() { # the differential test mostly waits, so it runs at the same time
+    sanitizers &
+    run "differential test" 600 tests/conformance/run.sh "$binary"
+    wait
+}
+
+part_conformance() { # meanwhile the previous release is built; the scenarios that use it report a failure to build it
+    python3 -c 'from tests.harness import programs; programs.previous_release()' >/dev/null 2>&1 &
+    run "differential test of clusters" 300 python3 tests/conformance/cluster.py "$binary"
+    run "differential test of controllers" 300 python3 tests/conformance/decisions.py "$binary"
+    wait
+}
+
+part_clusters() { run clusters 1200 python3 tests/cluster/run.py "$binary" --tier ci --jobs "$jobs"; }
+part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jobs "$jobs"; }
+part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
+
+part_more_conformance() { run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"; }
+part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
+part_fuzz() { run fuzz 3600 tests/fuzz/run.sh "${FUZZ_SECONDS:-60}"; }
+part_mutations() { run mutations 43200 python3 tests/mutation/run.py; }
+
+part_more_clusters() {
+    run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"
+}
+
+part_chaos() {
+    run "chaos" 1800 python3 tests/cluster/chaos.py "$binary" --nodes Rbc,Rbc,Rbc --seconds 300
+    run "chaos with an Apache Kafka node" 1800 python3 tests/cluster/chaos.py "$binary" --nodes Abc,Rbc,Rbc --seconds 300
+}
+
+part_old_kernel() {
+    if installed debootstrap && installed qemu-system-x86_64 && [ "$(id -u)" -eq 0 ]; then
+        run "old kernel" 10800 tests/limits/old_kernel.sh
+    else
+        skip "old kernel" "needs root, debootstrap and qemu-system-x86"
+    fi
+}
+
+parts=()
+for word in "$@"; do
+    case $word in ci) word=$ci ;; rest) word=$rest ;; esac
+    read -r -a more <<<"$word"
+    parts+=("${more[@]}")
+done
+for part in "${parts[@]}"; do
+    declare -F "part_$part" >/dev/null || { echo "There is no part '$part'. The parts are: $ci $rest" >&2; exit 2; }
+done
+for part in "${parts[@]}"; do
+    echo "### $part ($SECONDS s)"
+    "part_$part"
+done
+finish
