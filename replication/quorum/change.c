@@ -130,12 +130,12 @@ static void probed(struct node_call *call)
     struct quorum_change *change = CONTAINER_OF(call, struct quorum_change, _call);
     struct quorum *quorum = change->_quorum;
     struct api_versions_response response;
-    const char *why = "The new voter does not answer.";
+    const char *why = "The new voter does not respond.";
     int16_t error = KAFKA_ERROR_REQUEST_TIMED_OUT;
     quorum->question_count--;
     if (call->err == ERR_OK && peer_decode(&call->got, &response) == ERR_OK) {
         error = KAFKA_ERROR_INVALID_REQUEST;
-        why = "The new voter does not know this kraft.version.";
+        why = "The new voter does not support this kraft.version.";
         for (int32_t i = 0; i < response.supported_features.count; i++) {
             const struct api_versions_response_supported_feature_key *feature = &response.supported_features.items[i];
             if (slice_equal_string(feature->name, "kraft.version") && feature->max_version >= quorum->kraft_version) {
@@ -267,6 +267,29 @@ void quorum_update_voter(struct quorum *quorum, struct quorum_change *change)
     finish(change, error, why);
 }
 
+void quorum_update_own_address(struct quorum *quorum)
+{
+    const struct quorum_voters *voters = quorum_voters(quorum);
+    const struct quorum_address *own = &quorum->options.own;
+    if (quorum->raft.state != RAFT_LEADER || quorum->kraft_version == 0 || own->host.length == 0 ||
+        own->host.length >= NODE_LINK_HOST_SIZE || quorum->change != NULL || quorum->raft.is_stopping ||
+        !raft_is_voter(&quorum->raft) || raft_told_watermark(&quorum->raft) <= voters->offset ||
+        raft_told_watermark(&quorum->raft) < 0)
+        return;
+    int32_t at = 0;
+    while (voters->keys.keys[at].id != quorum->node_id)
+        at++;
+    if (voters->ports[at] == own->port && slice_equal_string(own->host, voters->hosts[at]))
+        return;
+    struct quorum_voters *next = copy_voters(quorum);
+    if (next == NULL)
+        return;
+    quorum_drop_voter(next, at);
+    quorum_put_voter(next, quorum->raft.self, own->host, own->port);
+    MAYBE(write_change(quorum, next) != KAFKA_ERROR_NONE); /* retried in the next poll */
+    MEM_DELETE(quorum->mem, next);
+}
+
 int16_t quorum_kraft_version(const struct quorum *quorum)
 {
     return quorum->kraft_version;
@@ -280,7 +303,7 @@ int16_t quorum_upgrade(struct quorum *quorum, int16_t level, const char **why)
     if (level == quorum->kraft_version)
         return KAFKA_ERROR_NONE;
     if (quorum->is_alone || level != 1 || quorum->kraft_version != 0) {
-        *why = quorum->is_alone ? "this node has no listener for other controllers" : "there is no way back";
+        *why = quorum->is_alone ? "this node has no controller listener" : "kraft.version cannot be downgraded";
         return KAFKA_ERROR_INVALID_UPDATE_VERSION;
     }
     int16_t error = raft_refuse_unless_leading(&quorum->raft, RAFT_NONE);
@@ -288,7 +311,8 @@ int16_t quorum_upgrade(struct quorum *quorum, int16_t level, const char **why)
         return error;
     struct quorum_change own = {.key = {quorum->node_id, quorum->options.directory_id}, .address = quorum->options.own};
     if (describe(quorum, &own) != KAFKA_ERROR_NONE || quorum->described->keys.count < quorum->raft.voters.count) {
-        *why = "not every voter has told this leader its directory; that takes some seconds after an election";
+        *why = "not every voter has reported its directory id to the active controller; this takes a few seconds after "
+               "an election";
         return KAFKA_ERROR_INVALID_UPDATE_VERSION;
     }
     put_i16(version + 2, level);

@@ -17,9 +17,11 @@ void quorum_compare_clocks(struct quorum *quorum, struct slice records)
     int64_t ahead_s = io_wall_ms(quorum->io) / 1000 - header.max_timestamp / 1000;
     bool differs = ahead_s > TOLERATED_S || ahead_s < -TOLERATED_S;
     if (differs && !quorum->clock_differs)
-        DIAG(quorum->io, DIAG_WARN, "this node's clock and the controller's differ; retention goes by them: set them",
+        DIAG(quorum->io, DIAG_WARN,
+             "this node's clock differs from the active controller's; synchronize them, because retention and "
+             "transaction timeouts depend on them",
              "ahead_s=%lld controller=%d", (long long)ahead_s, quorum->raft.election.leader);
     else if (!differs && quorum->clock_differs)
-        DIAG_EVENT(quorum->io, DIAG_INFO, "this node's clock and the controller's agree again");
+        DIAG_EVENT(quorum->io, DIAG_INFO, "this node's clock agrees with the active controller's again");
     quorum->clock_differs = differs;
 }

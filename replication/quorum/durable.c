@@ -45,7 +45,7 @@ enum err quorum_read_point(struct quorum *quorum, struct fs *fs, int64_t *point,
         return err;
     *readable = parse_point(slice_of(data, length), point);
     if (!*readable) {
-        DIAG(quorum->io, DIAG_WARN, "not a checkpoint; all of the metadata log must be whole", "path=%s", path);
+        DIAG(quorum->io, DIAG_WARN, "the recovery point checkpoint of the metadata log is corrupt; the whole log is verified", "path=%s", path);
         *point = 0;
     }
     mem_free(quorum->mem, data, length + 1);
@@ -116,7 +116,9 @@ void quorum_note_later(struct quorum *quorum)
         committed_point(quorum) <= quorum->noted)
         return;
     quorum->note_timer.fire = note_is_due;
-    int64_t at_ns = io_now_ns(quorum->io) + quorum->note_interval_ms * 1000000;
+    /* The first records are checkpointed at once: after a crash they identify the cluster's history (history.c). */
+    bool is_first = !quorum->is_alone && quorum->noted < 2 && quorum->note_err == ERR_OK;
+    int64_t at_ns = io_now_ns(quorum->io) + (is_first ? 0 : quorum->note_interval_ms * 1000000);
     if (io_timer_start(quorum->io, &quorum->note_timer, at_ns) != ERR_OK)
         MAYBE(false); /* without memory for it: after the next commit */
 }

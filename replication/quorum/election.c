@@ -36,7 +36,14 @@ static bool parse_election(const json_t *root, struct raft_election *election)
     return directory != NULL && uuid_parse(directory, &election->vote.directory);
 }
 
-enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct raft_election *election, char why[512])
+static void parse_voters(const json_t *list, struct quorum_ids *voters)
+{
+    voters->count = 0;
+    for (size_t i = 0; i < json_array_size(list) && i < RAFT_VOTERS_MAX; i++)
+        voters->ids[voters->count++] = (int32_t)json_integer_value(json_object_get(json_array_get(list, i), "voterId"));
+}
+
+enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct quorum_state *state, char why[512])
 {
     enum { LIMIT = 64 << 10 };
     char path[FS_PATH_MAX];
@@ -48,9 +55,9 @@ enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct raft_
     if (err != ERR_OK)
         return err;
     json_t *root = json_loadb(data, length, JSON_REJECT_DUPLICATES, NULL);
-    if (!parse_election(root, election)) {
-        snprintf(why, 512, "%.400s is not what a controller writes: without it this node might vote twice in an epoch",
-                 path);
+    parse_voters(json_object_get(root, "currentVoters"), &state->voters);
+    if (!parse_election(root, &state->election)) {
+        snprintf(why, 512, "%.400s is corrupt; without it this node could vote twice in one epoch", path);
         err = ERR_CORRUPT;
     }
     json_decref(root);
@@ -61,7 +68,10 @@ enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct raft_
 static void print_election(struct quorum *quorum)
 {
     const struct raft_election *election = &quorum->raft.election;
-    char directory[UUID_TEXT_SIZE];
+    char directory[UUID_TEXT_SIZE], voters[RAFT_VOTERS_MAX * sizeof ",{\"voterId\":2147483647}"] = "";
+    for (int32_t i = 0, used = 0; i < quorum->raft.voters.count; i++)
+        used += snprintf(voters + used, sizeof voters - (size_t)used, "%s{\"voterId\":%d}", i == 0 ? "" : ",",
+                         quorum->raft.voters.keys[i].id);
     uuid_format(election->vote.id < 0 ? (struct uuid){{0}} : election->vote.directory, directory);
     if (quorum->kraft_version > 0)
         snprintf(quorum->election_text, sizeof quorum->election_text,
@@ -70,8 +80,8 @@ static void print_election(struct quorum *quorum)
     else
         snprintf(quorum->election_text, sizeof quorum->election_text,
                  "{\"clusterId\":\"\",\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"appliedOffset\":0,"
-                 "\"currentVoters\":[],\"data_version\":0}",
-                 election->leader, election->epoch, election->vote.id);
+                 "\"currentVoters\":[%s],\"data_version\":0}",
+                 election->leader, election->epoch, election->vote.id, voters);
 }
 
 static enum err write_text(const struct quorum *quorum, struct fs *fs)
@@ -109,8 +119,8 @@ static void election_written(struct io_job *job)
         raft_election_stored(&quorum->raft, quorum->storing_change);
     } else {
         DIAG(quorum->io, DIAG_ERROR,
-             "quorum-state cannot be written; this node takes no part in elections until it can", "error=\"%s\"",
-             err_text(quorum->store_err));
+             "quorum-state cannot be written; this node does not take part in elections until the write succeeds",
+             "error=\"%s\"", err_text(quorum->store_err));
         quorum->raft.todo.store_election = true;
         if (io_timer_start(quorum->io, &quorum->timer, io_now_ns(quorum->io) + QUORUM_PAUSE_MS * 1000000LL) == ERR_OK)
             return;

@@ -68,7 +68,7 @@ void quorum_take_records(struct quorum *quorum, struct slice records)
     quorum->next_offset = log_end_offset(quorum->log);
     quorum->failed |= log_is_sealed(quorum->log);
     if (err != ERR_OK)
-        DIAG(quorum->io, DIAG_WARN, "metadata from the controller could not be taken over; asked for again",
+        DIAG(quorum->io, DIAG_WARN, "fetched metadata records could not be appended; the fetch is retried",
              "offset=%lld error=\"%s\"", (long long)log_end_offset(quorum->log), err_text(err));
     raft_log_appended(&quorum->raft);
     if (log_end_offset(quorum->log) > log_durable_offset(quorum->log))
@@ -145,7 +145,7 @@ void quorum_drop_load(struct quorum *quorum)
 
 static void load_failed(struct quorum *quorum, const char *why)
 {
-    DIAG(quorum->io, DIAG_ERROR, "a snapshot of the metadata cannot be used", "offset=%lld reason=\"%s\"",
+    DIAG(quorum->io, DIAG_ERROR, "a fetched metadata snapshot cannot be loaded", "offset=%lld reason=\"%s\"",
          (long long)quorum->load->id.offset, why);
     quorum->failed = true; /* the log or the image is not whole: a restart begins anew */
     quorum->load->is_busy = false;
@@ -233,11 +233,11 @@ void quorum_take_piece(struct quorum *quorum, struct raft_point id, int64_t size
         return;
     if (!has_all) {
         if (load != NULL)
-            load_failed(quorum, "no memory for it");
+            load_failed(quorum, "out of memory");
         quorum->failed = true;
         return;
     }
-    DIAG(quorum->io, DIAG_INFO, "the metadata begins with a snapshot of the controller",
+    DIAG(quorum->io, DIAG_INFO, "loading a metadata snapshot from the active controller",
          "offset=%lld epoch=%d bytes=%lld", (long long)id.offset, id.epoch, (long long)size);
     load->is_busy = true;
     load->job = (struct io_job){.work = write_snapshot, .done = snapshot_is_written};

@@ -38,6 +38,7 @@ struct quorum_node {
     struct list link;
     struct quorum *quorum;
     int32_t id;                /* below 0: a bootstrap server */
+    int route;                 /* which of its possible addresses is in use: routes.c */
     struct node_link links[2]; /* a fetch may be parked there: everything else goes beside it */
 };
 
@@ -45,6 +46,36 @@ struct quorum_node {
 struct quorum_observer {
     struct raft_key key;
     int64_t end_offset, fetched_ms, caught_up_ms, end_at_fetch;
+};
+
+/* Identifies a batch of the log. */
+struct quorum_fingerprint {
+    int64_t offset; /* of its last record */
+    int32_t epoch;
+    uint32_t crc;
+};
+
+/* history.c */
+struct quorum_history {
+    struct quorum_fingerprint last; /* the last committed batch that was read; offset 0: none */
+    int32_t verified_epoch;         /* its leader has that batch; -1: verify before the next Fetch */
+    bool was_verified;              /* at least once since the start */
+    int32_t foreign_leader;         /* gets no vote until foreign_until_ms */
+    int64_t foreign_until_ms;
+    int64_t older_epoch_report_ms; /* when to log that the controllers are in an older epoch; -1: they are not */
+};
+
+/* report.c */
+struct quorum_report {
+    int32_t epoch;        /* of the last election that was logged */
+    int64_t no_leader_ms; /* when to log that there is no leader */
+    bool was_leader;
+};
+
+/* The contents of quorum-state. */
+struct quorum_state {
+    struct raft_election election;
+    struct quorum_ids voters; /* empty with kraft.version 1 */
 };
 
 enum {
@@ -94,6 +125,14 @@ struct quorum {
     int32_t refused_count;  /* in a row, because nobody listened at that node's port */
     int64_t leave_until_ms; /* stopping: successors are told until then; -1: the connections are closed */
 
+    struct quorum_history history;
+    struct quorum_report report;
+    enum quorum_refusal refusal;
+    char refusal_text[512];
+    struct quorum_ids previous_voters; /* the last that the log named at the start: voter_guard.c */
+    int32_t previous_voters_epoch;
+    char voters_listener[64]; /* the listener name in the last voters record */
+
     int64_t records_are_new_until_ms; /* clocks.c */
     bool clock_differs;
 
@@ -106,7 +145,7 @@ struct quorum {
     uint64_t storing_change;
     struct io_job store;
     enum err store_err;
-    char election_text[256];
+    char election_text[1024];
 
     bool has_damaged, is_clearing; /* files that were set aside: repair.c */
     struct io_job clearing;
@@ -245,8 +284,43 @@ static inline const struct quorum_voters *quorum_voters(const struct quorum *quo
     return CONTAINER_OF(quorum->voters.next, const struct quorum_voters, link);
 }
 
+/* ---- voter_guard.c ---- */
+
+struct quorum_ids quorum_ids_of(const struct raft_voters *voters);
+void quorum_note_leader_change(struct quorum *quorum, struct slice value, int32_t epoch, struct arena *arena);
+/* After the replay. ERR_INVALID: the configured voters differ too much from the previous ones. */
+enum err quorum_check_voters(struct quorum *quorum, struct fs *fs, char why[512]) MUST_CHECK;
+/* May a controller that has no configured voters be the only voter? Not if it was formatted to join others. */
+bool quorum_may_imply_voter(struct quorum *quorum, struct fs *fs);
+
+/* ---- history.c ---- */
+
+void quorum_history_init(struct quorum_history *history);
+void quorum_history_commit(struct quorum *quorum, const struct batch_header *header);
+bool quorum_history_needs_check(const struct quorum *quorum); /* the next Fetch requests history.last */
+/* The leader's response to that Fetch. False: its history is different. */
+bool quorum_history_check(struct quorum *quorum, struct quorum_fingerprint own, const struct raft_reply *reply,
+                          struct slice records);
+void quorum_history_accept(struct quorum *quorum, int32_t epoch);
+bool quorum_history_is_trusted(const struct quorum *quorum); /* the broker may register */
+bool quorum_history_shuns(const struct quorum *quorum, int32_t id);
+void quorum_history_note_epoch(struct quorum *quorum, const struct raft_reply *reply); /* of every Fetch response */
+
+/* ---- routes.c ---- */
+
+bool quorum_route_to(const struct quorum *quorum, int32_t id, struct quorum_address *address);
+void quorum_route_failed(struct quorum *quorum, struct quorum_node *node);
+void quorum_reset_routes(struct quorum *quorum);
+
+/* ---- report.c ---- */
+
+void quorum_report(struct quorum *quorum);        /* in every poll */
+void quorum_report_leader(struct quorum *quorum); /* this node leads, or has fetched from the leader */
+void quorum_report_voters(struct quorum *quorum);
+
 /* ---- change.c, join.c ---- */
 
+void quorum_update_own_address(struct quorum *quorum); /* the leader stores its address if that has changed */
 void quorum_look_at_change(struct quorum *quorum); /* committed, too late, or this node does not lead any more */
 void quorum_join(struct quorum *quorum);           /* says to the leader who it is, and asks to vote */
 struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_address *address); /* NULL: no memory */
@@ -254,7 +328,7 @@ struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_ad
 /* ---- election.c: quorum-state ---- */
 
 /* ERR_NOT_FOUND: there is none. */
-enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct raft_election *election,
+enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct quorum_state *state,
                               char why[512]) MUST_CHECK;
 enum err quorum_write_election(struct quorum *quorum, struct fs *fs) MUST_CHECK; /* at the start */
 void quorum_store_election(struct quorum *quorum);

@@ -25,7 +25,8 @@ static void tell_entry(struct quorum *quorum, const struct quorum_entry *entry)
     enum err err = quorum_tell_batch(quorum, &entry->header, entry->data, &arena, &place, why);
     arena_fini(&arena);
     if (err != ERR_OK) /* going on would show another cluster than the other nodes' */
-        DIAG(quorum->io, DIAG_ERROR, "the cluster's metadata cannot be followed any more; a restart reads it anew",
+        DIAG(quorum->io, DIAG_ERROR,
+             "a committed metadata record cannot be applied; restart the node to replay the metadata log",
              "reason=\"%s\" error=\"%s\"", why, err_text(err));
     quorum->failed |= err != ERR_OK;
 }
@@ -46,6 +47,7 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
         quorum->committed = batch_last_offset(&entry->header);
         quorum->committed_epoch = entry->header.leader_epoch;
         quorum->committed_ms = entry->header.max_timestamp;
+        quorum_history_commit(quorum, &entry->header);
         if (proposal == NULL) {
             tell_entry(quorum, entry);
             was_told = true;
@@ -207,6 +209,7 @@ static void carry_out(struct quorum *quorum)
         quorum_store_election(quorum);
     quorum_commit(quorum, raft->high_watermark);
     quorum_look_at_change(quorum);
+    quorum_update_own_address(quorum);
     quorum_look_at_mending(quorum);
     quorum_join(quorum);
     note_role(quorum); /* what was committed may be all that it waited for */
@@ -248,6 +251,7 @@ void quorum_turn_end(struct io_hook *hook)
         carry_out(quorum);
     }
     raft_check(raft);
+    quorum_report(quorum);
     set_timer(quorum);
     note_failure(quorum);
 }

@@ -126,7 +126,7 @@ enum err quorum_propose(struct quorum *quorum, struct quorum_proposal *proposal)
     if (err != ERR_OK)
         return err;
     if (!quorum->is_alone && !quorum_batch_is_sound(data, size)) {
-        DIAG(quorum->io, DIAG_ERROR, "a change of the metadata is not written: other nodes could not read it",
+        DIAG(quorum->io, DIAG_ERROR, "a metadata change was rejected because other nodes could not decode its records",
              "type=%d count=%d", proposal->records[0].type, proposal->count);
         mem_free(quorum->mem, data, size);
         return ERR_INVALID;

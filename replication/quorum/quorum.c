@@ -53,7 +53,7 @@ static enum err check_damage(const struct quorum *quorum, char why[512])
     if (log_damage_count(quorum->log) == 0)
         return ERR_OK;
     const struct log_damage *damage = log_damage_at(quorum->log, 0);
-    snprintf(why, 512, "the metadata log is damaged: %.300s/%020lld.log at byte %lld, offsets %lld to %lld",
+    snprintf(why, 512, "the metadata log is corrupt: %.300s/%020lld.log at byte %lld, offsets %lld to %lld",
              quorum->directory, (long long)damage->segment_offset, (long long)damage->pos, (long long)damage->offset,
              (long long)damage->end_offset - 1);
     return ERR_CORRUPT;
@@ -123,6 +123,8 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
     if (err == ERR_OK)
         err = quorum_replay_all(quorum, fs, why);
     if (err == ERR_OK)
+        err = quorum_check_voters(quorum, fs, why);
+    if (err == ERR_OK)
         quorum_note_committed(quorum, fs);
     return err;
 }
@@ -151,7 +153,7 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
 {
     const struct quorum_voters *voters = quorum_voters(quorum);
     struct raft_voters_record record = {.voters = voters->keys, .offset = voters->offset < 0 ? -1 : voters->offset};
-    struct raft_election stored;
+    struct quorum_state stored;
     enum err err = quorum_read_election(quorum, fs, &stored, why);
     if (err != ERR_OK && err != ERR_NOT_FOUND)
         return err;
@@ -163,11 +165,13 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
     struct raft_options options = {.self = {quorum->node_id, quorum->options.directory_id},
                                    .is_controller = quorum->options.is_controller || quorum->is_alone,
                                    .is_mending = quorum->has_damaged,
+                                   .started_empty = quorum->options.config->ringmain_quorum_wait_for_all_voters &&
+                                                    log_end_offset(quorum->log) == 0,
                                    .settings = settings_of(quorum->options.config),
                                    .log = &quorum->view,
                                    .random = &quorum->random,
                                    .voters = &record,
-                                   .stored = err == ERR_OK ? &stored : NULL,
+                                   .stored = err == ERR_OK ? &stored.election : NULL,
                                    .now_ms = quorum_now_ms(quorum)};
     raft_init(&quorum->raft, &options);
     if (quorum->committed + 1 > quorum->raft.high_watermark)
@@ -187,6 +191,7 @@ static void init(struct quorum *quorum, struct io *io, const struct quorum_optio
     quorum->listener.moved = durable_moved;
     quorum->timer.fire = time_is_up;
     quorum->heard.id = -1;
+    quorum_history_init(&quorum->history);
     quorum->join_ms = quorum->described_epoch = -1;
     struct list *const lists[] = {&quorum->queued,  &quorum->entries, &quorum->voters,  &quorum->nodes,
                                   &quorum->fetches, &quorum->kept,    &quorum->dropped, &quorum->leaving};
@@ -366,7 +371,7 @@ bool quorum_leader_address(const struct quorum *quorum, struct slice *host, uint
 {
     struct quorum_address address;
     int32_t leader = quorum_leader(quorum);
-    if (leader == quorum->node_id || !quorum_address_of(quorum, leader, &address))
+    if (leader == quorum->node_id || !quorum_history_is_trusted(quorum) || !quorum_address_of(quorum, leader, &address))
         return false;
     *host = address.host;
     *port = address.port;
@@ -396,6 +401,18 @@ int64_t quorum_committed_offset(const struct quorum *quorum)
 int32_t quorum_committed_epoch(const struct quorum *quorum)
 {
     return quorum->committed_epoch;
+}
+
+enum quorum_refusal quorum_refusal(const struct quorum *quorum, const char **text)
+{
+    *text = quorum->refusal_text;
+    return quorum->refusal;
+}
+
+bool quorum_is_only_voter(const struct quorum *quorum)
+{
+    const struct raft_voters *voters = &quorum_voters(quorum)->keys;
+    return quorum->is_alone || (quorum->options.is_controller && voters->count == 1 && voters->keys[0].id == quorum->node_id);
 }
 
 void quorum_fail(struct quorum *quorum)

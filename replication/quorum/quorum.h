@@ -119,6 +119,14 @@ int64_t quorum_committed_offset(const struct quorum *quorum); /* of the last com
 int32_t quorum_committed_epoch(const struct quorum *quorum);
 int64_t quorum_end_offset(const struct quorum *quorum); /* of the next record proposed */
 bool quorum_failed(const struct quorum *quorum);
+/* Why this node must not take part in the cluster that it has reached. quorum_failed is true then. */
+enum quorum_refusal {
+    QUORUM_NOT_REFUSED,
+    QUORUM_OTHER_HISTORY, /* the active controller's log does not continue this node's */
+    QUORUM_OTHER_CLUSTER, /* this node's log is empty, and another voter has a different cluster id */
+};
+enum quorum_refusal quorum_refusal(const struct quorum *quorum, const char **text);
+bool quorum_is_only_voter(const struct quorum *quorum);
 void quorum_fail(struct quorum *quorum); /* what it has told could not be kept: it takes no part any more */
 
 /* Whether enough was committed since the last snapshot (metadata.log.max.record.bytes.between.snapshots, ...). */
@@ -220,6 +228,15 @@ int16_t quorum_kraft_version(const struct quorum *quorum); /* on any shard */
 bool quorum_address_of(const struct quorum *quorum, int32_t id, struct quorum_address *address);
 struct slice quorum_listener(const struct quorum *quorum); /* the name of the controllers' listener */
 const char *quorum_cluster_id(const struct quorum *quorum); /* NULL: the node is alone */
+
+/* The node ids of a set of voters. */
+struct quorum_ids {
+    int32_t count;
+    int32_t ids[RAFT_VOTERS_MAX];
+};
+/* True if every majority of one set shares a voter with every majority of the other. */
+bool quorum_majorities_overlap(const struct quorum_ids *a, const struct quorum_ids *b);
+void quorum_print_ids(const struct quorum_ids *set, char *text, size_t size); /* "1,2,3" */
 
 /* For DescribeQuorum: voters first, then who has fetched lately. */
 struct quorum_replica {

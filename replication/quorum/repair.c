@@ -48,7 +48,7 @@ enum err quorum_mark_damaged(const struct quorum *quorum, struct fs *fs, const c
 {
     char path[PATH_SIZE];
     aside_path(quorum, "", path);
-    DIAG(quorum->io, DIAG_ERROR, "the metadata on this node is damaged", "reason=\"%s\"", why);
+    DIAG(quorum->io, DIAG_ERROR, "the metadata log on this node is corrupt", "reason=\"%s\"", why);
     return fs_make_directories(fs, path);
 }
 
@@ -62,7 +62,8 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     if (!quorum_may_mend(&quorum->options))
         return ERR_CORRUPT; /* its configuration has lost the others meanwhile */
-    DIAG(quorum->io, DIAG_WARN, "the metadata is fetched anew; this node has no vote until it has all of it",
+    DIAG(quorum->io, DIAG_WARN,
+         "the metadata log is fetched again from the active controller; this node does not vote until it has caught up",
          "kept_meanwhile=\"%s\"", to);
     quorum->has_damaged = true;
     err = fs_sync_directory(fs, quorum->directory);
@@ -97,7 +98,7 @@ static void clearing_done(struct io_job *job)
     struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
     quorum->is_clearing = false;
     if (quorum->clearing_err != ERR_OK)
-        DIAG(quorum->io, DIAG_WARN, "the damaged metadata cannot be removed: the next start fetches it once more",
+        DIAG(quorum->io, DIAG_WARN, "the corrupt metadata files cannot be deleted; the next start repeats the repair",
              "error=\"%s\"", err_text(quorum->clearing_err));
 }
 
@@ -105,7 +106,7 @@ void quorum_look_at_mending(struct quorum *quorum)
 {
     if (!quorum->has_damaged || quorum->raft.is_mending || quorum->is_stopping)
         return;
-    DIAG_EVENT(quorum->io, DIAG_INFO, "the metadata on this node is whole again");
+    DIAG_EVENT(quorum->io, DIAG_INFO, "the metadata log on this node is repaired");
     quorum->has_damaged = false;
     quorum->is_clearing = true;
     quorum->clearing = (struct io_job){.work = clearing_work, .done = clearing_done};

@@ -58,7 +58,7 @@ enum err quorum_tell_batch(struct quorum *quorum, const struct batch_header *hea
     struct meta_record decoded;
     enum err err;
     if ((header->attributes & BATCH_CODEC_MASK) != 0) {
-        snprintf(why, 512, "the batch at offset %lld is compressed, which metadata never is",
+        snprintf(why, 512, "the batch at offset %lld is compressed, which the metadata log does not support",
                  (long long)header->base_offset);
         return ERR_UNSUPPORTED;
     }
@@ -108,9 +108,13 @@ static enum err replay_one(struct quorum *quorum, struct reader *reader, struct 
         err = quorum_note_control(quorum, header, reader->data);
     if (err != ERR_OK)
         return err;
-    if (!place->needs_footer && batch_last_offset(header) >= place->committed)
+    /* What the only voter has on disk is committed. The log itself may add voters, so this is decided per batch. */
+    bool is_committed = batch_last_offset(header) < place->committed ||
+                        (quorum_is_only_voter(quorum) && list_empty(&quorum->entries));
+    if (!place->needs_footer && !is_committed)
         return keep_batch(quorum, reader);
     if (!place->needs_footer) {
+        quorum_history_commit(quorum, header);
         quorum->committed_epoch = header->leader_epoch;
         quorum->committed_ms = header->max_timestamp;
     }
@@ -142,7 +146,7 @@ static enum err replay_batches(struct quorum *quorum, struct reader *reader, str
             break;
         }
         if (quorum_may_mend(&quorum->options) && has_wrong_epoch(&reader->header, place)) {
-            snprintf(why, 512, "the batch at offset %lld is of epoch %d, behind one of %d",
+            snprintf(why, 512, "the batch at offset %lld has epoch %d, which cannot follow epoch %d",
                      (long long)reader->header.base_offset, reader->header.leader_epoch, place->epoch);
             err = ERR_CORRUPT;
             break;
@@ -341,16 +345,6 @@ enum err quorum_remove_log(const struct quorum *quorum, struct fs *fs)
     return err == ERR_OK ? fs_sync_directory(fs, quorum->directory) : err;
 }
 
-/* How far the log is committed for certain: a lone voter's wholly, else as far as it was when that was written down. */
-static int64_t committed_end(const struct quorum *quorum)
-{
-    const struct raft_voters *voters = &quorum_voters(quorum)->keys;
-    bool decides = quorum->is_alone ||
-                   (quorum->options.is_controller && voters->count == 1 && voters->keys[0].id == quorum->node_id);
-    int64_t known = quorum->noted > quorum->snapshot.offset ? quorum->noted : quorum->snapshot.offset;
-    return decides ? INT64_MAX : known;
-}
-
 enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512])
 {
     int64_t from = quorum->snapshot.offset;
@@ -365,7 +359,7 @@ enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512])
     }
     place = (struct replay_place){.from = from,
                                   .end = log_end_offset(quorum->log),
-                                  .committed = committed_end(quorum),
+                                  .committed = quorum->noted > from ? quorum->noted : from,
                                   .last = from - 1,
                                   .epoch = quorum->snapshot.epoch};
     if (err == ERR_OK)
@@ -379,7 +373,7 @@ enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512])
     }
     listing_fini(&listing);
     if (err == ERR_OK && place.last + 1 != log_end_offset(quorum->log)) {
-        snprintf(why, 512, "%.300s: records behind offset %lld cannot be read", quorum->directory,
+        snprintf(why, 512, "%.300s: records after offset %lld cannot be read", quorum->directory,
                  (long long)place.last);
         err = ERR_CORRUPT;
     }

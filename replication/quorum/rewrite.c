@@ -68,7 +68,7 @@ static void begin_anew(struct quorum *quorum, struct quorum_snapshot *snapshot, 
     snapshot->_kept->size_bytes = (int64_t)snapshot->_bytes.length;
     quorum_keep_snapshot(quorum, snapshot->_kept);
     snapshot->_kept = NULL;
-    DIAG(quorum->io, DIAG_INFO, "the metadata log is written anew: the cluster can be changed again", "offset=%lld",
+    DIAG(quorum->io, DIAG_INFO, "the metadata log was rewritten; metadata changes are accepted again", "offset=%lld",
          (long long)quorum->next_offset);
 }
 

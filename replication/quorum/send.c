@@ -6,6 +6,8 @@
 #include "core/wire/messages.h"
 #include "io/reactor/diag.h"
 
+#include <stdio.h>
+
 #define TOPIC SLICE_LITERAL("__cluster_metadata")
 
 enum { LINK_TALK, LINK_FETCH, ANSWER_BYTES = 64 << 20 };
@@ -17,6 +19,9 @@ struct question {
     enum raft_api api;
     uint64_t ticket;
     struct raft_point snapshot;
+    struct quorum_node *node;
+    int route;                         /* node->route when it was sent; -1: a failure does not change the route */
+    struct quorum_fingerprint history; /* offset above 0: this Fetch verifies the leader's history */
     /* The request, one topic and partition of it: */
     union {
         struct vote_request vote;
@@ -52,6 +57,10 @@ bool quorum_address_of(const struct quorum *quorum, int32_t id, struct quorum_ad
     const struct quorum_voters *voters = quorum_voters(quorum);
     if (id < 0)
         return false;
+    if (id == quorum->node_id && quorum->kraft_version > 0 && quorum->options.own.host.length > 0) {
+        *address = quorum->options.own; /* the stored one may be outdated */
+        return true;
+    }
     if (quorum->heard.id == id && quorum->heard.host.length > 0) {
         *address = quorum->heard;
         return true;
@@ -101,7 +110,7 @@ static bool next_server(struct quorum *quorum, struct quorum_address *address)
             address->id = -2 - at;
             is_found = true;
         } else if (voters->keys.keys[at].id != quorum->node_id) {
-            is_found = quorum_address_of(quorum, voters->keys.keys[at].id, address);
+            is_found = quorum_route_to(quorum, voters->keys.keys[at].id, address);
         }
     }
     return is_found;
@@ -262,13 +271,48 @@ static int16_t read_talk(struct question *question, struct raft_reply *reply)
 
 static void say_refusal(struct question *question, int16_t error)
 {
-    if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID)
-        DIAG(question->quorum->io, DIAG_ERROR,
-             "a controller belongs to another cluster; nothing is taken from it. See controller.quorum.voters and "
-             "meta.properties",
-             "own_cluster=%s", question->quorum->options.cluster_id);
-    else if (error != NO_ANSWER)
-        DIAG(question->quorum->io, DIAG_WARN, "a controller refuses to talk with this node", "error=%d", error);
+    struct quorum *quorum = question->quorum;
+    const char *host = question->node->links[LINK_TALK]._host;
+    unsigned port = question->node->links[LINK_TALK]._port;
+    if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID && quorum->raft.started_empty &&
+        log_end_offset(quorum->log) == 0) {
+        snprintf(quorum->refusal_text, sizeof quorum->refusal_text,
+                 "the controller at %.200s:%u has a different cluster id than this empty node (%.100s)", host, port,
+                 quorum->options.cluster_id);
+        quorum->refusal = QUORUM_OTHER_CLUSTER;
+        quorum->failed = true;
+    } else if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
+        DIAG(quorum->io, DIAG_ERROR,
+             "a controller belongs to another cluster and is ignored; check controller.quorum.voters and the cluster "
+             "id in meta.properties",
+             "own_cluster=%s address=%s:%u", quorum->options.cluster_id, host, port);
+    } else if (error != NO_ANSWER) {
+        DIAG(quorum->io, DIAG_WARN, "a controller rejected a quorum request", "error=%d address=%s:%u", error, host,
+             port);
+    }
+}
+
+/* A Fetch that verified the history reaches the state machine as an empty response, or as a lost one. */
+static void fetch_check_history(struct question *question, struct raft_reply *reply, struct slice *records)
+{
+    struct quorum *quorum = question->quorum;
+    if (reply->error == RAFT_LOST) {
+        quorum->history.verified_epoch = -1; /* another process may respond at that address next */
+        return;
+    }
+    quorum_history_note_epoch(quorum, reply);
+    if (reply->error != KAFKA_ERROR_NONE)
+        return;
+    if (question->history.offset > 0) {
+        bool is_same = quorum_history_check(quorum, question->history, reply, *records);
+        *reply = (struct raft_reply){.error = is_same ? KAFKA_ERROR_NONE : RAFT_LOST,
+                                     .epoch = reply->epoch,
+                                     .leader = is_same ? reply->leader : RAFT_NONE,
+                                     .high_watermark = -1};
+        *records = SLICE_NULL;
+    }
+    if (reply->error == KAFKA_ERROR_NONE && reply->epoch == quorum->raft.election.epoch)
+        quorum_history_accept(quorum, reply->epoch);
 }
 
 static void answered(struct node_call *call)
@@ -294,11 +338,20 @@ static void answered(struct node_call *call)
         say_refusal(question, error);
         reply = (struct raft_reply){.error = RAFT_LOST, .leader = RAFT_NONE};
     }
+    if (question->api == RAFT_FETCH)
+        fetch_check_history(question, &reply, &bytes);
+    if ((reply.error == RAFT_LOST || reply.error == KAFKA_ERROR_INVALID_VOTER_KEY) &&
+        question->route == question->node->route)
+        quorum_route_failed(quorum, question->node);
     struct quorum_address address;
     reply.leader_is_reachable = quorum_address_of(quorum, reply.leader, &address);
     raft_now(&quorum->raft, quorum_now_ms(quorum));
     enum raft_verdict verdict = raft_answered(&quorum->raft, question->ticket, &reply);
-    if (verdict == RAFT_APPEND)
+    if (verdict != RAFT_IGNORE)
+        quorum_report_leader(quorum);
+    if (verdict == RAFT_APPEND && question->history.offset > 0)
+        raft_log_appended(&quorum->raft);
+    else if (verdict == RAFT_APPEND)
         quorum_take_records(quorum, bytes);
     else if (verdict == RAFT_KEEP_PIECE)
         quorum_take_piece(quorum, question->snapshot, reply.snapshot_bytes, bytes,
@@ -404,6 +457,13 @@ static void make_fetch(struct question *question, const struct raft_message *mes
     question->fetch_part.replica_directory_id = quorum->options.directory_id;
     question->fetch_part.high_watermark = message->high_watermark;
     question->call.api_key = API_FETCH;
+    if (!quorum_history_needs_check(quorum))
+        return;
+    question->history = quorum->history.last;
+    question->fetch.replica_id = question->fetch.replica_state.replica_id = -1;
+    question->fetch.max_wait_ms = 0;
+    question->fetch_part.fetch_offset = question->history.offset;
+    question->fetch_part.last_fetched_epoch = question->history.epoch;
 }
 
 static void make_piece(struct question *question, const struct raft_message *message)
@@ -442,13 +502,20 @@ static bool ask(struct quorum *quorum, const struct raft_message *message)
         [RAFT_FETCH] = make_fetch, [RAFT_FETCH_SNAPSHOT] = make_piece, [RAFT_PING] = make_ping,
     };
     struct quorum_address address;
+    bool names_recipient = message->api == RAFT_VOTE || message->api == RAFT_BEGIN_EPOCH;
     bool is_known = message->to == RAFT_SOME_SERVER ? next_server(quorum, &address)
+                    : names_recipient               ? quorum_route_to(quorum, message->to, &address)
                                                     : quorum_address_of(quorum, message->to, &address);
     struct quorum_node *node = is_known ? quorum_node_at(quorum, &address) : NULL;
     struct question *question = node == NULL ? NULL : MEM_NEW(quorum->mem, struct question);
     if (question == NULL)
         return false;
     question->quorum = quorum;
+    /* A leader does not search for a voter that is down: that one finds the leader when it is back. */
+    bool may_search =
+        message->api == RAFT_BEGIN_EPOCH ? node->route != 0 : names_recipient || message->to == RAFT_SOME_SERVER;
+    question->node = node;
+    question->route = may_search ? node->route : -1;
     question->api = message->api;
     question->ticket = message->ticket;
     arena_init(&question->arena, quorum->mem, ANSWER_BYTES);

@@ -20,7 +20,7 @@ static void refuse(struct quorum *quorum, struct quorum_call *call)
 
 void quorum_handle_vote(struct quorum *quorum, const struct raft_vote *vote, struct quorum_call *call)
 {
-    if (is_closed(quorum)) {
+    if (is_closed(quorum) || quorum_history_shuns(quorum, vote->candidate.id)) {
         refuse(quorum, call);
         return;
     }

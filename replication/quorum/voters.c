@@ -51,12 +51,29 @@ static void tell_core(struct quorum *quorum)
                                  uuid_equal(before->keys.keys[i].directory, quorum->options.directory_id);
     }
     raft_set_voters(&quorum->raft, &record);
+    quorum_reset_routes(quorum);
+    quorum_report_voters(quorum);
 }
 
 /* ---- records ---------------------------------------------------------------------------------------------------- */
 
-static enum err take_voters(struct quorum *quorum, struct slice value, int64_t offset, struct arena *arena)
+/* For a start as a single node, which does not use the voters of the log, and for the recovery of a lost quorum. */
+static void remember_voters(struct quorum *quorum, const struct voters_record *record, int32_t epoch)
 {
+    quorum->previous_voters.count = 0;
+    quorum->previous_voters_epoch = epoch;
+    for (int32_t i = 0; i < record->voters.count && i < RAFT_VOTERS_MAX; i++) {
+        const struct voters_record_voter *voter = &record->voters.items[i];
+        quorum->previous_voters.ids[quorum->previous_voters.count++] = voter->voter_id;
+        if (voter->endpoints.count > 0)
+            snprintf(quorum->voters_listener, sizeof quorum->voters_listener, "%.*s",
+                     SLICE_ARG(voter->endpoints.items[0].name));
+    }
+}
+
+static enum err take_voters(struct quorum *quorum, struct slice value, struct raft_point at, struct arena *arena)
+{
+    int64_t offset = at.offset;
     struct voters_record record;
     size_t consumed;
     if (!list_empty(&quorum->voters) && quorum_voters(quorum)->offset >= offset)
@@ -64,6 +81,9 @@ static enum err take_voters(struct quorum *quorum, struct slice value, int64_t o
     enum err err = wire_decode(&voters_record_schema, 0, value, arena, &record, &consumed);
     if (err != ERR_OK)
         return err;
+    remember_voters(quorum, &record, at.epoch);
+    if (quorum->is_alone)
+        return ERR_OK;
     struct quorum_voters *voters = new_voters(quorum, offset);
     if (voters == NULL)
         return ERR_NO_MEMORY;
@@ -100,8 +120,11 @@ enum err quorum_note_control(struct quorum *quorum, const struct batch_header *h
         int16_t type = record.key.length >= 4 ? get_i16(record.key.data + 2) : -1;
         if (type == CONTROL_KRAFT_VERSION && record.value.length >= 4)
             quorum->kraft_version = get_i16(record.value.data + 2);
-        if (type == CONTROL_VOTERS && !quorum->is_alone)
-            err = take_voters(quorum, record.value, header->base_offset + record.offset_delta, &arena);
+        struct raft_point at = {header->base_offset + record.offset_delta, header->leader_epoch};
+        if (type == CONTROL_LEADER_CHANGE && !quorum->is_started)
+            quorum_note_leader_change(quorum, record.value, at.epoch, &arena);
+        if (type == CONTROL_VOTERS)
+            err = take_voters(quorum, record.value, at, &arena);
         if (err != ERR_OK)
             break;
     }
@@ -202,7 +225,9 @@ enum err quorum_first_voters(struct quorum *quorum, struct fs *fs)
     if (voters == NULL)
         return ERR_NO_MEMORY;
     list_push_front(&quorum->voters, &voters->link);
-    for (int i = 0; i < options->voters.count; i++)
+    bool is_implied = options->voters.count == 1 && options->config->voter_count == 0;
+    int count = is_implied && !quorum_may_imply_voter(quorum, fs) ? 0 : options->voters.count;
+    for (int i = 0; i < count; i++)
         quorum_put_voter(voters, (struct raft_key){.id = options->voters.items[i].id}, options->voters.items[i].host,
                          options->voters.items[i].port);
     if (quorum->is_alone)

@@ -62,7 +62,7 @@ void raft_follow_watermark(struct raft *raft, int64_t high_watermark)
     if (known > raft->high_watermark)
         raft->high_watermark = known;
     if (raft->state == RAFT_FOLLOWER && known > 0 && known == raft->_leader_watermark)
-        raft->is_mending = false;
+        raft->is_mending = raft->started_empty = false;
 }
 
 bool raft_wants_fetch(const struct raft *raft)

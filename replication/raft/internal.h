@@ -22,6 +22,10 @@ void raft_answer_call(struct raft *raft, struct raft_call *call, int16_t error);
 void raft_count_votes(struct raft *raft);
 void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply);
 
+/* empty_voter.c */
+void raft_note_log_end(struct raft *raft, const struct raft_vote *vote);
+bool raft_may_endorse(const struct raft *raft, struct raft_point end); /* may it vote for a log that ends here? */
+
 /* leader.c */
 void raft_advance(struct raft *raft); /* the high watermark, as far as a majority has it */
 bool raft_quorum_is_watched(const struct raft *raft);

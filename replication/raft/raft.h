@@ -27,11 +27,12 @@
  *   3. The high watermark rises only, and in an epoch of its own only past a record of that epoch.
  *   4. One vote an epoch; one leader an epoch. A peer that claims otherwise is refused and noted (core->conflicts).
  *   5. A node whose log was damaged neither votes nor stands until it has on its device what a leader calls committed.
+ *   6. With options.started_empty a node votes only for a log that is as complete as every other voter's.
  *
  * Core: whatever thread calls it. Memory: the caller's struct. Errors: Kafka's codes for the peers; bytes of a peer are
  * never asserted on.
  * Rules: KIP-595, 630, 853, 996 as Apache Kafka 4.3 carries them out (KafkaRaftClient, QuorumState, LeaderState).
- * Next: states.c (the picture above), votes.c, leader.c, follower.c, silence.c, voters.c.
+ * Next: states.c (the picture above), votes.c, leader.c, follower.c, silence.c, voters.c, empty_voter.c.
  */
 #ifndef RINGMAIN_REPLICATION_RAFT_RAFT_H
 #define RINGMAIN_REPLICATION_RAFT_RAFT_H
@@ -177,8 +178,10 @@ struct raft_peer { /* another voter, seen from here */
     int64_t end_offset;             /* LEADER: flushed there; -1: not heard of in this epoch */
     int64_t fetched_ms;             /* LEADER: last valid fetch; -1: none */
     int64_t caught_up_ms, end_at_fetch;
-    bool counts;      /* LEADER: has fetched since the check of the quorum began */
-    int64_t begin_ms; /* LEADER: when BeginQuorumEpoch is due */
+    bool counts;       /* LEADER: has fetched since the check of the quorum began */
+    int64_t begin_ms;  /* LEADER: when BeginQuorumEpoch is due */
+    bool has_reported; /* started_empty: its Vote request has been seen, with this log end */
+    struct raft_point reported_end;
 };
 
 struct raft {
@@ -196,8 +199,9 @@ struct raft {
     int32_t conflicts; /* peers that claimed a second leader of an epoch, or a log that cannot be */
     bool is_stopping;
     bool is_controller;
-    bool is_mending; /* invariant 5 */
-    int32_t missed;  /* the leader whose silence has brought this node into office; RAFT_NONE: it was otherwise */
+    bool is_mending;    /* invariant 5 */
+    bool started_empty; /* invariant 6; until it has caught up or is elected */
+    int32_t missed;     /* the leader whose silence has brought this node into office; RAFT_NONE: it was otherwise */
 
     /* private from here */
     uint64_t _changed, _stored; /* elections: the newest, and the newest on disk */
@@ -246,6 +250,7 @@ struct raft_options {
     struct raft_key self;
     bool is_controller; /* a voter, or it may become one; false: only ever an observer, which need not flush */
     bool is_mending;    /* its log lacks records that it may have confirmed */
+    bool started_empty; /* its log is empty, and invariant 6 applies */
     struct raft_settings settings;
     struct raft_log *log;
     struct prng *random;

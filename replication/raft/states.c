@@ -82,7 +82,7 @@ void raft_become_leader(struct raft *raft)
     raft->election.vote.id = RAFT_NONE;
     set_election(raft, raft->election.epoch, raft->self.id);
     raft->_epoch_start = raft_log_end(raft).offset;
-    raft->_has_begun = false;
+    raft->_has_begun = raft->started_empty = false;
     raft->todo.begin_epoch = true;
     for (int32_t i = 0; i < raft->_peer_count; i++) {
         struct raft_peer *peer = &raft->_peers[i];
@@ -193,6 +193,7 @@ void raft_init(struct raft *raft, const struct raft_options *options)
     *raft = (struct raft){.self = options->self,
                           .is_controller = options->is_controller,
                           .is_mending = options->is_mending,
+                          .started_empty = options->started_empty,
                           .settings = options->settings,
                           .log = options->log,
                           .random = options->random,
@@ -205,8 +206,10 @@ void raft_init(struct raft *raft, const struct raft_options *options)
     list_init(&raft->_answers);
     raft_set_voters(raft, options->voters);
     resume(raft, options->stored);
-    if (raft_is_voter(raft) && raft->voters.count == 1 && !raft->is_mending)
-        raft_become_prospective(raft); /* there is nobody to wait for */
+    /* The only voter has nobody to wait for; an empty one lets the others know its log end at once. */
+    bool stands_now = raft->voters.count == 1 || (raft->started_empty && raft->state == RAFT_UNATTACHED);
+    if (raft_is_voter(raft) && stands_now && !raft->is_mending)
+        raft_become_prospective(raft);
 }
 
 void raft_now(struct raft *raft, int64_t now_ms)

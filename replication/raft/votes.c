@@ -10,7 +10,7 @@ static bool log_is_ok(const struct raft *raft, struct raft_point end)
 static bool may_grant(struct raft *raft, const struct raft_vote *vote)
 {
     const struct raft_election *election = &raft->election;
-    if (raft->is_mending)
+    if (raft->is_mending || !raft_may_endorse(raft, vote->end))
         return false;
     if (vote->pre_vote) {
         /* Who hears the leader does not help to depose him. */
@@ -51,6 +51,10 @@ void raft_answer_call(struct raft *raft, struct raft_call *call, int16_t error)
 void raft_handle_vote(struct raft *raft, const struct raft_vote *vote, struct raft_call *call)
 {
     int16_t error = vote_error(raft, vote);
+    if (error == KAFKA_ERROR_NONE)
+        raft_note_log_end(raft, vote);
+    if (error == KAFKA_ERROR_NONE && vote->pre_vote && raft->started_empty && raft->state == RAFT_PROSPECTIVE)
+        raft_count_votes(raft); /* this may be the last voter that it waited for */
     call->granted = error == KAFKA_ERROR_NONE && may_grant(raft, vote);
     if (call->granted && !vote->pre_vote)
         raft_give_vote(raft, vote->candidate);
@@ -87,7 +91,7 @@ static void give_up_prospect(struct raft *raft)
 
 void raft_count_votes(struct raft *raft)
 {
-    bool has_majority = count_grants(raft) >= raft_majority(raft);
+    bool has_majority = count_grants(raft) >= raft_majority(raft) && raft_may_endorse(raft, raft_log_end(raft));
     if (raft->state == RAFT_PROSPECTIVE && has_majority)
         raft_become_candidate(raft);
     else if (raft->state == RAFT_PROSPECTIVE && !majority_is_possible(raft))
@@ -107,7 +111,8 @@ void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct 
         give_up_prospect(raft);
         return;
     }
-    if (reply->error == KAFKA_ERROR_UNSUPPORTED_VERSION && raft->state == RAFT_PROSPECTIVE) {
+    if (reply->error == KAFKA_ERROR_UNSUPPORTED_VERSION && raft->state == RAFT_PROSPECTIVE &&
+        raft_may_endorse(raft, raft_log_end(raft))) {
         raft_become_candidate(raft); /* a peer from before KIP-996: there is no pre-vote with it */
         return;
     }
