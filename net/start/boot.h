@@ -1,4 +1,4 @@
-/* net/start/boot.h -- a broker while it is put together and taken apart: what broker.c and join.c share.
+/* net/start/boot.h -- a broker while it is put together and taken apart: what broker.c and cluster_start.c share.
  *
  *   NEW -> APPLYING -> LISTENING -> REGISTERING -> READY -> STOPPING -> ENDED       the only node
  *   NEW -> LISTENING -> REGISTERING -> APPLYING -> READY -> LEAVING -> STOPPING -> ENDED       one of several
@@ -71,7 +71,7 @@ struct boot {
     enum boot_stage stage;
     int listening_count; /* shards whose listeners are open */
     bool clean, stop_wanted;
-    bool is_joining; /* there are other nodes: join.c */
+    bool is_joining; /* there are other nodes: cluster_start.c */
     bool is_loaded;  /* every shard has opened its logs */
     struct join join;
     char why[512];
@@ -98,7 +98,7 @@ void boot_end(struct boot *boot);                                  /* the loops 
 void boot_fail(struct boot *boot, const char *what, enum err err); /* err ERR_OK: `what` says it all */
 bool boot_is_idle(const struct boot *boot);                        /* the control shard: nothing of it is on its way */
 
-/* ---- join.c ---- */
+/* ---- cluster_start.c ---- */
 
 /* There are other nodes, or may be. */
 bool join_is_needed(const struct boot *boot);
