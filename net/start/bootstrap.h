@@ -1,37 +1,40 @@
-/* net/start/bootstrap.h -- `ringmain start --cluster HOST,HOST,HOST` and `--join HOST:PORT`: what a node needs to know
- * of a cluster, without a file.
+/* net/start/bootstrap.h -- derives a node's configuration and identity from `--cluster` or `--join`, without a file.
  *
- *   --cluster  the same list on every machine. Its hosts are the controllers and the first brokers, numbered as they
- *              stand there; the cluster's id follows from the list.
- *   --join     one more broker: a broker of the cluster tells the cluster's id, its controllers and which number is
- *              free. Kept in `joined.properties`, so that a later start does without that broker.
+ *   --cluster HOST,HOST,HOST   bootstrap_cluster.c. The hosts are the controllers and the first brokers, and a host's
+ *       position is its node id. An empty node takes the cluster id from the hosts that are running. If none of them
+ *       has metadata, it derives the id from the list.
+ *   --join HOST:PORT           bootstrap_join.c. A broker of the cluster supplies the cluster id, the controllers, the
+ *       listener names and a candidate node id. They are saved in `joined.properties` for later starts.
  *
- * Settings that somebody has chosen stay. Blocks. Memory: the arena.
+ * The identity of a new node is provisional: the cluster id until the node has metadata, the node id until the
+ * controller has registered it. If the cluster rejects it, the start is repeated and meta.properties is rewritten.
+ *
+ * Explicit settings take precedence. All functions block. Memory: the arena.
  */
 #ifndef RINGMAIN_NET_START_BOOTSTRAP_H
 #define RINGMAIN_NET_START_BOOTSTRAP_H
 
 #include "core/config/config.h"
-#include "io/reactor/io.h"
+#include "io/real/machine.h"
 
 struct bootstrap {
-    const char *cluster, *join; /* as typed; NULL: not asked for */
-    const char *cluster_id;     /* NULL: not known */
-    /* What a broker has told: */
-    const char *voters, *servers; /* controller.quorum.voters or .bootstrap.servers */
-    const char *listener;         /* of the controllers */
-    int32_t free_id;
-    char why[512]; /* no broker has answered */
+    const char *cluster, *join; /* the arguments; NULL: not given */
+    struct machine *machine;    /* runs the requests to other nodes; NULL: none is contacted */
+    int32_t rejected_node_id;   /* by the previous attempt; 0: none */
+    /* Set by bootstrap_settle: */
+    const char *cluster_id; /* NULL: unknown */
+    bool is_new;            /* the directories hold no data, so their identity may be written or replaced */
+    bool has_provisional_node_id;
 };
 
-/* --join: asks. Before any other machine is open. */
-void bootstrap_ask(struct bootstrap *bootstrap, struct arena *arena);
-/* Adds what follows to the settings. */
+/* Adds the derived settings. Refusals are added to `problems`. */
 enum err bootstrap_settle(struct bootstrap *bootstrap, struct io *io, struct arena *arena,
                           struct config_settings *settings, struct config_problems *problems) MUST_CHECK;
-/* The directories of a new node get their identity. False: said why; also of a node whose configuration names others
- * and that nobody has formatted. */
+/* Formats the directories of a new node. Returns false after logging an error, also for an unformatted node whose
+ * configuration file names other nodes. */
 bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct arena *arena,
                       const struct broker_config *config) MUST_CHECK;
+/* The controller has registered the provisional node id. */
+void bootstrap_confirm(struct io *io, const struct broker_config *config);
 
 #endif

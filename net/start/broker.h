@@ -17,6 +17,9 @@
 struct broker_events {
     void (*ready)(struct broker_events *events, struct broker *broker);
     void (*failed)(struct broker_events *events, const char *why); /* before ready; the loops are ending */
+    /* Set only while that part of the identity is provisional. The broker stops cleanly and can be started again. */
+    void (*cluster_id_rejected)(struct broker_events *events, const char *why);
+    void (*node_id_taken)(struct broker_events *events);
 };
 
 struct broker_options {

@@ -1,8 +1,10 @@
-/* The start of a node that is one of several, and its leave. Order of a start, as in Kafka: the listeners, so that
- * other controllers are heard; the registration; all of the metadata; only then the logs that it speaks of; and clients
- * when the controller counts this broker in. Rules: Kafka's BrokerServer and ControllerServer. */
+/* Startup and controlled shutdown of a node that is part of a cluster. The order is Kafka's (BrokerServer,
+ * ControllerServer): open the listeners, so that the quorum can work; register; catch up with the metadata log; open the
+ * partition logs; and accept clients once the controller has unfenced this broker. */
 #include "net/start/boot.h"
 
+#include "core/controller/node_ids.h"
+#include "core/wire/error.h"
 #include "io/reactor/diag.h"
 #include "net/broker/features.h"
 
@@ -123,7 +125,8 @@ static bool make_registration(struct boot *boot)
     request->cluster_id = slice_from_string(boot->broker.cluster_id);
     request->incarnation_id = boot->broker.incarnation;
     request->rack = rack == NULL ? SLICE_NULL : slice_from_string(rack);
-    request->previous_broker_epoch = log_dirs_previous_epoch(boot->broker.dirs);
+    request->previous_broker_epoch =
+        boot->events->node_id_taken != NULL ? CONTROLLER_ONLY_IF_UNUSED : log_dirs_previous_epoch(boot->broker.dirs);
     return copy_endpoints(boot, request) && copy_features(boot, request) && copy_directories(boot, request);
 }
 
@@ -161,19 +164,38 @@ static bool make_enrolment(struct boot *boot)
 
 static void join_moved(struct lifecycle *lifecycle);
 
-/* A node that cannot keep the metadata is of no use to the others, and its state is known only when its disk has been
- * read anew: it ends, as Kafka's do, and whoever looks after the process starts it. */
+/* A node whose metadata log has failed is of no use to the others, and its state is known only after a replay from
+ * disk. It exits, as Kafka's nodes do, and the service manager restarts it. A single node keeps serving. */
 static void metadata_changed(struct metadata_watcher *watcher)
 {
     struct boot *boot = CONTAINER_OF(watcher, struct boot, join.watcher);
-    bool has_others = boot->config->names_others || boot->is_led_elsewhere;
-    if (!has_others || !quorum_failed(metadata_quorum(boot->control.metadata)) || boot->stage >= BOOT_STOPPING)
+    const struct quorum *quorum = metadata_quorum(boot->control.metadata);
+    const char *why;
+    enum quorum_refusal refusal = quorum_refusal(quorum, &why);
+    bool has_others = boot->config->names_others || boot->is_led_elsewhere || !quorum_is_only_voter(quorum);
+    if (boot->stage >= BOOT_STOPPING || (refusal == QUORUM_NOT_REFUSED && (!has_others || !quorum_failed(quorum))))
         return;
-    if (boot->stage < BOOT_READY) {
-        boot_fail(boot, "the cluster's metadata cannot be kept", ERR_OK);
+    if (refusal == QUORUM_NOT_REFUSED)
+        why = "the metadata log has failed; this node stops and has to be restarted";
+    if (refusal == QUORUM_OTHER_CLUSTER && boot->events->cluster_id_rejected != NULL) {
+        boot->events->cluster_id_rejected(boot->events, why);
+    } else if (boot->stage < BOOT_READY) {
+        boot_fail(boot, why, ERR_OK);
+        return;
+    } else {
+        DIAG(boot_io(boot), DIAG_ERROR, "this node cannot continue", "reason=\"%s\"", why);
+    }
+    boot->stop_wanted = true;
+    boot_stop(boot);
+}
+
+static void join_refused(struct boot *boot, const struct lifecycle *lifecycle)
+{
+    if (lifecycle->error != KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION || boot->events->node_id_taken == NULL) {
+        boot_fail(boot, lifecycle->why, ERR_OK);
         return;
     }
-    DIAG_EVENT(boot_io(boot), DIAG_ERROR, "the cluster's metadata cannot be kept: this node ends, to be started anew");
+    boot->events->node_id_taken(boot->events);
     boot->stop_wanted = true;
     boot_stop(boot);
 }
@@ -231,7 +253,7 @@ static void join_moved(struct lifecycle *lifecycle)
         boot_ready(boot);
         break;
     case LIFECYCLE_REFUSED:
-        boot_fail(boot, lifecycle->why, ERR_OK);
+        join_refused(boot, lifecycle);
         break;
     default:
         break;

@@ -16,18 +16,19 @@
 #include <string.h>
 #include <strings.h>
 
-enum { CONFIGURATION_LIMIT = 64 << 20, EXIT_USAGE = 2, EXIT_HELP = -1 };
+enum { CONFIGURATION_LIMIT = 64 << 20, EXIT_USAGE = 2, EXIT_HELP = -1, EXIT_AGAIN = -2 };
 
 static const char usage[] =
     "usage: ringmain start [FILE] [--override key=value]...\n"
     "       ringmain start --cluster HOST,HOST,HOST [--override key=value]...\n"
     "       ringmain start --join HOST:PORT [--override key=value]...\n"
     "\n"
-    "Starts a broker. FILE is in the format of Kafka's server.properties and takes its keys; without one the broker\n"
-    "listens on 127.0.0.1:9092 and keeps its data in ./ringmain-data.\n"
+    "Starts a broker. FILE has the format and the keys of Kafka's server.properties. Without it, the broker\n"
+    "listens on 127.0.0.1:9092 and stores its data in ./ringmain-data.\n"
     "\n"
-    "--cluster starts one node of a cluster: the same list of hosts on each of them, an odd number is best.\n"
-    "--join adds a broker to the cluster that HOST:PORT belongs to.\n"
+    "--cluster starts one node of a cluster. Give every host the same list, preferably of three or five hosts.\n"
+    "          A new cluster forms once all of them are running.\n"
+    "--join    adds a broker to the cluster that HOST:PORT belongs to.\n"
     "\n"
     "examples:\n"
     "  ringmain start\n"
@@ -45,8 +46,11 @@ struct process {
     const struct broker_config *config;
     char own_name[OWN_NAME_SIZE]; /* told to clients of listeners that have no host */
     bool own_name_is_private;     /* here it means loopback (/etc/hosts): whether others know it cannot be seen */
+    struct bootstrap bootstrap;
     bool is_led_elsewhere;
     bool failed;
+    bool is_rejected;    /* its provisional identity was; it starts again unless a signal has arrived */
+    bool is_interrupted;
 };
 
 /* What the arguments say; EXIT_HELP: help was asked for. */
@@ -78,7 +82,7 @@ static int configure(struct process *process, struct io *io, struct settings_sou
     int errors = settings_load(io, source, &process->arena, &process->settings, &process->config);
     if (errors == 0)
         return bootstrap_format(source->bootstrap, io, &process->arena, process->config) ? 0 : 1;
-    fprintf(stderr, "level=error msg=\"the configuration is not valid, the broker does not start\" errors=%d\n",
+    fprintf(stderr, "level=error msg=\"the configuration is not valid, so the broker does not start\" errors=%d\n",
             errors);
     return EXIT_USAGE;
 }
@@ -122,14 +126,14 @@ static void say_told(const struct process *process, struct broker *broker)
         if (listener->is_controller)
             continue;
         if (is_sample_name(host))
-            note = " note=\"this looks like a sample: write the name that clients use\"";
+            note = " note=\"this looks like a placeholder: set the name that clients use\"";
         else if (strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0)
             note = is_chosen ? " note=\"only clients on this machine can connect there\""
                              : " note=\"only clients on this machine can connect there: set listeners for others\"";
         else if (listener->advertised_host[0] == '\0' && process->own_name_is_private)
             note = " note=\"if other machines do not know this name, set advertised.listeners\"";
         else if (io_address_parse(host, 0, &address) && !own_address(&address))
-            note = " note=\"this is no address of this machine\"";
+            note = " note=\"this is not an address of this machine\"";
         bool is_ipv6 = strchr(host, ':') != NULL;
         DIAG(io, DIAG_INFO, "clients are told to connect to", "listener=%s address=%s%s%s:%u%s", listener->name,
              is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "", (unsigned)broker_told_port(broker, i), note);
@@ -173,6 +177,8 @@ static void on_ready(struct broker_events *events, struct broker *broker)
 {
     struct process *process = CONTAINER_OF(events, struct process, events);
     char at[300];
+    if (process->bootstrap.is_new && process->bootstrap.join != NULL)
+        bootstrap_confirm(broker_control(broker)->io, process->config);
     near_address(process, broker, at);
     serve_metrics(process, broker_control(broker));
     say_told(process, broker);
@@ -189,9 +195,27 @@ static void on_failed(struct broker_events *events, const char *why)
     fprintf(stderr, "level=error msg=\"%s\"\n", why);
 }
 
+static void on_cluster_id_rejected(struct broker_events *events, const char *why)
+{
+    struct process *process = CONTAINER_OF(events, struct process, events);
+    process->is_rejected = true;
+    DIAG(broker_control(process->broker)->io, DIAG_INFO, "restarting to request the cluster id from the other hosts",
+         "reason=\"%s\"", why);
+}
+
+static void on_node_id_taken(struct broker_events *events)
+{
+    struct process *process = CONTAINER_OF(events, struct process, events);
+    process->is_rejected = true;
+    process->bootstrap.rejected_node_id = process->config->node;
+    DIAG(broker_control(process->broker)->io, DIAG_INFO, "another broker has registered this node id first; restarting with the next one",
+         "node=%d", process->config->node);
+}
+
 static void on_signal(struct io *control, int count, void *context)
 {
     struct process *process = context;
+    process->is_interrupted = true;
     if (count == 1)
         DIAG_EVENT(control, DIAG_INFO, "stopping: finishing requests, flushing");
     else
@@ -213,6 +237,10 @@ static int run(struct process *process)
         diag_set_level(ios[i], level);
     }
     process->events = (struct broker_events){.ready = on_ready, .failed = on_failed};
+    if (process->bootstrap.is_new && process->bootstrap.cluster != NULL)
+        process->events.cluster_id_rejected = on_cluster_id_rejected;
+    if (process->bootstrap.has_provisional_node_id)
+        process->events.node_id_taken = on_node_id_taken;
     struct broker_options options = {.ios = ios,
                                      .count = shards,
                                      .settings = &process->settings,
@@ -228,12 +256,14 @@ static int run(struct process *process)
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s %s", RINGMAIN_VERSION, machine_features(process->machine));
     if (machine_run(process->machine) != ERR_OK) {
-        fprintf(stderr, "level=error msg=\"no threads for %d shards: %s\"\n", shards, MACHINE_MORE_THREADS);
+        fprintf(stderr, "level=error msg=\"cannot create threads for %d shards: %s\"\n", shards, MACHINE_MORE_THREADS);
         return 1;
     }
     bool clean = broker_stopped_cleanly(process->broker);
     http_close(process->http);
     broker_free(process->broker);
+    if (process->is_rejected && clean && !process->is_interrupted)
+        return EXIT_AGAIN;
     DIAG(ios[shards - 1], DIAG_INFO, "stopped", "clean=%s", clean ? "true" : "false");
     return process->failed || !clean;
 }
@@ -256,9 +286,9 @@ static int check_listeners(struct process *process, struct io *io)
         if (is_known && own_address(&address))
             continue;
         fprintf(stderr,
-                "level=error msg=\"cannot listen on %s:%u: %s; see listeners, or leave the host empty for all\"\n",
+                "level=error msg=\"cannot listen on %s:%u: %s; check listeners, or leave the host empty to listen on all interfaces\"\n",
                 listener->host, (unsigned)listener->port,
-                is_known ? "it is no address of this machine" : "the name does not resolve");
+                is_known ? "it is not an address of this machine" : "the name does not resolve");
         code = 1;
     }
     return code;
@@ -268,16 +298,13 @@ static int check_listeners(struct process *process, struct io *io)
  * that one has stands in the configuration, and only its threads may exist when signals are told where to go. */
 static int read_configuration(struct process *process, int argc, char **argv)
 {
-    struct bootstrap bootstrap = {0};
     struct settings_source source = {.overrides = ARENA_ARRAY(&process->arena, const char *, (size_t)argc),
-                                     .bootstrap = &bootstrap};
+                                     .bootstrap = &process->bootstrap};
     if (source.overrides == NULL)
         return 1;
     int usage_code = read_arguments(argc, argv, &source);
     if (usage_code != 0)
         return usage_code;
-    if (bootstrap.join != NULL)
-        bootstrap_ask(&bootstrap, &process->arena);
     struct machine_options options = {.data_shards = 0};
     struct machine *reader;
     char why[512];
@@ -285,6 +312,7 @@ static int read_configuration(struct process *process, int argc, char **argv)
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
         return 1;
     }
+    process->bootstrap.machine = reader;
     int code = configure(process, machine_io(reader, 0), &source);
     if (code == 0)
         code = check_listeners(process, machine_io(reader, 0));
@@ -325,9 +353,10 @@ static int run_machine(struct process *process)
     return code;
 }
 
-int start_command(int argc, char **argv)
+/* One attempt. *rejected_node_id is carried over to the next. */
+static int start_once(int argc, char **argv, int32_t *rejected_node_id)
 {
-    struct process process = {0};
+    struct process process = {.bootstrap.rejected_node_id = *rejected_node_id};
     struct mem *mem = mem_real_open(CONFIGURATION_LIMIT);
     if (mem == NULL)
         return 1;
@@ -335,7 +364,23 @@ int start_command(int argc, char **argv)
     int code = read_configuration(&process, argc, argv);
     if (code == 0)
         code = run_machine(&process);
+    *rejected_node_id = process.bootstrap.rejected_node_id;
     arena_fini(&process.arena);
     mem_real_close(mem);
-    return code < 0 ? 0 : code;
+    return code;
+}
+
+int start_command(int argc, char **argv)
+{
+    enum { CLUSTER_ID_ATTEMPTS = 5 }; /* node ids need no limit: each rejection means that another broker has joined */
+    int32_t rejected_node_id = 0;
+    for (int attempt = 0; attempt < CLUSTER_ID_ATTEMPTS || rejected_node_id > 0; attempt++) {
+        int code = start_once(argc, argv, &rejected_node_id);
+        if (code != EXIT_AGAIN)
+            return code < 0 ? 0 : code;
+    }
+    fputs("level=error msg=\"the other controllers keep rejecting this node's cluster id; check that every host has the "
+          "same --cluster list\"\n",
+          stderr);
+    return 1;
 }

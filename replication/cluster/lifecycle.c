@@ -1,5 +1,6 @@
 #include "replication/cluster/lifecycle.h"
 
+#include "core/controller/node_ids.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/replica_dirs.h"
@@ -174,7 +175,10 @@ static void lifecycle_registered(struct lifecycle *lifecycle, const struct broke
         return;
     }
     bool is_over = lifecycle_now_ms(lifecycle) - lifecycle->_begun_ms >= limit_ms;
-    if (is_over || error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
+    bool is_taken = error == KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION &&
+                    lifecycle->_registration->previous_broker_epoch == CONTROLLER_ONLY_IF_UNUSED;
+    if (is_over || is_taken || error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
+        lifecycle->error = error;
         snprintf(lifecycle->why, sizeof lifecycle->why, "%s",
                  error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID
                      ? "the cluster id of the log directories differs from that of the controllers"

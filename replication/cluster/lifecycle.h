@@ -39,6 +39,7 @@ struct lifecycle {
     void (*moved)(struct lifecycle *lifecycle); /* the state has changed; never inside a call of this module */
     enum lifecycle_state state;
     int64_t epoch; /* of this broker; -1: not registered yet */
+    int16_t error; /* REFUSED: the controller's error code, and the reason as text */
     char why[256];
 
     const struct broker_registration_request *_registration;

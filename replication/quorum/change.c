@@ -286,7 +286,8 @@ void quorum_update_own_address(struct quorum *quorum)
         return;
     quorum_drop_voter(next, at);
     quorum_put_voter(next, quorum->raft.self, own->host, own->port);
-    MAYBE(write_change(quorum, next) != KAFKA_ERROR_NONE); /* retried in the next poll */
+    int16_t error = write_change(quorum, next);
+    MAYBE(error != KAFKA_ERROR_NONE); /* retried in the next poll */
     MEM_DELETE(quorum->mem, next);
 }
 

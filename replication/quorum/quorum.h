@@ -119,7 +119,7 @@ int64_t quorum_committed_offset(const struct quorum *quorum); /* of the last com
 int32_t quorum_committed_epoch(const struct quorum *quorum);
 int64_t quorum_end_offset(const struct quorum *quorum); /* of the next record proposed */
 bool quorum_failed(const struct quorum *quorum);
-/* Why this node must not take part in the cluster that it has reached. quorum_failed is true then. */
+/* Why this node must not take part in the cluster that it has reached. Announced by replay->changed. */
 enum quorum_refusal {
     QUORUM_NOT_REFUSED,
     QUORUM_OTHER_HISTORY, /* the active controller's log does not continue this node's */

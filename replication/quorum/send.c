@@ -280,7 +280,7 @@ static void say_refusal(struct question *question, int16_t error)
                  "the controller at %.200s:%u has a different cluster id than this empty node (%.100s)", host, port,
                  quorum->options.cluster_id);
         quorum->refusal = QUORUM_OTHER_CLUSTER;
-        quorum->failed = true;
+        quorum->replay->changed(quorum->replay);
     } else if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
         DIAG(quorum->io, DIAG_ERROR,
              "a controller belongs to another cluster and is ignored; check controller.quorum.voters and the cluster "

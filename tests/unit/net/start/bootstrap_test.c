@@ -67,7 +67,7 @@ static void a_list_that_cannot_be_meant_starts_nothing(void **state)
     } cases[] = {
         {"198.51.100.1,198.51.100.2,198.51.100.3", "", "none of them is this machine"},
         {"127.0.0.1,127.0.0.2", "", "2 of them are this machine"},
-        {"127.0.0.1,127.0.0.2", "node.id=3", "the place in the list"},
+        {"127.0.0.1,127.0.0.2", "node.id=3", "the position in the list"},
         {"127.0.0.1,,127.0.0.2", "node.id=1", "with commas between them"},
         {"127.0.0.1:no", "", "with commas between them"},
         {"127.0.0.1:65535", "", "with commas between them"},

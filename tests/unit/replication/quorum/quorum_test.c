@@ -295,7 +295,7 @@ static void what_was_committed_is_never_cut_off(void **state)
                                        .config = config,
                                        .publisher = &shards.publisher};
     assert_int_equal(metadata_open(io, io_fs(io), &options, &metadata, why), ERR_CORRUPT);
-    assert_non_null(strstr(why, "is damaged"));
+    assert_non_null(strstr(why, "is corrupt"));
     snprintf(path, sizeof path, "%s/__cluster_metadata-0/recovery-point-offset-checkpoint", directory);
     FILE *file = fopen(path, "w"); /* without a point that can be read all of the log must be whole */
     assert_non_null(file);
