@@ -54,7 +54,7 @@ const char *bootstrap_first_directory(const struct bootstrap_run *run)
     return bootstrap_next_path(&rest, path) ? arena_string(run->arena, path, strlen(path)) : ".";
 }
 
-bool bootstrap_read_identity(struct io *io, const char *directory, struct checkpoint_meta *meta)
+static bool bootstrap_read_identity(struct io *io, const char *directory, struct checkpoint_meta *meta)
 {
     char path[FS_PATH_MAX];
     void *data;
@@ -65,6 +65,15 @@ bool bootstrap_read_identity(struct io *io, const char *directory, struct checkp
     enum err err = checkpoint_read_meta(slice_of(data, length), meta);
     mem_free(io_mem(io), data, length + 1);
     return err == ERR_OK;
+}
+
+bool bootstrap_find_identity(const struct bootstrap_run *run, struct checkpoint_meta *meta)
+{
+    char path[FS_PATH_MAX];
+    for (const char *rest = bootstrap_log_dirs(run->settings); bootstrap_next_path(&rest, path);)
+        if (bootstrap_read_identity(run->io, path, meta))
+            return true;
+    return false;
 }
 
 static bool bootstrap_see_partition(void *context, const char *name, bool is_directory)

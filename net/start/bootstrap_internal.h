@@ -29,8 +29,8 @@ struct bootstrap_client {
 
 /* Sets a key unless it is set already. A NULL value is a failed allocation. */
 enum err bootstrap_default(const struct bootstrap_run *run, const char *name, const char *value) MUST_CHECK;
-const char *bootstrap_first_directory(const struct bootstrap_run *run); /* NULL: out of memory */
-bool bootstrap_read_identity(struct io *io, const char *directory, struct checkpoint_meta *meta);
+const char *bootstrap_first_directory(const struct bootstrap_run *run);                      /* NULL: out of memory */
+bool bootstrap_find_identity(const struct bootstrap_run *run, struct checkpoint_meta *meta); /* in any log directory */
 bool bootstrap_has_partitions(const struct bootstrap_run *run); /* in any log directory; also if one cannot be read */
 bool bootstrap_has_metadata(const struct bootstrap_run *run);   /* a record or a snapshot */
 bool bootstrap_is_provisional(struct io *io, const char *directory);

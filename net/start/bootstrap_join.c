@@ -211,7 +211,11 @@ static enum err join_configure(const struct bootstrap_run *run, struct client *c
 {
     struct bootstrap *bootstrap = run->bootstrap;
     int errors = run->problems->error_count;
-    int32_t id = meta == NULL ? 0 : meta->node_id;
+    int32_t id = meta == NULL ? -1 : meta->node_id;
+    if (meta == NULL && !bootstrap->is_new && config_setting(run->settings, "node.id") == NULL)
+        return BOOTSTRAP_REFUSE(run,
+                                "--join %s: %s has data or cannot be read, but no meta.properties gives its node id",
+                                bootstrap->join, directory);
     const char *text =
         arena_printf(run->arena, "process.roles=broker\n%s=%s\ncontroller.listener.names=%s\n%s", view->quorum_key,
                      view->quorum, view->controller_listener, view->listeners.properties);
@@ -243,7 +247,7 @@ enum err bootstrap_settle_join(const struct bootstrap_run *run)
     const char *directory = bootstrap_first_directory(run);
     if (directory == NULL)
         return ERR_NO_MEMORY;
-    bool is_formatted = bootstrap_read_identity(run->io, directory, &meta);
+    bool is_formatted = bootstrap_find_identity(run, &meta);
     bool is_provisional = bootstrap_is_provisional(run->io, directory);
     bootstrap->is_new =
         !bootstrap_has_partitions(run) && (is_provisional || (!is_formatted && !bootstrap_has_metadata(run)));

@@ -1,6 +1,6 @@
 /* Startup and controlled shutdown of a node that is part of a cluster. The order is Kafka's (BrokerServer,
- * ControllerServer): open the listeners, so that the quorum can work; register; catch up with the metadata log; open the
- * partition logs; and accept clients once the controller has unfenced this broker. */
+ * ControllerServer): open the listeners, so that the quorum can work; register; catch up with the metadata log; open
+ * the partition logs; and accept clients once the controller has unfenced this broker. */
 #include "net/start/boot.h"
 
 #include "core/controller/node_ids.h"

@@ -208,7 +208,8 @@ static void on_node_id_taken(struct broker_events *events)
     struct process *process = CONTAINER_OF(events, struct process, events);
     process->is_rejected = true;
     process->bootstrap.rejected_node_id = process->config->node;
-    DIAG(broker_control(process->broker)->io, DIAG_INFO, "another broker has registered this node id first; restarting with the next one",
+    DIAG(broker_control(process->broker)->io, DIAG_INFO,
+         "another broker registered this node id first; restarting with the next one",
          "node=%d", process->config->node);
 }
 
@@ -286,7 +287,8 @@ static int check_listeners(struct process *process, struct io *io)
         if (is_known && own_address(&address))
             continue;
         fprintf(stderr,
-                "level=error msg=\"cannot listen on %s:%u: %s; check listeners, or leave the host empty to listen on all interfaces\"\n",
+                "level=error msg=\"cannot listen on %s:%u: %s; check listeners, or leave the host empty to listen "
+                "on all interfaces\"\n",
                 listener->host, (unsigned)listener->port,
                 is_known ? "it is not an address of this machine" : "the name does not resolve");
         code = 1;
@@ -379,8 +381,8 @@ int start_command(int argc, char **argv)
         if (code != EXIT_AGAIN)
             return code < 0 ? 0 : code;
     }
-    fputs("level=error msg=\"the other controllers keep rejecting this node's cluster id; check that every host has the "
-          "same --cluster list\"\n",
+    fputs("level=error msg=\"the other controllers keep rejecting this node's cluster id; check that every host has "
+          "the same --cluster list\"\n",
           stderr);
     return 1;
 }

@@ -45,7 +45,9 @@ enum err quorum_read_point(struct quorum *quorum, struct fs *fs, int64_t *point,
         return err;
     *readable = parse_point(slice_of(data, length), point);
     if (!*readable) {
-        DIAG(quorum->io, DIAG_WARN, "the recovery point checkpoint of the metadata log is corrupt; the whole log is verified", "path=%s", path);
+        DIAG(quorum->io, DIAG_WARN,
+             "the recovery point checkpoint of the metadata log is corrupt; the whole log is verified",
+             "path=%s", path);
         *point = 0;
     }
     mem_free(quorum->mem, data, length + 1);

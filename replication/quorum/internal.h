@@ -38,6 +38,8 @@ struct quorum_node {
     struct list link;
     struct quorum *quorum;
     int32_t id;                /* below 0: a bootstrap server */
+    char host[NODE_LINK_HOST_SIZE]; /* where the links lead, for log lines */
+    uint16_t port;
     int route;                 /* which of its possible addresses is in use: routes.c */
     struct node_link links[2]; /* a fetch may be parked there: everything else goes beside it */
 };

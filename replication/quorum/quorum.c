@@ -412,7 +412,8 @@ enum quorum_refusal quorum_refusal(const struct quorum *quorum, const char **tex
 bool quorum_is_only_voter(const struct quorum *quorum)
 {
     const struct raft_voters *voters = &quorum_voters(quorum)->keys;
-    return quorum->is_alone || (quorum->options.is_controller && voters->count == 1 && voters->keys[0].id == quorum->node_id);
+    return quorum->is_alone ||
+           (quorum->options.is_controller && voters->count == 1 && voters->keys[0].id == quorum->node_id);
 }
 
 void quorum_fail(struct quorum *quorum)

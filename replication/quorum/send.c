@@ -20,6 +20,7 @@ struct question {
     uint64_t ticket;
     struct raft_point snapshot;
     struct quorum_node *node;
+    struct node_link *link;
     int route;                         /* node->route when it was sent; -1: a failure does not change the route */
     struct quorum_fingerprint history; /* offset above 0: this Fetch verifies the leader's history */
     /* The request, one topic and partition of it: */
@@ -131,12 +132,17 @@ struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_ad
         for (size_t i = 0; i < COUNT_OF(node->links); i++) {
             node_link_init(&node->links[i], quorum->io);
             node->links[i].client_id = SLICE_LITERAL("raft-client");
+            node->links[i].purpose = "quorum";
             node->links[i].connect_timeout_ms = quorum->raft.settings.request_timeout_ms;
         }
         list_push_back(&quorum->nodes, &node->link);
     }
+    /* Without the cluster id: each request carries it, and say_refusal acts on the error. */
+    const struct node_target target = {.node_id = address->id, .host = address->host, .port = address->port};
+    snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(address->host));
+    node->port = address->port;
     for (size_t i = 0; i < COUNT_OF(node->links); i++)
-        node_link_aim(&node->links[i], address->host, address->port);
+        node_link_set_target(&node->links[i], &target);
     return node;
 }
 
@@ -163,7 +169,7 @@ bool quorum_has_left(const struct quorum *quorum)
     LIST_EACH(link, &quorum->nodes)
     for (int i = 0; i < 2; i++) {
         const struct node_link *one = &CONTAINER_OF(link, const struct quorum_node, link)->links[i];
-        if (one->_peer.state != PEER_OFF || one->_is_looking_up)
+        if (!node_link_is_off(one))
             return false;
     }
     return quorum->leave_until_ms < 0;
@@ -272,8 +278,10 @@ static int16_t read_talk(struct question *question, struct raft_reply *reply)
 static void say_refusal(struct question *question, int16_t error)
 {
     struct quorum *quorum = question->quorum;
-    const char *host = question->node->links[LINK_TALK]._host;
-    unsigned port = question->node->links[LINK_TALK]._port;
+    const char *host = question->node->host;
+    unsigned port = question->node->port;
+    if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID)
+        node_link_reject(question->link);
     if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID && quorum->raft.started_empty &&
         log_end_offset(quorum->log) == 0) {
         snprintf(quorum->refusal_text, sizeof quorum->refusal_text,
@@ -340,6 +348,9 @@ static void answered(struct node_call *call)
     }
     if (question->api == RAFT_FETCH)
         fetch_check_history(question, &reply, &bytes);
+    /* One name may stand for all controllers, this one included. */
+    if (question->node->id < 0 && call->err == ERR_OK && reply.error != RAFT_LOST && reply.leader == RAFT_NONE)
+        node_link_rotate(question->link);
     if ((reply.error == RAFT_LOST || reply.error == KAFKA_ERROR_INVALID_VOTER_KEY) &&
         question->route == question->node->route)
         quorum_route_failed(quorum, question->node);
@@ -526,7 +537,8 @@ static bool ask(struct quorum *quorum, const struct raft_message *message)
     question->call.timeout_ms = quorum->raft.settings.request_timeout_ms;
     bool may_wait = message->api == RAFT_FETCH || message->api == RAFT_FETCH_SNAPSHOT;
     quorum->question_count++;
-    node_link_ask(&node->links[may_wait ? LINK_FETCH : LINK_TALK], &question->call);
+    question->link = &node->links[may_wait ? LINK_FETCH : LINK_TALK];
+    node_link_ask(question->link, &question->call);
     return true;
 }
 

@@ -100,7 +100,8 @@ static void directories_of_a_new_node_are_formatted_once(void **state)
     assert_int_equal(fs_read_file(io_fs(f.io), io_mem(f.io), path, 4096, &first, &length), ERR_OK);
     assert_non_null(strstr(first, f.bootstrap.cluster_id));
     snprintf(again, sizeof again, "another");
-    f.bootstrap.cluster_id = again; /* the list has changed since: what is formatted stays what it is */
+    f.bootstrap.cluster_id = again; /* the list has changed since: a node that has data keeps its id */
+    f.bootstrap.is_new = false;
     assert_true(bootstrap_format(&f.bootstrap, f.io, &f.arena, config));
     assert_int_equal(fs_read_file(io_fs(f.io), io_mem(f.io), path, 4096, &second, &length_again), ERR_OK);
     assert_string_equal(first, second);
