@@ -19,16 +19,13 @@ static struct slice forward_bytes(const struct request *request, struct arena *a
     return bytes;
 }
 
-/* Kafka's DefaultKafkaPrincipalBuilder: a version, then the principal. Who has not logged in is anonymous. */
+/* Kafka's DefaultKafkaPrincipalBuilder: a version, then the principal. */
 static struct slice forward_principal(const struct request *request, struct arena *arena)
 {
-    static const struct default_principal_data anonymous = {.type = SLICE_LITERAL("User"),
-                                                            .name = SLICE_LITERAL("ANONYMOUS")};
-    const struct default_principal_data *principal = request->principal != NULL ? request->principal : &anonymous;
     struct wire_writer writer;
     wire_writer_init(&writer, io_mem(request->io));
     wire_put_i16(&writer, 0);
-    enum err err = wire_encode(&default_principal_data_schema, 0, principal, &writer);
+    enum err err = wire_encode(&default_principal_data_schema, 0, &request->session->principal, &writer);
     struct slice bytes = {err != ERR_OK || writer.failed ? NULL : arena_copy(arena, writer.data, writer.length),
                           writer.length};
     wire_writer_fini(&writer);
@@ -43,7 +40,8 @@ void forward_request(struct forward *forward, struct request *request,
     WIRE_DEFAULTS(envelope_request_schema, &forward->envelope);
     forward->envelope.request_data = forward_bytes(request, arena);
     forward->envelope.request_principal = forward_principal(request, arena);
-    forward->envelope.client_host_address = slice_of(request->peer.bytes, request->peer.is_ipv6 ? 16 : 4);
+    const struct io_address *peer = &request->session->peer;
+    forward->envelope.client_host_address = slice_of(peer->bytes, peer->is_ipv6 ? 16 : 4);
     if (forward->envelope.request_data.data == NULL || forward->envelope.request_principal.data == NULL) {
         request_close(request);
         return;

@@ -2,30 +2,6 @@
 
 #include "net/broker/control.h"
 
-static const int16_t forwardable_keys[FORWARDABLE_APIS] = {API_CREATE_TOPICS,
-                                                           API_DELETE_TOPICS,
-                                                           API_CREATE_PARTITIONS,
-                                                           API_CREATE_ACLS,
-                                                           API_DELETE_ACLS,
-                                                           API_ELECT_LEADERS,
-                                                           API_ALTER_CONFIGS,
-                                                           API_INCREMENTAL_ALTER_CONFIGS,
-                                                           API_UPDATE_FEATURES,
-                                                           API_DESCRIBE_QUORUM,
-                                                           API_UNREGISTER_BROKER,
-                                                           API_ALTER_PARTITION_REASSIGNMENTS,
-                                                           API_ADD_RAFT_VOTER,
-                                                           API_REMOVE_RAFT_VOTER,
-                                                           API_LIST_PARTITION_REASSIGNMENTS};
-
-int forwardable_index(int16_t api_key)
-{
-    for (int i = 0; i < FORWARDABLE_APIS; i++)
-        if (forwardable_keys[i] == api_key)
-            return i;
-    return -1;
-}
-
 static void forwardable_arrived(struct io_call *call)
 {
     const struct forwardable *forwardable = CONTAINER_OF(call, struct forwardable, _call);
@@ -67,8 +43,8 @@ void forwardable_learn(struct forwardable *forwardable, const struct node_link *
 {
     struct forwardable_ranges *latest = &forwardable->_latest;
     *latest = (struct forwardable_ranges){.is_known = link != NULL};
-    for (int i = 0; i < FORWARDABLE_APIS && link != NULL; i++)
-        node_link_range(link, forwardable_keys[i], &latest->of[i].lowest, &latest->of[i].highest);
+    for (int16_t key = 0; key < PEER_APIS && link != NULL; key++)
+        node_link_range(link, key, &latest->of[key].lowest, &latest->of[key].highest);
     forwardable_tell(forwardable);
 }
 

@@ -1,9 +1,10 @@
-/* net/broker/forwardable.h -- the APIs that a broker passes on to the active controller, and what that one can do.
+/* net/broker/forwardable.h -- the API versions that the active controller supports.
  *
- *   an answer of the active controller -> the versions agreed on that connection -> [new] -> each data shard in turn
+ *   a response from the active controller -> the versions of that connection -> [changed] -> each data shard in turn
  *
- * ApiVersions of a broker shows of these APIs what both can do: a client's request travels as it came. Nothing is known
- * before the first answer, and nothing needs to be while this node decides itself: then its own ranges count.
+ * A forwarded request travels unchanged, so for the FORWARDABLE rows of net/handlers/table.c a broker advertises only
+ * the versions that both support. Before the first response, and while this node is the controller, its own versions
+ * count.
  *
  * Core: control shard; forwardable_ranges of a data shard there. Rules: Kafka's
  * ForwardingManager.controllerApiVersions.
@@ -16,13 +17,11 @@
 
 struct control;
 
-enum { FORWARDABLE_APIS = 15 };
-
 struct forwardable_ranges {
     bool is_known;
     struct {
         int16_t lowest, highest; /* highest -1: it does not serve this one */
-    } of[FORWARDABLE_APIS];
+    } of[PEER_APIS];             /* by API key */
 };
 
 struct forwardable {
@@ -33,8 +32,7 @@ struct forwardable {
     bool _is_away;
 };
 
-/* Which of them it is; -1: brokers carry it out themselves. */
-int forwardable_index(int16_t api_key);
+int forwardable_index(int16_t api_key); /* the key if its row is FORWARDABLE, else -1; in net/handlers/table.c */
 /* The active controller has answered over this connection; NULL: it is this node. */
 void forwardable_learn(struct forwardable *forwardable, const struct node_link *link);
 bool forwardable_is_idle(const struct forwardable *forwardable);

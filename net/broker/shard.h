@@ -58,6 +58,7 @@ struct broker {
     struct log_dirs *dirs;
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */
+    struct request_hooks hooks; /* the authorizer and the quota; none by default */
 };
 
 static inline struct shard *broker_control(struct broker *broker)
@@ -72,7 +73,7 @@ static inline struct shard *broker_shard(struct broker *broker, struct io *io)
 /* It came in on a listener of the controllers, from another node or from who administers the quorum. */
 static inline bool request_is_for_controller(const struct request *request)
 {
-    return request->shard->image->config->listeners_parsed[request->listener].is_controller;
+    return request->shard->image->config->listeners_parsed[request->session->listener].is_controller;
 }
 
 #endif

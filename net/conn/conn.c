@@ -19,8 +19,8 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
         return false;
     conn->server = server;
     conn->socket = socket;
-    conn->listener = listener;
-    conn->peer = *peer;
+    conn->session = (struct request_session){
+        .principal = PRINCIPAL_ANONYMOUS, .peer = *peer, .listener = listener, .origin = SESSION_SOCKET};
     conn->visitor = visitor;
     conn->active_ns = io_now_ns(server->io);
     conn->receiver.on_bytes = on_bytes;
@@ -38,18 +38,19 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
 
 void conn_complain(const struct conn *conn, enum conn_complaint complaint, const char *format, ...)
 {
-    static const struct diag_site site = {.message = "a client misbehaves", .level = DIAG_WARN};
+    static const struct diag_site site = {.message = "closing a connection", .level = DIAG_WARN};
+    const struct io_address *address = &conn->session.peer;
     char peer[IO_ADDRESS_TEXT_SIZE], what[256];
     struct diag_subject subject = {.kind = complaint,
-                                   .thing = (uint32_t)hash_bytes(conn->peer.bytes, 16, conn->peer.port)};
+                                   .thing = (uint32_t)hash_bytes(address->bytes, 16, address->port)};
     if (!diag_hears(conn->server->io, &site, subject))
         return;
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
-    io_address_format(&conn->peer, peer);
-    diag_say_of(conn->server->io, &site, subject, "peer=%s port=%u what=\"%s\"", peer, (unsigned)conn->peer.port, what);
+    io_address_format(address, peer);
+    diag_say_of(conn->server->io, &site, subject, "peer=%s port=%u what=\"%s\"", peer, (unsigned)address->port, what);
 }
 
 /* ---- closing -------------------------------------------------------------------------------------------------------
@@ -74,6 +75,7 @@ static void free_if_idle(struct conn *conn)
     list_remove(&conn->starved);
     list_remove(&conn->link);
     io_hook_stop(&conn->answer_hook);
+    io_timer_stop(server->io, &conn->mute_timer);
     io_close_socket(server->io, conn->socket);
     conn_server_forget(server, conn);
     MEM_DELETE(io_mem(server->io), conn);
@@ -85,11 +87,7 @@ void conn_close(struct conn *conn)
         conn->closing = true;
         io_shutdown(conn->server->io, conn->socket);
         LIST_EACH(link, &conn->requests)
-        {
-            struct request *request = CONTAINER_OF(link, struct request, _link);
-            if (request->abandoned != NULL)
-                request->abandoned(request);
-        }
+        request_abandon(CONTAINER_OF(link, struct request, _link));
         conn_stop_reading(conn);
     }
     free_if_idle(conn);
@@ -148,7 +146,7 @@ static bool conn_starve(struct conn *conn, const uint8_t *data, size_t length)
     if (length > 0) {
         uint8_t *stash = mem_resize(io_mem(server->io), conn->stash, conn->stash_size, conn->stash_size + length);
         if (stash == NULL) {
-            conn_complain(conn, CONN_NO_MEMORY, "a connection is closed: no memory for what it sends");
+            conn_complain(conn, CONN_NO_MEMORY, "out of memory for receiving a request");
             return false;
         }
         memcpy(stash + conn->stash_size, data, length);
@@ -169,8 +167,8 @@ static const char *conn_guess_protocol(const uint8_t head[4])
     static const char *const words[] = {"GET ", "POST", "HEAD", "PUT ", "OPTI"};
     for (size_t i = 0; i < COUNT_OF(words); i++)
         if (memcmp(head, words[i], 4) == 0)
-            return "; it seems to speak HTTP";
-    return head[0] == 0x16 && head[1] == 0x03 ? "; it seems to speak TLS, which this listener does not" : "";
+            return "; the client seems to be using HTTP";
+    return head[0] == 0x16 && head[1] == 0x03 ? "; the client seems to be using TLS on a plaintext listener" : "";
 }
 
 static bool conn_begin_frame(struct conn *conn)
@@ -179,11 +177,10 @@ static bool conn_begin_frame(struct conn *conn)
     if (size < 8 || size > most) {
         const char *guess = conn_guess_protocol(conn->head);
         if (size < 8)
-            conn_complain(conn, CONN_WRONG_SIZE, "a connection is closed: a request of %d bytes cannot be%s", size,
-                          guess);
+            conn_complain(conn, CONN_WRONG_SIZE, "the request size of %d bytes is invalid%s", size, guess);
         else
             conn_complain(conn, CONN_WRONG_SIZE,
-                          "a connection is closed: its request of %d bytes is above socket.request.max.bytes=%d%s",
+                          "the request size of %d bytes exceeds socket.request.max.bytes=%d%s",
                           size, most, guess);
         return false;
     }
@@ -281,7 +278,7 @@ static bool conn_is_full(const struct conn *conn)
 
 bool conn_must_pause(const struct conn *conn)
 {
-    return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping;
+    return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping || conn_is_muted(conn);
 }
 
 /* Chooses how to go on reading when nothing is being received. */

@@ -18,7 +18,7 @@
  *
  * REQUESTS stand in the order of arrival, which is the order of answers. From the head on:
  *
- *   SENDING (sending_count, in one io_send)   ANSWERED and RUNNING, mixed   WAITING: something before them runs
+ *   SENDING (sending_count, in one io_send)   ANSWERED and RUNNING, mixed   WAITING: one before runs, or muted
  *
  * CLOSING begins with a shutdown of the socket. The struct is freed when nothing refers to it any more: PAUSED, no send
  * in flight, no request RUNNING. conn_check() says all of this in code.
@@ -26,6 +26,7 @@
 #ifndef RINGMAIN_NET_CONN_CONN_H
 #define RINGMAIN_NET_CONN_CONN_H
 
+#include "net/conn/request_internal.h"
 #include "net/conn/server.h"
 
 struct conn_visitor; /* server.c */
@@ -60,8 +61,7 @@ enum request_state { REQUEST_WAITING, REQUEST_RUNNING, REQUEST_ANSWERED, REQUEST
 struct conn {
     struct conn_server *server;
     io_socket socket;
-    int listener;
-    struct io_address peer;
+    struct request_session session;
     struct io_receiver receiver;
     struct io_op bulk;
     struct io_send send;
@@ -94,13 +94,15 @@ struct conn {
     uint8_t *stash; /* bytes that arrived while there was no memory for their frame */
     size_t stash_size;
     int64_t active_ns; /* last byte in or out */
+    int64_t muted_until_ns; /* throttled: no request starts and reading pauses; 0: it is not */
+    struct io_timer mute_timer;
 };
 
 bool conn_open(struct conn_server *server, io_socket socket, int listener, const struct io_address *peer,
                struct conn_visitor *visitor) MUST_CHECK; /* false: no memory */
 void conn_close(struct conn *conn);                      /* starts closing; the struct may be gone when it returns */
 void conn_retry_memory(struct conn *conn);               /* frame budget may be free again */
-/* A line of the log with the peer; each complaint has its own limit. */
+/* Logs why the connection is being closed; each kind has its own rate limit. */
 enum conn_complaint { CONN_NO_MEMORY, CONN_NO_HEADER, CONN_WRONG_SIZE, CONN_GIVEN_UP };
 void conn_complain(const struct conn *conn, enum conn_complaint complaint, const char *format, ...) PRINTF_LIKE(3, 4);
 void conn_stop_reading(struct conn *conn);
@@ -111,10 +113,17 @@ void conn_check(const struct conn *conn);      /* conn_check.c; at the end of a 
 bool conn_add_request(struct conn *conn); /* the frame is complete, it is not the connection's any more; false: it makes
                                              no request */
 void conn_run_requests(struct conn *conn);
-void request_begin_answer(struct request *request); /* its size and header */
 void conn_send_answers(struct conn *conn);
 void conn_answer_hook(struct io_hook *hook);
 void conn_free_requests(struct conn *conn); /* those that are not with a handler */
+
+/* throttle.c */
+bool conn_mute(struct conn *conn, int32_t throttle_ms) MUST_CHECK; /* false: out of memory */
+void conn_unmute(struct conn *conn);                               /* the struct may be gone when it returns */
+static inline bool conn_is_muted(const struct conn *conn)
+{
+    return UNLIKELY(conn->muted_until_ns != 0);
+}
 
 /* server.c */
 void conn_server_leave(struct conn_visitor *visitor); /* its connection has ended; it is freed when the gate knows */

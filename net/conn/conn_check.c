@@ -29,7 +29,7 @@ static void check_requests(const struct conn *conn)
         return;
     /* Nobody is forgotten: who waits is behind one that runs, who is answered is sent soon. */
     const struct request *first = CONTAINER_OF(conn->requests.next, struct request, _link);
-    ASSERT(before != REQUEST_WAITING || running > 0);
+    ASSERT(before != REQUEST_WAITING || running > 0 || conn_is_muted(conn));
     ASSERT(first->_state != REQUEST_ANSWERED || io_hook_armed(&conn->answer_hook));
 }
 
@@ -59,7 +59,7 @@ static void check_reading(const struct conn *conn)
         break;
     case CONN_PAUSED: /* an answer that leaves or memory that comes goes on with it; or it would be gone */
         ASSERT(conn->closing ? conn->running_count > 0 || conn->sending_count > 0
-                             : starved || conn->request_count > 0 || conn->server->_stopping);
+                             : starved || conn->request_count > 0 || conn->server->_stopping || conn_is_muted(conn));
         break;
     case CONN_BULK:
         ASSERT(conn->block != NULL && conn->block_filled < conn->block_wanted && !starved);
@@ -72,7 +72,7 @@ static void check_reading(const struct conn *conn)
 
 void conn_check(const struct conn *conn)
 {
-    ASSERT(!conn->in_run);
+    ASSERT(!conn->in_run && conn_is_muted(conn) == io_timer_running(&conn->mute_timer));
     check_requests(conn);
     check_frame(conn);
     check_reading(conn);

@@ -1,56 +1,62 @@
-#include "net/conn/nested.h"
+#include "net/conn/local_request.h"
 
 #include "core/wire/codes.h"
 #include "core/wire/error.h"
-#include "net/conn/conn.h"
+#include "net/conn/request_internal.h"
 
-enum { NESTED_ARENA_LIMIT = 256 << 20, SIZE_BYTES = 4 };
-
-static void nested_ended(struct request *inner, bool has_answer)
+static void local_request_completed(struct request *request)
 {
-    struct nested *nested = CONTAINER_OF(inner, struct nested, inner);
-    nested->answer = has_answer ? slice_of(inner->out.data + SIZE_BYTES, inner->out.length - SIZE_BYTES) : SLICE_NULL;
-    nested->done(nested);
+    struct local_request *local = CONTAINER_OF(request, struct local_request, request);
+    local->has_failed = request->_outcome == OUTCOME_CLOSE;
+    local->response = request->_outcome == OUTCOME_ANSWER ? request_response(request) : NULL;
+    local->body_pos = request_response_header_bytes(request);
+    local->done(local);
 }
 
-static void nested_looked_at(struct request *inner, const void *answer)
+static void local_request_inspect(struct request *request, const void *response)
 {
-    CONTAINER_OF(inner, struct nested, inner)->not_controller =
-        wire_has_code(inner->api->response->root, answer, KAFKA_ERROR_NOT_CONTROLLER);
+    CONTAINER_OF(request, struct local_request, request)->not_controller =
+        wire_has_code(request->api->response->root, response, KAFKA_ERROR_NOT_CONTROLLER);
 }
 
-enum err nested_open(struct nested *nested, const struct request *outer, struct slice bytes)
+enum err local_request_open(struct local_request *local, struct io *io, struct shard *shard,
+                            const struct request_hooks *hooks, struct slice frame)
 {
-    struct request *inner = &nested->inner;
+    struct request *request = &local->request;
     size_t consumed = 0;
-    *inner = (struct request){.io = outer->io,
-                              .shard = outer->shard,
-                              .received_ns = outer->received_ns,
-                              .listener = outer->listener,
-                              .peer = outer->peer,
-                              ._ended = nested_ended,
-                              ._answers = nested_looked_at};
-    enum err err = wire_decode_header(bytes, &inner->header, &consumed);
+    *request = (struct request){.io = io,
+                                .shard = shard,
+                                .session = &local->session,
+                                .hooks = hooks,
+                                .received_ns = io_now_ns(io),
+                                .begun_ns = io_now_ns(io),
+                                ._completed = local_request_completed,
+                                ._answers = local_request_inspect};
+    enum err err = wire_decode_header(frame, &request->header, &consumed);
     if (err != ERR_OK)
         return err;
-    inner->api = wire_api_find(inner->header.api_key);
-    inner->body = slice_of(bytes.data + consumed, bytes.length - consumed);
-    if (inner->header.version < inner->api->lowest || inner->header.version > inner->api->highest)
+    request->api = wire_api_find(request->header.api_key);
+    request->body = slice_of(frame.data + consumed, frame.length - consumed);
+    if (request->header.version < request->api->lowest || request->header.version > request->api->highest)
         return ERR_UNSUPPORTED;
-    arena_init(&inner->arena, io_mem(inner->io), NESTED_ARENA_LIMIT);
-    wire_writer_init(&inner->out, io_mem(inner->io));
-    request_begin_answer(inner);
+    arena_init(&request->arena, io_mem(io), REQUEST_ARENA_LIMIT);
+    wire_writer_init(&request->out, io_mem(io));
+    request_begin_response(request);
     return ERR_OK;
 }
 
-void nested_close(struct nested *nested)
+void local_request_abandon(struct local_request *local)
 {
-    struct request *inner = &nested->inner;
-    if (inner->arena.mem == NULL)
+    request_abandon(&local->request);
+}
+
+void local_request_close(struct local_request *local)
+{
+    struct request *request = &local->request;
+    if (request->arena.mem == NULL)
         return;
-    if (inner->released != NULL)
-        inner->released(inner);
-    wire_writer_fini(&inner->out);
-    arena_fini(&inner->arena);
-    inner->arena.mem = NULL;
+    request_release(request);
+    wire_writer_fini(&request->out);
+    arena_fini(&request->arena);
+    request->arena.mem = NULL;
 }

@@ -1,7 +1,6 @@
 #include "net/conn/refusals.h"
 
 #include "core/wire/error.h"
-#include "core/wire/schema/default_principal.h"
 #include "core/wire/text.h"
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
@@ -112,7 +111,8 @@ static void add_asker(struct request *request, const char **line)
 static struct diag_subject subject_of(const struct request *request, const struct refusal *refusal)
 {
     const struct slice client = request->header.client_id, what = refusal->what;
-    uint64_t thing = hash_bytes(request->peer.bytes, sizeof request->peer.bytes, (uint32_t)refusal->partition);
+    const struct io_address *peer = &request->session->peer;
+    uint64_t thing = hash_bytes(peer->bytes, sizeof peer->bytes, (uint32_t)refusal->partition);
     thing = hash_bytes(client.data, client.length, thing);
     return (struct diag_subject){.kind = (uint32_t)(uint16_t)request->header.api_key << 16 | (uint16_t)refusal->error,
                                  .thing = (uint32_t)hash_bytes(what.data, what.length, thing)};
@@ -136,7 +136,7 @@ void refusal_say(struct request *request, const struct refusal *refusal)
     const char *setting = refusal->setting != NULL ? refusal->setting : refusal_setting(refusal->error);
     struct slice why =
         refusal->reason.length > 0 ? refusal->reason : slice_from_string(kafka_error_text(refusal->error));
-    io_address_format(&request->peer, peer);
+    io_address_format(&request->session->peer, peer);
     if (setting != NULL)
         line = arena_printf(arena, " setting=%s", setting);
     add_chosen(arena, &line, "what", refusal->what);
@@ -146,11 +146,11 @@ void refusal_say(struct request *request, const struct refusal *refusal)
         line = arena_printf(arena, "%s more=%d", line, refusal->more);
     add_asker(request, &line);
     add_chosen(arena, &line, "client", request->header.client_id);
-    if (request->principal != NULL)
-        add_chosen(arena, &line, "user", request->principal->name);
+    if (!session_is_anonymous(request->session))
+        add_chosen(arena, &line, "user", request->session->principal.name);
     diag_say_of(request->io, site, subject, "api=%s version=%d error=%s reason=\"%s\" peer=%s port=%u%s",
                 api_name(request), request->header.version, name == NULL ? "?" : name,
-                text_quotable(why, reason, sizeof reason), peer, (unsigned)request->peer.port,
+                text_quotable(why, reason, sizeof reason), peer, (unsigned)request->session->peer.port,
                 line == NULL ? "" : line);
 }
 

@@ -1,17 +1,17 @@
-/* net/conn/request.h -- one request of one connection, from its frame to its answer.
+/* net/conn/request.h -- one request, from its bytes to its response, as a handler sees it.
  *
- *   frame complete -> conn_add_request -> dispatch -> handler ... request_done  -> answers leave in request order
- *                                                        ... request_close -> the connection is closed
+ * A request comes from a connection (requests.c) or from this process (local_request.h); a handler cannot tell which.
+ * net/handlers/pipeline.h shows the stages that it passes.
  *
- * A handler decodes request->body into request->arena, does its work (now or later) and calls exactly one of
- * request_done, request_drop or request_close, on the shard where the handler ran. It writes the answer's body with
- * wire_encode into request->out: size and header are already there.
+ * A handler decodes request->body into request->arena, does its work (now or later) and finishes the request exactly
+ * once, on the shard where it ran: with request_answer or a variant, request_drop, or request_close. The size and the
+ * header of the response are in request->out before the handler starts.
  *
- * Requests that the control shard handles travel there as a twin: a struct request with the control shard's memory that
- * borrows frame and header of the original, which waits. So memory never changes its shard.
+ * A request that another shard handles is represented there by a copy (request_move.c), which uses that shard's memory
+ * and borrows the body, the header and the session of the original. So memory never changes its shard.
  *
- * Invariants: body and everything decoded from it stay valid until `released` has run or, without one, until the answer
- * is sent. Core: one shard at a time. Memory: request, arena and out are of `io`'s shard.
+ * Invariants: the body, the session and everything decoded stay valid until the response has been sent.
+ * Threads: one shard at a time. Memory: the request, its arena and `out` belong to the shard of `io`.
  */
 #ifndef RINGMAIN_NET_CONN_REQUEST_H
 #define RINGMAIN_NET_CONN_REQUEST_H
@@ -19,73 +19,82 @@
 #include "core/wire/api.h"
 #include "core/wire/wire.h"
 #include "io/reactor/io.h"
+#include "net/conn/request_hooks.h"
+#include "net/conn/session.h"
 
 struct conn;
 struct conn_block;
-struct default_principal_data;
+struct handler;
 struct shard;
+
+/* Rewrites a response before it leaves its handler's shard; embedded by its user. */
+struct response_filter {
+    /* response: the API's response struct, decoded into the request's arena. False: out of memory. */
+    bool (*apply)(struct response_filter *filter, void *response);
+};
 
 struct request {
     struct io *io;       /* of the shard where it is handled */
     struct shard *shard; /* likewise */
+    const struct request_session *session;
+    const struct request_hooks *hooks;
     const struct wire_api *api;
+    const struct handler *handler; /* its row of net/handlers/table.c, from dispatch on */
     struct wire_request_header header;
     struct slice body; /* within the frame; a produce handler may write into its records */
     struct arena arena;
     struct wire_writer out;
     int64_t received_ns, begun_ns;
-    int64_t waits_ns; /* since when a handler waits for something; 0: it does not. For metrics */
-    int listener;     /* index into broker_config.listeners_parsed: which addresses this client may be told */
-    struct io_address peer;
-    const struct default_principal_data *principal; /* whose request it is; NULL: of a client that has not logged in */
-    /* Set by a handler whose answer refers to files: runs on this shard when the answer has been sent or given up. */
+    int64_t waits_ns;               /* since when a handler waits for something; 0: it does not. For metrics */
+    struct response_filter *filter; /* set by authorization; NULL: the response stays as the handler wrote it */
+    /* Set by a handler whose response refers to files: runs on this shard when it has been sent or discarded. */
     void (*released)(struct request *request);
-    /* Set by a handler that waits: the connection has gone, nobody needs the answer. Must not finish the request inside
-     * the call, but soon. NULL: the handler goes on as if nothing had happened. */
+    /* Set by a handler that waits: the client has gone, so nobody needs the response. Must not finish the request
+     * inside the call, but soon. NULL: the handler continues as if nothing had happened. */
     void (*abandoned)(struct request *request);
-    bool gives_way;      /* set with it: it is also called when the connection's next request has to wait */
-    bool is_in_the_way;  /* that has happened */
-    void *handler_state; /* the handler's own, in the arena; typed at its one use */
-    const int32_t *speaks_for; /* set by a handler: the connection is that over which this broker says that it lives */
+    bool is_abandoned;         /* the client has gone */
+    bool gives_way;            /* `abandoned` is also called when the connection's next request has to wait */
+    bool is_in_the_way;        /* that has happened */
+    void *handler_state;       /* the handler's own, in the arena; typed at its one use */
+    const int32_t *speaks_for; /* set by a handler: the connection carries this broker's heartbeats */
 
-    struct conn *_conn;
-    struct request *_original; /* of a twin: the waiting one, on its own shard */
-    struct list _link;         /* in the connection, in order of arrival */
-    struct io_msg _msg;
+    struct conn *_conn; /* NULL: a local request, or a copy on another shard */
+    /* Without a connection: takes the finished request. */
+    void (*_completed)(struct request *request);
+    /* Sees the response struct of request_answer; may be NULL. */
+    void (*_answers)(struct request *request, const void *message);
+    struct request *_copy; /* of a moved request, once it is back: holds the response */
+    struct list _link;     /* in the connection, in order of arrival */
     struct conn_block *_block; /* holds the frame */
     size_t _frame_size;
     int64_t _answered_ns;
-    int16_t _error; /* of the whole answer, for metrics */
-    uint8_t _state;
-    uint8_t _outcome;
-    bool _finished;        /* the handler has done with it */
-    bool _told;            /* why it was refused stands in the log */
-    bool _holds;           /* those behind it wait */
-    struct request *_twin; /* of an original: what carries its answer */
-    /* nested.h: of one that another request carries, in place of a connection */
-    void (*_ended)(struct request *request, bool has_answer);
-    void (*_answers)(struct request *request, const void *message);
+    int16_t _error;   /* of the whole response, for metrics */
+    uint8_t _state;   /* enum request_state */
+    uint8_t _outcome; /* enum request_outcome */
+    bool _is_copy;
+    bool _finished; /* the handler is done with it */
+    bool _told;     /* its errors have been logged */
+    bool _holds;    /* the requests behind it wait */
 };
 
-/* Decodes the body by the API's table into `message` (a struct of its request). On false the request has been closed.
- */
+/* Decodes the body into `message`, the API's request struct. On false the request has been closed. */
 bool request_decode(struct request *request, void *message) MUST_CHECK;
-/* Encodes `message` (a struct of the API's response) and is done. */
+/* Encodes `message`, the API's response struct, and finishes the request. */
 void request_answer(struct request *request, const void *message);
-/* The same with a body that was encoded before, by the same table and version. */
+/* The same with a body that was encoded before, for the same API and version. */
 void request_answer_encoded(struct request *request, struct slice body, int16_t error);
 /* The same with a body that is in request->out already. */
 void request_answer_written(struct request *request, int16_t error);
-void request_done(struct request *request);  /* the answer is in request->out */
-void request_drop(struct request *request);  /* no answer: produce with acks=0 */
-void request_close(struct request *request); /* no memory to answer it: the connection ends */
-/* What came cannot be answered: the connection ends, and the log says why. error: the code that fits it best. */
+void request_done(struct request *request);  /* the response is in request->out */
+void request_drop(struct request *request);  /* no response: produce with acks=0 */
+void request_close(struct request *request); /* out of memory: the connection is closed */
+/* The request has no valid response: the connection is closed, and the log says why. error: the closest code. */
 void request_refuse(struct request *request, int16_t error, const char *reason);
 /* For a produce request that is not ready to append: the requests behind it on its connection do not start before
- * request_go_on, which calls `go` (it may finish the request) and then lets them. Inside the handler's own call. */
+ * request_go_on, which calls `go` (it may finish the request) and then starts them. Inside the handler's own call. */
 void request_hold_back(struct request *request);
 void request_go_on(struct request *request, void (*go)(struct request *request));
-/* Hands it to the handler on another shard; `handle` runs there with the twin. */
+/* Continues on another shard: `handle` runs there with a copy of the request. */
 void request_move(struct request *request, struct shard *shard, int shard_index, void (*handle)(struct request *));
 
 #endif

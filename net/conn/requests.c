@@ -1,38 +1,14 @@
-/* The queue of one connection: start in order, answer in order. */
-#include "core/wire/error.h"
+/* The request queue of one connection: requests start in order, and responses are sent in order. */
 #include "net/conn/conn.h"
-#include "net/conn/refusals.h"
-
-enum request_outcome { OUTCOME_ANSWER, OUTCOME_DROP, OUTCOME_CLOSE };
-enum { REQUEST_NO_ERROR_CODE = INT16_MIN };
-
-/* What a twin may take for what it decodes; spares.c has the same of others. */
-enum { TWIN_ARENA_LIMIT = 256 << 20 };
-
-static void twin_free(struct io_msg *msg, struct io *io)
-{
-    struct request *twin = CONTAINER_OF(msg, struct request, _msg);
-    if (twin->released != NULL)
-        twin->released(twin);
-    wire_writer_fini(&twin->out);
-    arena_fini(&twin->arena);
-    MEM_DELETE(io_mem(io), twin);
-}
 
 /* Takes a request out of its connection and gives everything back. */
 static void conn_remove_request(struct conn *conn, struct request *request)
 {
-    if (request->_twin != NULL) {
-        struct request *twin = request->_twin;
-        twin->_msg.run = twin_free;
-        io_post(request->io, io_shard(twin->io), &twin->_msg);
-    }
     list_remove(&request->_link);
     conn->request_count--;
     metrics_subtract(conn->server->metrics, METRIC_REQUESTS_RUNNING, 1);
     conn->held_bytes -= request->_frame_size;
-    if (request->released != NULL)
-        request->released(request);
+    request_release(request);
     conn_block_release(conn->server, request->_block);
     conn_request_give(conn->server, request);
 }
@@ -42,13 +18,6 @@ void conn_free_requests(struct conn *conn)
     ASSERT(conn->running_count == 0 && conn->sending_count == 0);
     LIST_EACH(link, &conn->requests)
     conn_remove_request(conn, CONTAINER_OF(link, struct request, _link));
-}
-
-void request_begin_answer(struct request *request)
-{
-    wire_put_i32(&request->out, 0); /* the size, known at the end */
-    wire_put_response_header(&request->out, request->header.api_key, request->header.version,
-                             request->header.correlation_id);
 }
 
 /* A frame that is not one of a produce request may have to wait for long, and a short one is not worth it: it gets
@@ -83,12 +52,12 @@ bool conn_add_request(struct conn *conn)
         err = wire_decode_header(slice_of(block->data + begin, conn->frame_size), &request->header, &consumed);
     if (err != ERR_OK) { /* no header, or an API without a table: Kafka closes too */
         if (err == ERR_NO_MEMORY)
-            conn_complain(conn, CONN_NO_MEMORY, "a connection is closed: no memory");
+            conn_complain(conn, CONN_NO_MEMORY, "out of memory");
         else if (err == ERR_UNSUPPORTED)
-            conn_complain(conn, CONN_NO_HEADER, "a connection is closed: API %d, version %d, is not served",
+            conn_complain(conn, CONN_NO_HEADER, "API %d, version %d, is not supported",
                           request->header.api_key, request->header.version);
         else
-            conn_complain(conn, CONN_NO_HEADER, "a connection is closed: its request has no valid header");
+            conn_complain(conn, CONN_NO_HEADER, "the request header is malformed");
         conn_block_release(server, block);
         if (request != NULL)
             conn_request_give(server, request);
@@ -97,12 +66,11 @@ bool conn_add_request(struct conn *conn)
     server->request_count++;
     request->io = server->io;
     request->shard = server->shard;
-    request->_error = REQUEST_NO_ERROR_CODE;
     request->api = wire_api_find(request->header.api_key);
     request->body = slice_of(block->data + begin + consumed, conn->frame_size - consumed);
     request->received_ns = io_now_ns(server->io);
-    request->listener = conn->listener;
-    request->peer = conn->peer;
+    request->session = &conn->session;
+    request->hooks = server->hooks;
     request->_conn = conn;
     request->_block = block;
     request->_frame_size = conn->frame_size;
@@ -141,6 +109,8 @@ static void start_requests(struct conn *conn)
         struct request *request = CONTAINER_OF(link, struct request, _link);
         if (request->_state != REQUEST_WAITING)
             continue;
+        if (conn_is_muted(conn))
+            break;
         if (!may_start(conn, request)) {
             ask_for_way(CONTAINER_OF(link->prev, struct request, _link));
             break;
@@ -150,7 +120,7 @@ static void start_requests(struct conn *conn)
         metrics_time(server->metrics, METRIC_TIME_QUEUE, request->begun_ns - request->received_ns);
         conn->running_count++;
         conn->running_produce_count += request->header.api_key == API_PRODUCE;
-        request_begin_answer(request);
+        request_begin_response(request);
         server->dispatch(request);
     }
     conn->in_run = false;
@@ -204,15 +174,10 @@ static int pieces_needed(const struct wire_writer *out)
     return out->splice_count * 2 + 1;
 }
 
-static struct wire_writer *answer_of(struct request *request)
-{
-    return request->_twin != NULL ? &request->_twin->out : &request->out;
-}
-
 /* An answer with more pieces than fit is sent from its own list. */
 static bool send_alone(struct conn *conn, struct request *request)
 {
-    struct wire_writer *out = answer_of(request);
+    struct wire_writer *out = request_response(request);
     int most = pieces_needed(out);
     struct io_piece *pieces = ARENA_ARRAY(&request->arena, struct io_piece, (size_t)most);
     if (pieces == NULL)
@@ -254,13 +219,13 @@ static bool choose_answers(struct conn *conn)
             conn_remove_request(conn, request);
             continue;
         }
-        int need = pieces_needed(answer_of(request));
+        int need = pieces_needed(request_response(request));
         if (count + need > CONN_SEND_PIECES) {
             if (conn->sending_count == 0)
                 return send_alone(conn, request);
             break;
         }
-        count = add_answer(conn, count, answer_of(request));
+        count = add_answer(conn, count, request_response(request));
         request->_state = REQUEST_SENDING;
         conn->sending_count++;
     }
@@ -273,7 +238,7 @@ void conn_send_answers(struct conn *conn)
     if (conn->sending_count > 0 || conn->closing)
         return;
     if (!choose_answers(conn)) {
-        conn_complain(conn, CONN_NO_MEMORY, "a connection is closed: no memory to send its answer");
+        conn_complain(conn, CONN_NO_MEMORY, "out of memory for sending a response");
         conn_close(conn);
         return;
     }
@@ -324,23 +289,27 @@ static void on_sent(struct io_send *send)
     conn_run_requests(conn);
 }
 
-/* ---- what handlers call
- * ------------------------------------------------------------------------------------------------- */
+/* ---- completion -------------------------------------------------------------------------------------------------- */
 
-/* On the connection's shard: the outcome of a request, its own or its twin's. */
-static void conclude(struct request *request, enum request_outcome outcome)
+void conn_complete_request(struct request *request, int32_t throttle_ms)
 {
     struct conn *conn = request->_conn;
     ASSERT(request->_state == REQUEST_RUNNING);
     request->_state = REQUEST_ANSWERED;
-    request->_outcome = (uint8_t)outcome;
     request->_answered_ns = io_recent_ns(request->io);
     conn->running_count--;
     conn->running_produce_count -= request->header.api_key == API_PRODUCE;
     if (request->_error != REQUEST_NO_ERROR_CODE)
         metrics_error(conn->server->metrics, request->header.api_key, request->_error, 1);
+    if (request->speaks_for != NULL)
+        conn_server_note_broker(conn->visitor, *request->speaks_for);
     conn->held_back = conn->held_back && !request->_holds;
-    if (outcome == OUTCOME_CLOSE || conn->closing) {
+    if (request->_outcome == OUTCOME_CLOSE || conn->closing) {
+        conn_close(conn);
+        return;
+    }
+    if (UNLIKELY(throttle_ms > 0) && !conn_mute(conn, throttle_ms)) {
+        conn_complain(conn, CONN_NO_MEMORY, "out of memory for the throttle timer");
         conn_close(conn);
         return;
     }
@@ -353,201 +322,27 @@ static void conclude(struct request *request, enum request_outcome outcome)
         io_at_turn_end(conn->server->io, &conn->answer_hook);
 }
 
-static void twin_is_back(struct io_msg *msg, struct io *io)
-{
-    struct request *twin = CONTAINER_OF(msg, struct request, _msg);
-    struct request *request = twin->_original;
-    request->_twin = twin;
-    request->waits_ns = twin->waits_ns;
-    request->_error = twin->_error;
-    if (twin->speaks_for != NULL)
-        conn_server_note_broker(request->_conn->visitor, *twin->speaks_for);
-    conclude(request, twin->_outcome);
-}
-
-/* A connection that is closed for a request says so, unless its client has gone or knows more already. */
-static void tell_closing(struct request *request)
-{
-    bool has_gone = request->_conn != NULL && request->_conn->closing;
-    if (!has_gone && !request->_told)
-        refusal_say(request, &(struct refusal){.error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
-                                               .reason = SLICE_LITERAL("no memory to answer it: the connection is "
-                                                                       "closed"),
-                                               .partition = -1,
-                                               .setting = "ringmain.memory.bytes"});
-}
-
-static void finish(struct request *request, enum request_outcome outcome)
-{
-    request->_finished = true;
-    if (outcome == OUTCOME_ANSWER) {
-        size_t total = wire_writer_total(&request->out);
-        if (request->out.failed || total - 4 > INT32_MAX)
-            outcome = OUTCOME_CLOSE;
-        else
-            put_i32(request->out.data, (int32_t)(total - 4));
-    }
-    if (outcome == OUTCOME_CLOSE)
-        tell_closing(request);
-    if (request->_ended != NULL) {
-        request->_ended(request, outcome == OUTCOME_ANSWER);
-        return;
-    }
-    if (request->_original == NULL) {
-        conclude(request, outcome);
-        return;
-    }
-    request->_outcome = (uint8_t)outcome;
-    request->_msg.run = twin_is_back;
-    io_post(request->io, io_shard(request->_original->io), &request->_msg);
-}
-
-void request_done(struct request *request)
-{
-    finish(request, OUTCOME_ANSWER);
-}
-
-void request_drop(struct request *request)
-{
-    finish(request, OUTCOME_DROP);
-}
-
-void request_close(struct request *request)
-{
-    finish(request, OUTCOME_CLOSE);
-}
-
-void request_refuse(struct request *request, int16_t error, const char *reason)
-{
-    refusal_say(request, &(struct refusal){.error = error, .reason = slice_from_string(reason), .partition = -1});
-    request_close(request);
-}
-
-bool request_decode(struct request *request, void *message)
-{
-    size_t consumed;
-    enum err err =
-        wire_decode(request->api->request, request->header.version, request->body, &request->arena, message, &consumed);
-    if (err == ERR_OK)
-        return true;
-    if (err == ERR_NO_MEMORY)
-        request_close(request);
-    else
-        request_refuse(request, KAFKA_ERROR_INVALID_REQUEST,
-                       err == ERR_LIMIT ? "it has more elements than are taken: the connection is closed"
-                                        : "its bytes are not those of this version: the connection is closed");
-    return false;
-}
-
-/* The error code of a whole answer, where its table has one. Those of partitions are the handlers' to count. */
-static int16_t error_in(const struct request *request, const void *message)
-{
-    const struct wire_struct *root = request->api->response->root;
-    if (request->header.api_key == API_PRODUCE)
-        return REQUEST_NO_ERROR_CODE;
-    for (int i = 0; i < root->field_count; i++) {
-        const struct wire_field *field = &root->fields[i];
-        if (field->type == WIRE_TYPE_i16 && strcmp(field->name, "error_code") == 0)
-            return *(const int16_t *)(const void *)((const char *)message + field->offset);
-    }
-    return REQUEST_NO_ERROR_CODE;
-}
-
-void request_answer(struct request *request, const void *message)
-{
-    refusals_note(request, message);
-    enum err err = wire_encode(request->api->response, request->header.version, message, &request->out);
-    request->_error = error_in(request, message);
-    if (request->_answers != NULL)
-        request->_answers(request, message);
-    if (err == ERR_OK)
-        request_done(request);
-    else
-        request_close(request);
-}
-
-void request_answer_encoded(struct request *request, struct slice body, int16_t error)
-{
-    wire_put(&request->out, body.data, body.length);
-    request_answer_written(request, error);
-}
-
-void request_answer_written(struct request *request, int16_t error)
-{
-    request->_error = error;
-    request_done(request);
-}
-
+/* A request without a connection has nothing behind it. */
 void request_hold_back(struct request *request)
 {
     struct conn *conn = request->_conn;
-    ASSERT(request->_original == NULL && request->_state == REQUEST_RUNNING && !conn->held_back);
+    if (conn == NULL)
+        return;
+    ASSERT(request->_state == REQUEST_RUNNING && !conn->held_back);
     request->_holds = conn->held_back = true;
 }
 
 void request_go_on(struct request *request, void (*go)(struct request *request))
 {
     struct conn *conn = request->_conn;
+    if (conn == NULL) {
+        go(request);
+        return;
+    }
     ASSERT(request->_holds && conn->held_back && !conn->in_run);
     request->_holds = conn->held_back = false;
     conn->in_run = true; /* nothing is sent or freed inside: go() may finish the request */
     go(request);
     conn->in_run = false;
     conn_run_requests(conn);
-}
-
-/* ---- twins
- * ------------------------------------------------------------------------------------------------------------- */
-
-struct move {
-    struct io_msg msg;
-    struct request *original;
-    struct shard *shard;
-    void (*handle)(struct request *request);
-};
-
-static void move_failed(struct io_msg *msg, struct io *io)
-{
-    struct move *move = CONTAINER_OF(msg, struct move, msg);
-    conclude(move->original, OUTCOME_CLOSE);
-}
-
-static void move_arrived(struct io_msg *msg, struct io *io)
-{
-    struct move *move = CONTAINER_OF(msg, struct move, msg);
-    const struct request *original = move->original;
-    struct request *twin = MEM_NEW(io_mem(io), struct request);
-    if (twin == NULL) {
-        msg->run = move_failed;
-        io_post(io, io_shard(original->io), msg);
-        return;
-    }
-    twin->io = io;
-    twin->shard = move->shard;
-    twin->_error = REQUEST_NO_ERROR_CODE;
-    twin->api = original->api;
-    twin->header = original->header;
-    twin->body = original->body;
-    twin->received_ns = original->received_ns;
-    twin->listener = original->listener;
-    twin->peer = original->peer;
-    twin->principal = original->principal;
-    twin->_original = move->original;
-    arena_init(&twin->arena, io_mem(io), TWIN_ARENA_LIMIT);
-    wire_writer_init(&twin->out, io_mem(io));
-    request_begin_answer(twin);
-    move->handle(twin);
-    if (!twin->_finished) /* still ours in this turn: what was posted leaves at its end */
-        twin->waits_ns = io_now_ns(io);
-}
-
-void request_move(struct request *request, struct shard *shard, int shard_index, void (*handle)(struct request *))
-{
-    struct move *move = ARENA_NEW(&request->arena, struct move);
-    if (move == NULL) {
-        request_close(request);
-        return;
-    }
-    *move = (struct move){.msg.run = move_arrived, .original = request, .shard = shard, .handle = handle};
-    io_post(request->io, shard_index, &move->msg);
 }

@@ -50,7 +50,9 @@ void conn_server_init(struct conn_server *server, struct io *io, struct shard *s
                       void (*dispatch)(struct request *request), const struct broker_config *config,
                       struct conn_gate *gate)
 {
-    *server = (struct conn_server){.io = io, .shard = shard, .dispatch = dispatch, .config = config, ._gate = gate};
+    static const struct request_hooks no_hooks;
+    *server = (struct conn_server){
+        .io = io, .shard = shard, .dispatch = dispatch, .hooks = &no_hooks, .config = config, ._gate = gate};
     server->frame_limit = frame_limit(io, config);
     list_init(&server->_conns);
     list_init(&server->_starved);
@@ -111,7 +113,7 @@ static void let_in(struct conn_visitor *visitor)
     bool timed = io_timer_running(&server->_sweep) ||
                  io_timer_start(server->io, &server->_sweep, io_now_ns(server->io) + sweep_ns(server)) == ERR_OK;
     if (!timed || !conn_open(server, socket, visitor->pass.listener, &visitor->pass.peer, visitor)) {
-        refuse(server, socket, &visitor->pass.peer, "no memory");
+        refuse(server, socket, &visitor->pass.peer, "out of memory");
         conn_server_leave(visitor);
         return;
     }
@@ -158,7 +160,7 @@ static void on_decided(struct conn_pass *pass, bool granted)
     }
     if (visitor->socket != IO_NONE) {
         refuse(visitor->server, visitor->socket, &pass->peer,
-               visitor->server->_stopping ? "the broker stops" : pass->why);
+               visitor->server->_stopping ? "the broker is shutting down" : pass->why);
         visitor->left = true;
     }
     if (!granted)
@@ -180,7 +182,7 @@ static void on_accepted(struct io_listener *listener, io_socket socket, const st
     struct conn_server *server = from->server;
     struct conn_visitor *visitor = server->_stopping ? NULL : MEM_NEW(io_mem(server->io), struct conn_visitor);
     if (visitor == NULL) {
-        refuse(server, socket, peer, server->_stopping ? "the broker stops" : "no memory");
+        refuse(server, socket, peer, server->_stopping ? "the broker is shutting down" : "out of memory");
         return;
     }
     bool is_free = conn_gate_is_free(server->_gate, server->config, from->index);
@@ -278,9 +280,9 @@ static void sweep_conn(struct conn_server *server, struct conn *conn, int64_t no
     int64_t quiet_ms = (now - conn->active_ns) / 1000000;
     int64_t idle_ms = server->config->connections_max_idle_ms;
     bool half_a_frame = conn->block != NULL;
-    bool busy = conn->running_count > 0; /* a fetch may wait longer than the idle limit */
+    bool busy = conn->running_count > 0 || conn_is_muted(conn); /* a fetch may wait longer than the idle limit */
     if (half_a_frame && !list_empty(&server->_starved) && (quiet_ms > CONN_STALL_MS || is_dripping(conn, now))) {
-        conn_complain(conn, CONN_GIVEN_UP, "a half-sent request was given up: others need its memory");
+        conn_complain(conn, CONN_GIVEN_UP, "the request is arriving too slowly, and other connections need its memory");
         conn_close(conn);
     } else if (idle_ms >= 0 && quiet_ms > idle_ms && !busy) {
         conn_close(conn);
@@ -301,7 +303,7 @@ static void on_sweep(struct io_timer *timer)
 
 void conn_server_forget(struct conn_server *server, struct conn *conn)
 {
-    server->_listeners[conn->listener].closed_count++;
+    server->_listeners[conn->session.listener].closed_count++;
     conn_server_leave(conn->visitor);
     server->conn_count--;
     server->closed_count++;
@@ -320,10 +322,13 @@ void conn_server_stop(struct conn_server *server, void (*stopped)(struct conn_se
     LIST_EACH(link, &server->_conns)
     {
         struct conn *conn = CONTAINER_OF(link, struct conn, link);
-        if (conn->request_count == 0)
+        if (conn->request_count == 0) {
             conn_close(conn);
-        else
-            conn_stop_reading(conn);
+            continue;
+        }
+        conn_stop_reading(conn);
+        if (conn_is_muted(conn))
+            conn_unmute(conn);
     }
     stop_when_empty(server);
 }

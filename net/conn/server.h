@@ -39,6 +39,7 @@ struct conn_server {
     struct io *io;
     struct shard *shard;
     void (*dispatch)(struct request *request);
+    const struct request_hooks *hooks;  /* none at first. Set before listening */
     struct metrics *metrics;            /* NULL: nobody counts. Set before listening */
     const struct broker_config *config; /* changed by conn_server_configure */
     size_t frame_limit, frame_used;     /* bytes */

@@ -3,7 +3,6 @@
 #include "net/conn/conn.h"
 
 enum {
-    REQUEST_ARENA_LIMIT = 256 << 20, /* what one request may take for what it decodes: structs are larger than bytes */
     KEPT_ARENA_BYTES = 8192,
     KEPT_ANSWER_BYTES = 4096,
     KEPT_SPLICES = 8,

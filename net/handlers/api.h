@@ -1,27 +1,36 @@
-/* net/handlers/api.h -- which APIs this broker serves: one line each in net/handlers/table.c. What is not there is not
- * advertised, and asking for it closes the connection, as Kafka does. */
+/* net/handlers/api.h -- the APIs that this broker serves: one row each in net/handlers/table.c. An API without a row is
+ * not advertised, and a request for it closes the connection, as in Kafka. */
 #ifndef RINGMAIN_NET_HANDLERS_API_H
 #define RINGMAIN_NET_HANDLERS_API_H
 
 #include "net/conn/request.h"
+#include "net/handlers/acl_rule.h"
 
-/* On which listeners: those for clients and brokers, or those of the controllers. Both may have an API of one key that
- * does different things. */
+struct controller_api;
+
+/* On which listeners: those for clients and brokers, or those of the controllers. One API may have a row for each. */
 enum served_at { AT_BROKERS = 1, AT_CONTROLLERS = 2, AT_BOTH = 3 };
+
+enum handler_flag {
+    ON_CONTROL = 1,  /* runs on the control shard */
+    FORWARDABLE = 2, /* a broker may forward it to the active controller in an Envelope */
+};
 
 struct handler {
     int16_t api_key;
-    uint8_t at; /* enum served_at */
-    bool on_control; /* runs on the control shard */
+    uint8_t at;    /* enum served_at */
+    uint8_t flags; /* enum handler_flag */
     void (*handle)(struct request *request);
+    const struct acl_rule *acls; /* what the caller must be allowed; ends with ACL_END */
+    /* For an API that brokers send themselves: how the controller executes it, also for the broker in its process. */
+    const struct controller_api *controller_api;
 };
 
 const struct handler *handler_find(int16_t api_key, enum served_at at); /* NULL: not served there */
 const struct handler *handlers(int *count);
-/* The door: checks key and version, sends the request where it is handled. */
-void dispatch(struct request *request);
+const struct controller_api *handler_controller_api(int16_t api_key); /* that column; may be NULL */
 
-/* The APIs' handlers, one file each. */
+/* The handlers, in the folders data, groups, txns, cluster and quorum. */
 void handle_api_versions(struct request *request);
 void handle_metadata(struct request *request);
 void handle_describe_cluster(struct request *request);
@@ -72,7 +81,10 @@ void handle_list_transactions(struct request *request);
 void handle_update_features(struct request *request);
 void handle_broker_heartbeat(struct request *request);
 void handle_envelope(struct request *request);
-void handle_broker_api(struct request *request); /* CreateTopics, BrokerRegistration and others */
+void handle_broker_api(struct request *request); /* runs the row's controller_api */
+void handle_create_topics(struct request *request);
+extern const struct controller_api create_topics_api;
+void create_topics_redact(void *result); /* for a caller that may create the topic but not describe its settings */
 void handle_delete_topics(struct request *request);
 void handle_create_partitions(struct request *request);
 void handle_describe_configs(struct request *request);

@@ -43,12 +43,12 @@ static bool is_software_word(struct slice text)
 }
 
 /* What is passed on must be within the reach of both; false: the controller does not serve it at all. */
-static bool narrow(const struct shard *shard, struct api_versions_response_api_version *api)
+static bool narrow(const struct shard *shard, const struct handler *row, struct api_versions_response_api_version *api)
 {
-    int i = forwardable_index(api->api_key);
-    if (!shard->forwardable.is_known || i < 0)
+    if (!shard->forwardable.is_known || (row->flags & FORWARDABLE) == 0)
         return true;
-    int16_t lowest = shard->forwardable.of[i].lowest, highest = shard->forwardable.of[i].highest;
+    ASSERT(api->api_key < PEER_APIS);
+    int16_t lowest = shard->forwardable.of[api->api_key].lowest, highest = shard->forwardable.of[api->api_key].highest;
     api->min_version = lowest > api->min_version ? lowest : api->min_version;
     api->max_version = highest < api->max_version ? highest : api->max_version;
     return api->min_version <= api->max_version;
@@ -69,7 +69,7 @@ static bool fill_keys(struct request *request, struct api_versions_response *res
             continue;
         *next = (struct api_versions_response_api_version){
             .api_key = api->key, .min_version = api->listed, .max_version = api->highest};
-        response->api_keys.count += at == AT_CONTROLLERS || narrow(request->shard, next);
+        response->api_keys.count += at == AT_CONTROLLERS || narrow(request->shard, &list[i], next);
     }
     return true;
 }

@@ -1,84 +1,171 @@
-#include "core/wire/error.h"
+/* The APIs that this broker serves. Dispatch, authorization, request forwarding, ApiVersions and docs/protocol.md all
+ * read this table; api.h explains its columns and acl_rule.h the rules. */
 #include "net/handlers/api.h"
-#include "net/broker/forward.h"
-#include "net/broker/shard.h"
 
-/* What only the active controller knows: of another node's clients it comes in an Envelope. */
+#include "core/wire/error.h"
+#include "net/broker/forward.h"
+#include "net/broker/forwardable.h"
+#include "replication/cluster/broker_apis.h"
+
+/* For what only the active controller knows: a broker forwards the request unless it is that controller. */
 static void handle_at_controller(struct request *request)
 {
     forward_or_handle(request, handler_find(request->header.api_key, AT_CONTROLLERS)->handle);
 }
 
-/* In rising order of key, as ApiVersions lists them. */
+// clang-format off
+#define ACLS(...) .acls = (const struct acl_rule[]){__VA_ARGS__, {.scope = ACL_END}}
+#define OPEN      .acls = (const struct acl_rule[]){{.scope = ACL_END}}
+#define RULE(scope_, operation_, resource_, ...) \
+    {.scope = scope_, .operation = ACL_##operation_, .resource = ACL_##resource_, __VA_ARGS__}
+#define CLUSTER(operation, ...)                   RULE(ACL_REQUEST, operation, CLUSTER, __VA_ARGS__)
+#define NAMED(operation, resource, name_, ...)    RULE(ACL_REQUEST, operation, resource, .name = name_, __VA_ARGS__)
+#define EACH(operation, resource, in_, out_, ...) RULE(ACL_EACH, operation, resource, LISTS(in_, out_), __VA_ARGS__)
+#define LISTED(operation, resource, out_, ...)    RULE(ACL_LISTED, operation, resource, .out = out_, __VA_ARGS__)
+#define AT_LOOKUP(operation, resource, ...)       RULE(ACL_AT_LOOKUP, operation, resource, __VA_ARGS__)
+#define LISTS(in_, out_)                          .in = in_, .out = out_
+#define OF_NODES                                  ACLS(CLUSTER(CLUSTER_ACTION))
+#define CONFIGS(operation, out_) ACLS(EACH(operation, TOPIC, "resources", out_, .when = &topic_configs), \
+                                      EACH(operation, GROUP, "resources", out_, .when = &group_configs), \
+                                      EACH(operation, CLUSTER, "resources", out_, .when = &other_configs))
+#define BIT(n) ((uint64_t)1 << (n))
+
+static const struct acl_condition
+    transactional_batch = {.text = "for transactional batches"},
+    follower = {.text = "for a follower"},
+    consumer = {.text = "for a consumer"},
+    auto_creation = {.text = "to create it automatically"},
+    group_key = {"for key type GROUP", "key_type", BIT(0)},
+    transaction_key = {"for key type TRANSACTION", "key_type", BIT(1)},
+    share_key = {"for key type SHARE", "key_type", BIT(2)},
+    transactional = {"with a transactional id", "transactional_id", BIT(1)},
+    idempotent = {"without a transactional id", "transactional_id", BIT(0)},
+    topic_configs = {"for a topic's settings", "resource_type", BIT(2)},
+    group_configs = {"for a group's settings", "resource_type", BIT(32)},
+    other_configs = {"for all other settings", "resource_type", ~(BIT(2) | BIT(32))};
+
+enum { ADMIN = ON_CONTROL | FORWARDABLE };
+
+/* In ascending order of key, as ApiVersions lists them. */
 static const struct handler table[] = {
-    {API_PRODUCE, AT_BROKERS, false, handle_produce},
-    {API_FETCH, AT_BROKERS, false, handle_fetch},
-    {API_FETCH, AT_CONTROLLERS, true, handle_metadata_fetch},
-    {API_LIST_OFFSETS, AT_BROKERS, false, handle_list_offsets},
-    {API_METADATA, AT_BROKERS, false, handle_metadata},
-    {API_OFFSET_COMMIT, AT_BROKERS, true, handle_offset_commit},
-    {API_OFFSET_FETCH, AT_BROKERS, true, handle_offset_fetch},
-    {API_FIND_COORDINATOR, AT_BROKERS, false, handle_find_coordinator},
-    {API_JOIN_GROUP, AT_BROKERS, true, handle_join_group},
-    {API_HEARTBEAT, AT_BROKERS, true, handle_heartbeat},
-    {API_LEAVE_GROUP, AT_BROKERS, true, handle_leave_group},
-    {API_SYNC_GROUP, AT_BROKERS, true, handle_sync_group},
-    {API_DESCRIBE_GROUPS, AT_BROKERS, true, handle_describe_groups},
-    {API_LIST_GROUPS, AT_BROKERS, true, handle_list_groups},
-    {API_VERSIONS, AT_BOTH, false, handle_api_versions},
-    {API_CREATE_TOPICS, AT_BOTH, true, handle_broker_api},
-    {API_DELETE_TOPICS, AT_BOTH, true, handle_delete_topics},
-    {API_DELETE_RECORDS, AT_BROKERS, false, handle_delete_records},
-    {API_INIT_PRODUCER_ID, AT_BROKERS, false, handle_init_producer_id},
-    {API_OFFSET_FOR_LEADER_EPOCH, AT_BROKERS, false, handle_offset_for_leader_epoch},
-    {API_ADD_PARTITIONS_TO_TXN, AT_BROKERS, true, handle_add_partitions_to_txn},
-    {API_ADD_OFFSETS_TO_TXN, AT_BROKERS, true, handle_add_offsets_to_txn},
-    {API_END_TXN, AT_BROKERS, true, handle_end_txn},
-    {API_WRITE_TXN_MARKERS, AT_BROKERS, true, handle_write_txn_markers},
-    {API_TXN_OFFSET_COMMIT, AT_BROKERS, true, handle_txn_offset_commit},
-    {API_DESCRIBE_ACLS, AT_BOTH, false, handle_describe_acls},
-    {API_CREATE_ACLS, AT_BOTH, false, handle_create_acls},
-    {API_DELETE_ACLS, AT_BOTH, false, handle_delete_acls},
-    {API_DESCRIBE_CONFIGS, AT_BOTH, false, handle_describe_configs},
-    {API_ALTER_CONFIGS, AT_BOTH, true, handle_alter_configs},
-    {API_ALTER_REPLICA_LOG_DIRS, AT_BROKERS, false, handle_alter_replica_log_dirs},
-    {API_DESCRIBE_LOG_DIRS, AT_BROKERS, false, handle_describe_log_dirs},
-    {API_CREATE_PARTITIONS, AT_BOTH, true, handle_create_partitions},
-    {API_DELETE_GROUPS, AT_BROKERS, true, handle_delete_groups},
-    {API_ELECT_LEADERS, AT_BOTH, true, handle_elect_leaders},
-    {API_INCREMENTAL_ALTER_CONFIGS, AT_BOTH, true, handle_incremental_alter_configs},
-    {API_ALTER_PARTITION_REASSIGNMENTS, AT_BOTH, true, handle_alter_partition_reassignments},
-    {API_LIST_PARTITION_REASSIGNMENTS, AT_BROKERS, true, handle_at_controller},
-    {API_LIST_PARTITION_REASSIGNMENTS, AT_CONTROLLERS, true, handle_list_partition_reassignments},
-    {API_OFFSET_DELETE, AT_BROKERS, true, handle_offset_delete},
-    {API_VOTE, AT_CONTROLLERS, true, handle_vote},
-    {API_BEGIN_QUORUM_EPOCH, AT_CONTROLLERS, true, handle_begin_quorum_epoch},
-    {API_END_QUORUM_EPOCH, AT_CONTROLLERS, true, handle_end_quorum_epoch},
-    {API_DESCRIBE_QUORUM, AT_BROKERS, true, handle_at_controller},
-    {API_DESCRIBE_QUORUM, AT_CONTROLLERS, true, handle_describe_quorum},
-    {API_ALTER_PARTITION, AT_CONTROLLERS, true, handle_broker_api},
-    {API_UPDATE_FEATURES, AT_BOTH, true, handle_update_features},
-    {API_ENVELOPE, AT_CONTROLLERS, true, handle_envelope},
-    {API_FETCH_SNAPSHOT, AT_CONTROLLERS, true, handle_fetch_snapshot},
-    {API_DESCRIBE_CLUSTER, AT_BROKERS, false, handle_describe_cluster},
-    {API_DESCRIBE_CLUSTER, AT_CONTROLLERS, true, handle_describe_cluster},
-    {API_DESCRIBE_PRODUCERS, AT_BROKERS, false, handle_describe_producers},
-    {API_BROKER_REGISTRATION, AT_CONTROLLERS, true, handle_broker_api},
-    {API_BROKER_HEARTBEAT, AT_CONTROLLERS, true, handle_broker_heartbeat},
-    {API_UNREGISTER_BROKER, AT_BOTH, true, handle_broker_api},
-    {API_DESCRIBE_TRANSACTIONS, AT_BROKERS, true, handle_describe_transactions},
-    {API_LIST_TRANSACTIONS, AT_BROKERS, true, handle_list_transactions},
-    {API_ALLOCATE_PRODUCER_IDS, AT_CONTROLLERS, true, handle_broker_api},
-    {API_CONTROLLER_REGISTRATION, AT_CONTROLLERS, true, handle_broker_api},
-    {API_ASSIGN_REPLICAS_TO_DIRS, AT_CONTROLLERS, true, handle_broker_api},
-    {API_LIST_CONFIG_RESOURCES, AT_BROKERS, false, handle_list_config_resources},
-    {API_DESCRIBE_TOPIC_PARTITIONS, AT_BROKERS, false, handle_describe_topic_partitions},
-    {API_ADD_RAFT_VOTER, AT_BROKERS, true, handle_at_controller},
-    {API_ADD_RAFT_VOTER, AT_CONTROLLERS, true, handle_add_raft_voter},
-    {API_REMOVE_RAFT_VOTER, AT_BROKERS, true, handle_at_controller},
-    {API_REMOVE_RAFT_VOTER, AT_CONTROLLERS, true, handle_remove_raft_voter},
-    {API_UPDATE_RAFT_VOTER, AT_CONTROLLERS, true, handle_update_raft_voter},
+    {API_PRODUCE, AT_BROKERS, 0, handle_produce,
+     ACLS(AT_LOOKUP(WRITE, TRANSACTIONAL_ID, .when = &transactional_batch), AT_LOOKUP(WRITE, TOPIC))},
+    {API_FETCH, AT_BROKERS, 0, handle_fetch,
+     ACLS(AT_LOOKUP(CLUSTER_ACTION, CLUSTER, .when = &follower, .error = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED),
+          AT_LOOKUP(READ, TOPIC, .when = &consumer))},
+    {API_FETCH, AT_CONTROLLERS, ON_CONTROL, handle_metadata_fetch,
+     ACLS(CLUSTER(CLUSTER_ACTION, LISTS("topics", "responses")))},
+    {API_LIST_OFFSETS, AT_BROKERS, 0, handle_list_offsets, ACLS(EACH(DESCRIBE, TOPIC, "topics", "topics"))},
+    {API_METADATA, AT_BROKERS, 0, handle_metadata,
+     ACLS(AT_LOOKUP(DESCRIBE, TOPIC), AT_LOOKUP(CREATE, TOPIC, .or_cluster = ACL_CREATE, .when = &auto_creation))},
+    {API_OFFSET_COMMIT, AT_BROKERS, ON_CONTROL, handle_offset_commit,
+     ACLS(NAMED(READ, GROUP, "group_id", LISTS("topics", "topics")), EACH(READ, TOPIC, "topics", "topics"))},
+    {API_OFFSET_FETCH, AT_BROKERS, ON_CONTROL, handle_offset_fetch,
+     ACLS(NAMED(DESCRIBE, GROUP, "group_id", LISTS("topics", "topics")),
+          EACH(DESCRIBE, TOPIC, "topics", "topics"), LISTED(DESCRIBE, TOPIC, "topics"),
+          EACH(DESCRIBE, GROUP, "groups", "groups"),
+          EACH(DESCRIBE, TOPIC, "groups.topics", "groups.topics"), LISTED(DESCRIBE, TOPIC, "groups.topics"))},
+    {API_FIND_COORDINATOR, AT_BROKERS, 0, handle_find_coordinator,
+     ACLS(NAMED(DESCRIBE, GROUP, "key", .when = &group_key),
+          NAMED(DESCRIBE, TRANSACTIONAL_ID, "key", .when = &transaction_key),
+          EACH(DESCRIBE, GROUP, "coordinator_keys", "coordinators", .when = &group_key),
+          EACH(DESCRIBE, TRANSACTIONAL_ID, "coordinator_keys", "coordinators", .when = &transaction_key),
+          EACH(CLUSTER_ACTION, CLUSTER, "coordinator_keys", "coordinators", .when = &share_key))},
+    {API_JOIN_GROUP, AT_BROKERS, ON_CONTROL, handle_join_group, ACLS(NAMED(READ, GROUP, "group_id"))},
+    {API_HEARTBEAT, AT_BROKERS, ON_CONTROL, handle_heartbeat, ACLS(NAMED(READ, GROUP, "group_id"))},
+    {API_LEAVE_GROUP, AT_BROKERS, ON_CONTROL, handle_leave_group, ACLS(NAMED(READ, GROUP, "group_id"))},
+    {API_SYNC_GROUP, AT_BROKERS, ON_CONTROL, handle_sync_group, ACLS(NAMED(READ, GROUP, "group_id"))},
+    {API_DESCRIBE_GROUPS, AT_BROKERS, ON_CONTROL, handle_describe_groups,
+     ACLS(EACH(DESCRIBE, GROUP, "groups", "groups"))},
+    {API_LIST_GROUPS, AT_BROKERS, ON_CONTROL, handle_list_groups,
+     ACLS(LISTED(DESCRIBE, GROUP, "groups", .or_cluster = ACL_DESCRIBE))},
+    {API_VERSIONS, AT_BOTH, 0, handle_api_versions, OPEN},
+    {API_CREATE_TOPICS, AT_BOTH, ADMIN, handle_create_topics,
+     ACLS(EACH(CREATE, TOPIC, "topics", "topics", .or_cluster = ACL_CREATE),
+          LISTED(DESCRIBE_CONFIGS, TOPIC, "topics", .redact = create_topics_redact)),
+     &create_topics_api},
+    {API_DELETE_TOPICS, AT_BOTH, ADMIN, handle_delete_topics,
+     ACLS(EACH(DESCRIBE, TOPIC, "topic_names", "responses", .or_cluster = ACL_DELETE),
+          EACH(DELETE, TOPIC, "topic_names", "responses", .or_cluster = ACL_DELETE, .is_described = true),
+          EACH(DESCRIBE, TOPIC, "topics", "responses", .or_cluster = ACL_DELETE),
+          EACH(DELETE, TOPIC, "topics", "responses", .or_cluster = ACL_DELETE, .is_described = true))},
+    {API_DELETE_RECORDS, AT_BROKERS, 0, handle_delete_records, ACLS(EACH(DELETE, TOPIC, "topics", "topics"))},
+    {API_INIT_PRODUCER_ID, AT_BROKERS, 0, handle_init_producer_id,
+     ACLS(NAMED(WRITE, TRANSACTIONAL_ID, "transactional_id", .when = &transactional),
+          NAMED(WRITE, TOPIC, NULL, .or_cluster = ACL_IDEMPOTENT_WRITE, .when = &idempotent,
+                .error = KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED))},
+    {API_OFFSET_FOR_LEADER_EPOCH, AT_BROKERS, 0, handle_offset_for_leader_epoch,
+     ACLS(EACH(DESCRIBE, TOPIC, "topics", "topics", .or_cluster = ACL_CLUSTER_ACTION))},
+    {API_ADD_PARTITIONS_TO_TXN, AT_BROKERS, ON_CONTROL, handle_add_partitions_to_txn,
+     ACLS(NAMED(WRITE, TRANSACTIONAL_ID, "v3_and_below_transactional_id",
+                LISTS("v3_and_below_topics", "results_by_topic_v3_and_below")),
+          EACH(WRITE, TOPIC, "v3_and_below_topics", "results_by_topic_v3_and_below", .is_atomic = true),
+          CLUSTER(CLUSTER_ACTION, LISTS("transactions", "results_by_transaction")))},
+    {API_ADD_OFFSETS_TO_TXN, AT_BROKERS, ON_CONTROL, handle_add_offsets_to_txn,
+     ACLS(NAMED(WRITE, TRANSACTIONAL_ID, "transactional_id"), NAMED(READ, GROUP, "group_id"))},
+    {API_END_TXN, AT_BROKERS, ON_CONTROL, handle_end_txn, ACLS(NAMED(WRITE, TRANSACTIONAL_ID, "transactional_id"))},
+    {API_WRITE_TXN_MARKERS, AT_BROKERS, ON_CONTROL, handle_write_txn_markers,
+     ACLS(CLUSTER(CLUSTER_ACTION, LISTS("markers", "markers"), .or_cluster = ACL_ALTER))},
+    {API_TXN_OFFSET_COMMIT, AT_BROKERS, ON_CONTROL, handle_txn_offset_commit,
+     ACLS(NAMED(WRITE, TRANSACTIONAL_ID, "transactional_id", LISTS("topics", "topics")),
+          NAMED(READ, GROUP, "group_id", LISTS("topics", "topics")), EACH(READ, TOPIC, "topics", "topics"))},
+    {API_DESCRIBE_ACLS, AT_BOTH, 0, handle_describe_acls, ACLS(CLUSTER(DESCRIBE))},
+    {API_CREATE_ACLS, AT_BOTH, FORWARDABLE, handle_create_acls, ACLS(CLUSTER(ALTER, LISTS("creations", "results")))},
+    {API_DELETE_ACLS, AT_BOTH, FORWARDABLE, handle_delete_acls,
+     ACLS(CLUSTER(ALTER, LISTS("filters", "filter_results")))},
+    {API_DESCRIBE_CONFIGS, AT_BOTH, 0, handle_describe_configs, CONFIGS(DESCRIBE_CONFIGS, "results")},
+    {API_ALTER_CONFIGS, AT_BOTH, ADMIN, handle_alter_configs, CONFIGS(ALTER_CONFIGS, "responses")},
+    {API_ALTER_REPLICA_LOG_DIRS, AT_BROKERS, 0, handle_alter_replica_log_dirs,
+     ACLS(CLUSTER(ALTER, LISTS("dirs.topics", "results")))},
+    {API_DESCRIBE_LOG_DIRS, AT_BROKERS, 0, handle_describe_log_dirs, ACLS(CLUSTER(DESCRIBE))},
+    {API_CREATE_PARTITIONS, AT_BOTH, ADMIN, handle_create_partitions, ACLS(EACH(ALTER, TOPIC, "topics", "results"))},
+    {API_DELETE_GROUPS, AT_BROKERS, ON_CONTROL, handle_delete_groups,
+     ACLS(EACH(DELETE, GROUP, "groups_names", "results"))},
+    {API_ELECT_LEADERS, AT_BOTH, ADMIN, handle_elect_leaders,
+     ACLS(CLUSTER(ALTER, LISTS("topic_partitions", "replica_election_results")))},
+    {API_INCREMENTAL_ALTER_CONFIGS, AT_BOTH, ADMIN, handle_incremental_alter_configs,
+     CONFIGS(ALTER_CONFIGS, "responses")},
+    {API_ALTER_PARTITION_REASSIGNMENTS, AT_BOTH, ADMIN, handle_alter_partition_reassignments, ACLS(CLUSTER(ALTER))},
+    {API_LIST_PARTITION_REASSIGNMENTS, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(DESCRIBE))},
+    {API_LIST_PARTITION_REASSIGNMENTS, AT_CONTROLLERS, ADMIN, handle_list_partition_reassignments,
+     ACLS(CLUSTER(DESCRIBE))},
+    {API_OFFSET_DELETE, AT_BROKERS, ON_CONTROL, handle_offset_delete,
+     ACLS(NAMED(DELETE, GROUP, "group_id"), EACH(READ, TOPIC, "topics", "topics"))},
+    {API_VOTE, AT_CONTROLLERS, ON_CONTROL, handle_vote, OF_NODES},
+    {API_BEGIN_QUORUM_EPOCH, AT_CONTROLLERS, ON_CONTROL, handle_begin_quorum_epoch, OF_NODES},
+    {API_END_QUORUM_EPOCH, AT_CONTROLLERS, ON_CONTROL, handle_end_quorum_epoch, OF_NODES},
+    {API_DESCRIBE_QUORUM, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(DESCRIBE))},
+    {API_DESCRIBE_QUORUM, AT_CONTROLLERS, ADMIN, handle_describe_quorum, ACLS(CLUSTER(DESCRIBE))},
+    {API_ALTER_PARTITION, AT_CONTROLLERS, ON_CONTROL, handle_broker_api, OF_NODES, &alter_partition_api},
+    {API_UPDATE_FEATURES, AT_BOTH, ADMIN, handle_update_features, ACLS(CLUSTER(ALTER))},
+    {API_ENVELOPE, AT_CONTROLLERS, ON_CONTROL, handle_envelope, OF_NODES},
+    {API_FETCH_SNAPSHOT, AT_CONTROLLERS, ON_CONTROL, handle_fetch_snapshot, OF_NODES},
+    {API_DESCRIBE_CLUSTER, AT_BROKERS, 0, handle_describe_cluster, OPEN},
+    {API_DESCRIBE_CLUSTER, AT_CONTROLLERS, ON_CONTROL, handle_describe_cluster, ACLS(CLUSTER(ALTER))},
+    {API_DESCRIBE_PRODUCERS, AT_BROKERS, 0, handle_describe_producers, ACLS(EACH(READ, TOPIC, "topics", "topics"))},
+    {API_BROKER_REGISTRATION, AT_CONTROLLERS, ON_CONTROL, handle_broker_api, OF_NODES, &broker_registration_api},
+    {API_BROKER_HEARTBEAT, AT_CONTROLLERS, ON_CONTROL, handle_broker_heartbeat, OF_NODES, &broker_heartbeat_api},
+    {API_UNREGISTER_BROKER, AT_BOTH, ADMIN, handle_broker_api, ACLS(CLUSTER(ALTER)), &unregister_broker_api},
+    {API_DESCRIBE_TRANSACTIONS, AT_BROKERS, ON_CONTROL, handle_describe_transactions,
+     ACLS(EACH(DESCRIBE, TRANSACTIONAL_ID, "transactional_ids", "transaction_states"),
+          LISTED(DESCRIBE, TOPIC, "transaction_states.topics"))},
+    {API_LIST_TRANSACTIONS, AT_BROKERS, ON_CONTROL, handle_list_transactions,
+     ACLS(LISTED(DESCRIBE, TRANSACTIONAL_ID, "transaction_states"))},
+    {API_ALLOCATE_PRODUCER_IDS, AT_CONTROLLERS, ON_CONTROL, handle_broker_api, OF_NODES,
+     &allocate_producer_ids_api},
+    {API_CONTROLLER_REGISTRATION, AT_CONTROLLERS, ON_CONTROL, handle_broker_api, OF_NODES,
+     &controller_registration_api},
+    {API_ASSIGN_REPLICAS_TO_DIRS, AT_CONTROLLERS, ON_CONTROL, handle_broker_api, OF_NODES,
+     &assign_replicas_to_dirs_api},
+    {API_LIST_CONFIG_RESOURCES, AT_BROKERS, 0, handle_list_config_resources, ACLS(CLUSTER(DESCRIBE_CONFIGS))},
+    {API_DESCRIBE_TOPIC_PARTITIONS, AT_BROKERS, 0, handle_describe_topic_partitions, ACLS(AT_LOOKUP(DESCRIBE, TOPIC))},
+    {API_ADD_RAFT_VOTER, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(ALTER))},
+    {API_ADD_RAFT_VOTER, AT_CONTROLLERS, ADMIN, handle_add_raft_voter, ACLS(CLUSTER(ALTER))},
+    {API_REMOVE_RAFT_VOTER, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(ALTER))},
+    {API_REMOVE_RAFT_VOTER, AT_CONTROLLERS, ADMIN, handle_remove_raft_voter, ACLS(CLUSTER(ALTER))},
+    {API_UPDATE_RAFT_VOTER, AT_CONTROLLERS, ON_CONTROL, handle_update_raft_voter, OF_NODES},
 };
+// clang-format on
 
 const struct handler *handlers(int *count)
 {
@@ -94,28 +181,14 @@ const struct handler *handler_find(int16_t api_key, enum served_at at)
     return NULL;
 }
 
-/* Kafka closes too; an old client's owner learns from the log what is wrong. */
-static void refuse(struct request *request, bool is_known)
+const struct controller_api *handler_controller_api(int16_t api_key)
 {
-    char *why = is_known ? arena_printf(&request->arena, "versions %d to %d are served, the connection is closed",
-                                        request->api->lowest, request->api->highest)
-                         : NULL;
-    request_refuse(request, KAFKA_ERROR_UNSUPPORTED_VERSION,
-                   why != NULL ? why : "this API is not served, the connection is closed");
+    const struct handler *handler = handler_find(api_key, AT_CONTROLLERS);
+    return handler == NULL ? NULL : handler->controller_api;
 }
 
-void dispatch(struct request *request)
+int forwardable_index(int16_t api_key)
 {
-    enum served_at at = request_is_for_controller(request) ? AT_CONTROLLERS : AT_BROKERS;
-    const struct handler *handler = handler_find(request->header.api_key, at);
-    int16_t version = request->header.version;
-    /* ApiVersions answers even a version that it does not know: how else would a client learn the others? */
-    bool served = handler != NULL && ((version >= request->api->lowest && version <= request->api->highest) ||
-                                      request->header.api_key == API_VERSIONS);
-    if (!served)
-        refuse(request, handler != NULL);
-    else if (handler->on_control)
-        request_move(request, broker_control(request->shard->broker), io_control_shard(request->io), handler->handle);
-    else
-        handler->handle(request);
+    const struct handler *handler = handler_find(api_key, AT_BROKERS);
+    return handler != NULL && (handler->flags & FORWARDABLE) != 0 ? api_key : -1;
 }

@@ -5,6 +5,7 @@
 #include "core/dirs/places.h"
 #include "io/reactor/diag.h"
 #include "net/handlers/api.h"
+#include "net/handlers/pipeline.h"
 #include "net/broker/features.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
@@ -372,6 +373,7 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
     if (err != ERR_OK)
         return err;
     control_begin(&boot->control, boot->datas);
+    boot->control.member.channel.find_api = handler_controller_api;
     read_levels(boot, io);
     return boot->config->is_controller ? check_levels(boot, why) : ERR_OK;
 }
@@ -469,7 +471,8 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         err = fetchers_open(shard->io, &fetchers, &shard->fetchers);
         if (err != ERR_OK)
             return err;
-        conn_server_init(&shard->server, shard->io, shard, dispatch, boot->config, &boot->control.gate);
+        conn_server_init(&shard->server, shard->io, shard, pipeline_dispatch, boot->config, &boot->control.gate);
+        shard->server.hooks = &broker->hooks;
         shard->server.metrics = &shard->metrics;
         shard->image = metadata_latest(boot->control.metadata);
         boot->errands[i] = (struct errand){.boot = boot, .shard = shard};

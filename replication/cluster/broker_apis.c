@@ -67,45 +67,12 @@ static enum err register_controller_decide(struct controller_call *call, struct 
     return controller_register_controller(controller, body, out);
 }
 
-static enum err create_topics_decide(struct controller_call *call, struct controller *controller, const void *body,
-                                     void *out)
-{
-    return controller_create_topics(controller, body, out);
-}
-
-/* A topic that was not created reports no id, partitions or configuration. */
-static void create_topics_refuse(void *out, int16_t code, struct slice message)
-{
-    struct create_topics_response *response = out;
-    for (int32_t i = 0; i < response->topics.count; i++) {
-        struct create_topics_response_creatable_topic_result *topic = &response->topics.items[i];
-        if (topic->error_code == KAFKA_ERROR_NONE)
-            *topic = (struct create_topics_response_creatable_topic_result){.name = topic->name,
-                                                                            .error_code = code,
-                                                                            .error_message = message,
-                                                                            .num_partitions = -1,
-                                                                            .replication_factor = -1};
-    }
-}
-
-static const struct {
-    int16_t api_key;
-    struct controller_api api;
-} broker_apis[] = {
-    {API_CREATE_TOPICS, {create_topics_decide, create_topics_refuse, RESPOND_WHEN_APPLIED, NULL}},
-    {API_ALTER_PARTITION, {alter_partition_decide, NULL, RESPOND_WHEN_COMMITTED, NULL}},
-    {API_BROKER_REGISTRATION, {register_decide, NULL, RESPOND_WHEN_COMMITTED, NULL}},
-    {API_BROKER_HEARTBEAT, {heartbeat_decide, NULL, RESPOND_AT_ONCE, NULL}},
-    {API_UNREGISTER_BROKER, {unregister_decide, NULL, RESPOND_WHEN_APPLIED, NULL}},
-    {API_ALLOCATE_PRODUCER_IDS, {producer_ids_decide, NULL, RESPOND_WHEN_COMMITTED, NULL}},
-    {API_CONTROLLER_REGISTRATION, {register_controller_decide, NULL, RESPOND_WHEN_COMMITTED, NULL}},
-    {API_ASSIGN_REPLICAS_TO_DIRS, {assign_directories_decide, NULL, RESPOND_WHEN_COMMITTED, NULL}},
-};
-
-const struct controller_api *broker_api(int16_t api_key)
-{
-    for (size_t i = 0; i < COUNT_OF(broker_apis); i++)
-        if (broker_apis[i].api_key == api_key)
-            return &broker_apis[i].api;
-    return NULL;
-}
+const struct controller_api broker_registration_api = {.decide = register_decide, .when = RESPOND_WHEN_COMMITTED};
+const struct controller_api broker_heartbeat_api = {.decide = heartbeat_decide, .when = RESPOND_AT_ONCE};
+const struct controller_api unregister_broker_api = {.decide = unregister_decide, .when = RESPOND_WHEN_APPLIED};
+const struct controller_api alter_partition_api = {.decide = alter_partition_decide, .when = RESPOND_WHEN_COMMITTED};
+const struct controller_api allocate_producer_ids_api = {.decide = producer_ids_decide, .when = RESPOND_WHEN_COMMITTED};
+const struct controller_api assign_replicas_to_dirs_api = {.decide = assign_directories_decide,
+                                                           .when = RESPOND_WHEN_COMMITTED};
+const struct controller_api controller_registration_api = {.decide = register_controller_decide,
+                                                           .when = RESPOND_WHEN_COMMITTED};

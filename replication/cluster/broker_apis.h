@@ -7,6 +7,8 @@
 
 #include "replication/cluster/controller_call.h"
 
-const struct controller_api *broker_api(int16_t api_key); /* NULL: brokers do not send this API */
+/* Each has its row in net/handlers/table.c. */
+extern const struct controller_api broker_registration_api, broker_heartbeat_api, unregister_broker_api,
+    alter_partition_api, allocate_producer_ids_api, assign_replicas_to_dirs_api, controller_registration_api;
 
 #endif

@@ -1,7 +1,6 @@
 #include "replication/cluster/controller_channel.h"
 
 #include "core/wire/codes.h"
-#include "replication/cluster/broker_apis.h"
 
 enum {
     CHANNEL_PAUSE_MS = 100,     /* between two attempts */
@@ -122,7 +121,7 @@ static void channel_queue_serve_here(struct channel_queue *queue)
 {
     struct channel_call *call = queue->open;
     const struct wire_api *api = wire_api_find(call->api_key);
-    const struct controller_api *served = broker_api(call->api_key);
+    const struct controller_api *served = queue->channel->find_api(call->api_key);
     void *response = arena_alloc(&queue->arena, api->response->root->size);
     if (served == NULL || response == NULL) {
         channel_queue_finish(queue, response == NULL ? ERR_NO_MEMORY : ERR_EXISTS);

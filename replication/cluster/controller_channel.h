@@ -52,6 +52,8 @@ struct channel_queue {
 struct controller_channel {
     const struct cluster_node *node;
     struct active_controller *active;
+    /* How this node executes an API while it is the active controller; NULL: it cannot. Set before the first call. */
+    const struct controller_api *(*find_api)(int16_t api_key);
     /* Optional: the active controller has responded over `link`, which is NULL if it is this node. */
     void (*responded)(struct controller_channel *channel, const struct node_link *link);
     struct channel_queue queues[CHANNEL_QUEUES];

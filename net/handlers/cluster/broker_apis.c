@@ -1,13 +1,13 @@
-/* CreateTopics (KIP-4, KIP-464, KIP-525, KIP-516), and what brokers ask of the active controller: BrokerRegistration,
- * BrokerHeartbeat, UnregisterBroker (KIP-631), AlterPartition (KIP-497), AllocateProducerIds (KIP-730),
- * AssignReplicasToDirs (KIP-858). The rules are core/controller's. */
-#include "replication/cluster/broker_apis.h"
+/* The requests that nodes send to the active controller: BrokerRegistration, BrokerHeartbeat, UnregisterBroker
+ * (KIP-631), AlterPartition (KIP-497), AllocateProducerIds (KIP-730), AssignReplicasToDirs (KIP-858),
+ * ControllerRegistration (KIP-919). Their rows in the table name what executes them: replication/cluster/broker_apis.c.
+ * */
 #include "net/broker/control_change.h"
 #include "net/handlers/api.h"
 
 void handle_broker_api(struct request *request)
 {
-    control_change_handle(request, broker_api(request->header.api_key));
+    control_change_handle(request, request->handler->controller_api);
 }
 
 /* The end of this connection may be the first sign of the broker's. */

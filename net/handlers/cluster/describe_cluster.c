@@ -3,7 +3,7 @@
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
 #include "net/broker/endpoints.h"
-#include "net/handlers/operations.h"
+#include "net/handlers/authorize.h"
 #include "net/broker/control.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, REGISTERS_CONTROLLERS = 15 /* metadata.version 3.7-IV0 */ };
@@ -99,6 +99,6 @@ void handle_describe_cluster(struct request *request)
     if (is_for_controllers && response.error_code == KAFKA_ERROR_NONE)
         response.endpoint_type = ENDPOINT_CONTROLLERS;
     if (asked.include_cluster_authorized_operations && response.error_code == KAFKA_ERROR_NONE)
-        response.cluster_authorized_operations = OPERATIONS_OF_CLUSTER;
+        response.cluster_authorized_operations = authorize_operations(request, ACL_CLUSTER, SLICE_NULL);
     request_answer(request, &response);
 }

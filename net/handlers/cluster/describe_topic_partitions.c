@@ -3,7 +3,7 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
-#include "net/handlers/operations.h"
+#include "net/handlers/authorize.h"
 #include "net/broker/endpoints.h"
 #include "net/broker/shard.h"
 
@@ -46,7 +46,7 @@ static bool collect(struct page *page, const struct describe_topic_partitions_re
     for (int32_t i = 0; i < most; i++) {
         bool again = page->count > 0 && slice_equal(page->names[i], page->names[page->count - 1]);
         bool before = asked->cursor != NULL && slice_compare(page->names[i], asked->cursor->topic_name) < 0;
-        if (!again && !before)
+        if (!again && !before && !(all && authorize_denies(page->request, ACL_TOPIC, ACL_DESCRIBE, page->names[i])))
             page->names[page->count++] = page->names[i];
     }
     return true;
@@ -92,7 +92,11 @@ static bool fill_topic(struct page *page, topic_answer *answer, struct slice nam
     const struct image_topic *topic = image_topic_by_name(page->request->shard->image, name);
     wire_set_defaults(&describe_topic_partitions_response_describe_topic_partitions_response_topic_struct, answer);
     answer->name = name;
-    answer->topic_authorized_operations = OPERATIONS_OF_TOPIC;
+    if (authorize_denies(page->request, ACL_TOPIC, ACL_DESCRIBE, name)) {
+        answer->error_code = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
+        return true;
+    }
+    answer->topic_authorized_operations = authorize_operations(page->request, ACL_TOPIC, name);
     if (topic == NULL) {
         answer->error_code = controller_topic_name_problem(name, &page->request->arena) != NULL
                                  ? KAFKA_ERROR_INVALID_TOPIC_EXCEPTION

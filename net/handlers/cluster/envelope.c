@@ -1,40 +1,47 @@
-/* Envelope (KIP-590): a broker passes a client's request on; it is carried out as the client's, and its answer comes
- * back in an envelope, too. Rules: Kafka's EnvelopeUtils and ControllerApis. */
+/* Envelope (KIP-590): a broker forwards a client's request. That request passes the pipeline with the client's
+ * principal and address, and its response goes back in an envelope. Rules: Kafka's EnvelopeUtils and ControllerApis. */
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/broker/control.h"
-#include "net/conn/nested.h"
+#include "net/conn/local_request.h"
 #include "net/handlers/api.h"
+#include "net/handlers/pipeline.h"
 
 struct envelope {
-    struct nested nested;
+    struct local_request inner;
     struct request *outer;
-    struct default_principal_data principal;
 };
 
-static void envelope_answer(struct request *request, int16_t error, struct slice data)
+static void envelope_respond(struct request *request, int16_t error, struct slice data)
 {
     struct envelope_response response = {.response_data = data, .error_code = error};
     request_answer(request, &response);
 }
 
-static void envelope_carried_out(struct nested *nested)
+static void envelope_inner_done(struct local_request *inner)
 {
-    struct request *outer = CONTAINER_OF(nested, struct envelope, nested)->outer;
-    if (nested->not_controller)
-        envelope_answer(outer, KAFKA_ERROR_NOT_CONTROLLER, SLICE_NULL);
-    else if (slice_is_null(nested->answer))
-        envelope_answer(outer, KAFKA_ERROR_UNSUPPORTED_VERSION, SLICE_NULL);
+    enum { SIZE_BYTES = 4 };
+    struct request *outer = CONTAINER_OF(inner, struct envelope, inner)->outer;
+    if (inner->not_controller)
+        envelope_respond(outer, KAFKA_ERROR_NOT_CONTROLLER, SLICE_NULL);
+    else if (inner->response == NULL)
+        envelope_respond(outer, KAFKA_ERROR_UNSUPPORTED_VERSION, SLICE_NULL);
     else
-        envelope_answer(outer, KAFKA_ERROR_NONE, nested->answer);
+        envelope_respond(outer, KAFKA_ERROR_NONE,
+                         slice_of(inner->response->data + SIZE_BYTES, inner->response->length - SIZE_BYTES));
 }
 
-static void envelope_sent(struct request *outer)
+static void envelope_released(struct request *outer)
 {
-    nested_close(&((struct envelope *)outer->handler_state)->nested);
+    local_request_close(&((struct envelope *)outer->handler_state)->inner);
 }
 
-static bool read_principal(struct envelope *envelope, struct slice bytes)
+static void envelope_abandoned(struct request *outer)
+{
+    local_request_abandon(&((struct envelope *)outer->handler_state)->inner);
+}
+
+static bool envelope_read_principal(struct envelope *envelope, struct slice bytes)
 {
     enum { VERSION_BYTES = 2 };
     size_t consumed;
@@ -42,53 +49,53 @@ static bool read_principal(struct envelope *envelope, struct slice bytes)
         return false;
     return wire_decode(&default_principal_data_schema, 0,
                        slice_of(bytes.data + VERSION_BYTES, bytes.length - VERSION_BYTES), &envelope->outer->arena,
-                       &envelope->principal, &consumed) == ERR_OK;
+                       &envelope->inner.session.principal, &consumed) == ERR_OK;
 }
 
-/* Whoever looks at the inner request sees the client, not the broker that has passed it on. */
-static bool envelope_unmask(struct envelope *envelope, struct slice address)
+static bool envelope_read_address(struct envelope *envelope, struct slice address)
 {
-    struct request *inner = &envelope->nested.inner;
     enum { IPV4 = 4, IPV6 = 16 };
+    struct io_address *peer = &envelope->inner.session.peer;
     if (address.length != IPV4 && address.length != IPV6)
         return false;
-    inner->principal = &envelope->principal;
-    inner->peer = (struct io_address){.is_ipv6 = address.length == IPV6};
-    memcpy(inner->peer.bytes, address.data, address.length);
+    *peer = (struct io_address){.is_ipv6 = address.length == IPV6};
+    memcpy(peer->bytes, address.data, address.length);
     return true;
 }
 
 void handle_envelope(struct request *request)
 {
-    struct envelope_request asked;
-    if (!request_decode(request, &asked))
+    struct envelope_request message;
+    if (!request_decode(request, &message))
         return;
     struct envelope *envelope = ARENA_NEW(&request->arena, struct envelope);
     if (envelope == NULL) {
         request_close(request);
         return;
     }
-    envelope->nested.done = envelope_carried_out;
+    struct local_request *inner = &envelope->inner;
     envelope->outer = request;
+    inner->done = envelope_inner_done;
+    inner->session = (struct request_session){.listener = request->session->listener, .origin = SESSION_FORWARDED};
     if (control_is_elsewhere(request->shard->control)) {
-        envelope_answer(request, KAFKA_ERROR_NOT_CONTROLLER, SLICE_NULL);
+        envelope_respond(request, KAFKA_ERROR_NOT_CONTROLLER, SLICE_NULL);
         return;
     }
-    if (!read_principal(envelope, asked.request_principal)) {
-        envelope_answer(request, KAFKA_ERROR_PRINCIPAL_DESERIALIZATION_FAILURE, SLICE_NULL);
+    if (!envelope_read_principal(envelope, message.request_principal)) {
+        envelope_respond(request, KAFKA_ERROR_PRINCIPAL_DESERIALIZATION_FAILURE, SLICE_NULL);
         return;
     }
-    struct request *inner = &envelope->nested.inner;
-    if (nested_open(&envelope->nested, request, asked.request_data) != ERR_OK) {
-        envelope_answer(request, KAFKA_ERROR_UNSUPPORTED_VERSION, SLICE_NULL);
+    if (local_request_open(inner, request->io, request->shard, request->hooks, message.request_data) != ERR_OK) {
+        envelope_respond(request, KAFKA_ERROR_UNSUPPORTED_VERSION, SLICE_NULL);
         return;
     }
     request->handler_state = envelope;
-    request->released = envelope_sent;
-    bool is_known = envelope_unmask(envelope, asked.client_host_address);
-    const struct handler *handler = handler_find(inner->header.api_key, AT_CONTROLLERS);
-    if (!is_known || forwardable_index(inner->header.api_key) < 0 || handler == NULL)
-        envelope_answer(request, KAFKA_ERROR_INVALID_REQUEST, SLICE_NULL);
+    request->released = envelope_released;
+    request->abandoned = envelope_abandoned;
+    const struct handler *handler = handler_find(inner->request.header.api_key, AT_CONTROLLERS);
+    if (!envelope_read_address(envelope, message.client_host_address) || handler == NULL ||
+        (handler->flags & FORWARDABLE) == 0)
+        envelope_respond(request, KAFKA_ERROR_INVALID_REQUEST, SLICE_NULL);
     else
-        handler->handle(inner);
+        pipeline_dispatch(&inner->request);
 }

@@ -8,7 +8,7 @@
 #include "net/handlers/api.h"
 #include "net/broker/auto_create.h"
 #include "net/broker/endpoints.h"
-#include "net/handlers/operations.h"
+#include "net/handlers/authorize.h"
 #include "net/broker/shard.h"
 
 enum { VERSION_LISTENERS = 6 /* has a code for a leader without the client's listener */, VERSION_IDS = 12 };
@@ -66,13 +66,34 @@ static bool fill_all(struct request *request, struct metadata_response *response
 {
     const struct image *image = request->shard->image;
     response->topics.items = ARENA_ARRAY(&request->arena, topic_answer, (size_t)image->topic_count);
-    response->topics.count = image->topic_count;
+    response->topics.count = 0;
     if (response->topics.items == NULL)
         return false;
-    for (int32_t i = 0; i < image->topic_count; i++)
-        if (!fill_topic(request, image->topics[i], &response->topics.items[i]))
+    for (int32_t i = 0; i < image->topic_count; i++) {
+        const struct image_topic *topic = image->topics[i];
+        if (!authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, slice_of(topic->name, topic->name_length)) &&
+            !fill_topic(request, topic, &response->topics.items[response->topics.count++]))
             return false;
+    }
     return true;
+}
+
+static bool wants_creation(const struct request *request, const struct metadata_request *asked)
+{
+    return request->shard->image->config->auto_create_topics_enable &&
+           (request->header.version < 4 || asked->allow_auto_topic_creation);
+}
+
+/* A caller that may not describe a name does not learn whether it exists. topic: NULL if it does not. */
+static bool is_denied(const struct request *request, const struct metadata_request *asked,
+                      const struct image_topic *topic, struct slice name)
+{
+    if (topic != NULL)
+        return authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, slice_of(topic->name, topic->name_length));
+    if (slice_is_null(name))
+        return false;
+    return authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, name) ||
+           (wants_creation(request, asked) && authorize_denies(request, ACL_TOPIC, ACL_CREATE, name));
 }
 
 static int16_t missing_error(struct request *request, const struct metadata_request_metadata_request_topic *asked)
@@ -112,8 +133,11 @@ static bool fill_named(struct request *request, const struct metadata_request *a
             by_id ? image_topic_by_id(image, want->topic_id) : image_topic_by_name(image, want->name);
         bool was_missing = next_made < made->count && made->names[next_made].data == want->name.data;
         next_made += was_missing;
-        if (topic == NULL)
-            fill_error(out, by_id ? SLICE_NULL : want->name, want->topic_id, missing_error(request, want));
+        struct slice name = by_id ? SLICE_NULL : want->name;
+        if (is_denied(request, asked, topic, name))
+            fill_error(out, name, want->topic_id, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
+        else if (topic == NULL)
+            fill_error(out, name, want->topic_id, missing_error(request, want));
         else if (was_missing)
             fill_error(out, want->name, want->topic_id, KAFKA_ERROR_LEADER_NOT_AVAILABLE);
         else if (!fill_topic(request, topic, out))
@@ -152,11 +176,14 @@ static void fill_operations(const struct request *request, const struct metadata
     enum { FIRST = 8, LAST_WITH_CLUSTER = 10 };
     int16_t version = request->header.version;
     if (version >= FIRST && version <= LAST_WITH_CLUSTER && asked->include_cluster_authorized_operations)
-        response->cluster_authorized_operations = OPERATIONS_OF_CLUSTER;
-    if (version >= FIRST && asked->include_topic_authorized_operations)
-        for (int32_t i = 0; i < response->topics.count; i++)
-            if (response->topics.items[i].error_code != KAFKA_ERROR_UNKNOWN_TOPIC_ID)
-                response->topics.items[i].topic_authorized_operations = OPERATIONS_OF_TOPIC;
+        response->cluster_authorized_operations = authorize_operations(request, ACL_CLUSTER, SLICE_NULL);
+    for (int32_t i = 0; version >= FIRST && asked->include_topic_authorized_operations && i < response->topics.count;
+         i++) {
+        topic_answer *topic = &response->topics.items[i];
+        if (topic->error_code != KAFKA_ERROR_UNKNOWN_TOPIC_ID &&
+            topic->error_code != KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED)
+            topic->topic_authorized_operations = authorize_operations(request, ACL_TOPIC, topic->name);
+    }
 }
 
 static void answer(struct request *request, const struct metadata_request *asked, const struct auto_create *made,
@@ -186,7 +213,7 @@ static struct slice *missing_topics(struct request *request, const struct metada
     for (int32_t i = 0; names != NULL && i < asked->topics.count; i++) {
         struct slice name = asked->topics.items[i].name;
         if (controller_topic_name_problem(name, &request->arena) == NULL &&
-            image_topic_by_name(request->shard->image, name) == NULL)
+            image_topic_by_name(request->shard->image, name) == NULL && !is_denied(request, asked, NULL, name))
             names[(*count)++] = name;
     }
     return names;
@@ -257,13 +284,12 @@ void handle_metadata(struct request *request)
         return;
     }
     if (!is_sensible(asked)) {
-        request_refuse(request, KAFKA_ERROR_INVALID_REQUEST, "a topic without name and id: the connection is closed");
+        request_refuse(request, KAFKA_ERROR_INVALID_REQUEST,
+                       "a topic has neither a name nor an id; closing the connection");
         return;
     }
     bool all = asked->topics.count < 0 || (request->header.version == 0 && asked->topics.count == 0);
-    bool may_create = !all && request->shard->image->config->auto_create_topics_enable &&
-                      (request->header.version < 4 || asked->allow_auto_topic_creation);
-    if (may_create) {
+    if (!all && wants_creation(request, asked)) {
         waiting->create.names = missing_topics(request, asked, &waiting->create.count);
         if (waiting->create.count > 0) {
             waiting->request = request;

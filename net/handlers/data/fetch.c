@@ -5,6 +5,7 @@
 #include "core/wire/fetch_codec.h"
 #include "net/broker/endpoints.h"
 #include "net/handlers/api.h"
+#include "net/handlers/authorize.h"
 
 enum { VERSION_TOPIC_ID = 13, VERSION_OF_FOLLOWERS = 11, VERSION_REPLICA_STATE = 15 };
 
@@ -187,10 +188,19 @@ static bool has_replica(const struct image_partition *partition, int32_t node_id
 static bool poses_as_follower(const struct fetch *fetch)
 {
     const struct image *image = fetch->request->shard->image;
-    if (fetch->replica_id < 0 || fetch->request->listener == image->config->inter_broker_listener)
+    if (fetch->replica_id < 0 || fetch->request->session->listener == image->config->inter_broker_listener)
         return false;
     const struct image_broker *broker = image_broker_by_id(image, fetch->replica_id);
     return broker != NULL && broker->epoch != fetch->message.replica_state.replica_epoch;
+}
+
+/* Also for the partitions that an incremental request takes from its session. topic: NULL if it does not exist. */
+static bool is_denied(const struct fetch *fetch, const struct fetch_part *part, const struct image_topic *topic)
+{
+    struct slice name = topic != NULL ? slice_of(topic->name, topic->name_length) : part->position.topic;
+    if (fetch->replica_id >= 0)
+        return authorize_denies(fetch->request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL);
+    return !slice_is_null(name) && authorize_denies(fetch->request, ACL_TOPIC, ACL_READ, name);
 }
 
 static void resolve(struct fetch *fetch, struct fetch_part *part)
@@ -200,7 +210,9 @@ static void resolve(struct fetch *fetch, struct fetch_part *part)
     const struct image_topic *topic =
         by_id ? image_topic_by_id(image, part->position.topic_id) : image_topic_by_name(image, part->position.topic);
     set_read(fetch, part);
-    if (topic == NULL)
+    if (authorize_is_on(fetch->request) && is_denied(fetch, part, topic))
+        part->read.error = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
+    else if (topic == NULL)
         part->read.error = by_id ? KAFKA_ERROR_UNKNOWN_TOPIC_ID : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     else if (image_partition_at(topic, part->position.partition) == NULL)
         part->read.error = KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;

@@ -21,6 +21,7 @@
 #include "io/reactor/scatter.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
+#include "net/handlers/authorize.h"
 #include "net/broker/endpoints.h"
 #include "net/handlers/data/produce_verify.h"
 #include "net/broker/shard.h"
@@ -60,7 +61,7 @@ struct produce {
     int32_t part_count;
 };
 
-static int16_t produce_check_transaction(const struct produce_request *message);
+static int16_t produce_check_transaction(const struct request *request, const struct produce_request *message);
 static void produce_admit_topic(struct produce *produce, const struct produce_request_topic_produce_data *data,
                                 int16_t error, struct produce_part **next);
 static void produce_converted(struct produce_convert *convert);
@@ -95,7 +96,7 @@ void handle_produce(struct request *request)
         request_close(request);
         return;
     }
-    int16_t error = produce_check_transaction(&produce->message);
+    int16_t error = produce_check_transaction(request, &produce->message);
     struct produce_part *next = produce->parts;
     for (int32_t i = 0; i < produce->message.topic_data.count; i++)
         produce_admit_topic(produce, &produce->message.topic_data.items[i], error, &next);
@@ -118,7 +119,7 @@ void handle_produce(struct request *request)
 
 /* Transactional batches need a transactional id, and are of one producer. Kafka looks for the first of them before it
  * looks at anything else, and fails the whole request where it cannot read on. */
-static int16_t produce_check_transaction(const struct produce_request *message)
+static int16_t produce_check_transaction(const struct request *request, const struct produce_request *message)
 {
     int64_t producer_id = BATCH_NO_PRODUCER_ID;
     bool found = false;
@@ -131,7 +132,8 @@ static int16_t produce_check_transaction(const struct produce_request *message)
             if (batch_read_header(records.data, records.length, &header) != ERR_OK || header.magic != BATCH_MAGIC ||
                 header.size > records.length || !(header.attributes & BATCH_TRANSACTIONAL))
                 continue;
-            if (slice_is_null(message->transactional_id))
+            if (slice_is_null(message->transactional_id) ||
+                (!found && authorize_denies(request, ACL_TRANSACTIONAL_ID, ACL_WRITE, message->transactional_id)))
                 return KAFKA_ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             if (found && producer_id != header.producer_id)
                 return KAFKA_ERROR_INVALID_PRODUCER_ID_MAPPING;
@@ -198,6 +200,10 @@ static void produce_admit_topic(struct produce *produce, const struct produce_re
     bool by_id = produce->request->header.version >= VERSION_TOPIC_ID;
     const struct image_topic *topic =
         by_id ? image_topic_by_id(image, data->topic_id) : image_topic_by_name(image, data->name);
+    if (authorize_is_on(produce->request) && error == KAFKA_ERROR_NONE && (topic != NULL || !by_id) &&
+        authorize_denies(produce->request, ACL_TOPIC, ACL_WRITE,
+                         by_id ? slice_of(topic->name, topic->name_length) : data->name))
+        error = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
     for (int32_t i = 0; i < data->partition_data.count; i++) {
         const struct produce_request_partition_produce_data *wanted = &data->partition_data.items[i];
         struct produce_part *part = (*next)++;
@@ -468,7 +474,7 @@ static void produce_finish(struct io_scatter *scatter)
     for (int32_t i = 0; i < produce->part_count; i++)
         if (produce->parts[i].append.is_stranded) { /* after an answer it would ask this node who leads */
             request_refuse(produce->request, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER,
-                           "this node is cut off from the others, the connection is closed");
+                           "this broker is isolated from the cluster; closing the connection");
             return;
         }
     produce_count(produce);

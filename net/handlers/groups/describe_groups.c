@@ -1,7 +1,7 @@
 /* DescribeGroups: members and their assignments (KIP-345, KIP-1043: GROUP_ID_NOT_FOUND). */
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
-#include "net/handlers/operations.h"
+#include "net/handlers/authorize.h"
 
 typedef struct describe_groups_response_described_group described;
 
@@ -20,7 +20,7 @@ static bool describe(struct request *request, struct slice group_id, bool with_o
     bool made = group_describe(machine, group_id, request->header.version, &request->arena, out);
     groups_leave(machine);
     if (with_operations && out->error_code == KAFKA_ERROR_NONE)
-        out->authorized_operations = OPERATIONS_OF_GROUP;
+        out->authorized_operations = authorize_operations(request, ACL_GROUP, group_id);
     return made;
 }
 

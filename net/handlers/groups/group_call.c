@@ -5,7 +5,7 @@ void group_request_init(struct group_request *group_request, struct request *req
 {
     *group_request = (struct group_request){.request = request};
     group_request->host[0] = '/';
-    io_address_format(&request->peer, group_request->host + 1);
+    io_address_format(&request->session->peer, group_request->host + 1);
     struct group_call *call = &group_request->call;
     call->answered = answered;
     call->arena = &request->arena;

@@ -10,6 +10,7 @@
 static char printed[16][DIAG_LINE_MAX + 1];
 static int printed_count;
 static struct io io;
+static struct request_session session;
 static struct request request;
 
 static int64_t wall_ms(struct io *unused)
@@ -35,7 +36,8 @@ static void ask(int16_t api_key, int16_t version, struct slice body)
 {
     io_init(&io, &backend, test_mem(), NULL, 0, 1);
     printed_count = 0;
-    request = (struct request){.io = &io, .api = wire_api_find(api_key), .body = body};
+    session = (struct request_session){.principal = PRINCIPAL_ANONYMOUS};
+    request = (struct request){.io = &io, .session = &session, .api = wire_api_find(api_key), .body = body};
     request.header = (struct wire_request_header){
         .api_key = api_key, .version = version, .client_id = SLICE_LITERAL("a \"client\"")};
     arena_init(&request.arena, test_mem(), 1 << 20);
@@ -69,7 +71,7 @@ static void each_code_of_an_answer_is_one_line(void **state)
     struct offset_commit_response response = {.topics = {topics, 2}};
     struct default_principal_data alice = {.type = SLICE_LITERAL("User"), .name = SLICE_LITERAL("alice")};
     ask(API_OFFSET_COMMIT, 2, SLICE_LITERAL("\0\1g\0\0\0\1\0\1m\0\0\0\0\0\0\0\0\0\0\0\0"));
-    request.principal = &alice;
+    session.principal = alice;
     refusals_note(&request, &response);
     assert_int_equal(printed_count, 2);
     assert_true(says(0, "level=warn"));

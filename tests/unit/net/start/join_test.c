@@ -266,8 +266,8 @@ static void a_broker_shows_what_the_controller_can_do_as_well(void **state)
     assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_VERSIONS, &request, &response, &arena), ERR_OK);
     assert_int_equal(range_of(&response, API_CREATE_TOPICS)->max_version, wire_api_find(API_CREATE_TOPICS)->highest);
     assert_non_null(range_of(&response, API_ELECT_LEADERS));
-    ranges->of[forwardable_index(API_CREATE_TOPICS)].highest = 5;
-    ranges->of[forwardable_index(API_ELECT_LEADERS)].highest = -1;
+    ranges->of[API_CREATE_TOPICS].highest = 5;
+    ranges->of[API_ELECT_LEADERS].highest = -1;
     assert_int_equal(create("next", 2), KAFKA_ERROR_NONE); /* answers are kept for one image */
     wait_ms(SECOND_MS);
     assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_VERSIONS, &request, &response, &arena), ERR_OK);

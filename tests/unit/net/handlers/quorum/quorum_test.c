@@ -62,16 +62,19 @@ static void publish(struct metadata_publisher *publisher, struct metadata *metad
     io_post(node->io, io_shard(node->io), &published->msg);
 }
 
-static const struct handler table[] = {
-    {API_VERSIONS, AT_BOTH, false, NULL},
-    {API_FETCH, AT_CONTROLLERS, true, handle_metadata_fetch},
-    {API_VOTE, AT_CONTROLLERS, true, handle_vote},
-    {API_BEGIN_QUORUM_EPOCH, AT_CONTROLLERS, true, handle_begin_quorum_epoch},
-    {API_END_QUORUM_EPOCH, AT_CONTROLLERS, true, handle_end_quorum_epoch},
-    {API_FETCH_SNAPSHOT, AT_CONTROLLERS, true, handle_fetch_snapshot},
-    {API_ADD_RAFT_VOTER, AT_CONTROLLERS, true, handle_add_raft_voter},
-    {API_REMOVE_RAFT_VOTER, AT_CONTROLLERS, true, handle_remove_raft_voter},
-    {API_UPDATE_RAFT_VOTER, AT_CONTROLLERS, true, handle_update_raft_voter},
+static const struct {
+    int16_t api_key;
+    void (*handle)(struct request *request);
+} table[] = {
+    {API_VERSIONS, NULL},
+    {API_FETCH, handle_metadata_fetch},
+    {API_VOTE, handle_vote},
+    {API_BEGIN_QUORUM_EPOCH, handle_begin_quorum_epoch},
+    {API_END_QUORUM_EPOCH, handle_end_quorum_epoch},
+    {API_FETCH_SNAPSHOT, handle_fetch_snapshot},
+    {API_ADD_RAFT_VOTER, handle_add_raft_voter},
+    {API_REMOVE_RAFT_VOTER, handle_remove_raft_voter},
+    {API_UPDATE_RAFT_VOTER, handle_update_raft_voter},
 };
 
 static void say_versions(struct request *request)

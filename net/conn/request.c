@@ -1,0 +1,170 @@
+/* How a handler finishes a request, whatever its origin. Every response passes request_finish on the handler's shard
+ * and request_complete on the shard where the request arrived. */
+#include "net/conn/request_internal.h"
+
+#include "core/wire/error.h"
+#include "net/conn/refusals.h"
+
+void request_begin_response(struct request *request)
+{
+    request->_error = REQUEST_NO_ERROR_CODE;
+    wire_put_i32(&request->out, 0); /* the size, known at the end */
+    wire_put_response_header(&request->out, request->header.api_key, request->header.version,
+                             request->header.correlation_id);
+}
+
+size_t request_response_header_bytes(const struct request *request)
+{
+    bool has_tags =
+        request->header.api_key != API_VERSIONS && request->header.version >= request->api->response->flexible_from;
+    return REQUEST_SIZE_BYTES + sizeof(int32_t) + has_tags;
+}
+
+void request_complete(struct request *request, enum request_outcome outcome)
+{
+    int32_t throttle_ms = 0;
+    request->_finished = true;
+    request->_outcome = (uint8_t)outcome;
+    if (UNLIKELY(request->hooks->throttle != NULL) && !request->_is_copy)
+        throttle_ms = request_throttle(request);
+    if (request->_conn != NULL)
+        conn_complete_request(request, throttle_ms);
+    else
+        request->_completed(request);
+}
+
+void request_abandon(struct request *request)
+{
+    if (request->is_abandoned)
+        return;
+    request->is_abandoned = true;
+    if (!request->_finished && request->abandoned != NULL)
+        request->abandoned(request);
+}
+
+void request_release(struct request *request)
+{
+    if (request->_copy != NULL)
+        request_free_copy(request);
+    if (request->released != NULL)
+        request->released(request);
+}
+
+/* ---- finishing --------------------------------------------------------------------------------------------------- */
+
+/* The filter works on bytes, so that it also covers responses that were forwarded or encoded by hand. */
+static bool request_filter_response(struct request *request)
+{
+    const struct wire_schema *schema = request->api->response;
+    struct wire_writer *out = &request->out;
+    size_t header = request_response_header_bytes(request), consumed;
+    if (out->failed)
+        return false;
+    ASSERT(out->splice_count == 0);
+    struct slice body = {arena_copy(&request->arena, out->data + header, out->length - header), out->length - header};
+    void *response = arena_alloc(&request->arena, schema->root->size);
+    out->length = header;
+    return body.data != NULL && response != NULL &&
+           wire_decode(schema, request->header.version, body, &request->arena, response, &consumed) == ERR_OK &&
+           request->filter->apply(request->filter, response) &&
+           wire_encode(schema, request->header.version, response, out) == ERR_OK;
+}
+
+static bool request_seal_response(struct request *request)
+{
+    if (UNLIKELY(request->filter != NULL) && !request_filter_response(request))
+        return false;
+    size_t size = wire_writer_total(&request->out) - REQUEST_SIZE_BYTES;
+    if (request->out.failed || size > INT32_MAX)
+        return false;
+    put_i32(request->out.data, (int32_t)size);
+    return true;
+}
+
+static void request_finish(struct request *request, enum request_outcome outcome)
+{
+    if (outcome == OUTCOME_ANSWER && !request_seal_response(request))
+        outcome = OUTCOME_CLOSE;
+    if (outcome == OUTCOME_CLOSE && !request->is_abandoned && !request->_told)
+        refusal_say(request, &(struct refusal){.error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
+                                               .reason = SLICE_LITERAL("out of memory; closing the connection"),
+                                               .partition = -1,
+                                               .setting = "ringmain.memory.bytes"});
+    request_complete(request, outcome);
+}
+
+void request_done(struct request *request)
+{
+    request_finish(request, OUTCOME_ANSWER);
+}
+
+void request_drop(struct request *request)
+{
+    request_finish(request, OUTCOME_DROP);
+}
+
+void request_close(struct request *request)
+{
+    request_finish(request, OUTCOME_CLOSE);
+}
+
+void request_refuse(struct request *request, int16_t error, const char *reason)
+{
+    refusal_say(request, &(struct refusal){.error = error, .reason = slice_from_string(reason), .partition = -1});
+    request_close(request);
+}
+
+bool request_decode(struct request *request, void *message)
+{
+    size_t consumed;
+    enum err err =
+        wire_decode(request->api->request, request->header.version, request->body, &request->arena, message, &consumed);
+    if (err == ERR_OK)
+        return true;
+    if (err == ERR_NO_MEMORY)
+        request_close(request);
+    else
+        request_refuse(request, KAFKA_ERROR_INVALID_REQUEST,
+                       err == ERR_LIMIT ? "the request has too many elements; closing the connection"
+                                        : "the request is malformed for this API version; closing the connection");
+    return false;
+}
+
+/* The top-level error code, where the response has one. Handlers count the errors of partitions. */
+static int16_t request_top_level_error(const struct request *request, const void *message)
+{
+    const struct wire_struct *root = request->api->response->root;
+    if (request->header.api_key == API_PRODUCE)
+        return REQUEST_NO_ERROR_CODE;
+    for (int i = 0; i < root->field_count; i++) {
+        const struct wire_field *field = &root->fields[i];
+        if (field->type == WIRE_TYPE_i16 && strcmp(field->name, "error_code") == 0)
+            return *(const int16_t *)(const void *)((const char *)message + field->offset);
+    }
+    return REQUEST_NO_ERROR_CODE;
+}
+
+void request_answer(struct request *request, const void *message)
+{
+    refusals_note(request, message);
+    enum err err = wire_encode(request->api->response, request->header.version, message, &request->out);
+    request->_error = request_top_level_error(request, message);
+    if (request->_answers != NULL)
+        request->_answers(request, message);
+    if (err == ERR_OK)
+        request_done(request);
+    else
+        request_close(request);
+}
+
+void request_answer_encoded(struct request *request, struct slice body, int16_t error)
+{
+    wire_put(&request->out, body.data, body.length);
+    request_answer_written(request, error);
+}
+
+void request_answer_written(struct request *request, int16_t error)
+{
+    request->_error = error;
+    request_done(request);
+}

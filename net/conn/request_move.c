@@ -1,0 +1,163 @@
+/* A request that is handled on another shard.
+ *
+ *   the original's shard                            the handler's shard
+ *
+ *   request_move          ---- move_arrived ---->   a copy is created; handle(copy)
+ *   the client has gone   ---- move_cancel ----->   request_abandon(copy)
+ *   request_complete      <--- move_returned ----   the handler has finished the copy, which holds the response
+ *   the response is sent  ---- move_free_copy -->   the copy is freed
+ *
+ * Messages between two shards keep their order, so a cancellation always finds the copy alive. The original owns the
+ * cancellation message, and therefore does not complete while that is away. */
+#include "net/conn/request_internal.h"
+
+struct request_copy {
+    struct request request;
+    struct move *move;
+    struct io_msg free;
+};
+
+/* In the original's arena. */
+struct move {
+    struct io_msg msg, cancel;
+    struct request *original;
+    struct shard *shard;
+    int home, away; /* the indexes of the two shards */
+    void (*handle)(struct request *request);
+    struct request_copy *copy; /* written on the handler's shard; NULL: it had no memory for one */
+    bool has_returned, is_cancel_away;
+};
+
+static void move_arrived(struct io_msg *msg, struct io *io);
+static void move_returned(struct io_msg *msg, struct io *io);
+static void move_abandoned(struct request *original);
+
+void request_move(struct request *request, struct shard *shard, int shard_index, void (*handle)(struct request *))
+{
+    struct move *move = ARENA_NEW(&request->arena, struct move);
+    ASSERT(request->filter == NULL); /* it could not rewrite a response in another shard's memory */
+    if (move == NULL) {
+        request_close(request);
+        return;
+    }
+    *move = (struct move){.msg.run = move_arrived,
+                          .original = request,
+                          .shard = shard,
+                          .home = io_shard(request->io),
+                          .away = shard_index,
+                          .handle = handle};
+    request->handler_state = move;
+    request->abandoned = move_abandoned;
+    io_post(request->io, shard_index, &move->msg);
+}
+
+/* ---- on the handler's shard -------------------------------------------------------------------------------------- */
+
+static void move_send_home(struct move *move, struct io *io)
+{
+    move->msg.run = move_returned;
+    io_post(io, move->home, &move->msg);
+}
+
+static void move_copy_completed(struct request *request)
+{
+    move_send_home(CONTAINER_OF(request, struct request_copy, request)->move, request->io);
+}
+
+static void move_arrived(struct io_msg *msg, struct io *io)
+{
+    struct move *move = CONTAINER_OF(msg, struct move, msg);
+    const struct request *original = move->original;
+    move->copy = MEM_NEW(io_mem(io), struct request_copy);
+    if (move->copy == NULL) {
+        move_send_home(move, io);
+        return;
+    }
+    struct request *copy = &move->copy->request;
+    move->copy->move = move;
+    *copy = (struct request){.io = io,
+                             .shard = move->shard,
+                             .session = original->session,
+                             .hooks = original->hooks,
+                             .api = original->api,
+                             .handler = original->handler,
+                             .header = original->header,
+                             .body = original->body,
+                             .received_ns = original->received_ns,
+                             ._completed = move_copy_completed,
+                             ._is_copy = true};
+    arena_init(&copy->arena, io_mem(io), REQUEST_ARENA_LIMIT);
+    wire_writer_init(&copy->out, io_mem(io));
+    request_begin_response(copy);
+    move->handle(copy);
+    if (!copy->_finished)
+        copy->waits_ns = io_now_ns(io);
+}
+
+static void move_cancel_returned(struct io_msg *msg, struct io *io);
+
+static void move_cancel(struct io_msg *msg, struct io *io)
+{
+    struct move *move = CONTAINER_OF(msg, struct move, cancel);
+    if (move->copy != NULL)
+        request_abandon(&move->copy->request);
+    msg->run = move_cancel_returned;
+    io_post(io, move->home, msg);
+}
+
+static void move_free_copy(struct io_msg *msg, struct io *io)
+{
+    struct request_copy *copy = CONTAINER_OF(msg, struct request_copy, free);
+    request_release(&copy->request);
+    wire_writer_fini(&copy->request.out);
+    arena_fini(&copy->request.arena);
+    MEM_DELETE(io_mem(io), copy);
+}
+
+/* ---- on the original's shard ------------------------------------------------------------------------------------- */
+
+static void move_complete(struct move *move)
+{
+    struct request *original = move->original;
+    if (!move->has_returned || move->is_cancel_away)
+        return;
+    if (move->copy == NULL) {
+        request_close(original);
+        return;
+    }
+    struct request *copy = &move->copy->request;
+    original->_copy = copy;
+    original->waits_ns = copy->waits_ns;
+    original->_error = copy->_error;
+    original->speaks_for = copy->speaks_for;
+    request_complete(original, copy->_outcome);
+}
+
+static void move_returned(struct io_msg *msg, struct io *io)
+{
+    struct move *move = CONTAINER_OF(msg, struct move, msg);
+    move->has_returned = true;
+    move_complete(move);
+}
+
+static void move_abandoned(struct request *original)
+{
+    struct move *move = original->handler_state;
+    move->is_cancel_away = true;
+    move->cancel.run = move_cancel;
+    io_post(original->io, move->away, &move->cancel);
+}
+
+static void move_cancel_returned(struct io_msg *msg, struct io *io)
+{
+    struct move *move = CONTAINER_OF(msg, struct move, cancel);
+    move->is_cancel_away = false;
+    move_complete(move);
+}
+
+void request_free_copy(struct request *request)
+{
+    struct request_copy *copy = CONTAINER_OF(request->_copy, struct request_copy, request);
+    copy->free.run = move_free_copy;
+    io_post(request->io, io_shard(copy->request.io), &copy->free);
+}

@@ -1,0 +1,42 @@
+#include "net/handlers/pipeline.h"
+
+#include "core/wire/error.h"
+#include "net/broker/shard.h"
+#include "net/handlers/api.h"
+#include "net/handlers/authorize.h"
+
+static void pipeline_handle(struct request *request)
+{
+    if (!authorize_is_on(request) || authorize_request(request))
+        request->handler->handle(request);
+}
+
+/* Kafka closes the connection too; the log tells the owner of an old client what is wrong. */
+static void pipeline_reject(struct request *request)
+{
+    const char *why = "this API is not supported on this listener; closing the connection";
+    if (request->handler != NULL)
+        why = arena_printf(&request->arena, "versions %d to %d are supported; closing the connection",
+                           request->api->lowest, request->api->highest);
+    request_refuse(request, KAFKA_ERROR_UNSUPPORTED_VERSION, why);
+}
+
+/* ApiVersions answers even a version that it does not know, so that the client learns which ones exist. */
+static bool pipeline_supports_version(const struct request *request)
+{
+    int16_t version = request->header.version;
+    return (version >= request->api->lowest && version <= request->api->highest) ||
+           request->header.api_key == API_VERSIONS;
+}
+
+void pipeline_dispatch(struct request *request)
+{
+    enum served_at at = request_is_for_controller(request) ? AT_CONTROLLERS : AT_BROKERS;
+    request->handler = handler_find(request->header.api_key, at);
+    if (request->handler == NULL || !pipeline_supports_version(request))
+        pipeline_reject(request);
+    else if ((request->handler->flags & ON_CONTROL) != 0 && request->shard->control == NULL)
+        request_move(request, broker_control(request->shard->broker), io_control_shard(request->io), pipeline_handle);
+    else
+        pipeline_handle(request);
+}
