@@ -17,6 +17,8 @@ struct creation {
     struct create_topics_request request;
     struct channel_call call;
     int next;
+    bool is_calling; /* `call` is with the channel */
+    bool is_cancelled;
 };
 
 static void create_next(struct creation *creation);
@@ -24,13 +26,15 @@ static void create_next(struct creation *creation);
 static void back(struct io_msg *msg, struct io *io)
 {
     struct auto_create *create = CONTAINER_OF(msg, struct auto_create, _msg);
-    create->done(create);
+    if (--create->_away_count == 0)
+        create->done(create);
 }
 
 static void finish(struct creation *creation)
 {
     struct auto_create *asked = creation->asked;
     struct io *io = creation->control->shard->io;
+    asked->_creation = NULL;
     arena_fini(&creation->arena);
     MEM_DELETE(io_mem(io), creation);
     asked->_msg.run = back;
@@ -45,7 +49,7 @@ static void changed(struct metadata_change *change)
 /* Clients are only told that the topic, or their coordinator, is not there. */
 static void tell_refused(struct io *io, struct slice name, const struct create_topics_response *response)
 {
-    static const struct diag_site site = {.message = "a topic that clients need cannot be made", .level = DIAG_WARN};
+    static const struct diag_site site = {.message = "automatic topic creation failed", .level = DIAG_WARN};
     char topic[128], reason[256];
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_ERROR_NONE;
     if (error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
@@ -69,6 +73,7 @@ static void answered(struct channel_call *call)
 {
     struct creation *creation = CONTAINER_OF(call, struct creation, call);
     struct create_topics_response response;
+    creation->is_calling = false;
     if (call->err == ERR_OK) {
         channel_call_decode(call, &response);
         tell_refused(creation->control->shard->io, creation->asked->names[creation->next - 1], &response);
@@ -93,6 +98,7 @@ static void ask_next(struct creation *creation)
                                           .timeout_ms = CREATION_TIMEOUT_MS,
                                           .request = &creation->request,
                                           .arena = &creation->arena};
+    creation->is_calling = true;
     controller_channel_send(&control->member.channel, &creation->call);
 }
 
@@ -100,6 +106,10 @@ static void ask_next(struct creation *creation)
 static void create_next(struct creation *creation)
 {
     struct control *control = creation->control;
+    if (creation->is_cancelled) {
+        finish(creation);
+        return;
+    }
     if (control_is_elsewhere(control)) {
         ask_next(creation);
         return;
@@ -134,6 +144,7 @@ static void arrived(struct io_msg *msg, struct io *io)
         io_post(io, asked->shard->index, msg);
         return;
     }
+    asked->_creation = creation;
     creation->asked = asked;
     creation->control = broker_control(asked->shard->broker)->control;
     arena_init(&creation->arena, io_mem(io), 16 << 20);
@@ -143,6 +154,33 @@ static void arrived(struct io_msg *msg, struct io *io)
 void auto_create_topics(struct shard *shard, struct auto_create *create)
 {
     create->shard = shard;
+    create->_creation = NULL;
+    create->_away_count = 1;
     create->_msg.run = arrived;
     io_post(shard->io, io_control_shard(shard->io), &create->_msg);
+}
+
+static void cancel_back(struct io_msg *msg, struct io *io)
+{
+    back(&CONTAINER_OF(msg, struct auto_create, _cancel)->_msg, io);
+}
+
+static void cancel_arrived(struct io_msg *msg, struct io *io)
+{
+    struct auto_create *asked = CONTAINER_OF(msg, struct auto_create, _cancel);
+    struct creation *creation = asked->_creation;
+    if (creation != NULL) {
+        creation->is_cancelled = true;
+        if (creation->is_calling)
+            channel_call_cancel(&creation->call);
+    }
+    msg->run = cancel_back;
+    io_post(io, asked->shard->index, msg);
+}
+
+void auto_create_cancel(struct auto_create *create)
+{
+    create->_away_count++;
+    create->_cancel.run = cancel_arrived;
+    io_post(create->shard->io, io_control_shard(create->shard->io), &create->_cancel);
 }

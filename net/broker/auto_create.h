@@ -9,6 +9,7 @@
 
 #include "io/reactor/io.h"
 
+struct creation;
 struct shard;
 
 struct auto_create {
@@ -16,9 +17,13 @@ struct auto_create {
     const struct slice *names;
     int count;
     struct shard *shard;
-    struct io_msg _msg;
+    struct io_msg _msg, _cancel;
+    struct creation *_creation; /* the control shard's; NULL: it is not at work */
+    int _away_count;            /* of the two messages */
 };
 
 void auto_create_topics(struct shard *shard, struct auto_create *create);
+/* At most once, before done(): the client has gone, so topics that are not created yet are left out. done() follows. */
+void auto_create_cancel(struct auto_create *create);
 
 #endif

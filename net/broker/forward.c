@@ -3,7 +3,11 @@
 #include "core/wire/codes.h"
 #include "net/broker/control.h"
 
-enum { FORWARD_TIMEOUT_MS = 60000, HEADER_BYTES = 4 };
+enum {
+    FORWARD_TIMEOUT_MS = 60000,
+    FORWARD_GRACE_MS = 1000, /* after the request's own timeout, for the controller's response to that */
+    HEADER_BYTES = 4,
+};
 
 static void forward_done(struct channel_call *call);
 
@@ -32,10 +36,46 @@ static struct slice forward_principal(const struct request *request, struct aren
     return bytes;
 }
 
+/* The request's timeout_ms field; 0: it has none. */
+static int32_t forward_client_timeout_ms(struct request *request)
+{
+    const struct wire_schema *schema = request->api->request;
+    for (int i = 0; i < schema->root->field_count; i++) {
+        if (strcmp(schema->root->fields[i].name, "timeout_ms") != 0)
+            continue;
+        char *message = arena_alloc(&request->arena, schema->root->size);
+        size_t consumed;
+        int32_t timeout_ms = 0;
+        if (message != NULL &&
+            wire_decode(schema, request->header.version, request->body, &request->arena, message, &consumed) == ERR_OK)
+            memcpy(&timeout_ms, message + schema->root->fields[i].offset, sizeof timeout_ms);
+        return timeout_ms;
+    }
+    return 0;
+}
+
+/* How long it may still be sent and retried. A timeout of 0 or less means "do not wait for the result", not "never". */
+static int32_t forward_timeout_ms(struct request *request)
+{
+    int64_t timeout_ms = forward_client_timeout_ms(request);
+    int64_t age_ms = (io_now_ns(request->io) - request->received_ns) / 1000000;
+    int64_t left_ms = timeout_ms <= 0 ? FORWARD_TIMEOUT_MS : timeout_ms + FORWARD_GRACE_MS - age_ms;
+    return (int32_t)(left_ms < 1 ? 1 : left_ms > FORWARD_TIMEOUT_MS ? FORWARD_TIMEOUT_MS : left_ms);
+}
+
+static void forward_abandoned(struct request *request)
+{
+    channel_call_cancel(&((struct forward *)request->handler_state)->call);
+}
+
 void forward_request(struct forward *forward, struct request *request,
                      void (*failed)(struct forward *forward, int16_t code))
 {
     struct arena *arena = &request->arena;
+    if (request->is_abandoned) { /* while this node was losing the leadership of the quorum */
+        request_discard(request);
+        return;
+    }
     *forward = (struct forward){.request = request, .failed = failed};
     WIRE_DEFAULTS(envelope_request_schema, &forward->envelope);
     forward->envelope.request_data = forward_bytes(request, arena);
@@ -48,9 +88,11 @@ void forward_request(struct forward *forward, struct request *request,
     }
     forward->call = (struct channel_call){.done = forward_done,
                                           .api_key = API_ENVELOPE,
-                                          .timeout_ms = FORWARD_TIMEOUT_MS,
+                                          .timeout_ms = forward_timeout_ms(request),
                                           .request = &forward->envelope,
                                           .arena = arena};
+    request->handler_state = forward;
+    request->abandoned = forward_abandoned;
     controller_channel_send(&request->shard->control->member.channel, &forward->call);
 }
 
@@ -69,6 +111,11 @@ static void forward_done(struct channel_call *call)
     struct forward *forward = CONTAINER_OF(call, struct forward, call);
     struct request *request = forward->request;
     struct envelope_response response;
+    request->abandoned = NULL;
+    if (request->is_abandoned && call->err != ERR_OK) {
+        request_discard(request);
+        return;
+    }
     if (call->err == ERR_EXISTS || call->err == ERR_TIMEOUT) {
         forward->failed(forward, call->err == ERR_EXISTS ? KAFKA_ERROR_NONE : KAFKA_ERROR_REQUEST_TIMED_OUT);
         return;

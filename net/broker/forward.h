@@ -1,5 +1,8 @@
-/* net/broker/forward.h -- a client's request goes on to the active controller, in an Envelope with who the client is
- * (KIP-590), and the answer comes back as it is.
+/* net/broker/forward.h -- forwards a client's request to the active controller in an Envelope with the client's
+ * principal (KIP-590), and returns the response unchanged.
+ *
+ * The request is retried until a controller responds, but only while its client is connected and its own timeout has
+ * not expired. Otherwise it could undo what the client has done since, such as re-create a topic that was deleted.
  *
  * Core: control shard. Memory: struct forward lies in the request's arena. Errors: see failed(). Rules: Kafka's
  * ForwardingManager and EnvelopeUtils.

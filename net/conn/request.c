@@ -3,6 +3,9 @@
 #include "net/conn/request_internal.h"
 
 #include "core/wire/error.h"
+#include "io/reactor/diag.h"
+#include "io/reactor/socket_health.h"
+#include "net/conn/conn.h"
 #include "net/conn/refusals.h"
 
 void request_begin_response(struct request *request)
@@ -106,6 +109,22 @@ void request_drop(struct request *request)
 void request_close(struct request *request)
 {
     request_finish(request, OUTCOME_CLOSE);
+}
+
+bool request_client_has_gone(const struct request *request)
+{
+    return request->is_abandoned ||
+           (request->_conn != NULL && io_socket_peer_has_closed(request->io, request->_conn->socket));
+}
+
+void request_discard(struct request *request)
+{
+    char peer[IO_ADDRESS_TEXT_SIZE];
+    io_address_format(&request->session->peer, peer);
+    DIAG(request->io, DIAG_INFO, "dropped a request because its client has disconnected", "api=%s peer=%s age_ms=%lld",
+         request->api->name, peer, (long long)((io_now_ns(request->io) - request->received_ns) / 1000000));
+    request->is_abandoned = true;
+    request_close(request);
 }
 
 void request_refuse(struct request *request, int16_t error, const char *reason)

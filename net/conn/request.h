@@ -88,6 +88,10 @@ void request_answer_written(struct request *request, int16_t error);
 void request_done(struct request *request);  /* the response is in request->out */
 void request_drop(struct request *request);  /* no response: produce with acks=0 */
 void request_close(struct request *request); /* out of memory: the connection is closed */
+/* For a request that would change the cluster long after its client has given up: logs that, and closes it. */
+void request_discard(struct request *request);
+/* Beyond is_abandoned it asks the kernel, with a system call, whether the client has closed behind the request. */
+bool request_client_has_gone(const struct request *request);
 /* The request has no valid response: the connection is closed, and the log says why. error: the closest code. */
 void request_refuse(struct request *request, int16_t error, const char *reason);
 /* For a produce request that is not ready to append: the requests behind it on its connection do not start before

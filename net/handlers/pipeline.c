@@ -29,12 +29,22 @@ static bool pipeline_supports_version(const struct request *request)
            request->header.api_key == API_VERSIONS;
 }
 
+/* A node that was paused finds requests in its sockets whose senders gave up long ago. Administration is rare enough
+ * for a system call, and harmful when it is late. */
+static bool pipeline_is_stale(const struct request *request)
+{
+    return ((request->handler->flags & FORWARDABLE) != 0 || request->header.api_key == API_ENVELOPE) &&
+           request_client_has_gone(request);
+}
+
 void pipeline_dispatch(struct request *request)
 {
     enum served_at at = request_is_for_controller(request) ? AT_CONTROLLERS : AT_BROKERS;
     request->handler = handler_find(request->header.api_key, at);
     if (request->handler == NULL || !pipeline_supports_version(request))
         pipeline_reject(request);
+    else if (pipeline_is_stale(request))
+        request_discard(request);
     else if ((request->handler->flags & ON_CONTROL) != 0 && request->shard->control == NULL)
         request_move(request, broker_control(request->shard->broker), io_control_shard(request->io), pipeline_handle);
     else

@@ -43,6 +43,12 @@ void controller_channel_send(struct controller_channel *channel, struct channel_
     channel_wake(channel);
 }
 
+void channel_call_cancel(struct channel_call *call)
+{
+    call->_until_ns = 0;
+    channel_wake(call->_queue->channel);
+}
+
 void channel_call_decode(const struct channel_call *call, void *response)
 {
     ASSERT(call->err == ERR_OK && call->_response != NULL);
@@ -168,6 +174,11 @@ static void channel_queue_aim(struct channel_queue *queue, struct slice host, ui
     node_link_mean(&queue->link, quorum_epoch(metadata_quorum(queue->channel->node->metadata)));
 }
 
+static void channel_queue_disconnect(struct channel_queue *queue)
+{
+    node_link_aim(&queue->link, SLICE_LITERAL(""), 0);
+}
+
 static bool channel_queue_send(struct channel_queue *queue, int64_t now_ns)
 {
     struct slice host;
@@ -203,10 +214,13 @@ static void channel_queue_begin(struct channel_queue *queue, int64_t now_ns)
         channel_queue_retry(queue);
 }
 
-/* Fails the waiting calls that have timed out. A call in flight times out with its connection. */
+/* Fails the waiting calls that have timed out. A call in flight loses its connection, so that the kernel does not
+ * deliver it later; it then comes back as a waiting call. */
 static void channel_queue_expire(struct channel_queue *queue, int64_t now_ns)
 {
     struct list over;
+    if (queue->is_remote && queue->open->_until_ns <= now_ns && !queue->channel->is_stopping)
+        channel_queue_disconnect(queue);
     list_init(&over);
     LIST_EACH(it, &queue->waiting)
     if (queue->channel->is_stopping || CONTAINER_OF(it, struct channel_call, _link)->_until_ns <= now_ns) {
@@ -218,9 +232,11 @@ static void channel_queue_expire(struct channel_queue *queue, int64_t now_ns)
                               queue->channel->is_stopping ? ERR_CANCELED : ERR_TIMEOUT);
 }
 
-static int64_t channel_queue_next_ns(const struct channel_queue *queue)
+static int64_t channel_queue_next_ns(const struct channel_queue *queue, int64_t now_ns)
 {
     int64_t first = queue->open == NULL && !list_empty(&queue->waiting) ? queue->pause_until_ns : INT64_MAX;
+    if (queue->is_remote && queue->open->_until_ns > now_ns)
+        first = queue->open->_until_ns;
     LIST_EACH(it, &queue->waiting)
     {
         int64_t until_ns = CONTAINER_OF(it, struct channel_call, _link)->_until_ns;
@@ -238,7 +254,7 @@ static void channel_run(struct io_hook *hook)
         channel_queue_expire(queue, now_ns);
         if (!channel->is_stopping)
             channel_queue_begin(queue, now_ns);
-        int64_t queue_ns = channel_queue_next_ns(queue);
+        int64_t queue_ns = channel_queue_next_ns(queue, now_ns);
         next_ns = queue_ns < next_ns ? queue_ns : next_ns;
     }
     if (channel->is_stopping)
@@ -272,7 +288,7 @@ static void channel_leader_changed(struct metadata_watcher *watcher)
         port = 0;
     }
     for (int i = 0; i < CHANNEL_QUEUES; i++) {
-        if (channel->queues[i].is_remote)
+        if (channel->queues[i].is_remote && channel->queues[i].open->_until_ns > channel_now_ns(channel))
             channel_queue_aim(&channel->queues[i], host, port);
         channel->queues[i].pause_until_ns = 0;
     }

@@ -66,6 +66,9 @@ struct controller_channel {
 void controller_channel_init(struct controller_channel *channel, const struct cluster_node *node,
                              struct active_controller *active);
 void controller_channel_send(struct controller_channel *channel, struct channel_call *call);
+/* Between controller_channel_send and done(): its time is over now, so it is neither sent nor retried any more. done()
+ * follows, never inside this call; the controller may have executed the request already. */
+void channel_call_cancel(struct channel_call *call);
 /* In done() or later, without an error: the API's response struct, which points into the call's arena. */
 void channel_call_decode(const struct channel_call *call, void *response);
 void controller_channel_stop(struct controller_channel *channel); /* cancels every call, later ones too */

@@ -269,6 +269,11 @@ static void on_created(struct auto_create *create)
     answer(waiting->request, &waiting->asked, create, false);
 }
 
+static void on_abandoned(struct request *request)
+{
+    auto_create_cancel(&((struct waiting *)request->handler_state)->create);
+}
+
 void handle_metadata(struct request *request)
 {
     struct waiting *waiting = ARENA_NEW(&request->arena, struct waiting);
@@ -291,7 +296,13 @@ void handle_metadata(struct request *request)
     bool all = asked->topics.count < 0 || (request->header.version == 0 && asked->topics.count == 0);
     if (!all && wants_creation(request, asked)) {
         waiting->create.names = missing_topics(request, asked, &waiting->create.count);
+        if (waiting->create.count > 0 && request_client_has_gone(request)) {
+            request_discard(request);
+            return;
+        }
         if (waiting->create.count > 0) {
+            request->handler_state = waiting;
+            request->abandoned = on_abandoned;
             waiting->request = request;
             waiting->create.done = on_created;
             auto_create_topics(request->shard, &waiting->create);

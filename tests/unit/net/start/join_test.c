@@ -404,6 +404,110 @@ static void a_command_that_was_given_up_does_not_arrive_later(void **state)
     assert_null(image_topic_by_name(image_at(0), SLICE_LITERAL("late")));
 }
 
+/* ---- requests whose client has given up ------------------------------------------------------------------------- */
+
+static void send_create(const char *name, int32_t timeout_ms)
+{
+    struct create_topics_request_creatable_topic topic = {
+        .name = slice_from_string(name), .num_partitions = 1, .replication_factor = 1};
+    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = timeout_ms};
+    assert_int_equal(client_send(&client, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &request), ERR_OK);
+    wait_ms(300);
+}
+
+static void send_metadata(const char *name)
+{
+    struct metadata_request_metadata_request_topic topic = {.name = slice_from_string(name)};
+    struct metadata_request request = {.topics = {&topic, 1}, .allow_auto_topic_creation = true};
+    assert_int_equal(client_send(&client, CLIENT_ANY_BROKER, API_METADATA, &request), ERR_OK);
+    wait_ms(300);
+}
+
+static void give_up(void)
+{
+    client_drop_answers(&client);
+    wait_ms(300);
+}
+
+static void cut_link(bool is_cut)
+{
+    sim_block(sim, nodes[1].sim, nodes[0].sim, is_cut);
+    sim_block(sim, nodes[0].sim, nodes[1].sim, is_cut);
+}
+
+/* Whatever was still on its way has arrived when a later request has got through. */
+static void assert_never_created(const char *name)
+{
+    wait_ms(10 * SECOND_MS);
+    assert_int_equal(create("later", 1), KAFKA_ERROR_NONE);
+    assert_null(image_topic_by_name(image_at(0), slice_from_string(name)));
+}
+
+static void a_request_in_flight_is_dropped_with_its_client(void **state)
+{
+    assert_int_equal(create("connects", 1), KAFKA_ERROR_NONE);
+    cut_link(true);
+    send_create("stale", 60000);
+    give_up();
+    cut_link(false);
+    assert_never_created("stale");
+}
+
+static void a_request_that_waits_for_a_controller_is_dropped_with_its_client(void **state)
+{
+    stop(&nodes[0]);
+    send_create("stale", 60000);
+    give_up();
+    start(&nodes[0], false);
+    assert_never_created("stale");
+}
+
+static void automatic_creation_is_dropped_with_its_client(void **state)
+{
+    cut_link(true);
+    send_metadata("stale");
+    give_up();
+    cut_link(false);
+    assert_never_created("stale");
+}
+
+static void a_request_is_not_sent_after_its_timeout(void **state)
+{
+    struct create_topics_response response;
+    assert_int_equal(create("connects", 1), KAFKA_ERROR_NONE);
+    cut_link(true);
+    int64_t begun_ns = sim_now_ns(sim);
+    send_create("stale", 2 * SECOND_MS);
+    assert_int_equal(client_receive(&client, CLIENT_ANY_BROKER, &response, &arena), ERR_OK);
+    assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_REQUEST_TIMED_OUT);
+    assert_in_range((sim_now_ns(sim) - begun_ns) / 1000000, 2 * SECOND_MS, 4 * SECOND_MS);
+    cut_link(false);
+    assert_never_created("stale");
+}
+
+static void a_client_that_waits_gets_its_topic_after_the_repair(void **state)
+{
+    struct create_topics_response response;
+    cut_link(true);
+    send_create("wanted", 60000);
+    cut_link(false);
+    assert_int_equal(client_receive(&client, CLIENT_ANY_BROKER, &response, &arena), ERR_OK);
+    assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_NONE);
+}
+
+/* The request is in the paused node's socket, and the end of the connection behind it. */
+static void a_paused_node_drops_what_arrived_on_a_closed_connection(void **state)
+{
+    for (int paused = 0; paused < NODES; paused++) {
+        assert_int_equal(create(paused == 0 ? "connects" : "connects-again", 1), KAFKA_ERROR_NONE);
+        sim_node_stall(nodes[paused].sim, 1500 * (int64_t)1000000);
+        send_create("stale", 60000);
+        give_up();
+        wait_ms(5 * SECOND_MS);
+    }
+    assert_never_created("stale");
+}
+
 int main(void)
 {
     /* With the others an image comes in the middle of a stop. */
@@ -425,6 +529,12 @@ int main(void)
         TEST(a_new_partition_is_followed_at_once),
         TEST(a_clock_that_is_hours_off_is_said_once_and_old_records_are_not),
         TEST(a_command_that_was_given_up_does_not_arrive_later),
+        TEST(a_request_in_flight_is_dropped_with_its_client),
+        TEST(a_request_that_waits_for_a_controller_is_dropped_with_its_client),
+        TEST(automatic_creation_is_dropped_with_its_client),
+        TEST(a_request_is_not_sent_after_its_timeout),
+        TEST(a_client_that_waits_gets_its_topic_after_the_repair),
+        TEST(a_paused_node_drops_what_arrived_on_a_closed_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
