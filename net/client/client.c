@@ -41,9 +41,7 @@ static void complain_of_connections(struct client *client, int32_t node)
             length +=
                 (size_t)snprintf(client->why + length, sizeof client->why - length, "%sCannot connect to %s:%u: %s.",
                                  length == 0 ? "" : " ", link->host, (unsigned)link->port,
-                                 link->why == ERR_NOT_FOUND ? "the host name does not resolve"
-                                 : link->why == ERR_TIMEOUT ? "no response in time"
-                                                            : err_text(link->why));
+                                 link->why == ERR_TIMEOUT ? "no response in time" : err_text(link->why));
     }
 }
 
@@ -155,11 +153,10 @@ static void link_open(struct client *client, struct client_link *link)
 {
     while (link->peer.state == PEER_CLOSING)
         client->turn(client);
-    link->why = io_resolve(client->io, link->host, link->port, &link->peer.address);
-    client_look_around(client); /* names may take their time */
+    client_look_around(client);
+    bool has_host = stream_endpoint_set(&link->peer.endpoint, slice_from_string(link->host), link->port);
     link->peer.connect_timeout_ms = client->timeout_ms;
-    if (link->why == ERR_OK)
-        link->why = peer_open(&link->peer);
+    link->why = has_host ? peer_open(&link->peer) : ERR_UNKNOWN_HOST;
 }
 
 /* The node's link that is up, or NULL. *is_pending: one of its links is still connecting. */

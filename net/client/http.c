@@ -1,5 +1,7 @@
 #include "net/client/http.h"
 
+#include "io/stream/dialer.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -11,7 +13,10 @@ struct get {
     struct io_send send;
     struct io_timer timer;
     struct client *client;
-    io_socket socket;
+    struct stream_endpoint endpoint;
+    struct dialer dialer;
+    enum err dial_err;
+    struct stream stream;
     int64_t deadline_ns;
     bool done, given_up;
 };
@@ -32,11 +37,11 @@ static void look(struct io_timer *timer)
     struct get *get = CONTAINER_OF(timer, struct get, timer);
     int64_t now_ns = io_now_ns(get->client->io);
     get->given_up = get->client->interrupts > 0 || now_ns >= get->deadline_ns;
-    if (get->given_up && get->socket != IO_NONE)
-        io_shutdown(get->client->io, get->socket);
-    else if (get->given_up)
-        io_connect_stop(get->client->io, &get->op);
-    else if (io_timer_start(get->client->io, timer, now_ns + POLL_NS) != ERR_OK)
+    if (get->given_up && dialer_is_busy(&get->dialer))
+        dialer_stop(&get->dialer);
+    else if (get->given_up && stream_is_open(&get->stream))
+        stream_shutdown(&get->stream);
+    else if (!get->given_up && io_timer_start(get->client->io, timer, now_ns + POLL_NS) != ERR_OK)
         UNREACHABLE(); /* a timer that has just fired has its place */
 }
 
@@ -66,19 +71,22 @@ static bool split_place(const char *place, char host[HOST_BYTES], uint16_t *port
     return true;
 }
 
+static void dial_done(struct dialer *dialer, enum err err)
+{
+    struct get *get = CONTAINER_OF(dialer, struct get, dialer);
+    get->dial_err = err;
+    get->done = true;
+}
+
 static enum err connect_to(struct get *get, const char *host, uint16_t port)
 {
-    struct io *io = get->client->io;
-    struct io_address address;
-    enum err err = io_resolve(io, host, port, &address);
-    if (err != ERR_OK)
-        return err;
-    get->op.done = op_done;
-    io_connect(io, &get->op, &address);
-    err = wait_for(get);
-    if (get->op.err == ERR_OK)
-        get->socket = (io_socket)get->op.result;
-    return err != ERR_OK ? err : get->op.err;
+    if (!stream_endpoint_set(&get->endpoint, slice_from_string(host), port))
+        return ERR_UNKNOWN_HOST;
+    dialer_init(&get->dialer, get->client->io, dial_done);
+    dialer_start(&get->dialer, &get->endpoint, &get->stream);
+    enum err err = wait_for(get);
+    dialer_fini(&get->dialer);
+    return err != ERR_OK ? err : get->dial_err;
 }
 
 static enum err ask(struct get *get, const char *place, const char *path)
@@ -91,7 +99,7 @@ static enum err ask(struct get *get, const char *place, const char *path)
     if (length < 0 || (size_t)length >= sizeof text)
         return ERR_INVALID;
     get->send = (struct io_send){.done = send_done, .pieces = &piece, .count = 1};
-    io_send(get->client->io, &get->send, get->socket);
+    stream_send(&get->stream, &get->send);
     enum err err = wait_for(get);
     return err != ERR_OK ? err : get->send.err;
 }
@@ -109,7 +117,7 @@ static enum err receive_all(struct get *get, uint8_t **data, size_t *capacity, s
             *data = moved;
             *capacity = larger;
         }
-        io_receive_into(client->io, &get->op, get->socket, *data + *length, *capacity - *length);
+        stream_receive_into(&get->stream, &get->op, *data + *length, *capacity - *length);
         enum err err = wait_for(get);
         if (err != ERR_OK || get->op.err != ERR_OK || get->op.result == 0)
             return err != ERR_OK ? err : get->op.err;
@@ -155,7 +163,7 @@ enum err http_parse(struct slice answer, struct slice *body)
 
 enum err http_get(struct client *client, const char *place, const char *path, struct arena *arena, struct slice *body)
 {
-    struct get get = {.client = client, .socket = IO_NONE, .timer.fire = look};
+    struct get get = {.client = client, .op.done = op_done, .timer.fire = look};
     char host[HOST_BYTES];
     uint16_t port;
     uint8_t *data = NULL;
@@ -181,14 +189,12 @@ enum err http_get(struct client *client, const char *place, const char *path, st
         err = copy == NULL ? ERR_NO_MEMORY : ERR_OK;
     }
     mem_free(client->mem, data, capacity);
-    if (get.socket != IO_NONE)
-        io_close_socket(client->io, get.socket);
+    stream_close(&get.stream);
     io_timer_stop(client->io, &get.timer);
     if (err != ERR_OK)
         snprintf(client->why, sizeof client->why, "Cannot read http://%s%s: %s.", place, path,
-                 err == ERR_NOT_FOUND && length > 0 ? "the HTTP status is not 200"
-                 : err == ERR_NOT_FOUND             ? "the host name does not resolve"
-                 : err == ERR_TIMEOUT               ? "no response in time"
-                                                    : err_text(err));
+                 err == ERR_NOT_FOUND ? "the HTTP status is not 200"
+                 : err == ERR_TIMEOUT ? "no response in time"
+                                      : err_text(err));
     return err;
 }

@@ -36,9 +36,8 @@ struct client_probe *client_probes_start(struct client_probes *probes, struct sl
                                          const void *request)
 {
     struct client_probe *probe = ARENA_NEW(probes->arena, struct client_probe);
-    const char *name = arena_string(probes->arena, host.length == 0 ? (const void *)"" : host.data, host.length);
     void *response = arena_alloc(probes->arena, wire_api_find(api_key)->response->root->size);
-    if (probe == NULL || name == NULL || response == NULL)
+    if (probe == NULL || response == NULL)
         return NULL;
     *probe = (struct client_probe){.response = response,
                                    ._request = request,
@@ -51,11 +50,9 @@ struct client_probe *client_probes_start(struct client_probes *probes, struct sl
     probe->_peer.connect_timeout_ms = INT32_MAX;
     probe->_peer.up = client_probe_connected;
     probe->_peer.down = client_probe_disconnected;
-    enum err err = port < 1 || port > UINT16_MAX
-                       ? ERR_INVALID
-                       : io_resolve(probes->client->io, name, (uint16_t)port, &probe->_peer.address);
-    if (err == ERR_OK)
-        err = peer_open(&probe->_peer);
+    bool is_valid = port >= 1 && port <= UINT16_MAX && host.length > 0 &&
+                    stream_endpoint_set(&probe->_peer.endpoint, host, (uint16_t)port);
+    enum err err = is_valid ? peer_open(&probe->_peer) : ERR_INVALID;
     if (err != ERR_OK)
         client_probe_finish(probe, err);
     return probe;
@@ -79,7 +76,5 @@ const char *client_probe_failure(const struct client_probe *probe)
 {
     if (!probe->is_done || probe->err == ERR_TIMEOUT)
         return "no response in time";
-    if (probe->err == ERR_NOT_FOUND && !probe->was_connected)
-        return "the host name does not resolve";
     return err_text(probe->err);
 }
