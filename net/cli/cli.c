@@ -28,13 +28,20 @@ static void print_help(const struct cli *cli)
         const struct cli_option *option = &cli->options[i];
         snprintf(left, sizeof left, "%s%s%s", option->name, option->value == NULL ? "" : " ",
                  option->value == NULL ? "" : option->value);
-        printf("  %-28s %s\n", left, option->help);
+        for (const char *line = option->help; line != NULL; left[0] = '\0') { /* later lines are indented */
+            int length = (int)strcspn(line, "\n");
+            printf("  %-28s %.*s\n", left, length, line);
+            line = line[length] == '\0' ? NULL : line + length + 1;
+        }
     }
     if (!cli->local) {
-        printf("  %-28s %s\n", "--bootstrap HOST:PORT", "a broker of the cluster (default 127.0.0.1:9092)");
-        printf("  %-28s %s\n", "--timeout MS", "of each request (default 30000)");
+        printf("  %-28s %s\n", "--bootstrap HOST:PORT",
+               "Connect to one of these brokers, separated by commas (default 127.0.0.1:9092).");
+        printf("  %-28s %s\n", "--timeout MS",
+               cli->timeout_help == NULL ? "Wait at most MS milliseconds for each response (default 30000)."
+                                         : cli->timeout_help);
         printf("  %-28s %s\n", "--json",
-               cli->json_help == NULL ? "one JSON document on standard output" : cli->json_help);
+               cli->json_help == NULL ? "Print the result as one JSON document." : cli->json_help);
     }
     if (cli->examples != NULL)
         printf("\nexamples:\n%s", cli->examples);
@@ -62,8 +69,8 @@ static const struct cli_option *find_option(struct cli *cli, struct cli_option o
 
 static int wrong(const struct cli *cli, const char *what, const char *argument)
 {
-    fprintf(stderr, "%s '%s'\nusage: %s (--help says more)\n", what, argument, cli->usage);
-    return CLI_USAGE;
+    fprintf(stderr, "ringmain: '%s' %s\n", argument, what);
+    return cli_misused(cli);
 }
 
 static int take_value(struct cli *cli, const struct cli_option *option, const char *text)
@@ -73,7 +80,7 @@ static int take_value(struct cli *cli, const struct cli_option *option, const ch
         cli->has_bootstrap |= option->texts == &cli->bootstrap;
     } else {
         if (*option->count == CLI_REPEAT_MAX)
-            return wrong(cli, "too many times:", option->name);
+            return wrong(cli, "is given too many times.", option->name);
         option->texts[(*option->count)++] = text;
     }
     return -1;
@@ -98,7 +105,7 @@ int cli_parse(struct cli *cli, int argc, char **argv)
         }
         if (argument[0] != '-' || argument[1] == '\0') {
             if (cli->word_count == CLI_WORDS_MAX)
-                return wrong(cli, "too many arguments:", argument);
+                return wrong(cli, "is one argument too many.", argument);
             cli->words[cli->word_count++] = argument;
             continue;
         }
@@ -109,13 +116,13 @@ int cli_parse(struct cli *cli, int argc, char **argv)
         struct cli_option of_all[2];
         const struct cli_option *option = find_option(cli, of_all, argument);
         if (option == NULL)
-            return wrong(cli, "unknown option", argument);
+            return wrong(cli, "is an unknown option.", argument);
         if (option->value == NULL) {
             *option->flag = true;
             continue;
         }
         if (i + 1 == argc)
-            return wrong(cli, "this option needs a value:", argument);
+            return wrong(cli, "needs a value.", argument);
         int code = take_value(cli, option, argv[++i]);
         if (code >= 0)
             return code;
@@ -129,7 +136,7 @@ bool cli_number(const char *option, const char *text, int64_t *value)
     errno = 0;
     long long number = strtoll(text, &end, 10);
     if (*text == '\0' || *end != '\0' || errno != 0) {
-        fprintf(stderr, "%s: '%s' is not a whole number\n", option, text);
+        fprintf(stderr, "ringmain: %s needs a whole number, not '%s'.\n", option, text);
         return false;
     }
     *value = number;
@@ -142,7 +149,8 @@ bool cli_number_in(const char *option, const char *text, int64_t least, int64_t 
     if (!cli_number(option, text, &number))
         return false;
     if (number < least || number > most) {
-        fprintf(stderr, "%s: %s is not a number from %lld to %lld\n", option, text, (long long)least, (long long)most);
+        fprintf(stderr, "ringmain: %s needs a number from %lld to %lld, not %s.\n", option, (long long)least,
+                (long long)most, text);
         return false;
     }
     *value = number;
@@ -151,19 +159,19 @@ bool cli_number_in(const char *option, const char *text, int64_t least, int64_t 
 
 bool cli_out_of_memory(void)
 {
-    fprintf(stderr, "ringmain: out of memory\n");
+    fprintf(stderr, "ringmain: Out of memory.\n");
     return false;
 }
 
 bool cli_unfit(const char *api)
 {
-    fprintf(stderr, "ringmain: the broker's %s answer does not fit the question\n", api);
+    fprintf(stderr, "ringmain: The broker's %s response does not match the request.\n", api);
     return false;
 }
 
 int cli_misused(const struct cli *cli)
 {
-    fprintf(stderr, "usage: %s (--help says more)\n", cli->usage);
+    fprintf(stderr, "usage: %s\n\nAdd --help to see the options.\n", cli->usage);
     return CLI_USAGE;
 }
 
@@ -243,11 +251,11 @@ bool cli_refused(const char *what, struct slice name, int16_t error, struct slic
     else
         fprintf(stderr, "%s", kafka_error_text(error));
     if (error == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION)
-        fprintf(stderr, " (`ringmain topic list` shows those that exist)");
+        fprintf(stderr, " (`ringmain topic list` shows the existing topics.)");
     else if (error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE)
-        fprintf(stderr, " (each partition has its own: --partition N; --beginning reads what there is)");
+        fprintf(stderr, " (Offsets are per partition: select one with --partition N, or use --beginning.)");
     else if (kafka_error_retriable(error))
-        fprintf(stderr, " (trying again may help)");
+        fprintf(stderr, " (This error is retriable.)");
     fprintf(stderr, "\n");
     return false;
 }
@@ -293,7 +301,7 @@ FILE *cli_open_file(const char *path)
     const char *why;
     FILE *file = console_open(path, &why);
     if (file == NULL)
-        fprintf(stderr, "ringmain: %s: %s\n", path, why);
+        fprintf(stderr, "ringmain: Cannot open %s: %s.\n", path, why);
     return file;
 }
 
@@ -308,9 +316,9 @@ bool cli_flush(void)
     if (flushed == 0 && !ferror(stdout) && !cli_lost_document)
         return true;
     if (cli_lost_document)
-        fprintf(stderr, "ringmain: out of memory\n");
+        fprintf(stderr, "ringmain: Out of memory.\n");
     else if (error != EPIPE)
-        fprintf(stderr, "ringmain: standard output: %s\n", strerror(error));
+        fprintf(stderr, "ringmain: Cannot write to standard output: %s.\n", strerror(error));
     return false;
 }
 

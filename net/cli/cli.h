@@ -39,6 +39,7 @@ struct cli {
     bool json;
     bool local;            /* talks to no broker: has no such options; prints no JSON */
     const char *json_help; /* what --json does; NULL: one document */
+    const char *timeout_help; /* what --timeout does; NULL: the usual text */
     bool catch_signals;    /* set before cli_connect: SIGINT ends the running call, not the process */
     struct client client;
     struct arena arena;

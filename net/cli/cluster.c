@@ -77,6 +77,7 @@ int cluster_command(int argc, char **argv)
                                   "  ringmain cluster voters\n",
                       .options = options,
                       .option_count = COUNT_OF(options),
+                      .timeout_help = "Wait at most MS milliseconds for each response (default 2500; changes 30000).",
                       .catch_signals = true};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)

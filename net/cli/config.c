@@ -65,7 +65,8 @@ static int describe(struct cli *cli, int8_t type, const char *name, bool all)
         return CLI_FAILED;
     const struct describe_configs_response_describe_configs_result *result = &response.results.items[0];
     if (result->error_code != KAFKA_ERROR_NONE) {
-        cli_refused("cannot describe", resource.resource_name, result->error_code, result->error_message);
+        cli_refused("Cannot describe the configuration of", resource.resource_name, result->error_code,
+                    result->error_message);
         return CLI_FAILED;
     }
     json_t *list = json_array();
@@ -111,7 +112,7 @@ static int alter(struct cli *cli, int8_t type, const char *name, const char **se
     for (int i = 0; i < set_count; i++) {
         const char *equals = strchr(sets[i], '=');
         if (equals == NULL) {
-            fprintf(stderr, "ringmain: '%s' is not key=value\n", sets[i]);
+            fprintf(stderr, "ringmain: '%s' is not of the form key=value.\n", sets[i]);
             return CLI_USAGE;
         }
         changes[count++] = (alterable){.name = slice_of(sets[i], (size_t)(equals - sets[i])),
@@ -133,14 +134,14 @@ static int alter(struct cli *cli, int8_t type, const char *name, const char **se
         (response.responses.count != 1 && !cli_unfit("IncrementalAlterConfigs")))
         return CLI_FAILED;
     if (response.responses.items[0].error_code != KAFKA_ERROR_NONE) {
-        cli_refused("cannot alter", resource.resource_name, response.responses.items[0].error_code,
+        cli_refused("Cannot alter the configuration of", resource.resource_name, response.responses.items[0].error_code,
                     response.responses.items[0].error_message);
         return CLI_FAILED;
     }
     if (cli->json)
         cli_print_json(json_pack("{s:o,s:i}", "name", cli_json_word(name), "changed", count));
     else
-        printf("changed %d settings of %s\n", count, name);
+        printf("changed %d setting%s of %s\n", count, count == 1 ? "" : "s", name);
     return CLI_OK;
 }
 
@@ -150,9 +151,9 @@ int config_command(int argc, char **argv)
     int set_count = 0, delete_count = 0;
     bool all = false;
     const struct cli_option options[] = {
-        {"--all", NULL, "defaults too (describe)", .flag = &all},
-        {"--set", "KEY=VALUE", "may be repeated (alter)", .texts = sets, .count = &set_count},
-        {"--delete", "KEY", "back to the default; may be repeated (alter)", .texts = deletes, .count = &delete_count},
+        {"--all", NULL, "Also describe the keys that have their default value.", .flag = &all},
+        {"--set", "KEY=VALUE", "Set a key. May be repeated.", .texts = sets, .count = &set_count},
+        {"--delete", "KEY", "Reset a key to its default. May be repeated.", .texts = deletes, .count = &delete_count},
     };
     struct cli cli = {.usage = "ringmain config describe|alter topic|broker NAME [OPTION]...",
                       .examples = "  ringmain config describe topic orders --all\n"

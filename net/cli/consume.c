@@ -19,7 +19,7 @@ bool consumer_find_leaders(struct consumer *consumer)
     }
     const struct metadata_response_metadata_response_topic *topic = &response.topics.items[0];
     if (response.topics.count != 1 || topic->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot consume", consumer->topic,
+        return cli_refused("Cannot consume topic", consumer->topic,
                            response.topics.count == 1 ? topic->error_code : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
                            SLICE_NULL);
     consumer->topic_id = topic->topic_id;
@@ -43,7 +43,8 @@ static bool take_all_partitions(struct consumer *consumer)
         if (consumer->only < 0 || consumer->only == i)
             consumer->positions[consumer->position_count++].partition = i;
     if (consumer->position_count == 0)
-        fprintf(stderr, "ringmain: %.*s has no such partition\n", SLICE_ARG(consumer->topic));
+        fprintf(stderr, "ringmain: Topic %.*s has no partition %lld.\n", SLICE_ARG(consumer->topic),
+                (long long)consumer->only);
     return consumer->position_count > 0 && consumer_find_leaders(consumer);
 }
 
@@ -92,7 +93,7 @@ bool consumer_ask_offset(struct consumer *consumer, const struct position *posit
         if (client->interrupts > 0)
             return false;
         if (!kafka_error_retriable(error) || client_gives_up(client, until_ns))
-            return cli_refused("cannot find the offset in", consumer->topic, error, SLICE_NULL);
+            return cli_refused("Cannot list the offsets of topic", consumer->topic, error, SLICE_NULL);
         client_pause(client, PAUSE_MS);
         if (!consumer_find_leaders(consumer))
             return false;
@@ -116,7 +117,7 @@ static bool find_offsets(struct consumer *consumer)
         if (!consumer_ask_offset(consumer, position, FROM_END, &position->stop))
             return false;
         if (consumer->exit_at_end && consumer->offset > position->stop && !is_in_log(consumer, position))
-            return cli_refused("cannot fetch", consumer->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
+            return cli_refused("Cannot fetch from topic", consumer->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
         if (consumer->offset >= 0)
             position->next = consumer->offset;
         else if (consumer->timestamp == FROM_END)
@@ -239,8 +240,8 @@ static bool print_batches(struct consumer *consumer, struct position *position,
         if (err == ERR_CLOSED)
             return false;
         if (err != ERR_OK) {
-            fprintf(stderr, "ringmain: partition %d, offset %lld: %s\n", position->partition, (long long)position->next,
-                    err_text(err));
+            fprintf(stderr, "ringmain: Cannot read partition %d at offset %lld: %s.\n", position->partition,
+                    (long long)position->next, err_text(err));
             return false;
         }
         if (!consumer_finished(consumer) && batch_last_offset(&header) >= position->next)
@@ -253,7 +254,7 @@ static bool print_batches(struct consumer *consumer, struct position *position,
 static bool take_answer(struct consumer *consumer, const struct fetch_response *response)
 {
     if (response->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot fetch", consumer->topic, response->error_code, SLICE_NULL);
+        return cli_refused("Cannot fetch from topic", consumer->topic, response->error_code, SLICE_NULL);
     for (int32_t i = 0; i < response->responses.count; i++)
         for (int32_t j = 0; j < response->responses.items[i].partitions.count; j++) {
             const struct fetch_response_partition_data *data = &response->responses.items[i].partitions.items[j];
@@ -264,7 +265,7 @@ static bool take_answer(struct consumer *consumer, const struct fetch_response *
             if (position == NULL)
                 continue;
             if (data->error_code != KAFKA_ERROR_NONE && !kafka_error_retriable(data->error_code))
-                return cli_refused("cannot fetch", consumer->topic, data->error_code, SLICE_NULL);
+                return cli_refused("Cannot fetch from topic", consumer->topic, data->error_code, SLICE_NULL);
             consumer->stale |= data->error_code != KAFKA_ERROR_NONE;
             if (data->error_code != KAFKA_ERROR_NONE)
                 consumer->trouble = data->error_code;
@@ -332,7 +333,7 @@ static bool bear_trouble(struct consumer *consumer)
     if (now_ns - consumer->trouble_since_ns < (int64_t)client->timeout_ms * 1000000)
         return true;
     consumer->trouble_since_ns = 0;
-    cli_refused("cannot fetch", consumer->topic, consumer->trouble, SLICE_NULL);
+    cli_refused("Cannot fetch from topic", consumer->topic, consumer->trouble, SLICE_NULL);
     return !consumer->exit_at_end;
 }
 
@@ -390,7 +391,7 @@ static bool choose(struct consumer *consumer, const char *const *texts)
         return cli_error("--isolation must be committed or uncommitted, not '%s'.", texts[4]);
     const char *wrong = format_check(consumer->format);
     if (wrong != NULL)
-        fprintf(stderr, "--format: %s\n", wrong);
+        fprintf(stderr, "ringmain: --format is not valid: %s.\n", wrong);
     return wrong == NULL;
 }
 
@@ -401,20 +402,24 @@ int consume_command(int argc, char **argv)
     bool beginning = false, end = false;
     struct consumer consumer = {.only = -1, .offset = -1, .timestamp = FROM_BEGINNING, .count = -1, .format = "%v\\n"};
     const struct cli_option options[] = {
-        {"--beginning", NULL, "from the oldest record (default)", .flag = &beginning},
-        {"--end", NULL, "only what comes from now on", .flag = &end},
-        {"--offset", "N", "from this offset", .texts = &texts[1]},
-        {"--timestamp", "MS", "from the first record this young (milliseconds since 1970)", .texts = &texts[2]},
-        {"--partition", "N", "only this one", .texts = &texts[0]},
-        {"--group", "ID", "share the topic with the group's other members, commit what was printed", .texts = &group},
-        {"--instance", "ID", "as this static member of the group", .texts = &instance},
-        {"--count", "N", "stop after so many records", .texts = &texts[3]},
-        {"--exit", NULL, "stop at what was the end when the command began", .flag = &consumer.exit_at_end},
-        {"--isolation", "LEVEL", "Read committed records only, or uncommitted ones too (default uncommitted).",
+        {"--beginning", NULL, "Start at the earliest offset (default).", .flag = &beginning},
+        {"--end", NULL, "Start at the latest offset and print only new records.", .flag = &end},
+        {"--offset", "N", "Start at offset N.", .texts = &texts[1]},
+        {"--timestamp", "MS", "Start at the first record at or after this time (milliseconds since 1970).",
+         .texts = &texts[2]},
+        {"--partition", "N", "Read only partition N.", .texts = &texts[0]},
+        {"--group", "ID", "Join this consumer group and commit the offsets of the printed records.", .texts = &group},
+        {"--instance", "ID", "Join as a static member with this group.instance.id.", .texts = &instance},
+        {"--count", "N", "Exit after N records.", .texts = &texts[3]},
+        {"--exit", NULL, "Exit at the offsets that were the latest when the command started.",
+         .flag = &consumer.exit_at_end},
+        {"--isolation", "LEVEL",
+         "With committed, skip aborted transactions and stop before open ones (default uncommitted).",
          .texts = &texts[4]},
         {"--format", "TEXT",
-         "%k key %v or %s value %K %S their lengths %o offset %p partition %t topic %T time %h headers %%; \\n \\t \\r "
-         "\\xHH",
+         "Print each record in this format (default '%v\\n'): %k key, %v or %s value,\n"
+         "%K key length, %S value length, %t topic, %p partition, %o offset,\n"
+         "%T timestamp, %h headers, %% percent sign, and \\n \\t \\r \\xHH.",
          .texts = &consumer.format},
     };
     struct cli cli = {.usage = "ringmain consume TOPIC [OPTION]...",
@@ -422,22 +427,22 @@ int consume_command(int argc, char **argv)
                           "  ringmain consume greetings --exit\n"
                           "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
                           "  ringmain consume orders --group billing      (Ctrl-C leaves the group)\n"
-                          "  ringmain consume orders --json      (one JSON document a line)\n",
-                      .json_help = "one JSON document a record and line",
+                          "  ringmain consume orders --json      (one JSON document per line)\n",
+                      .json_help = "Print each record as a JSON document on its own line.",
                       .options = options,
                       .option_count = COUNT_OF(options)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
     if (cli.word_count != 1 || beginning + end + (texts[1] != NULL) + (texts[2] != NULL) > 1) {
-        fprintf(stderr, "usage: %s (one of --beginning, --end, --offset, --timestamp)\n", cli.usage);
-        return CLI_USAGE;
+        fprintf(stderr, "ringmain: Give one topic and at most one of --beginning, --end, --offset and --timestamp.\n");
+        return cli_misused(&cli);
     }
     if ((group != NULL && (texts[0] != NULL || texts[1] != NULL || texts[2] != NULL)) ||
         (group == NULL && instance != NULL)) {
         fprintf(stderr,
-                "a group chooses partitions and offsets: --group goes with --beginning or --end (where there is "
-                "no offset yet) and --instance\n");
+                "ringmain: --instance needs --group, and --group excludes --partition, --offset and --timestamp. "
+                "--beginning and --end apply to partitions without a committed offset.\n");
         return CLI_USAGE;
     }
     cli.catch_signals = group != NULL;
@@ -453,7 +458,7 @@ int consume_command(int argc, char **argv)
     bool ok = group == NULL ? run(&consumer) : consume_group(&consumer, group, instance);
     arena_fini(&consumer.kept);
     if (cli_is_terminal())
-        fprintf(stderr, "%lld records\n", (long long)consumer.printed);
+        fprintf(stderr, "Consumed %lld records.\n", (long long)consumer.printed);
     cli_disconnect(&cli);
     return ok ? CLI_OK : CLI_FAILED;
 }

@@ -117,7 +117,8 @@ static bool list_owned(struct membership *m, struct join_group_request_join_grou
 static bool remember_id(struct membership *m, struct slice id)
 {
     if (id.length >= sizeof m->member_id)
-        return cli_refused("a member id too long in", m->group, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
+        return cli_refused("The coordinator assigned a member id that is too long in group", m->group,
+                           KAFKA_ERROR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
     if (id.length > 0)
         memcpy(m->member_id, id.data, id.length);
     m->member_id[id.length] = '\0';
@@ -149,7 +150,7 @@ static enum err join(struct membership *m, struct join_group_response *response)
     if ((response->error_code == KAFKA_ERROR_NONE || response->error_code == KAFKA_ERROR_MEMBER_ID_REQUIRED) &&
         !remember_id(m, response->member_id))
         return ERR_REFUSED;
-    return follow(m, response->error_code, "cannot join group");
+    return follow(m, response->error_code, "Cannot join group");
 }
 
 static bool count_partitions(struct membership *m, const struct slice *names, int32_t count,
@@ -218,7 +219,7 @@ static enum err sync(struct membership *m, const struct join_group_response *joi
     if (!call(m, API_SYNC_GROUP, &request, &response))
         return ERR_REFUSED;
     *assignment = response.assignment;
-    return follow(m, response.error_code, "cannot get an assignment in group");
+    return follow(m, response.error_code, "Cannot get an assignment in group");
 }
 
 /* ---- offsets ------------------------------------------------------------------------------------------------------
@@ -369,7 +370,7 @@ static enum err rebalance(struct membership *m)
     if (err != ERR_OK)
         return err;
     if (!assignor_read(assignment, m->consumer->topic, &partitions, &count, &m->consumer->kept)) {
-        fprintf(stderr, "ringmain: the leader's assignment cannot be read\n");
+        fprintf(stderr, "ringmain: The assignment from the group leader cannot be decoded.\n");
         return ERR_CORRUPT;
     }
     m->heartbeat_ns = now_ns(m);
@@ -378,7 +379,7 @@ static enum err rebalance(struct membership *m)
     if (!read_committed(m) || !take_partitions(m, partitions, count, &gave_up))
         return ERR_REFUSED;
     if (cli_is_terminal())
-        fprintf(stderr, "group %s, generation %d: %d partitions\n", m->id, m->generation, count);
+        fprintf(stderr, "Joined group %s in generation %d with %d partitions.\n", m->id, m->generation, count);
     return gave_up ? ERR_AGAIN : ERR_OK;
 }
 
@@ -406,7 +407,7 @@ static bool beat(struct membership *m)
     arena_reset(&cli_of(m)->arena);
     if (!call(m, API_HEARTBEAT, &request, &response))
         return false;
-    enum err err = follow(m, response.error_code, "cannot stay in group");
+    enum err err = follow(m, response.error_code, "The heartbeat failed in group");
     return err == ERR_OK || (err == ERR_AGAIN && settle(m));
 }
 
@@ -423,7 +424,7 @@ static bool commit_at_last(struct membership *m)
             return false;
     }
     return m->refused == KAFKA_ERROR_NONE ||
-           cli_refused("what was printed is not committed in group", m->group, m->refused, SLICE_NULL);
+           cli_refused("Cannot commit the offsets of the printed records in group", m->group, m->refused, SLICE_NULL);
 }
 
 /* A static member keeps its place: it comes back within its session. False: not all is committed. */

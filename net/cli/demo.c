@@ -45,7 +45,7 @@ static bool start_node(struct demo *demo, int node)
     errno = ENAMETOOLONG;
     demo->processes[node] = length >= (int)sizeof log ? -1 : child_start(words, log);
     if (demo->processes[node] < 0)
-        fprintf(stderr, "ringmain: node %d cannot be started: %s\n", node + 1, strerror(errno));
+        fprintf(stderr, "ringmain: Cannot start node %d: %s.\n", node + 1, strerror(errno));
     return demo->processes[node] >= 0;
 }
 
@@ -74,7 +74,8 @@ static bool wait_until_ready(struct demo *demo)
     for (int waited_ms = 0; waited_ms < START_MS && demo->cli.client.interrupts == 0; waited_ms += LOOK_MS) {
         for (int i = 0; i < NODES; i++)
             if (has_ended(demo, i)) {
-                fprintf(stderr, "ringmain: node %d has ended, %s/%d.log says why\n", i + 1, demo->directory, i + 1);
+                fprintf(stderr, "ringmain: Node %d exited during startup. See %s/%d.log.\n", i + 1, demo->directory,
+                        i + 1);
                 return false;
             }
         if (is_ready(demo))
@@ -82,7 +83,7 @@ static bool wait_until_ready(struct demo *demo)
         client_pause(&demo->cli.client, LOOK_MS);
     }
     if (demo->cli.client.interrupts == 0)
-        fprintf(stderr, "ringmain: the nodes do not come together, %s/*.log say more\n", demo->directory);
+        fprintf(stderr, "ringmain: The nodes did not form a cluster in time. See %s/*.log.\n", demo->directory);
     return false;
 }
 
@@ -92,7 +93,7 @@ static void watch(struct demo *demo)
     while (demo->cli.client.interrupts == 0) {
         for (int i = 0; i < NODES; i++) {
             if (has_ended(demo, i)) {
-                printf("node %d has ended; it starts again in %d seconds\n", i + 1, REST_MS / 1000);
+                printf("Node %d has exited and restarts in %d seconds.\n", i + 1, REST_MS / 1000);
                 fflush(stdout);
                 demo->rest_ms[i] = REST_MS;
             } else if (demo->processes[i] < 0 && (demo->rest_ms[i] -= LOOK_MS) <= 0) {
@@ -173,7 +174,7 @@ static int run(struct demo *demo)
     enum err err = fs_make_directories(io_fs(demo->cli.client.io), demo->directory);
     bool ok = err == ERR_OK;
     if (!ok)
-        fprintf(stderr, "ringmain: %s: %s\n", demo->directory, err_text(err));
+        fprintf(stderr, "ringmain: Cannot create the directory %s: %s.\n", demo->directory, err_text(err));
     for (int i = 0; i < NODES; i++)
         demo->processes[i] = -1;
     for (int i = 0; i < NODES && ok; i++)
@@ -193,16 +194,16 @@ int demo_command(int argc, char **argv)
     int64_t number = DEFAULT_PORT;
     struct demo demo = {.directory = "./ringmain-demo"};
     const struct cli_option options[] = {
-        {"--port", "N", "of the brokers on 127.0.0.1, .2 and .3 (9092); the next one is taken as well",
-         .texts = &port}};
-    demo.cli = (struct cli){.usage = "ringmain demo [DIRECTORY] [OPTION]...\n\n"
-                                     "Starts a cluster of three nodes on this machine, for trying. Its data stays in\n"
-                                     "DIRECTORY (./ringmain-demo).",
-                            .examples = "  ringmain demo\n",
-                            .options = options,
-                            .option_count = COUNT_OF(options),
-                            .local = true,
-                            .catch_signals = true};
+        {"--port", "N", "Listen on port N for clients and N+1 for controllers (default 9092).", .texts = &port}};
+    demo.cli =
+        (struct cli){.usage = "ringmain demo [DIRECTORY] [OPTION]...\n\n"
+                              "Starts a three-node cluster on 127.0.0.1, 127.0.0.2 and 127.0.0.3. Its data is kept in\n"
+                              "DIRECTORY (default ./ringmain-demo).",
+                     .examples = "  ringmain demo\n",
+                     .options = options,
+                     .option_count = COUNT_OF(options),
+                     .local = true,
+                     .catch_signals = true};
     int code = cli_parse(&demo.cli, argc, argv);
     if (code >= 0)
         return code;

@@ -27,7 +27,7 @@ static bool ends_with(const char *path, const char *ending)
 
 static bool broken(const struct dump *dump, size_t pos, const char *what)
 {
-    fprintf(stderr, "ringmain: %s: at byte %zu: %s\n", dump->path, pos, what);
+    fprintf(stderr, "ringmain: %s is corrupt at byte %zu: %s.\n", dump->path, pos, what);
     return false;
 }
 
@@ -59,9 +59,9 @@ static bool dump_batches(const struct dump *dump)
         struct batch_header header;
         const uint8_t *at = dump->bytes.data + pos;
         if (batch_read_stored(at, dump->bytes.length - pos, &header) != ERR_OK || header.magic < 0)
-            return broken(dump, pos, "this is no record batch");
+            return broken(dump, pos, "this is not a record batch");
         if (header.size > dump->bytes.length - pos)
-            return broken(dump, pos, "the last batch is cut short");
+            return broken(dump, pos, "the last batch is truncated");
         bool valid =
             header.magic < BATCH_MAGIC ? old_message_crc_matches(at, &header) : batch_crc_matches(at, &header);
         if (!dump->verify)
@@ -72,11 +72,11 @@ static bool dump_batches(const struct dump *dump)
                    (unsigned)header.attributes, (long long)header.producer_id, header.producer_epoch,
                    header.base_sequence, header.crc, valid ? "valid" : "WRONG");
         if (!valid)
-            return broken(dump, pos, "the checksum is wrong");
+            return broken(dump, pos, "the checksum does not match");
         if (dump->records && !dump->verify && dump_records(dump->path, &header, at, &dump->cli->arena) != ERR_OK)
-            return broken(dump, pos, "the records of this batch cannot be read");
+            return broken(dump, pos, "the records of this batch cannot be decoded");
         if (header.base_offset < next)
-            return broken(dump, pos, "offsets do not rise");
+            return broken(dump, pos, "the offsets do not increase");
         next = batch_last_offset(&header) + 1;
         pos += header.size;
     }
@@ -94,13 +94,14 @@ static bool dump_index(struct dump *dump)
         if (!dump->verify)
             printf("offset %lld position %u\n", (long long)(base + offset), at);
         if (pos > 0 && (offset <= last_offset || at <= last_pos))
-            return broken(dump, pos, "entries do not rise");
+            return broken(dump, pos, "the index entries do not increase");
         if (!fits(dump, pos, has_log(dump) ? dump_beside_index(&dump->beside, base + offset, at) : NULL))
             return false;
         last_offset = offset;
         last_pos = at;
     }
-    return dump->bytes.length % INDEX_ENTRY == 0 || broken(dump, dump->bytes.length, "not a whole number of entries");
+    return dump->bytes.length % INDEX_ENTRY == 0 ||
+           broken(dump, dump->bytes.length, "the file ends with a partial entry");
 }
 
 static bool dump_time_index(struct dump *dump)
@@ -114,13 +115,13 @@ static bool dump_time_index(struct dump *dump)
         if (!dump->verify)
             printf("timestamp %lld offset %lld\n", (long long)timestamp, (long long)(base + offset));
         if (timestamp < last)
-            return broken(dump, pos, "timestamps do not rise");
+            return broken(dump, pos, "the timestamps do not increase");
         if (!fits(dump, pos, has_log(dump) ? dump_beside_time(&dump->beside, timestamp, base + offset) : NULL))
             return false;
         last = timestamp;
     }
     return dump->bytes.length % TIME_INDEX_ENTRY == 0 ||
-           broken(dump, dump->bytes.length, "not a whole number of entries");
+           broken(dump, dump->bytes.length, "the file ends with a partial entry");
 }
 
 static bool dump_txn_index(struct dump *dump)
@@ -132,7 +133,7 @@ static bool dump_txn_index(struct dump *dump)
                    (long long)get_i64(at + 2), (long long)get_i64(at + 10), (long long)get_i64(at + 18),
                    (long long)get_i64(at + 26));
         if (get_i16(at) != 0)
-            return broken(dump, pos, "unknown version");
+            return broken(dump, pos, "the format version is unknown");
         const char *wrong = has_log(dump) ? dump_beside_aborted(&dump->beside, get_i64(at + 2), get_i64(at + 10),
                                                                 get_i64(at + 18), get_i64(at + 26))
                                           : NULL;
@@ -140,7 +141,7 @@ static bool dump_txn_index(struct dump *dump)
             return false;
     }
     return dump->bytes.length % TXN_INDEX_ENTRY == 0 ||
-           broken(dump, dump->bytes.length, "not a whole number of entries");
+           broken(dump, dump->bytes.length, "the file ends with a partial entry");
 }
 
 /* A head, a CRC-32C, what it was made of. */
@@ -148,14 +149,14 @@ static bool dump_checked(const struct dump *dump, struct slice head)
 {
     size_t crc_pos = head.length, from = crc_pos + 4;
     if (dump->bytes.length < from)
-        return broken(dump, dump->bytes.length, "the file is cut short");
+        return broken(dump, dump->bytes.length, "the file is truncated");
     if (!slice_equal(slice_of(dump->bytes.data, crc_pos), head))
-        return broken(dump, 0, "unknown version");
+        return broken(dump, 0, "the format version is unknown");
     bool valid = get_u32(dump->bytes.data + crc_pos) == crc32c(0, dump->bytes.data + from, dump->bytes.length - from);
     if (!dump->verify)
         printf("bytes %zu crc %08x %s\n", dump->bytes.length, get_u32(dump->bytes.data + crc_pos),
                valid ? "valid" : "WRONG");
-    return valid || broken(dump, crc_pos, "the checksum is wrong");
+    return valid || broken(dump, crc_pos, "the checksum does not match");
 }
 
 /* Offsets and epochs by partition: a version, how many lines follow, the lines. Nothing says whether a digit is right.
@@ -169,17 +170,18 @@ static bool dump_checkpoint(const struct dump *dump)
     for (const uint8_t *line = at; at < end; at++) {
         bool plain = (*at > ' ' && *at < 0x7f) || *at == ' ' || *at == '\n';
         if (!plain)
-            return broken(dump, (size_t)(at - dump->bytes.data), "this is no text");
+            return broken(dump, (size_t)(at - dump->bytes.data), "the file is not text");
         if (*at != '\n')
             continue;
         if (lines == 0 && (at - line != 1 || *line != '0'))
-            return broken(dump, 0, "unknown version");
+            return broken(dump, 0, "the format version is unknown");
         if (lines == 1)
             expected = strtoll((const char *)line, NULL, 10);
         lines++;
         line = at + 1;
     }
-    return expected == lines - 2 || broken(dump, dump->bytes.length, "another number of lines than it says");
+    return expected == lines - 2 ||
+           broken(dump, dump->bytes.length, "the number of entries differs from the count in the header");
 }
 
 static bool dump_text(const struct dump *dump)
@@ -201,21 +203,22 @@ static bool read_log(const struct dump *dump, void **data, size_t *length)
         return true;
     enum err err = fs_read_file(io_fs(client->io), client->mem, path, FILE_LIMIT, data, length);
     if (err != ERR_OK && err != ERR_NOT_FOUND)
-        fprintf(stderr, "ringmain: %s: %s\n", path, err_text(err));
+        fprintf(stderr, "ringmain: Cannot read %s: %s.\n", path, err_text(err));
     return err == ERR_OK || err == ERR_NOT_FOUND;
 }
 
 static bool dump_as_named(struct dump *dump)
 {
     const char *path = dump->path;
-    return ends_with(path, ".log") || ends_with(path, ".checkpoint") ? dump_batches(dump)
-           : ends_with(path, ".timeindex")                           ? dump_time_index(dump)
-           : ends_with(path, ".txnindex")                            ? dump_txn_index(dump)
-           : ends_with(path, ".index")                               ? dump_index(dump)
-           : ends_with(path, ".snapshot")                            ? dump_checked(dump, SLICE_LITERAL("\0\1"))
-           : ends_with(path, "ringmain-manifest")                    ? dump_checked(dump, SLICE_LITERAL("RMMF\0\0\0\1"))
-           : ends_with(path, "-checkpoint")                          ? dump_checkpoint(dump)
-                                                                     : dump_text(dump);
+    return ends_with(path, ".log") || ends_with(path, ".checkpoint") || ends_with(path, ".truncated")
+               ? dump_batches(dump)
+           : ends_with(path, ".timeindex")        ? dump_time_index(dump)
+           : ends_with(path, ".txnindex")         ? dump_txn_index(dump)
+           : ends_with(path, ".index")            ? dump_index(dump)
+           : ends_with(path, ".snapshot")         ? dump_checked(dump, SLICE_LITERAL("\0\1"))
+           : ends_with(path, "ringmain-manifest") ? dump_checked(dump, SLICE_LITERAL("RMMF\0\0\0\1"))
+           : ends_with(path, "-checkpoint")       ? dump_checkpoint(dump)
+                                                  : dump_text(dump);
 }
 
 static bool dump_file(struct dump *dump)
@@ -225,7 +228,7 @@ static bool dump_file(struct dump *dump)
     struct client *client = &dump->cli->client;
     enum err err = fs_read_file(io_fs(client->io), client->mem, dump->path, FILE_LIMIT, &data, &length);
     if (err != ERR_OK) {
-        fprintf(stderr, "ringmain: %s: %s\n", dump->path, err_text(err));
+        fprintf(stderr, "ringmain: Cannot read %s: %s.\n", dump->path, err_text(err));
         return false;
     }
     dump->bytes = slice_of(data, length);
@@ -248,14 +251,14 @@ int dump_command(int argc, char **argv)
 {
     struct dump dump = {0};
     const struct cli_option options[] = {
-        {"--records", NULL, "the records, too; those of __consumer_offsets and __transaction_state by their fields",
+        {"--records", NULL, "Also print the records. Those of __consumer_offsets and __transaction_state\nare decoded.",
          .flag = &dump.records},
-        {"--verify", NULL, "print only what is wrong; exit code 1 when anything is", .flag = &dump.verify},
+        {"--verify", NULL, "Print only corruption, and exit with 1 if there is any.", .flag = &dump.verify},
     };
     struct cli cli = {.usage = "ringmain dump FILE... [--records] [--verify]",
                       .examples = "  ringmain dump ringmain-data/greetings-0/00000000000000000000.log\n"
                                   "  ringmain dump --records ringmain-data/__consumer_offsets-7/*.log\n"
-                                  "  ringmain dump --verify ringmain-data/*-*/*.log && echo whole\n",
+                                  "  ringmain dump --verify ringmain-data/*-*/*.log && echo intact\n",
                       .local = true,
                       .options = options,
                       .option_count = COUNT_OF(options)};

@@ -62,13 +62,14 @@ static bool read_voters(struct storage *storage)
     for (const char *at = storage->initial; at != NULL;) {
         size_t length = strcspn(at, ",");
         if (!read_voter(slice_of(at, length), &storage->cli.arena, &voters[count++])) {
-            fprintf(stderr, "ringmain: --initial-controllers: '%.*s' is not of the form id@host:port:directory\n",
+            fprintf(stderr,
+                    "ringmain: The entry '%.*s' of --initial-controllers is not of the form id@host:port:directory.\n",
                     (int)length, at);
             return false;
         }
         for (int i = 0; i < count - 1; i++)
             if (voters[i].id == voters[count - 1].id || uuid_equal(voters[i].directory, voters[count - 1].directory))
-                return complain("--initial-controllers names an id or a directory twice");
+                return complain("--initial-controllers lists a node id or a directory id twice.");
         at = at[length] == ',' ? at + length + 1 : NULL;
     }
     storage->format.voters = voters;
@@ -85,7 +86,7 @@ static bool stand_alone(struct storage *storage)
     if (voter == NULL || own == NULL)
         return cli_out_of_memory();
     if (!config->is_controller || config->controller_listener < 0)
-        return complain("--standalone: this node is no controller (process.roles, controller.listener.names)");
+        return complain("--standalone needs a controller: check process.roles and controller.listener.names.");
     const struct config_listener *listener = &config->listeners_parsed[config->controller_listener];
     if (listener->advertised_host[0] == '\0')
         own_name(own);
@@ -96,7 +97,7 @@ static bool stand_alone(struct storage *storage)
         .host = slice_from_string(listener->advertised_host[0] == '\0' ? own : listener->advertised_host),
         .port = listener->advertised_port};
     if (voter->port == 0)
-        return complain("--standalone: the controller's listener needs a port that stays the same");
+        return complain("--standalone needs a controller listener with a fixed port.");
     storage->format.voters = voter;
     storage->format.voter_count = 1;
     return true;
@@ -107,19 +108,17 @@ static bool choose_voters(struct storage *storage)
     const struct broker_config *config = storage->format.config;
     int ways = storage->standalone + storage->no_initial + (storage->initial != NULL);
     if (ways > 1)
-        return complain("--standalone, --initial-controllers and --no-initial-controllers exclude each other");
+        return complain("--standalone, --initial-controllers and --no-initial-controllers exclude each other.");
     if (config->voter_count > 0 && (storage->standalone || storage->initial != NULL))
-        return complain(
-            "controller.quorum.voters is set and says who votes: --standalone and --initial-controllers are "
-            "for a quorum that controller.quorum.bootstrap.servers finds");
+        return complain("controller.quorum.voters defines a static quorum. --standalone and --initial-controllers are "
+                        "for a dynamic quorum, which uses controller.quorum.bootstrap.servers instead.");
     if (storage->standalone)
         return stand_alone(storage);
     if (storage->initial != NULL)
         return read_voters(storage);
     if (config->voter_count == 0 && config->is_controller && !storage->no_initial)
-        return complain(
-            "controller.quorum.voters is not set on this controller: say who votes with one of --standalone, "
-            "--initial-controllers and --no-initial-controllers");
+        return complain("controller.quorum.voters is not set on this controller, so give one of --standalone, "
+                        "--initial-controllers and --no-initial-controllers.");
     return true;
 }
 
@@ -129,7 +128,8 @@ static bool choose_levels(struct storage *storage)
     char why[512];
     int16_t version = storage->release == NULL ? 0 : format_release(storage->release);
     if (storage->release != NULL && version == 0) {
-        fprintf(stderr, "ringmain: --release-version: '%s' is no release that is known here\n", storage->release);
+        fprintf(stderr, "ringmain: --release-version '%s' is not a Kafka release that this build supports.\n",
+                storage->release);
         return false;
     }
     int count = 0;
@@ -139,7 +139,7 @@ static bool choose_levels(struct storage *storage)
         if (strncmp(storage->features[i], "kraft.version=", 14) != 0)
             wanted[count++] = storage->features[i];
         else if (strcmp(storage->features[i] + 14, is_dynamic ? "1" : "0") != 0)
-            return complain("--feature kraft.version: it is 0 with controller.quorum.voters, else 1");
+            return complain("--feature kraft.version must be 0 with controller.quorum.voters, and 1 otherwise.");
     }
     if (!format_levels(version, wanted, count, &storage->cli.arena, &levels, why))
         return complain(why);
@@ -167,7 +167,7 @@ static bool format(struct storage *storage)
         left += !format->is_formatted[i];
         if (!format->is_formatted[i] || storage->ignore_formatted)
             continue;
-        fprintf(stderr, "ringmain: %s is formatted already; --ignore-formatted passes over it and formats the others\n",
+        fprintf(stderr, "ringmain: %s is already formatted. Use --ignore-formatted to skip it and format the others.\n",
                 format->paths[i]);
         return false;
     }
@@ -175,11 +175,11 @@ static bool format(struct storage *storage)
         return complain(why);
     for (int i = 0; i < format->count; i++)
         if (!format->is_formatted[i])
-            printf("formatted %s for node %d of cluster %s, metadata.version %s\n", format->paths[i],
+            printf("Formatted %s for node %d of cluster %s with metadata.version %s.\n", format->paths[i],
                    format->config->node, format->cluster_id,
                    format_release_name(format->levels[0].feature_level.feature_level));
     if (left == 0)
-        printf("all directories are formatted already\n");
+        printf("All log directories are already formatted.\n");
     return true;
 }
 
@@ -196,20 +196,26 @@ int format_command(int argc, char **argv)
 {
     struct storage storage = {0};
     const struct cli_option options[] = {
-        {"-c, --config", "FILE", "the node's configuration", .texts = &storage.config_file},
-        {"-t, --cluster-id", "ID", "the same for every node", .texts = &storage.cluster_id},
-        {"-s, --standalone", NULL, "this controller votes alone until others are added", .flag = &storage.standalone},
-        {"-I, --initial-controllers", "LIST", "who votes first: id@host:port:directory,...", .texts = &storage.initial},
-        {"-N, --no-initial-controllers", NULL, "this controller is added to others later", .flag = &storage.no_initial},
-        {"-g, --ignore-formatted", NULL, "pass over directories that are formatted", .flag = &storage.ignore_formatted},
-        {"-f, --feature", "NAME=LEVEL", "level that a feature begins with", .texts = storage.features,
-         .count = &storage.feature_count},
-        {"-r, --release-version", "NAME", "begin with the features of this release, as 4.1", .texts = &storage.release},
+        {"-c, --config", "FILE", "Read the node's configuration from FILE.", .texts = &storage.config_file},
+        {"-t, --cluster-id", "ID", "Use this cluster id, which is the same on every node.",
+         .texts = &storage.cluster_id},
+        {"-s, --standalone", NULL, "Make this controller the only voter of a new dynamic quorum.",
+         .flag = &storage.standalone},
+        {"-I, --initial-controllers", "LIST", "Start a dynamic quorum with these voters: id@host:port:directory,...",
+         .texts = &storage.initial},
+        {"-N, --no-initial-controllers", NULL, "Format a controller that is added to an existing quorum later.",
+         .flag = &storage.no_initial},
+        {"-g, --ignore-formatted", NULL, "Skip directories that are already formatted.",
+         .flag = &storage.ignore_formatted},
+        {"-f, --feature", "NAME=LEVEL", "Set the initial level of a feature. May be repeated.",
+         .texts = storage.features, .count = &storage.feature_count},
+        {"-r, --release-version", "NAME", "Use the feature levels of this Kafka release, such as 4.1.",
+         .texts = &storage.release},
     };
     storage.cli = (struct cli){.usage = "ringmain format --cluster-id ID --config FILE [OPTION]...\n"
                                         "       ringmain format random-uuid\n\n"
-                                        "Gives the data directories of a node of a cluster their identity, as Kafka's\n"
-                                        "kafka-storage.sh does. A node that is alone does not need it.",
+                                        "Writes the cluster id and the node id into the log directories, as Kafka's\n"
+                                        "kafka-storage.sh does. A single node does not need to be formatted.",
                                .examples = "  ringmain format random-uuid\n"
                                            "  ringmain format -t vZ0kXXP2SAuK0O5qMYFJLw -c node1.properties\n",
                                .options = options,

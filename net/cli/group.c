@@ -29,7 +29,7 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_
     if (!cli_call(cli, node, API_LIST_GROUPS, request, &response))
         return false;
     if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot list groups of", SLICE_LITERAL("a broker"), response.error_code, SLICE_NULL);
+        return cli_refused("Cannot list the groups of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
     if (response.groups.count > 1)
         qsort(response.groups.items, (size_t)response.groups.count, sizeof *response.groups.items, by_id);
     for (int32_t i = 0; i < response.groups.count; i++) {
@@ -52,7 +52,7 @@ static bool is_state(const char *name)
     for (size_t i = 0; i < COUNT_OF(states); i++)
         if (strcasecmp(name, states[i]) == 0)
             return true;
-    fprintf(stderr, "ringmain: there is no state %s: it is one of", name);
+    fprintf(stderr, "ringmain: There is no state %s. A group's state is one of", name);
     for (size_t i = 0; i < COUNT_OF(states); i++)
         fprintf(stderr, "%s %s", i == 0 ? "" : ",", states[i]);
     fprintf(stderr, "\n");
@@ -107,7 +107,8 @@ static json_t *describe_positions(const struct group_view *view)
 {
     json_t *list = json_array();
     if (!view->cli->json && view->count > 0)
-        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition", "committed", "end", "lag", "member");
+        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition", "committed", "end offset", "lag",
+               "member");
     for (int32_t i = 0; i < view->count; i++) {
         const struct group_position *p = &view->items[i];
         int64_t lag = p->committed >= 0 && p->end >= 0 ? p->end - p->committed : -1;
@@ -237,9 +238,10 @@ static bool say_refused_commits(const struct group_view *view, const struct offs
         for (int32_t p = 0; p < response->topics.items[t].partitions.count && ok; p++) {
             int16_t error = response->topics.items[t].partitions.items[p].error_code;
             if (error == KAFKA_ERROR_UNKNOWN_MEMBER_ID)
-                ok = cli_refused("the members must leave first: cannot reset offsets of", view->id, error, SLICE_NULL);
+                ok = cli_refused("Stop the consumers first. Cannot reset the offsets of the active group", view->id,
+                                 error, SLICE_NULL);
             else if (error != KAFKA_ERROR_NONE)
-                ok = cli_refused("cannot reset offsets of", view->id, error, SLICE_NULL);
+                ok = cli_refused("Cannot reset the offsets of group", view->id, error, SLICE_NULL);
         }
     return ok;
 }
@@ -279,7 +281,7 @@ static json_t *tell_reset(const struct group_view *view)
 {
     json_t *list = json_array();
     if (!view->cli->json)
-        printf("  %-30s  %9s  %12s  %12s\n", "topic", "partition", "was", "is");
+        printf("  %-30s  %9s  %12s  %12s\n", "topic", "partition", "old offset", "new offset");
     for (int32_t i = 0; i < view->count; i++) {
         const struct group_position *p = &view->items[i];
         if (!view->cli->json) {
@@ -324,12 +326,12 @@ static bool reset_offsets(struct cli *cli, const struct group_options *options)
     if (!group_open(&view, cli, cli->words[1]) || !choose_partitions(&view, options) || !choose(&view, options))
         return false;
     if (view.count == 0) {
-        fprintf(stderr, "ringmain: group %s has no offsets; name topics with --topic\n", cli->words[1]);
+        fprintf(stderr, "ringmain: Group %s has no offsets committed. Select topics with --topic.\n", cli->words[1]);
         return false;
     }
     for (int32_t i = 0; i < view.count; i++)
         if (view.items[i].chosen < 0)
-            return cli_refused("the brokers do not tell the offset in", view.items[i].topic,
+            return cli_refused("Cannot list the offsets of topic", view.items[i].topic,
                                KAFKA_ERROR_LEADER_NOT_AVAILABLE, SLICE_NULL);
     if (!options->dry_run && !commit(&view))
         return false;
@@ -360,7 +362,7 @@ static bool delete_one(struct cli *cli, const char *id)
         return cli_unfit("DeleteGroups");
     int16_t error = response.results.items[0].error_code;
     if (error != KAFKA_ERROR_NONE)
-        return cli_refused("cannot delete group", view.id, error, response.results.items[0].error_message);
+        return cli_refused("Cannot delete group", view.id, error, response.results.items[0].error_message);
     if (!cli->json)
         printf("deleted %s\n", id);
     return true;
@@ -418,11 +420,11 @@ static bool delete_offsets(struct cli *cli, const struct group_options *options)
         for (int32_t p = 0; p < response.topics.items[t].partitions.count && error == KAFKA_ERROR_NONE; p++)
             error = response.topics.items[t].partitions.items[p].error_code;
     if (error != KAFKA_ERROR_NONE)
-        return cli_refused("cannot delete offsets of", view.id, error, SLICE_NULL);
+        return cli_refused("Cannot delete the offsets of group", view.id, error, SLICE_NULL);
     if (cli->json)
         cli_print_json(json_pack("{s:o,s:i}", "group", cli_json_word(cli->words[1]), "partitions", view.count));
     else
-        printf("deleted offsets of %d partitions\n", view.count);
+        printf("deleted the offsets of %d partitions\n", view.count);
     return true;
 }
 
@@ -458,18 +460,18 @@ int group_command(int argc, char **argv)
 {
     struct group_options options = {0};
     const struct cli_option list_of[] = {
-        {"--state", "STATE", "only groups in this state; may be repeated (list)", options.states, &options.state_count,
+        {"--state", "STATE", "List only groups in this state. May be repeated.", options.states, &options.state_count,
          NULL},
-        {"--topic", "TOPIC", "may be repeated; else all that the group has offsets of", options.topics,
-         &options.topic_count, NULL},
-        {"--partition", "N", "only this one of each topic", .texts = &options.partition},
-        {"--to-earliest", NULL, "reset to the oldest record", .flag = &options.earliest},
-        {"--to-latest", NULL, "reset to the end", .flag = &options.latest},
-        {"--to-offset", "N", "reset to this offset, or the nearest there is", .texts = &options.offset},
-        {"--to-timestamp", "MS", "reset to the first record this young (milliseconds since 1970)",
+        {"--topic", "TOPIC", "Select this topic (default: all with committed offsets). May be repeated.",
+         options.topics, &options.topic_count, NULL},
+        {"--partition", "N", "Select only partition N of each topic.", .texts = &options.partition},
+        {"--to-earliest", NULL, "Reset to the earliest offset.", .flag = &options.earliest},
+        {"--to-latest", NULL, "Reset to the latest offset.", .flag = &options.latest},
+        {"--to-offset", "N", "Reset to offset N, or to the nearest valid offset.", .texts = &options.offset},
+        {"--to-timestamp", "MS", "Reset to the first record at or after this time (milliseconds since 1970).",
          .texts = &options.timestamp},
-        {"--by-duration", "MS", "reset to the first record at most this old", .texts = &options.duration},
-        {"--dry-run", NULL, "show what reset-offsets would do", .flag = &options.dry_run},
+        {"--by-duration", "MS", "Reset to the first record of the last MS milliseconds.", .texts = &options.duration},
+        {"--dry-run", NULL, "Show the new offsets without committing them.", .flag = &options.dry_run},
     };
     struct cli cli = {.usage =
                           "ringmain group list|describe|reset-offsets|delete|delete-offsets [GROUP]... [OPTION]...",

@@ -38,7 +38,7 @@ bool group_describe_one(struct group_view *view, group_described *described)
     if (described->error_code == KAFKA_ERROR_NONE && slice_equal_string(described->group_state, "Dead"))
         described->error_code = KAFKA_ERROR_GROUP_ID_NOT_FOUND; /* as older brokers say it */
     return described->error_code == KAFKA_ERROR_NONE ||
-           cli_refused("cannot describe group", view->id, described->error_code, described->error_message);
+           cli_refused("Cannot describe group", view->id, described->error_code, described->error_message);
 }
 
 /* ---- partitions ---------------------------------------------------------------------------------------------------
@@ -101,7 +101,7 @@ bool group_add_topic(struct group_view *view, const char *name, int32_t partitio
         find_topic(view, slice_from_string(name), UUID_ZERO);
     bool found = false;
     if (topic == NULL)
-        return cli_refused("there is no topic", slice_from_string(name), KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+        return cli_refused("There is no topic", slice_from_string(name), KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
                            SLICE_NULL);
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         int32_t index = topic->partitions.items[i].partition_index;
@@ -112,7 +112,7 @@ bool group_add_topic(struct group_view *view, const char *name, int32_t partitio
             return cli_out_of_memory();
     }
     if (!found)
-        fprintf(stderr, "ringmain: topic %s has no partition %d\n", name, partition);
+        fprintf(stderr, "ringmain: Topic %s has no partition %d.\n", name, partition);
     return found;
 }
 
@@ -136,7 +136,7 @@ static bool take_committed(struct group_view *view, struct slice name, struct uu
                            int64_t offset, int16_t error)
 {
     if (error != KAFKA_ERROR_NONE)
-        return cli_refused("cannot read offsets of", view->id, error, SLICE_NULL);
+        return cli_refused("Cannot fetch the committed offsets of group", view->id, error, SLICE_NULL);
     struct group_position *position = add_position(view, name, id, partition);
     if (position == NULL)
         return cli_out_of_memory();
@@ -147,7 +147,7 @@ static bool take_committed(struct group_view *view, struct slice name, struct uu
 static bool take_group(struct group_view *view, const struct offset_fetch_response_offset_fetch_response_group *group)
 {
     if (group->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot read offsets of", view->id, group->error_code, SLICE_NULL);
+        return cli_refused("Cannot fetch the committed offsets of group", view->id, group->error_code, SLICE_NULL);
     for (int32_t t = 0; t < group->topics.count; t++)
         for (int32_t p = 0; p < group->topics.items[t].partitions.count; p++) {
             const struct offset_fetch_response_offset_fetch_response_partitions *from =
@@ -162,7 +162,7 @@ static bool take_group(struct group_view *view, const struct offset_fetch_respon
 static bool take_topics(struct group_view *view, const struct offset_fetch_response *response)
 {
     if (response->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot read offsets of", view->id, response->error_code, SLICE_NULL);
+        return cli_refused("Cannot fetch the committed offsets of group", view->id, response->error_code, SLICE_NULL);
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct offset_fetch_response_offset_fetch_response_partition *from =

@@ -13,13 +13,13 @@ const char *format_check(const char *format)
 {
     for (const char *at = format; *at != '\0'; at++) {
         if (*at == '%' && (at[1] == '\0' || strchr("kvsKStpoTh%", *++at) == NULL))
-            return "after % must come one of k v s K S t p o T h %";
+            return "% must be followed by one of k v s K S t p o T h %";
         if (*at == '\\' && at[1] == 'x') {
             if (hex_digit(at[2]) < 0 || hex_digit(at[3]) < 0)
-                return "after \\x must come two hexadecimal digits";
+                return "\\x must be followed by two hexadecimal digits";
             at += 3;
         } else if (*at == '\\' && (at[1] == '\0' || strchr("ntr\\0", *++at) == NULL)) {
-            return "after \\ must come one of n t r \\ 0 or xHH";
+            return "\\ must be followed by one of n t r \\ 0 or xHH";
         }
     }
     return NULL;

@@ -60,10 +60,10 @@ static bool refused_lines(const struct produce *produce, const struct sender_ref
         fprintf(stderr, " to %lld", (long long)(refusal->last - before));
     const char *why = refusal->message[0] != '\0' ? refusal->message : kafka_error_text(refusal->error);
     bool names_key = refusal->error != KAFKA_ERROR_MESSAGE_TOO_LARGE || strstr(why, "max.message.bytes") != NULL;
-    fprintf(stderr, ": %.*s does not take it: %s: %s%s\n", SLICE_ARG(produce->topic), kafka_error_name(refusal->error),
-            why, names_key ? "" : " (max.message.bytes of the topic)");
+    fprintf(stderr, ": Topic %.*s rejected the input: %s: %s%s\n", SLICE_ARG(produce->topic),
+            kafka_error_name(refusal->error), why, names_key ? "" : " (See the topic's max.message.bytes.)");
     if (refusal->is_incomplete)
-        fprintf(stderr, "ringmain: not all that stood before it could be written\n");
+        fprintf(stderr, "ringmain: Some of the earlier lines were not written either.\n");
     return false;
 }
 
@@ -75,11 +75,11 @@ static bool fine(struct produce *produce, enum err err)
     if (err == ERR_INVALID && refusal != NULL && refusal->first >= 0)
         return refused_lines(produce, refusal);
     if (err == ERR_INVALID && refusal != NULL && refusal->error != KAFKA_ERROR_NONE)
-        return cli_refused("cannot produce to", produce->topic, refusal->error,
+        return cli_refused("Cannot produce to topic", produce->topic, refusal->error,
                            refusal->message[0] == '\0' ? SLICE_NULL : slice_from_string(refusal->message));
     if (produce->cli->client.interrupts > 0)
         return false; /* it was meant to end */
-    fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "out of memory" : produce->cli->client.why);
+    fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
     return false;
 }
 
@@ -92,8 +92,9 @@ static void show_progress(struct produce *produce)
         return;
     double seconds = (double)(now_ns - produce->began_ns) / 1e9;
     produce->shown_ns = now_ns;
-    fprintf(stderr, "\r%lld records, %.1f MB read, %lld taken, %.1f MB/s\033[K", (long long)produce->record_count,
-            (double)produce->byte_count / 1e6, (long long)sender_answered(produce->sender),
+    fprintf(stderr, "\r%lld records, %.1f MB read, %lld acknowledged, %.1f MB/s\033[K",
+            (long long)produce->record_count, (double)produce->byte_count / 1e6,
+            (long long)sender_answered(produce->sender),
             (double)produce->byte_count / 1e6 / (seconds > 0 ? seconds : 1));
 }
 
@@ -127,7 +128,7 @@ static bool line_is_too_long(struct produce *produce)
 {
     if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
         return false;
-    fprintf(stderr, "ringmain: %s, line %lld: it is longer than %d bytes\n", name_of(produce, produce->input),
+    fprintf(stderr, "ringmain: %s, line %lld: The line is longer than %d bytes.\n", name_of(produce, produce->input),
             (long long)(produce->record_count + 1 - produce->lines[produce->input]), SENDER_RECORD_MAX_BYTES);
     return false;
 }
@@ -200,7 +201,7 @@ static bool add_input(struct produce *produce, int input, FILE *file)
         if (!console_read(file, chunk, sizeof chunk, &got, &why)) {
             if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
                 return false;
-            fprintf(stderr, "ringmain: %s: %s\n", name_of(produce, input), why);
+            fprintf(stderr, "ringmain: Cannot read %s: %s.\n", name_of(produce, input), why);
             return false;
         }
         if (!add_chunk(produce, chunk, got))
@@ -217,7 +218,7 @@ static bool add_header(struct produce *produce, const char *text)
     const char *equals = strchr(text, '=');
     size_t key = equals == NULL ? 0 : (size_t)(equals - text), value = equals == NULL ? 0 : strlen(equals + 1);
     if (key == 0 || key + value + 20 > sizeof produce->headers - produce->headers_length) {
-        fprintf(stderr, "ringmain: header '%s' is not KEY=VALUE or too long\n", text);
+        fprintf(stderr, "ringmain: The header '%s' is too long or not of the form KEY=VALUE.\n", text);
         return false;
     }
     produce->headers_length +=
@@ -232,13 +233,13 @@ static bool choose(struct produce *produce, const char *acks, const char *codec,
 {
     produce->acks = acks == NULL || strcmp(acks, "all") == 0 ? -1 : strcmp(acks, "1") == 0 ? 1 : 0;
     if (acks != NULL && strcmp(acks, "all") != 0 && strcmp(acks, "1") != 0 && strcmp(acks, "0") != 0) {
-        fprintf(stderr, "--acks: '%s' is none of 0, 1, all\n", acks);
+        fprintf(stderr, "ringmain: --acks must be 0, 1 or all, not '%s'.\n", acks);
         return false;
     }
     produce->codec = COMPRESS_NONE;
     for (size_t i = 0; codec != NULL && i <= COUNT_OF(codecs); i++) {
         if (i == COUNT_OF(codecs)) {
-            fprintf(stderr, "--compression: '%s' is none of none, gzip, snappy, lz4, zstd\n", codec);
+            fprintf(stderr, "ringmain: --compression must be none, gzip, snappy, lz4 or zstd, not '%s'.\n", codec);
             return false;
         }
         if (strcmp(codec, codecs[i]) == 0) {
@@ -254,7 +255,7 @@ static bool choose_separator(struct produce *produce, const char *text)
 {
     size_t length = text == NULL ? 0 : strlen(text);
     if (text != NULL && (length == 0 || length >= SEPARATOR_MAX)) {
-        fprintf(stderr, "--key-separator: %s\n", length == 0 ? "it is empty" : "it is too long");
+        fprintf(stderr, "ringmain: --key-separator is %s.\n", length == 0 ? "empty" : "too long");
         return false;
     }
     if (text != NULL)
@@ -269,7 +270,7 @@ static bool choose_transaction(struct produce *produce, const char *timeout)
     if (timeout != NULL && !cli_number_in("--transaction-timeout-ms", timeout, 1, INT32_MAX, &produce->txn_timeout_ms))
         return false;
     if (produce->txn_id != NULL && (produce->acks != -1 || produce->unordered)) {
-        fprintf(stderr, "--transactional-id: only with --acks all and without --no-idempotence\n");
+        fprintf(stderr, "ringmain: --transactional-id needs --acks all and excludes --no-idempotence.\n");
         return false;
     }
     return true;
@@ -278,11 +279,12 @@ static bool choose_transaction(struct produce *produce, const char *timeout)
 static bool transaction_fine(struct produce *produce, enum err err)
 {
     if (err == ERR_UNSUPPORTED)
-        fprintf(stderr, "ringmain: the brokers are too old for --transactional-id (Produce 12, Apache Kafka 4.0)\n");
+        fprintf(stderr, "ringmain: The brokers are too old for --transactional-id, which needs Apache Kafka 4.0.\n");
     else if (err == ERR_INVALID)
-        return cli_refused("transactional id", produce->transaction.id, produce->transaction.error, SLICE_NULL);
+        return cli_refused("The transaction failed for transactional id", produce->transaction.id,
+                           produce->transaction.error, SLICE_NULL);
     else if (err != ERR_OK && produce->cli->client.interrupts == 0)
-        fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "out of memory" : produce->cli->client.why);
+        fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
     return err == ERR_OK;
 }
 
@@ -297,8 +299,8 @@ static bool end_transaction(struct produce *produce, bool ok)
     enum err err = transaction_end(&produce->transaction, &cli->client, &cli->arena, ok);
     if (ok)
         return transaction_fine(produce, err);
-    fprintf(stderr, err == ERR_OK ? "ringmain: the transaction was aborted\n"
-                                  : "ringmain: the transaction is aborted when its timeout has passed\n");
+    fprintf(stderr, err == ERR_OK ? "ringmain: The transaction was aborted.\n"
+                                  : "ringmain: The coordinator will abort the transaction when it times out.\n");
     return false;
 }
 
@@ -320,8 +322,8 @@ static bool open_sender(struct produce *produce)
     int32_t count = sender_partitions(produce->sender);
     if (produce->forced < count)
         return true;
-    fprintf(stderr, "ringmain: %.*s has %d partitions, not a partition %lld\n", SLICE_ARG(produce->topic), count,
-            (long long)produce->forced);
+    fprintf(stderr, "ringmain: Topic %.*s has %d partitions, so there is no partition %lld.\n",
+            SLICE_ARG(produce->topic), count, (long long)produce->forced);
     return false;
 }
 
@@ -349,7 +351,7 @@ static void report(const struct produce *produce)
                                  (json_int_t)produce->byte_count, "idempotent", sender_is_idempotent(produce->sender),
                                  "committed", produce->txn_id != NULL && produce->record_count > 0));
     else if (cli_is_terminal())
-        fprintf(stderr, "\r%lld records, %lld bytes\033[K\n", (long long)produce->record_count,
+        fprintf(stderr, "\rProduced %lld records, %lld bytes.\033[K\n", (long long)produce->record_count,
                 (long long)produce->byte_count);
 }
 
@@ -360,18 +362,21 @@ int produce_command(int argc, char **argv)
     int header_count = 0;
     struct produce produce = {0};
     const struct cli_option options[] = {
-        {"--key-separator", "TEXT", "what stands before it in a line is the key; \\n \\t \\r \\xHH",
+        {"--key-separator", "TEXT", "Split each line into key and value at TEXT, which may contain \\t \\r \\xHH.",
          .texts = &separator},
-        {"--null", "TEXT", "a key or value that reads so is none: a tombstone", .texts = &produce.null},
-        {"--header", "KEY=VALUE", "of every record; may be repeated", .texts = headers, .count = &header_count},
-        {"--compression", "CODEC", "none, gzip, snappy, lz4, zstd", .texts = &codec},
-        {"--acks", "ACKS", "0, 1 or all (default)", .texts = &acks},
-        {"--no-idempotence", NULL, "a second try may store twice; else only with acks 0 and 1",
+        {"--null", "TEXT", "Send a key or value that equals TEXT as null. A null value is a tombstone.",
+         .texts = &produce.null},
+        {"--header", "KEY=VALUE", "Add this header to every record. May be repeated.", .texts = headers,
+         .count = &header_count},
+        {"--compression", "CODEC", "Compress batches with none (default), gzip, snappy, lz4 or zstd.", .texts = &codec},
+        {"--acks", "ACKS", "Wait for 0, 1 or all (default) in-sync replicas.", .texts = &acks},
+        {"--no-idempotence", NULL, "Turn idempotence off, as --acks 0 and 1 do. A retry may then write duplicates.",
          .flag = &produce.unordered},
-        {"--partition", "N", "instead of the key's", .texts = &partition},
-        {"--transactional-id", "ID", "all of the input is one transaction: committed at its end, aborted on an error",
+        {"--partition", "N", "Write to partition N instead of choosing one by the key.", .texts = &partition},
+        {"--transactional-id", "ID", "Write all input in one transaction, which is aborted on any error.",
          .texts = &produce.txn_id},
-        {"--transaction-timeout-ms", "MS", "what is still open then is aborted (60000)", .texts = &txn_timeout},
+        {"--transaction-timeout-ms", "MS",
+         "Let the coordinator abort the transaction after MS milliseconds (default 60000).", .texts = &txn_timeout},
     };
     struct cli cli = {.usage = "ringmain produce TOPIC [FILE]... [OPTION]...",
                       .examples = "  echo 'hello' | ringmain produce greetings\n"

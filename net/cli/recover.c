@@ -19,7 +19,8 @@ static bool read_meta(struct cli *cli, const char *directory, struct checkpoint_
         mem_free(cli->client.mem, data, length + 1);
     }
     if (err != ERR_OK)
-        fprintf(stderr, "ringmain: %s is no data directory: meta.properties: %s\n", directory, err_text(err));
+        fprintf(stderr, "ringmain: %s is not a log directory. Cannot read its meta.properties: %s.\n", directory,
+                err_text(err));
     return err == ERR_OK;
 }
 
@@ -32,7 +33,7 @@ static bool recover(struct cli *cli, const char *directory)
     if (!read_meta(cli, directory, &meta))
         return false;
     if (!meta.has_journal) {
-        printf("%s: nothing to do\n", directory);
+        printf("%s: nothing to do, there is no journal to replay.\n", directory);
         return true;
     }
     const struct log_dirs_options options = {.paths = &directory, .count = 1, .node_id = meta.node_id};
@@ -44,9 +45,9 @@ static bool recover(struct cli *cli, const char *directory)
     bool ok = err == ERR_OK && !log_dirs_is_offline(dirs, 0);
     log_dirs_close(dirs, io_fs(io), false);
     if (ok)
-        printf("%s: recovered\n", directory);
+        printf("%s: recovered, the journal was replayed.\n", directory);
     else
-        fprintf(stderr, "ringmain: %s: its journal cannot be written into the segments: %s\n", directory,
+        fprintf(stderr, "ringmain: Cannot replay the journal of %s into the log segments: %s.\n", directory,
                 err_text(err == ERR_OK ? ERR_IO : err));
     return ok;
 }
@@ -55,8 +56,9 @@ int recover_command(int argc, char **argv)
 {
     struct cli cli = {.usage =
                           "ringmain recover DIR...\n\n"
-                          "After a crash, for Apache Kafka and older versions: the newest records, which are in the\n"
-                          "journal, go into the segments. `ringmain start` does it by itself.",
+                          "Replays the journal, which holds the newest records after a crash, into the log segments.\n"
+                          "Run it before Apache Kafka or an older Ringmain opens the directories.\n"
+                          "`ringmain start` does this by itself.",
                       .examples = "  ringmain recover /srv/ringmain-data\n",
                       .local = true};
     int code = cli_parse(&cli, argc, argv);

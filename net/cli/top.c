@@ -89,7 +89,7 @@ static void show_head(const struct top_pair *pair)
     printf("ringmain %.*s  node %.*s  cluster %.*s  up %lldh %02lldm %02llds\n", SLICE_ARG(top_label(info, "version")),
            SLICE_ARG(top_label(info, "node")), SLICE_ARG(top_label(info, "cluster")), (long long)(up / 3600),
            (long long)(up / 60 % 60), (long long)(up % 60));
-    printf("topics %.0f  partitions %.0f, offline %.0f, damaged %.0f  groups %.0f, rebalancing %.0f\n",
+    printf("topics %.0f  partitions %.0f, offline %.0f, corrupt %.0f  groups %.0f, rebalancing %.0f\n",
            top_value(now, "ringmain_topics"), sum_value(now, "ringmain_partitions"),
            sum_value(now, "ringmain_offline_partitions"), sum_value(now, "ringmain_damaged_partitions"),
            top_value(now, "ringmain_groups_known"),
@@ -122,11 +122,11 @@ static void show_replication(const struct top_pair *pair)
         snprintf(controller, sizeof controller, "%d", top_quorum_leader(now));
     printf("brokers %.0f, fenced %.0f  active controller %s, epoch %.0f\n", up, fenced, controller,
            top_value(now, "ringmain_quorum_epoch"));
-    printf("leads %.0f, under-replicated %.0f, below min ISR %.0f  ISR changes -%.0f +%.0f\n",
+    printf("leaders %.0f, under-replicated %.0f, under min ISR %.0f  ISR changes -%.0f +%.0f\n",
            sum_value(now, "ringmain_leader_partitions"), sum_value(now, "ringmain_under_replicated_partitions"),
            sum_value(now, "ringmain_under_min_isr_partitions"), sum_growth(pair, "ringmain_isr_shrinks_total"),
            sum_growth(pair, "ringmain_isr_expands_total"));
-    printf("replication in %s, out %s  behind by at most %s\n\n",
+    printf("replication in %s, out %s  max lag %s\n\n",
            amount(rate(pair, sum_growth(pair, "ringmain_replication_received_bytes_total")), "B/s").text,
            amount(rate(pair, sum_growth(pair, "ringmain_replication_sent_bytes_total")), "B/s").text,
            amount(lag, "records").text);
@@ -151,8 +151,8 @@ static void show_shard(const struct top_pair *pair, struct slice shard)
 
 static void show_shards(const struct top_pair *pair)
 {
-    printf("%-7s %5s %6s %8s %8s %5s %7s %7s %6s %4s %6s\n", "SHARD", "BUSY%", "TURN99", "IN", "OUT", "CONN", "RING",
-           "MESSAGE", "DIRTY", "JOBS", "MEMORY");
+    printf("%-7s %5s %6s %8s %8s %5s %7s %7s %6s %4s %6s\n", "SHARD", "BUSY%", "LOOP99", "IN", "OUT", "CONN", "SQE",
+           "X-SHARD", "DIRTY", "JOBS", "MEMORY");
     for (size_t i = 0; i < pair->now->count; i++)
         if (top_is_named(pair->now->lines[i].key, "ringmain_loop_turns_total"))
             show_shard(pair, top_label(pair->now->lines[i].key, "shard"));
@@ -252,7 +252,7 @@ static void show_partitions(const struct top_pair *pair, size_t most)
         if (by > 0)
             count = rank(list, count, most, (struct ranked){labels, by});
     }
-    printf("%-30s %8s %7s %8s %6s %14s\n", "HOTTEST PARTITION", "IN", "RECORDS", "OUT", "SIZE", "END OFFSET");
+    printf("%-30s %8s %7s %8s %6s %14s\n", "BUSIEST PARTITION", "IN", "RECORDS", "OUT", "SIZE", "END OFFSET");
     for (size_t i = 0; i < count; i++)
         show_partition(pair, list[i].key);
 }
@@ -375,17 +375,26 @@ int top_command(int argc, char **argv)
     const char *interval = "1000", *count = "0", *hottest = "10";
     struct top top = {0};
     const struct cli_option options[] = {
-        {"--metrics", "HOST:PORT", "where the broker serves metrics (default 127.0.0.1:9404)", .texts = &top.place},
-        {"--interval", "MS", "between two pictures (default 1000)", .texts = &interval},
-        {"--count", "N", "pictures, then the end (default: until interrupted)", .texts = &count},
-        {"--partitions", "N", "hottest partitions to show, at most 100 (default 10)", .texts = &hottest},
+        {"--metrics", "HOST:PORT",
+         "Read the metrics at this address (default: those of the --bootstrap broker,\nor 127.0.0.1:9404).",
+         .texts = &top.place},
+        {"--interval", "MS", "Refresh every MS milliseconds (default 1000).", .texts = &interval},
+        {"--count", "N", "Exit after N screens (default: run until interrupted).", .texts = &count},
+        {"--partitions", "N", "Show the N busiest partitions, at most 100 (default 10).", .texts = &hottest},
     };
-    struct cli cli = {.usage = "ringmain top [OPTION]...",
-                      .examples = "  ringmain top\n"
-                                  "  ringmain top --metrics broker1:9404 --interval 5000\n"
-                                  "  ringmain top --count 1 --json\n",
-                      .options = options,
-                      .option_count = COUNT_OF(options)};
+    struct cli cli = {
+        .usage = "ringmain top [OPTION]...\n\n"
+                 "Shows the activity of one broker. The columns of each shard (event loop thread) are:\n"
+                 "BUSY% CPU time, LOOP99 99th percentile of an event loop iteration, IN and OUT bytes produced\n"
+                 "and fetched, CONN connections, SQE io_uring submissions, X-SHARD messages from other shards,\n"
+                 "DIRTY bytes awaiting writeback, JOBS queued blocking I/O jobs, and MEMORY in use.",
+        .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
+        .examples = "  ringmain top\n"
+                    "  ringmain top --metrics broker1:9404 --interval 5000\n"
+                    "  ringmain top --bootstrap broker2:9092\n"
+                    "  ringmain top --count 1 --json\n",
+        .options = options,
+        .option_count = COUNT_OF(options)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;

@@ -16,7 +16,7 @@ static bool split_pair(const char *text, struct slice *name, struct slice *value
 {
     const char *equals = strchr(text, '=');
     if (equals == NULL || equals == text) {
-        fprintf(stderr, "ringmain: '%s' is not key=value\n", text);
+        fprintf(stderr, "ringmain: '%s' is not of the form key=value.\n", text);
         return false;
     }
     *name = slice_of(text, (size_t)(equals - text));
@@ -40,7 +40,7 @@ static bool read_assignments(struct cli *cli, const char *text, assignment **ite
         char *end;
         long id = strtol(at, &end, 10);
         if (*at < '0' || *at > '9' || id > INT32_MAX || (*end != '\0' && *end != ',' && *end != ':')) {
-            fprintf(stderr, "--replica-assignment: '%s' is not of the form 1:2,2:3\n", text);
+            fprintf(stderr, "ringmain: --replica-assignment '%s' is not of the form 1:2,2:3.\n", text);
             return false;
         }
         assignment *partition = &(*items)[*count];
@@ -99,12 +99,12 @@ static int create(struct cli *cli, const struct topic_options *options)
     for (int32_t i = 0; i < response.topics.count; i++) {
         const struct create_topics_response_creatable_topic_result *topic = &response.topics.items[i];
         if (topic->error_code != KAFKA_ERROR_NONE) {
-            ok = cli_refused("cannot create topic", topic->name, topic->error_code, topic->error_message);
+            ok = cli_refused("Cannot create topic", topic->name, topic->error_code, topic->error_message);
             continue;
         }
         if (!cli->json)
-            printf("%s %.*s, %d partitions\n", options->validate ? "may be created:" : "created",
-                   SLICE_ARG(topic->name), topic->num_partitions);
+            printf("%s %.*s, %d partitions\n", options->validate ? "would create" : "created", SLICE_ARG(topic->name),
+                   topic->num_partitions);
         json_array_append_new(
             list, json_pack("{s:o,s:i}", "name", cli_json_text(topic->name), "partitions", topic->num_partitions));
     }
@@ -203,7 +203,7 @@ static json_t *describe_settings(struct cli *cli, struct slice name)
     }
     const struct describe_configs_response_describe_configs_result *result = &response.results.items[0];
     if (result->error_code != KAFKA_ERROR_NONE) {
-        cli_refused("cannot read the settings of", name, result->error_code, result->error_message);
+        cli_refused("Cannot describe the configuration of topic", name, result->error_code, result->error_message);
         return NULL;
     }
     json_t *settings = json_object();
@@ -215,7 +215,7 @@ static json_t *describe_settings(struct cli *cli, struct slice name)
         if (c->config_source != SOURCE_TOPIC)
             continue;
         if (!cli->json)
-            printf("%s%.*s=%.*s", shown++ == 0 ? "  settings   " : " ", SLICE_ARG(c->name), SLICE_ARG(c->value));
+            printf("%s%.*s=%.*s", shown++ == 0 ? "  configs    " : " ", SLICE_ARG(c->name), SLICE_ARG(c->value));
         const char *key = arena_string(&cli->arena, c->name.data, c->name.length);
         if (key != NULL)
             json_object_set_new(settings, key, cli_json_text(c->value));
@@ -237,7 +237,7 @@ static json_t *describe_one(struct cli *cli, const struct metadata_response_meta
     json_t *settings = describe_settings(cli, topic->name);
     *ok &= settings != NULL;
     if (!cli->json)
-        printf("  partition  leader  epoch  replicas  in sync\n");
+        printf("  partition  leader  epoch  replicas  ISR\n");
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct metadata_response_metadata_response_partition *p = &topic->partitions.items[i];
         if (!cli->json) {
@@ -268,7 +268,7 @@ static int describe(struct cli *cli)
     for (int32_t i = 0; i < response.topics.count; i++) {
         const struct metadata_response_metadata_response_topic *topic = &response.topics.items[i];
         if (topic->error_code != KAFKA_ERROR_NONE)
-            ok = cli_refused("topic", topic->name, topic->error_code, SLICE_NULL);
+            ok = cli_refused("Cannot describe topic", topic->name, topic->error_code, SLICE_NULL);
         else
             json_array_append_new(topics, describe_one(cli, topic, &ok));
     }
@@ -283,7 +283,8 @@ static int alter(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions;
     if (options->partitions == NULL || cli->word_count != 2) {
-        fprintf(stderr, "usage: ringmain topic alter NAME --partitions N (`ringmain config alter` changes settings)\n");
+        fprintf(stderr, "usage: ringmain topic alter NAME --partitions N\n"
+                        "Use `ringmain config alter` to change the configuration of a topic.\n");
         return CLI_USAGE;
     }
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
@@ -305,12 +306,12 @@ static int alter(struct cli *cli, const struct topic_options *options)
         return CLI_FAILED;
     const struct create_partitions_response_create_partitions_topic_result *result = &response.results.items[0];
     if (result->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot alter topic", result->name, result->error_code, result->error_message) ? CLI_OK
+        return cli_refused("Cannot alter topic", result->name, result->error_code, result->error_message) ? CLI_OK
                                                                                                           : CLI_FAILED;
     if (cli->json)
         cli_print_json(json_pack("{s:o,s:i}", "name", cli_json_word(cli->words[1]), "partitions", (int)partitions));
     else
-        printf("%s %s %d partitions\n", cli->words[1], options->validate ? "may have" : "now has", (int)partitions);
+        printf("%s %s %d partitions\n", cli->words[1], options->validate ? "would have" : "now has", (int)partitions);
     return CLI_OK;
 }
 
@@ -335,7 +336,7 @@ static int delete (struct cli *cli)
     for (int32_t i = 0; i < response.responses.count; i++) {
         const struct delete_topics_response_deletable_topic_result *result = &response.responses.items[i];
         if (result->error_code != KAFKA_ERROR_NONE) {
-            ok = cli_refused("cannot delete topic", result->name, result->error_code, result->error_message);
+            ok = cli_refused("Cannot delete topic", result->name, result->error_code, result->error_message);
             continue;
         }
         if (!cli->json)
@@ -353,13 +354,16 @@ int topic_command(int argc, char **argv)
 {
     struct topic_options options = {0};
     const struct cli_option list_of_options[] = {
-        {"--partitions", "N", "how many (create, alter)", .texts = &options.partitions},
-        {"--replication-factor", "N", "replicas of each partition (create)", .texts = &options.replication},
-        {"--replica-assignment", "LIST", "brokers of each partition instead of both, as 1:2,2:3 (create)",
+        {"--partitions", "N", "Create the topic with N partitions, or increase their number to N.",
+         .texts = &options.partitions},
+        {"--replication-factor", "N", "Create N replicas of each partition.", .texts = &options.replication},
+        {"--replica-assignment", "LIST",
+         "Place the replicas explicitly: 1:2,2:3 puts partition 0 on brokers 1 and 2,\nand partition 1 on brokers 2 "
+         "and 3.",
          .texts = &options.replicas},
-        {"--config", "KEY=VALUE", "a setting of the topic; may be repeated (create)", .texts = options.configs,
-         .count = &options.config_count},
-        {"--validate", NULL, "check only (create, alter)", .flag = &options.validate},
+        {"--config", "KEY=VALUE", "Create the topic with this configuration. May be repeated.",
+         .texts = options.configs, .count = &options.config_count},
+        {"--validate", NULL, "Validate create or alter without changing anything.", .flag = &options.validate},
     };
     struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete [NAME]... [OPTION]...",
                       .examples = "  ringmain topic create orders --partitions 12 --config retention.ms=86400000\n"

@@ -24,9 +24,10 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_transac
     if (!cli_call(cli, node, API_LIST_TRANSACTIONS, request, &response))
         return false;
     if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot list transactions of", SLICE_LITERAL("a broker"), response.error_code, SLICE_NULL);
+        return cli_refused("Cannot list the transactions of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
     if (response.unknown_state_filters.count > 0) {
-        fprintf(stderr, "ringmain: there is no state %.*s\n", SLICE_ARG(response.unknown_state_filters.items[0]));
+        fprintf(stderr, "ringmain: There is no state %.*s for transactions.\n",
+                SLICE_ARG(response.unknown_state_filters.items[0]));
         return false;
     }
     for (int32_t i = 0; i < response.transaction_states.count; i++) {
@@ -117,7 +118,7 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
     const described *txn = response.transaction_states.items;
     int16_t error = response.transaction_states.count == 1 ? txn->error_code : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     if (error != KAFKA_ERROR_NONE)
-        return cli_refused("cannot describe", name, error, SLICE_NULL);
+        return cli_refused("Cannot describe transactional id", name, error, SLICE_NULL);
     int64_t now_ms = io_wall_ms(cli->client.io), running_ms = -1;
     bool is_open =
         txn->transaction_start_time_ms >= 0 && (slice_equal_string(txn->transaction_state, "Ongoing") ||
@@ -126,10 +127,9 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
     if (is_open)
         running_ms = now_ms - txn->transaction_start_time_ms;
     if (!cli->json) {
-        printf("%s  %.*s, coordinator %d, producer %lld epoch %d, time-out %d ms", id,
-               SLICE_ARG(txn->transaction_state), node, (long long)txn->producer_id, txn->producer_epoch,
-               txn->transaction_timeout_ms);
-        printf(is_open ? ", for %lld ms\n" : "\n", (long long)running_ms);
+        printf("%s  %.*s, coordinator %d, producer %lld epoch %d, timeout %d ms", id, SLICE_ARG(txn->transaction_state),
+               node, (long long)txn->producer_id, txn->producer_epoch, txn->transaction_timeout_ms);
+        printf(is_open ? ", open for %lld ms\n" : "\n", (long long)running_ms);
     }
     json_t *topics = describe_topics(cli, txn);
     json_array_append_new(documents,
@@ -201,10 +201,11 @@ static bool each_open_of(struct cli *cli, const struct txn_options *options, str
     if (!cli_call(cli, open->leader, API_DESCRIBE_PRODUCERS, &request, &response))
         return false;
     if (response.topics.count != 1 || response.topics.items[0].partitions.count != 1)
-        return cli_refused("cannot describe producers of", open->topic, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, SLICE_NULL);
+        return cli_refused("Cannot describe the producers of topic", open->topic, KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
+                           SLICE_NULL);
     const struct describe_producers_response_partition_response *partition = response.topics.items[0].partitions.items;
     if (partition->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot describe producers of", open->topic, partition->error_code,
+        return cli_refused("Cannot describe the producers of topic", open->topic, partition->error_code,
                            partition->error_message);
     bool ok = true;
     for (int32_t i = 0; ok && i < partition->active_producers.count; i++) {
@@ -228,7 +229,7 @@ static bool each_open(struct cli *cli, const struct txn_options *options, on_ope
         return false;
     }
     if (metadata.topics.count != 1 || metadata.topics.items[0].error_code != KAFKA_ERROR_NONE)
-        return cli_refused("cannot look into", name,
+        return cli_refused("Cannot describe topic", name,
                            metadata.topics.count == 1 ? metadata.topics.items[0].error_code
                                                       : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
                            SLICE_NULL);
@@ -245,7 +246,7 @@ static bool each_open(struct cli *cli, const struct txn_options *options, on_ope
     }
     json_decref(live);
     if (ok && !is_there)
-        fprintf(stderr, "ringmain: topic %s has no partition %lld\n", cli->words[1], (long long)only);
+        fprintf(stderr, "ringmain: Topic %s has no partition %lld.\n", cli->words[1], (long long)only);
     return ok && is_there;
 }
 
@@ -292,7 +293,8 @@ static bool write_abort(struct cli *cli, const struct open_txn *open)
     if (response.markers.count == 1 && response.markers.items[0].topics.count == 1 &&
         response.markers.items[0].topics.items[0].partitions.count == 1)
         error = response.markers.items[0].topics.items[0].partitions.items[0].error_code;
-    return error == KAFKA_ERROR_NONE || cli_refused("cannot abort a transaction of", open->topic, error, SLICE_NULL);
+    return error == KAFKA_ERROR_NONE ||
+           cli_refused("Cannot abort a transaction in topic", open->topic, error, SLICE_NULL);
 }
 
 static bool abort_open(struct cli *cli, const struct txn_options *options, const struct open_txn *open, json_t *out)
@@ -317,12 +319,12 @@ static bool hanging(struct cli *cli, const struct txn_options *options, on_open 
     json_t *out = json_array();
     bool ok = each_open(cli, options, visit, out);
     if (ok && options->offset != NULL && json_array_size(out) == 0) { /* it was named, and is not there */
-        fprintf(stderr, "ringmain: no transaction that began at offset %s hangs in %s-%s\n", options->offset,
+        fprintf(stderr, "ringmain: No hanging transaction starts at offset %s of %s-%s.\n", options->offset,
                 cli->words[1], options->partition);
         ok = false;
     }
     if (ok && !cli->json && json_array_size(out) == 0)
-        printf("no transaction hangs there\n");
+        printf("No hanging transaction was found.\n");
     if (ok && cli->json)
         cli_print_json(out);
     else
@@ -352,15 +354,16 @@ int txn_command(int argc, char **argv)
 {
     struct txn_options options = {0};
     const struct cli_option list_of[] = {
-        {"--state", "STATE", "only transactions in this state; may be repeated (list)", options.states,
+        {"--state", "STATE", "List only transactions in this state. May be repeated.", options.states,
          &options.state_count, NULL},
-        {"--producer-id", "N", "only those of this producer; may be repeated (list)", options.producers,
+        {"--producer-id", "N", "List only the transactions of this producer id. May be repeated.", options.producers,
          &options.producer_count, NULL},
-        {"--running-longer-than", "MS", "only those that began this long ago (list)", .texts = &options.longer},
-        {"--pattern", "REGEX", "only ids that this matches as a whole (list)", .texts = &options.pattern},
-        {"--partition", "N", "only this one of the topic (find-hanging, abort-hanging)", .texts = &options.partition},
-        {"--start-offset", "N", "only the transaction that began there (abort-hanging)", .texts = &options.offset},
-        {"--dry-run", NULL, "show what abort-hanging would do", .flag = &options.dry_run},
+        {"--running-longer-than", "MS", "List only transactions that have been running for more than MS milliseconds.",
+         .texts = &options.longer},
+        {"--pattern", "REGEX", "List only transactional ids that match REGEX in full.", .texts = &options.pattern},
+        {"--partition", "N", "Find or abort hanging transactions only in partition N.", .texts = &options.partition},
+        {"--start-offset", "N", "Abort only the transaction that starts at offset N.", .texts = &options.offset},
+        {"--dry-run", NULL, "Show what abort-hanging would abort.", .flag = &options.dry_run},
     };
     struct cli cli = {.usage = "ringmain txn list|describe|find-hanging|abort-hanging [ID|TOPIC]... [OPTION]...",
                       .examples = "  ringmain txn list --state Ongoing --running-longer-than 60000\n"

@@ -24,8 +24,8 @@ static int64_t number(const char *option, const char *text, int64_t otherwise, i
     if (text != NULL && !cli_number(option, text, &value))
         exit(CLI_USAGE);
     if (value < least || value > most) {
-        fprintf(stderr, "%s: %lld is not between %lld and %lld\n", option, (long long)value, (long long)least,
-                (long long)most);
+        fprintf(stderr, "ringmain bench: %s is %lld, but must be between %lld and %lld.\n", option, (long long)value,
+                (long long)least, (long long)most);
         exit(CLI_USAGE);
     }
     return value;
@@ -36,7 +36,7 @@ static double seconds_of(const char *option, const char *text, double otherwise)
     char *end = NULL;
     double value = text == NULL ? otherwise : strtod(text, &end);
     if ((text != NULL && (*text == '\0' || *end != '\0')) || !(value >= 0 && value <= 86400)) {
-        fprintf(stderr, "%s: '%s' is not a number of seconds\n", option, text);
+        fprintf(stderr, "ringmain bench: %s needs a number of seconds, not '%s'.\n", option, text);
         exit(CLI_USAGE);
     }
     return value;
@@ -49,7 +49,7 @@ static int choice(const char *option, const char *text, const char *const *words
             return i;
     if (text == NULL)
         return otherwise;
-    fprintf(stderr, "%s: '%s' is unknown\n", option, text);
+    fprintf(stderr, "ringmain bench: %s does not accept '%s'.\n", option, text);
     exit(CLI_USAGE);
 }
 
@@ -65,7 +65,7 @@ static struct load_group *add_group(struct load *load, const char *name, enum lo
     group->name = name;
     group->role = role;
     if (strlen(topic) >= sizeof(group->topic)) {
-        fprintf(stderr, "the topic's name is too long\n");
+        fprintf(stderr, "ringmain bench: The topic name is too long.\n");
         exit(CLI_USAGE);
     }
     memcpy(group->topic, topic, strlen(topic) + 1);
@@ -90,7 +90,8 @@ static void add_tail(struct load *load, const struct settings *settings, const c
     if (produce->rate <= 0)
         produce->rate = 1000;
     if (produce->codec != COMPRESS_NONE || produce->record_bytes < 8)
-        load_fail("the tail's records carry their time: at least 8 bytes, not compressed");
+        load_fail(
+            "The tail workload stores a timestamp in each record, so it needs at least 8 bytes and no compression");
     struct load_group *tail = add_group(load, "tail", ROLE_TAIL, topic, settings);
     tail->connections = (int)number("--consumers", settings->consumers, tail->partitions, tail->partitions, 60000);
 }
@@ -114,7 +115,8 @@ static void make_groups(struct load *load, const char *workload, const struct se
         fill->partitions = fill->connections = 1;
         fill->bytes_rate = 1e6 * (double)number("--backfill-rate", settings->backfill_rate, 500, 0, 1000000);
     } else {
-        fprintf(stderr, "'%s' is none of produce, fetch, tail, ping, idle\n", workload);
+        fprintf(stderr, "ringmain bench: The workload must be produce, fetch, tail, ping or idle, not '%s'.\n",
+                workload);
         exit(CLI_USAGE);
     }
 }
@@ -125,11 +127,11 @@ static void resolve(struct load *load, const char *bootstrap)
     const char *colon = strrchr(bootstrap, ':');
     struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM}, *found;
     if (colon == NULL || (size_t)(colon - bootstrap) >= sizeof(host))
-        load_fail("'%s' is not HOST:PORT", bootstrap);
+        load_fail("The address '%s' is not of the form HOST:PORT", bootstrap);
     memcpy(host, bootstrap, (size_t)(colon - bootstrap));
     host[colon - bootstrap] = '\0';
     if (getaddrinfo(host, colon + 1, &hints, &found) != 0)
-        load_fail("'%s' has no IPv4 address", bootstrap);
+        load_fail("The host of '%s' has no IPv4 address", bootstrap);
     memcpy(&load->broker, found->ai_addr, sizeof(load->broker));
     freeaddrinfo(found);
 }
@@ -208,7 +210,8 @@ static void check_ends(struct cli *cli, struct load *load, int64_t before)
     }
     free(ends);
     if (group->acks != 0 && grown != acknowledged)
-        load_fail("%lld records acknowledged, %lld offsets given out", (long long)acknowledged, (long long)grown);
+        load_fail("There were %lld records acknowledged, but the end offsets grew by %lld", (long long)acknowledged,
+                  (long long)grown);
 }
 
 /* A broker that always says that there is nothing would be the fastest of all. */
@@ -218,7 +221,7 @@ static void check_read(const struct load *load, const struct report *report)
         const struct load_group *group = &load->groups[i];
         bool reads = group->role == ROLE_FETCH || group->role == ROLE_TAIL;
         if (reads && report->counts[i].bytes == 0)
-            load_fail("nothing was read from topic %s", group->topic);
+            load_fail("No record was read from topic %s", group->topic);
     }
 }
 
@@ -250,32 +253,38 @@ int bench_command(int argc, char **argv)
 {
     struct settings settings = {0};
     const struct cli_option options[] = {
-        {"--topic", "NAME", "made when it is not there (default ringmain-bench)", .texts = &settings.topic},
-        {"--partitions", "N", "of the topic (default 1)", .texts = &settings.partitions},
-        {"--config", "KEY=VALUE", "of a topic that is made", .texts = settings.configs,
-         .count = &settings.config_count},
-        {"--delete", NULL, "the topic, at the end", .flag = &settings.remove},
-        {"--connections", "N", "of the workload (default 1)", .texts = &settings.connections},
-        {"--in-flight", "N", "produce requests on their way per connection (default 1)", .texts = &settings.in_flight},
-        {"--rate", "N", "requests per second, whether answered or not (default: as fast as answers come)",
+        {"--topic", "NAME", "Use this topic, and create it if needed (default ringmain-bench).",
+         .texts = &settings.topic},
+        {"--partitions", "N", "Use N partitions (default 1).", .texts = &settings.partitions},
+        {"--config", "KEY=VALUE", "Create the topic with this configuration. May be repeated.",
+         .texts = settings.configs, .count = &settings.config_count},
+        {"--delete", NULL, "Delete the topic after the run.", .flag = &settings.remove},
+        {"--connections", "N", "Open N connections (default 1).", .texts = &settings.connections},
+        {"--in-flight", "N", "Keep N produce requests in flight per connection (default 1).",
+         .texts = &settings.in_flight},
+        {"--rate", "N", "Send N requests per second regardless of responses (default: closed loop).",
          .texts = &settings.rate},
-        {"--acks", "ACKS", "0, 1 (default) or all", .texts = &settings.acks},
-        {"--record-bytes", "N", "of a record's value (default 100)", .texts = &settings.record_bytes},
-        {"--records", "N", "in a batch (default 1000)", .texts = &settings.records},
-        {"--batch-bytes", "N", "of a batch before compression, instead of --records", .texts = &settings.batch_bytes},
-        {"--compression", "CODEC", "none (default), gzip, snappy, lz4, zstd", .texts = &settings.codec},
-        {"--read-bytes", "N", "of a fetch (default 1048576)", .texts = &settings.read_bytes},
-        {"--consumers", "N", "of tail (default: one per partition)", .texts = &settings.consumers},
-        {"--backfill", "TOPIC", "with tail: another consumer reads this topic again and again",
+        {"--acks", "ACKS", "Produce with acks 0, 1 (default) or all.", .texts = &settings.acks},
+        {"--record-bytes", "N", "Give each record a value of N bytes (default 100).", .texts = &settings.record_bytes},
+        {"--records", "N", "Put N records into each batch (default 1000).", .texts = &settings.records},
+        {"--batch-bytes", "N", "Fill each batch to N uncompressed bytes instead of using --records.",
+         .texts = &settings.batch_bytes},
+        {"--compression", "CODEC", "Compress batches with none (default), gzip, snappy, lz4 or zstd.",
+         .texts = &settings.codec},
+        {"--read-bytes", "N", "Fetch at most N bytes per request (default 1048576).", .texts = &settings.read_bytes},
+        {"--consumers", "N", "Run N consumers in the tail workload (default: one per partition).",
+         .texts = &settings.consumers},
+        {"--backfill", "TOPIC", "During tail, let another consumer read TOPIC from its start repeatedly.",
          .texts = &settings.backfill},
-        {"--backfill-rate", "MB/S", "of it (default 500)", .texts = &settings.backfill_rate},
-        {"--seconds", "S", "of measuring (default 5)", .texts = &settings.seconds},
-        {"--warm-up", "S", "before it (default 1)", .texts = &settings.warm_up},
-        {"--threads", "N", "of the load (default 1)", .texts = &settings.threads},
-        {"--pid", "PID", "of the broker on this machine: its cost is reported", .texts = &settings.pid},
-        {"--spin", NULL, "never sleep: waking a sleeping client over loopback costs the broker",
+        {"--backfill-rate", "MB/S", "Limit the backfill consumer to this rate (default 500).",
+         .texts = &settings.backfill_rate},
+        {"--seconds", "S", "Measure for S seconds (default 5).", .texts = &settings.seconds},
+        {"--warm-up", "S", "Run for S seconds before measuring (default 1).", .texts = &settings.warm_up},
+        {"--threads", "N", "Generate the load on N threads (default 1).", .texts = &settings.threads},
+        {"--pid", "PID", "Report the CPU time and memory of this local broker process.", .texts = &settings.pid},
+        {"--spin", NULL, "Busy-poll, so that a local broker spends no CPU time waking the client.",
          .flag = &settings.spin},
-        {"--raw", NULL, "the other end is bench/limits, not a broker", .flag = &settings.raw},
+        {"--raw", NULL, "Run against the baseline server of bench/limits instead of a broker.", .flag = &settings.raw},
     };
     struct cli cli = {.usage = "ringmain bench produce|fetch|tail|ping|idle [OPTION]...",
                       .examples = "  ringmain bench produce --connections 8 --in-flight 5 --batch-bytes 16384\n"

@@ -13,13 +13,13 @@ void link_open(struct load_link *link)
     struct load *load = link->worker->load;
     link->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (link->fd < 0)
-        load_fail("socket: %s (see ulimit -n)", strerror(errno));
+        load_fail("Cannot create a socket: %s (see ulimit -n)", strerror(errno));
     if (connect(link->fd, (struct sockaddr *)&load->broker, sizeof(load->broker)) != 0)
-        load_fail("connect: %s", strerror(errno));
+        load_fail("Cannot connect to the broker: %s", strerror(errno));
     setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = link};
     if (epoll_ctl(link->worker->poller, EPOLL_CTL_ADD, link->fd, &event) != 0)
-        load_fail("epoll: %s", strerror(errno));
+        load_fail("An epoll call failed: %s", strerror(errno));
 }
 
 static void want_writable(struct load_link *link, bool wanted)
@@ -29,7 +29,7 @@ static void want_writable(struct load_link *link, bool wanted)
     struct epoll_event event = {.events = wanted ? EPOLLIN | EPOLLOUT : EPOLLIN, .data.ptr = link};
     link->writable_wanted = wanted;
     if (epoll_ctl(link->worker->poller, EPOLL_CTL_MOD, link->fd, &event) != 0)
-        load_fail("epoll: %s", strerror(errno));
+        load_fail("An epoll call failed: %s", strerror(errno));
 }
 
 void link_flush(struct load_link *link)
@@ -56,7 +56,7 @@ void link_flush(struct load_link *link)
             return;
         }
         if (n < 0)
-            load_fail("send: %s", strerror(errno));
+            load_fail("Cannot send a request: %s", strerror(errno));
         link->sent += (size_t)n;
     }
     want_writable(link, false);
@@ -96,7 +96,7 @@ void link_receive(struct load_link *link)
         if (n < 0 && errno == EAGAIN)
             return;
         if (n <= 0)
-            load_fail("the broker closed a connection: %s", n == 0 ? "end of stream" : strerror(errno));
+            load_fail("The broker closed a connection: %s", n == 0 ? "end of stream" : strerror(errno));
         link->received += (size_t)n;
         bool more = link->received == link->frame_capacity;
         int64_t now_ns = load_now_ns();
@@ -104,7 +104,7 @@ void link_receive(struct load_link *link)
         while (link->received - at >= 4) {
             size_t size = 4 + (size_t)get_u32(link->frame + at);
             if (size > link->frame_capacity)
-                load_fail("an answer of %zu bytes where at most %zu were expected", size, link->frame_capacity);
+                load_fail("A response has %zu bytes where at most %zu were expected", size, link->frame_capacity);
             if (link->received - at < size)
                 break;
             role_take(link, link->frame + at + 4, size - 4, now_ns);

@@ -56,7 +56,8 @@ static void print_text(const struct load *load, const struct report *report, dou
                    (double)counts->bytes / cpu_s / 1e6);
     }
     if (report->has_cost)
-        printf("broker    %.2f s user, %.2f s system, %llu waits, %llu preemptions, %.1f MB resident\n",
+        printf("broker    %.2f s user, %.2f s system, %llu voluntary and %llu involuntary context switches, %.1f MB "
+               "resident\n",
                report->after.user_s - report->before.user_s, report->after.system_s - report->before.system_s,
                (unsigned long long)(report->after.waits - report->before.waits),
                (unsigned long long)(report->after.preemptions - report->before.preemptions),

@@ -48,7 +48,7 @@ static void count(struct load_link *link, const struct load_flight *flight, int6
 static void refused(const char *what, int16_t error)
 {
     if (error != KAFKA_ERROR_NONE)
-        load_fail("%s: %s", what, kafka_error_name(error));
+        load_fail("The broker returned an error for %s: %s", what, kafka_error_name(error));
 }
 
 /* ---- produce --------------------------------------------------------------------------------------------------------
@@ -60,12 +60,12 @@ static int64_t produced_offset(struct load_link *link, struct slice body, int32_
     size_t consumed;
     if (wire_decode(&produce_response_schema, 12, body, &link->worker->arena, &response, &consumed) != ERR_OK ||
         response.responses.count != 1 || response.responses.items[0].partition_responses.count != 1)
-        load_fail("a produce answer that does not fit its request");
+        load_fail("A Produce response does not match its request");
     const struct produce_response_partition_produce_response *answer =
         &response.responses.items[0].partition_responses.items[0];
     refused("produce", answer->error_code);
     if (answer->index != partition)
-        load_fail("a produce answer for partition %d instead of %d", answer->index, partition);
+        load_fail("A Produce response is for partition %d instead of %d", answer->index, partition);
     return answer->base_offset;
 }
 
@@ -76,7 +76,7 @@ static void take_produced(struct load_link *link, struct slice body, const struc
         int64_t offset = link->worker->load->raw ? get_i64(body.data) : produced_offset(link, body, flight->partition);
         int64_t *next = &link->offsets[flight->partition / link->step];
         if (offset < *next)
-            load_fail("offset %lld was given out after %lld", (long long)offset, (long long)*next - 1);
+            load_fail("Offset %lld was assigned after %lld", (long long)offset, (long long)*next - 1);
         *next = offset + template->records;
     }
     count(link, flight, now_ns, template->records, template->batch.length);
@@ -90,14 +90,14 @@ static struct slice fetched_records(struct load_link *link, struct slice body, i
     struct fetch_response response;
     size_t consumed;
     if (wire_decode(&fetch_response_schema, 12, body, &link->worker->arena, &response, &consumed) != ERR_OK)
-        load_fail("a fetch answer that cannot be decoded");
+        load_fail("A Fetch response cannot be decoded");
     refused("fetch", response.error_code);
     if (response.responses.count != 1 || response.responses.items[0].partitions.count != 1)
-        load_fail("a fetch answer that does not fit its request");
+        load_fail("A Fetch response does not match its request");
     const struct fetch_response_partition_data *answer = &response.responses.items[0].partitions.items[0];
     refused("fetch", answer->error_code);
     if (answer->partition_index != partition)
-        load_fail("a fetch answer for partition %d instead of %d", answer->partition_index, partition);
+        load_fail("A Fetch response is for partition %d instead of %d", answer->partition_index, partition);
     return answer->records.data;
 }
 
@@ -114,11 +114,11 @@ static int64_t check_batches(struct load_link *link, struct slice records, int64
         if (err == ERR_AGAIN || (err == ERR_OK && header.size > records.length - at))
             break;
         if (err != ERR_OK || !batch_crc_matches(batch, &header))
-            load_fail("a batch read at offset %lld is damaged", (long long)wanted);
+            load_fail("The batch fetched at offset %lld is corrupt", (long long)wanted);
         bool fits = at == 0 ? header.base_offset <= wanted && batch_last_offset(&header) >= wanted
                             : header.base_offset == wanted;
         if (!fits)
-            load_fail("read offsets %lld to %lld where %lld comes next", (long long)header.base_offset,
+            load_fail("The broker returned offsets %lld to %lld, but %lld comes next", (long long)header.base_offset,
                       (long long)batch_last_offset(&header), (long long)wanted);
         taken += batch_last_offset(&header) + 1 - wanted;
         wanted = batch_last_offset(&header) + 1;
@@ -127,7 +127,7 @@ static int64_t check_batches(struct load_link *link, struct slice records, int64
         at += header.size;
     }
     if (taken == 0 && records.length > 0)
-        load_fail("%zu bytes at offset %lld hold no whole batch: the reads are too small", records.length,
+        load_fail("The %zu bytes at offset %lld hold no whole batch: raise --read-bytes", records.length,
                   (long long)wanted);
     *next = wanted;
     return taken;
@@ -155,7 +155,7 @@ static void take_ping(struct load_link *link, struct slice body, const struct lo
 {
     if (!link->worker->load->raw) {
         if (body.length < 2)
-            load_fail("an ApiVersions answer of %zu bytes", body.length);
+            load_fail("An ApiVersions response has only %zu bytes", body.length);
         refused("ApiVersions", get_i16(body.data));
     }
     count(link, flight, now_ns, 0, 0);
@@ -165,7 +165,7 @@ void role_take(struct load_link *link, const uint8_t *frame, size_t length, int6
 {
     const struct load_group *group = link_group(link);
     if (link->flight_count == 0)
-        load_fail("an answer that nobody asked for");
+        load_fail("A response arrived without a request");
     const struct load_flight flight = link->flights[link->flight_first];
     link->flight_first = (link->flight_first + 1) % LOAD_FLIGHT_MAX;
     link->flight_count--;
@@ -176,7 +176,7 @@ void role_take(struct load_link *link, const uint8_t *frame, size_t length, int6
         size_t header = raw || ping ? 4 : 5;
         size_t at = raw && ping ? 4 : 0; /* an echo is the request itself */
         if (length < header + at || get_i32(frame + at) != flight.correlation_id)
-            load_fail("an answer with the wrong correlation id");
+            load_fail("A response has the wrong correlation id");
         body = slice_of(frame + header, length - header);
     }
     arena_reset(&link->worker->arena);

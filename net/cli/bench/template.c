@@ -58,7 +58,7 @@ static struct slice make_batch(const struct load_group *group, struct mem *mem, 
             break;
     }
     if (builder.count == 0)
-        load_fail("a batch of %d bytes has no room for one record of %d", group->batch_bytes, group->record_bytes);
+        load_fail("A batch of %d bytes is too small for a record of %d bytes", group->batch_bytes, group->record_bytes);
     *records = builder.count;
     struct slice batch = batch_builder_finish(&builder, NULL);
     free(value);
@@ -68,7 +68,7 @@ static struct slice make_batch(const struct load_group *group, struct mem *mem, 
     compress_buffer_init(&packed, mem);
     struct slice body = slice_of(batch.data + BATCH_HEADER_BYTES, batch.length - BATCH_HEADER_BYTES);
     if (compress_pack((enum compress_codec)group->codec, INT32_MIN, body, &packed) != ERR_OK)
-        load_fail("the codec failed");
+        load_fail("Compression failed");
     uint8_t *whole = load_alloc(BATCH_HEADER_BYTES + packed.length);
     memcpy(whole, batch.data, BATCH_HEADER_BYTES);
     memcpy(whole + BATCH_HEADER_BYTES, packed.data, packed.length);
@@ -98,7 +98,7 @@ static void encode_produce(const struct load_group *group, struct slice batch, s
     request.topic_data.items = &topic;
     request.topic_data.count = 1;
     if (wire_encode(&produce_request_schema, PRODUCE_VERSION, &request, writer) != ERR_OK)
-        load_fail("the produce request cannot be encoded");
+        load_fail("The Produce request cannot be encoded");
 }
 
 static void encode_fetch(const struct load_group *group, struct wire_writer *writer)
@@ -121,7 +121,7 @@ static void encode_fetch(const struct load_group *group, struct wire_writer *wri
     request.topics.items = &topic;
     request.topics.count = 1;
     if (wire_encode(&fetch_request_schema, FETCH_VERSION, &request, writer) != ERR_OK)
-        load_fail("the fetch request cannot be encoded");
+        load_fail("The Fetch request cannot be encoded");
 }
 
 static void encode_ping(struct wire_writer *writer)
@@ -131,7 +131,7 @@ static void encode_ping(struct wire_writer *writer)
     request.client_software_name = SLICE_LITERAL("ringmain-bench");
     request.client_software_version = SLICE_LITERAL(RINGMAIN_VERSION);
     if (wire_encode(&api_versions_request_schema, PING_VERSION, &request, writer) != ERR_OK)
-        load_fail("the ApiVersions request cannot be encoded");
+        load_fail("The ApiVersions request cannot be encoded");
 }
 
 static int find(const uint8_t *data, size_t length, const void *mark, size_t width)
@@ -159,7 +159,7 @@ static void make_template(struct load_template *template, const struct load_grou
     else
         encode_ping(&writer);
     if (writer.failed)
-        load_fail("out of memory");
+        load_fail("Out of memory");
     put_i32(writer.data, (int32_t)(writer.length - 4));
     size_t head = writer.length;
     if (produce) {
@@ -168,7 +168,7 @@ static void make_template(struct load_template *template, const struct load_grou
         memcpy(template->tail, writer.data + writer.length - template->tail_length, template->tail_length);
     }
     if (head > sizeof(template->head))
-        load_fail("the topic's name is too long");
+        load_fail("The topic name is too long");
     uint8_t partition[4], offset[8];
     put_i32(partition, partition_mark);
     put_i64(offset, offset_mark);
@@ -184,7 +184,7 @@ void load_make_templates(struct load *load)
 {
     struct mem *mem = mem_real_open((size_t)1 << 30);
     if (mem == NULL)
-        load_fail("out of memory");
+        load_fail("Out of memory");
     for (int i = 0; i < load->group_count; i++)
         make_template(&load->templates[i], &load->groups[i], mem);
     mem_real_close(mem);
@@ -198,7 +198,7 @@ static int value_at(const uint8_t *batch, size_t length)
     batch_records_init(&records, slice_of(batch + BATCH_HEADER_BYTES, length - BATCH_HEADER_BYTES),
                        get_i32(batch + 57));
     if (batch_records_next(&records, &record) != ERR_OK || record.value.length < 8)
-        load_fail("a batch without room for its time");
+        load_fail("The batch is too small to carry a timestamp");
     return (int)(record.value.data - batch);
 }
 

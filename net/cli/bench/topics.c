@@ -23,7 +23,7 @@ static bool is_led(struct cli *cli, const char *name, int partitions)
     if (response.topics.count != 1 || response.topics.items[0].error_code != KAFKA_ERROR_NONE)
         return false;
     if (response.topics.items[0].partitions.count != partitions)
-        load_fail("topic %s has %d partitions, not %d", name, response.topics.items[0].partitions.count, partitions);
+        load_fail("Topic %s has %d partitions, not %d", name, response.topics.items[0].partitions.count, partitions);
     for (int i = 0; i < partitions; i++)
         if (response.topics.items[0].partitions.items[i].leader_id < 0)
             return false;
@@ -41,7 +41,7 @@ void topics_create(struct cli *cli, const char *name, int partitions, const char
     for (int i = 0; i < config_count; i++) {
         const char *equals = strchr(configs[i], '=');
         if (equals == NULL)
-            load_fail("--config '%s' is not KEY=VALUE", configs[i]);
+            load_fail("--config '%s' is not of the form KEY=VALUE", configs[i]);
         wire_set_defaults(&create_topics_request_creatable_topic_config_struct, &items[i]);
         items[i].name = slice_of(configs[i], (size_t)(equals - configs[i]));
         items[i].value = slice_from_string(equals + 1);
@@ -57,10 +57,10 @@ void topics_create(struct cli *cli, const char *name, int partitions, const char
     call(cli, API_CREATE_TOPICS, &request, &response);
     int16_t error = response.topics.count == 1 ? response.topics.items[0].error_code : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     if (error != KAFKA_ERROR_NONE && error != KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
-        load_fail("topic %s: %s", name, kafka_error_name(error));
+        load_fail("Cannot create topic %s: %s", name, kafka_error_name(error));
     for (int i = 0; !is_led(cli, name, partitions); i++) {
         if (i == LEADER_TRIES)
-            load_fail("topic %s has partitions without a leader", name);
+            load_fail("Topic %s has offline partitions", name);
         client_pause(&cli->client, LEADER_PAUSE_MS);
         arena_reset(&cli->arena);
     }
@@ -87,7 +87,7 @@ void topics_delete(struct cli *cli, const char *name)
 static bool take_ends(const struct list_offsets_response *response, int partitions, int64_t *ends)
 {
     if (response->topics.count != 1 || response->topics.items[0].partitions.count != partitions)
-        load_fail("a ListOffsets answer that does not fit its request");
+        load_fail("A ListOffsets response does not match its request");
     for (int i = 0; i < partitions; i++) {
         const struct list_offsets_response_list_offsets_partition_response *answer =
             &response->topics.items[0].partitions.items[i];
@@ -97,7 +97,7 @@ static bool take_ends(const struct list_offsets_response *response, int partitio
             return false;
         if (answer->error_code != KAFKA_ERROR_NONE || answer->partition_index < 0 ||
             answer->partition_index >= partitions)
-            load_fail("ListOffsets: %s", kafka_error_name(answer->error_code));
+            load_fail("The broker returned an error for ListOffsets: %s", kafka_error_name(answer->error_code));
         ends[answer->partition_index] = answer->offset;
     }
     return true;
@@ -126,7 +126,7 @@ void topics_ends(struct cli *cli, const char *name, int partitions, int64_t *end
         if (take_ends(&response, partitions, ends))
             break;
         if (i == LEADER_TRIES)
-            load_fail("topic %s has partitions that nobody answers for", name);
+            load_fail("Topic %s has partitions whose leader does not respond", name);
         client_pause(&cli->client, LEADER_PAUSE_MS);
         arena_reset(&cli->arena);
     }

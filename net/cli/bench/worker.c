@@ -19,7 +19,7 @@ _Noreturn void load_fail(const char *format, ...)
     va_start(arguments, format);
     fputs("ringmain bench: ", stderr);
     vfprintf(stderr, format, arguments);
-    fputc('\n', stderr);
+    fputs(".\n", stderr);
     va_end(arguments);
     _exit(1);
 }
@@ -35,7 +35,7 @@ void *load_alloc(size_t size)
 {
     void *block = calloc(1, size);
     if (block == NULL)
-        load_fail("out of memory");
+        load_fail("Out of memory");
     return block;
 }
 
@@ -71,7 +71,7 @@ void worker_init(struct load_worker *worker, struct load *load, int index)
     worker->poller = epoll_create1(EPOLL_CLOEXEC);
     struct mem *mem = mem_real_open((size_t)256 << 20);
     if (worker->poller < 0 || mem == NULL)
-        load_fail("out of memory or descriptors");
+        load_fail("Out of memory or file descriptors");
     arena_init(&worker->arena, mem, (size_t)64 << 20);
     for (int group = 0; group < load->group_count; group++)
         for (int i = index; i < load->groups[group].connections; i += load->thread_count)
@@ -127,7 +127,7 @@ static void *run(void *argument)
         struct timespec wait = {wait_ns / 1000000000, wait_ns % 1000000000};
         int count = epoll_pwait2(worker->poller, events, EVENTS_MAX, &wait, NULL);
         if (count < 0 && errno != EINTR)
-            load_fail("epoll: %s", strerror(errno));
+            load_fail("An epoll call failed: %s", strerror(errno));
         for (int i = 0; i < count; i++) {
             struct load_link *link = events[i].data.ptr;
             if (events[i].events & EPOLLOUT) {
@@ -143,5 +143,5 @@ static void *run(void *argument)
 void worker_run(struct load_worker *worker)
 {
     if (pthread_create(&worker->thread, NULL, run, worker) != 0)
-        load_fail("no thread");
+        load_fail("Cannot create a thread");
 }

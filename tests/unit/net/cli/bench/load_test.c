@@ -406,7 +406,7 @@ static struct outcome bench_for(const char *workload, enum lie lie, const char *
 static struct outcome bench(const char *workload, enum lie lie)
 {
     struct outcome outcome = bench_for(workload, lie, "0.3");
-    if (lie != LIE_FETCH_NOTHING && strstr(outcome.text, "nothing was") != NULL)
+    if (lie != LIE_FETCH_NOTHING && strstr(outcome.text, "No record was") != NULL)
         outcome = bench_for(workload, lie, "5");
     return outcome;
 }
@@ -443,7 +443,7 @@ static void error_codes_end_the_run(void **state)
 
 static void offsets_that_do_not_add_up_end_the_run(void **state)
 {
-    expect_caught("produce", LIE_OFFSET_TWICE, "offset 0 was given out after");
+    expect_caught("produce", LIE_OFFSET_TWICE, "Offset 0 was assigned after");
     expect_caught("produce", LIE_RECORDS_LOST, "records acknowledged");
     expect_caught("produce", LIE_RECORDS_TWICE, "records acknowledged");
 }
@@ -453,12 +453,12 @@ static void answers_to_another_question_end_the_run(void **state)
     expect_caught("produce", LIE_PRODUCE_PARTITION, "for partition 1 instead of 0");
     expect_caught("fetch", LIE_FETCH_PARTITION, "for partition 1 instead of 0");
     expect_caught("produce", LIE_CORRELATION, "wrong correlation id");
-    expect_caught("produce", LIE_UNASKED, "answer");
+    expect_caught("produce", LIE_UNASKED, "response");
 }
 
 static void broken_answers_end_the_run(void **state)
 {
-    expect_caught("produce", LIE_PRODUCE_GARBAGE, "does not fit its request");
+    expect_caught("produce", LIE_PRODUCE_GARBAGE, "does not match its request");
     expect_caught("produce", LIE_HUGE, "where at most");
     expect_caught("produce", LIE_HANG_UP, "closed a connection");
 }
@@ -468,13 +468,13 @@ static void records_that_are_not_the_next_ones_end_the_run(void **state)
     expect_caught("fetch", LIE_FETCH_GAP, "comes next");
     expect_caught("fetch", LIE_FETCH_AGAIN, "comes next");
     expect_caught("fetch", LIE_FETCH_CUT, "hold no whole batch");
-    expect_caught("fetch", LIE_FETCH_NOTHING, "nothing was read");
+    expect_caught("fetch", LIE_FETCH_NOTHING, "No record was read");
 }
 
 static void damaged_records_end_the_run(void **state)
 {
-    expect_caught("fetch", LIE_FETCH_CRC, "is damaged");
-    expect_caught("fetch", LIE_FETCH_HEADER, "is damaged");
+    expect_caught("fetch", LIE_FETCH_CRC, "is corrupt");
+    expect_caught("fetch", LIE_FETCH_HEADER, "is corrupt");
 }
 
 int main(void)
