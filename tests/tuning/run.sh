@@ -90,7 +90,7 @@ wrong "deep sleep" 1 'waking takes 890 us' /sys/devices/system/cpu/cpu0/cpuidle/
 wrong "all interrupts on one core" 1 'interrupts of nvme0 go to core 0' /proc/irq/42/smp_affinity_list 0
 wrong "drive and card on two nodes" 1 'different NUMA nodes' /sys/class/net/eth0/device/numa_node 0
 wrong "a scheduler" 1 'I/O scheduler mq-deadline' /sys/block/nvme0n1/queue/scheduler "none [mq-deadline]"
-wrong "a turning drive" 1 'says that it turns' /sys/block/nvme0n1/queue/rotational 1
+wrong "a turning drive" 1 'is a rotational disk' /sys/block/nvme0n1/queue/rotational 1
 wrong "large read-ahead" 1 '4096 KiB read-ahead' /sys/block/nvme0n1/queue/read_ahead_kb 4096
 wrong "memory as a file system" 2 'tmpfs' /proc/mounts "tmpfs /data tmpfs rw 0 0"
 wrong "no barriers" 2 'nobarrier' /proc/mounts "/dev/nvme0n1p1 /data ext4 rw,noatime,nobarrier 0 0"
