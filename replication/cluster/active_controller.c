@@ -2,7 +2,6 @@
 
 #include "io/reactor/diag.h"
 #include "replication/cluster/controller_call.h"
-#include "replication/cluster/broker_probe.h"
 #include "replication/cluster/lifecycle.h"
 
 enum {
@@ -29,14 +28,6 @@ void active_controller_check(struct active_controller *active)
 
 /* ---- sessions ---------------------------------------------------------------------------------------------------- */
 
-static void active_probe_all(struct active_controller *active)
-{
-    const struct image *image = metadata_latest(active->node->metadata);
-    for (int32_t i = 0; i < image->broker_count; i++)
-        if (!image->brokers[i].fenced && (image->brokers[i].id != image->node_id || !image->config->is_broker))
-            probe_begin(&active->_probes, active, image->brokers[i].id);
-}
-
 static struct sessions *active_open_sessions(struct active_controller *active)
 {
     const struct image *image = metadata_latest(active->node->metadata);
@@ -54,7 +45,7 @@ static struct sessions *active_open_sessions(struct active_controller *active)
     active->_epoch = epoch;
     active->_balance_ms = now_ms + config->leader_imbalance_check_interval_seconds * 1000;
     active->_idle_ms = now_ms;
-    active_probe_all(active);
+    broker_probes_take_over(&active->_probes);
     return &active->_sessions;
 }
 
@@ -67,13 +58,13 @@ struct sessions *active_controller_sessions(struct active_controller *active)
 void active_controller_lost_connection(struct active_controller *active, int32_t broker_id)
 {
     if (active->_has_sessions && !active->_is_stopping && metadata_is_active(active->node->metadata))
-        probe_begin(&active->_probes, active, broker_id);
+        broker_probes_suspect(&active->_probes, broker_id);
 }
 
 static void active_probe_late(struct active_controller *active, const struct image *image, int64_t now_ms)
 {
     for (const struct image_broker *broker; (broker = sessions_doubt(&active->_sessions, image, now_ms)) != NULL;)
-        probe_begin(&active->_probes, active, broker->id);
+        broker_probes_suspect(&active->_probes, broker->id);
 }
 
 /* ---- what is due ------------------------------------------------------------------------------------------------- */
@@ -199,7 +190,14 @@ static void active_timer(struct io_timer *timer)
 
 static void active_epoch_changed(struct metadata_watcher *watcher)
 {
-    active_controller_check(CONTAINER_OF(watcher, struct active_controller, _watcher));
+    struct active_controller *active = CONTAINER_OF(watcher, struct active_controller, _watcher);
+    broker_probes_update(&active->_probes);
+    active_controller_check(active);
+}
+
+void active_controller_track_brokers(struct active_controller *active)
+{
+    broker_probes_update(&active->_probes);
 }
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
@@ -213,7 +211,7 @@ void active_controller_init(struct active_controller *active, const struct clust
                                          ._watcher.changed = active_epoch_changed,
                                          ._timer.fire = active_timer,
                                          ._hook.run = active_run};
-    list_init(&active->_probes);
+    broker_probes_init(&active->_probes, active);
     leader_recovery_init(&active->recovery, node);
     metadata_watch(node->metadata, &active->_watcher);
 }
@@ -221,14 +219,14 @@ void active_controller_init(struct active_controller *active, const struct clust
 bool active_controller_is_idle(const struct active_controller *active)
 {
     return !active->_is_changing && leader_recovery_is_idle(&active->recovery) &&
-           (active->node == NULL || list_empty(&active->_probes));
+           (active->node == NULL || broker_probes_is_idle(&active->_probes));
 }
 
 void active_controller_stop(struct active_controller *active)
 {
     active->_is_stopping = true;
     io_timer_stop(active_io(active), &active->_timer);
-    probes_stop(&active->_probes);
+    broker_probes_stop(&active->_probes);
     leader_recovery_stop(&active->recovery);
 }
 
@@ -238,6 +236,6 @@ void active_controller_fini(struct active_controller *active)
         return;
     io_hook_stop(&active->_hook);
     leader_recovery_fini(&active->recovery);
-    probes_free(&active->_probes, active_io(active));
+    broker_probes_fini(&active->_probes);
     sessions_fini(&active->_sessions);
 }

@@ -10,8 +10,8 @@
  * when this node becomes the active controller. Fencing a healthy broker by mistake costs only its leaderships: its
  * next heartbeat unfences it.
  *
- * Invariants: one change at a time, decided on the latest image. Nothing runs, not even a timer, while this node is
- * not the active controller or is the only broker. Sessions start again in each quorum epoch.
+ * Invariants: one change at a time, decided on the latest image. Nothing but the probes runs while this node is not
+ * the active controller, and not even a timer while it is the only broker. Sessions start again in each quorum epoch.
  * Core: control shard. Memory: io_mem of that shard; without it the work is delayed. Rules: Kafka's QuorumController.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_ACTIVE_CONTROLLER_H
@@ -19,6 +19,7 @@
 
 #include "core/controller/sessions.h"
 #include "replication/cluster/leader_recovery.h"
+#include "replication/cluster/broker_probe.h"
 #include "replication/cluster/node.h"
 
 struct lifecycle;
@@ -40,7 +41,7 @@ struct active_controller {
     struct metadata_change _change;
     struct arena _arena; /* of the change */
     bool _is_changing, _is_stopping;
-    struct list _probes;
+    struct broker_probes _probes;
 };
 
 void active_controller_init(struct active_controller *active, const struct cluster_node *node,
@@ -51,6 +52,8 @@ void active_controller_check(struct active_controller *active);
 struct sessions *active_controller_sessions(struct active_controller *active);
 /* The connection over which a broker has sent its heartbeats is closed. */
 void active_controller_lost_connection(struct active_controller *active, int32_t broker_id);
+/* After each image, also on a standby controller: it learns which brokers it can reach. */
+void active_controller_track_brokers(struct active_controller *active);
 bool active_controller_is_idle(const struct active_controller *active);
 void active_controller_stop(struct active_controller *active); /* starts no further work */
 void active_controller_fini(

@@ -4,175 +4,311 @@
 #include "io/reactor/diag.h"
 #include "replication/cluster/active_controller.h"
 
-#include <stdio.h>
-
-enum { PROBE_TRIES = 6, PROBE_PAUSE_MS = 25, PROBE_TIMEOUT_MIN_MS = 100, PROBE_HOST_SIZE = 256 };
-
-struct probe {
-    struct list link;
-    struct active_controller *active;
-    int32_t broker_id;
-    int64_t broker_epoch, begun_ms;
-    int tries;
-    bool is_looking_up, is_stopped;
-    struct io_job lookup;
-    struct peer peer;
-    struct io_timer again;
-    enum err err;
-    uint16_t port;
-    char host[PROBE_HOST_SIZE];
+enum {
+    PROBE_RESPONSES_MAX = 6, /* of a suspect, until the suspicion is dropped */
+    PROBE_PAUSE_MS = 50,     /* doubles with each attempt */
+    PROBE_TIMEOUT_MIN_MS = 100,
+    PROBE_ROUTINE_TIMEOUT_MS = 2000,
+    PROBE_ROUTINE_INTERVAL_MS = 10000,
+    PROBE_ROUTINE_FAILURES_MAX = 2, /* one may be the failure that the next election is about */
+    KAFKA_HEARTBEAT_INTERVAL_MS = 2000,
+    NS_PER_MS = 1000000,
 };
 
-static struct io *probe_io(const struct probe *probe)
+/* One epoch of one broker. */
+struct probe {
+    struct list link;
+    struct broker_probes *all;
+    int32_t broker_id;
+    int64_t broker_epoch;
+    struct peer peer;
+    struct io_timer timer; /* until the next attempt */
+    bool has_response;     /* in this attempt */
+    bool is_reachable;     /* a failure counts */
+    bool is_ringmain;      /* it has confirmed its node id, which Apache Kafka 4.3 cannot */
+    bool is_obsolete;      /* it is freed when its connection has closed */
+    int failure_count;     /* in a row */
+    struct probe_suspicion {
+        bool is_open;
+        int64_t begun_ms, counts_from_ms;
+        int response_count;
+    } suspicion;
+};
+
+static void probe_connect(struct probe *probe);
+
+static const struct cluster_node *probe_node(const struct probe *probe)
 {
-    return probe->active->node->io;
+    return probe->all->_active->node;
 }
 
-static void probe_end(struct probe *probe)
+static int64_t probe_now_ms(const struct probe *probe)
 {
-    struct io *io = probe_io(probe);
-    io_timer_stop(io, &probe->again);
+    return io_now_ns(probe_node(probe)->io) / NS_PER_MS;
+}
+
+static void probe_free(struct probe *probe)
+{
+    struct io *io = probe_node(probe)->io;
+    io_timer_stop(io, &probe->timer);
     peer_fini(&probe->peer);
     list_remove(&probe->link);
     MEM_DELETE(io_mem(io), probe);
 }
 
-/* The broker has the same epoch, and has sent no heartbeat since the probe began. */
-static bool probe_is_wanted(const struct probe *probe)
+static void probe_retire(struct probe *probe)
 {
-    const struct active_controller *active = probe->active;
+    probe->is_obsolete = true;
+    if (probe->peer.state == PEER_OFF)
+        probe_free(probe);
+    else
+        peer_close(&probe->peer);
+}
+
+static void probe_wait(struct probe *probe, int64_t ms)
+{
+    struct io *io = probe_node(probe)->io;
+    enum err err = io_timer_start(io, &probe->timer, io_now_ns(io) + ms * NS_PER_MS);
+    MAYBE(err != ERR_OK); /* broker_probes_update starts it again */
+}
+
+/* ---- suspects ---------------------------------------------------------------------------------------------------- */
+
+/* This node is still the active controller, and the broker has sent no heartbeat since the suspicion began. */
+static bool probe_is_suspect(const struct probe *probe)
+{
+    const struct active_controller *active = probe->all->_active;
     const struct image_broker *broker = image_broker_by_id(metadata_latest(active->node->metadata), probe->broker_id);
-    return !probe->is_stopped && metadata_is_active(active->node->metadata) && broker != NULL && !broker->fenced &&
-           broker->epoch == probe->broker_epoch &&
-           sessions_heard_ms(&active->_sessions, probe->broker_id) <= probe->begun_ms;
+    return probe->suspicion.is_open && metadata_is_active(active->node->metadata) && broker != NULL &&
+           !broker->fenced && broker->epoch == probe->broker_epoch &&
+           sessions_heard_ms(&active->_sessions, probe->broker_id) <= probe->suspicion.begun_ms;
 }
 
 /* A fifth of the short session timeout. A node that has just lost the quorum's leadership because it did not respond
  * gets the minimum. */
-static int32_t probe_timeout_ms(const struct active_controller *active, int32_t broker_id)
+static int32_t probe_timeout_ms(const struct probe *probe)
 {
-    int32_t ms = (int32_t)(active->_sessions.quick_timeout_ms / 5);
-    bool was_asked = quorum_missed(metadata_quorum(active->node->metadata)) == broker_id;
-    return ms < PROBE_TIMEOUT_MIN_MS || was_asked ? PROBE_TIMEOUT_MIN_MS : ms;
+    int32_t ms = (int32_t)(probe->all->_active->_sessions.quick_timeout_ms / 5);
+    bool was_missed = quorum_missed(metadata_quorum(probe_node(probe)->metadata)) == probe->broker_id;
+    return ms < PROBE_TIMEOUT_MIN_MS || was_missed ? PROBE_TIMEOUT_MIN_MS : ms;
 }
+
+static void probe_suspect(struct probe *probe, int64_t grace_ms)
+{
+    if (probe_is_suspect(probe))
+        return;
+    int64_t now_ms = probe_now_ms(probe);
+    probe->suspicion =
+        (struct probe_suspicion){.is_open = true, .begun_ms = now_ms, .counts_from_ms = now_ms + grace_ms};
+    if (probe->peer.state == PEER_OFF)
+        probe_connect(probe);
+    else
+        peer_close(&probe->peer); /* that attempt has a longer timeout; probe_closed starts the next one */
+}
+
+/* A missing route says no more about the process than a lost packet, so it has to last as long. */
+static bool probe_failure_counts(const struct probe *probe, enum err why)
+{
+    int64_t now_ms = probe_now_ms(probe);
+    if (now_ms < probe->suspicion.counts_from_ms)
+        return false;
+    if (why == ERR_UNREACHABLE)
+        return now_ms - probe->suspicion.begun_ms >= probe_timeout_ms(probe);
+    return why == ERR_REFUSED || why == ERR_TIMEOUT;
+}
+
+static void probe_end_session(struct probe *probe, enum err why)
+{
+    struct active_controller *active = probe->all->_active;
+    DIAG(active->node->io, DIAG_WARN, "a broker does not respond on its listener", "broker=%d at=%s:%u error=\"%s\"",
+         (int)probe->broker_id, probe->peer.endpoint.host, (unsigned)probe->peer.endpoint.port, err_text(why));
+    probe->is_reachable = probe->suspicion.is_open = false; /* if a new firewall was the cause, it costs one fencing */
+    sessions_miss(&active->_sessions, probe->broker_id);
+    active_controller_check(active);
+    probe_wait(probe, PROBE_PAUSE_MS);
+}
+
+static void probe_evaluate(struct probe *probe, enum err why)
+{
+    struct probe_suspicion *suspicion = &probe->suspicion;
+    if (probe->has_response) {
+        suspicion->is_open = ++suspicion->response_count < PROBE_RESPONSES_MAX;
+        probe_wait(probe,
+                   suspicion->is_open ? PROBE_PAUSE_MS << (suspicion->response_count - 1) : PROBE_ROUTINE_INTERVAL_MS);
+    } else if (!probe->is_reachable && why != ERR_CANCELED) {
+        suspicion->is_open = false; /* the session decides */
+        probe_wait(probe, PROBE_PAUSE_MS);
+    } else if (probe_failure_counts(probe, why)) {
+        probe_end_session(probe, why);
+    } else {
+        probe_wait(probe, why == ERR_CANCELED ? 0 : PROBE_PAUSE_MS);
+    }
+}
+
+/* ---- attempts ---------------------------------------------------------------------------------------------------- */
 
 static void probe_connect(struct probe *probe)
 {
-    probe->tries++;
+    io_timer_stop(probe_node(probe)->io, &probe->timer);
+    probe->suspicion.is_open = probe_is_suspect(probe);
+    probe->has_response = false;
+    probe->peer.connect_timeout_ms = probe->suspicion.is_open ? probe_timeout_ms(probe) : PROBE_ROUTINE_TIMEOUT_MS;
     if (peer_open(&probe->peer) != ERR_OK)
-        probe_end(probe);
+        probe_wait(probe, PROBE_PAUSE_MS);
 }
 
-static void probe_answered(struct peer *peer)
+static void probe_timer_fired(struct io_timer *timer)
+{
+    probe_connect(CONTAINER_OF(timer, struct probe, timer));
+}
+
+static void probe_responded(struct peer *peer)
 {
     struct probe *probe = CONTAINER_OF(peer, struct probe, peer);
-    if (probe_is_wanted(probe)) {
-        sessions_confirm(&probe->active->_sessions, probe->broker_id, io_now_ns(probe_io(probe)) / 1000000);
-        active_controller_check(probe->active);
+    probe->has_response = probe->is_reachable = true;
+    probe->is_ringmain = peer->is_verified;
+    probe->failure_count = 0;
+    if (probe_is_suspect(probe)) {
+        sessions_confirm(&probe->all->_active->_sessions, probe->broker_id, probe_now_ms(probe));
+        active_controller_check(probe->all->_active);
     }
     peer_close(peer);
+}
+
+/* Until a broker is reached, the pause between attempts grows from 100 ms to the routine interval. */
+static int64_t probe_routine_pause_ms(const struct probe *probe)
+{
+    enum { DOUBLINGS_MAX = 7 };
+    bool is_retry = !probe->is_reachable && probe->failure_count <= DOUBLINGS_MAX;
+    return is_retry ? (int64_t)PROBE_PAUSE_MS << probe->failure_count : PROBE_ROUTINE_INTERVAL_MS;
 }
 
 static void probe_closed(struct peer *peer, enum err why)
 {
     struct probe *probe = CONTAINER_OF(peer, struct probe, peer);
-    struct io *io = probe_io(probe);
-    if (!probe_is_wanted(probe)) {
-        probe_end(probe);
+    if (probe->is_obsolete) {
+        probe_free(probe);
         return;
     }
-    if (why == ERR_REFUSED || why == ERR_TIMEOUT) {
-        DIAG(io, DIAG_WARN, "a broker does not respond on its listener", "broker=%d at=%s:%u error=\"%s\"",
-             (int)probe->broker_id, probe->host, (unsigned)probe->port, err_text(why));
-        sessions_miss(&probe->active->_sessions, probe->broker_id);
-        active_controller_check(probe->active);
-        probe_end(probe);
+    probe->suspicion.is_open = probe_is_suspect(probe);
+    if (probe->suspicion.is_open) {
+        probe_evaluate(probe, why);
         return;
     }
-    int64_t pause_ns = ((int64_t)PROBE_PAUSE_MS << probe->tries) * 1000000;
-    if (probe->tries == PROBE_TRIES || io_timer_start(io, &probe->again, io_now_ns(io) + pause_ns) != ERR_OK)
-        probe_end(probe);
+    if (!probe->has_response && probe->failure_count < INT16_MAX &&
+        ++probe->failure_count >= PROBE_ROUTINE_FAILURES_MAX)
+        probe->is_reachable = false;
+    probe_wait(probe, probe_routine_pause_ms(probe));
 }
 
-static void probe_again(struct io_timer *timer)
-{
-    struct probe *probe = CONTAINER_OF(timer, struct probe, again);
-    if (probe_is_wanted(probe))
-        probe_connect(probe);
-    else
-        probe_end(probe);
-}
+/* ---- the set of brokers ------------------------------------------------------------------------------------------ */
 
-static void probe_look_up(struct io_job *job, struct fs *fs)
+static struct probe *broker_probes_find(const struct broker_probes *probes, int32_t broker_id)
 {
-    struct probe *probe = CONTAINER_OF(job, struct probe, lookup);
-    probe->err = io_resolve(probe_io(probe), probe->host, probe->port, &probe->peer.address);
-}
-
-static void probe_looked_up(struct io_job *job)
-{
-    struct probe *probe = CONTAINER_OF(job, struct probe, lookup);
-    probe->is_looking_up = false;
-    if (probe->err == ERR_OK && probe_is_wanted(probe))
-        probe_connect(probe);
-    else
-        probe_end(probe);
-}
-
-void probe_begin(struct list *probes, struct active_controller *active, int32_t broker_id)
-{
-    struct io *io = active->node->io;
-    const struct image *image = metadata_latest(active->node->metadata);
-    const struct image_broker *broker = image_broker_by_id(image, broker_id);
-    const struct image_endpoint *endpoint = broker == NULL ? NULL : image_broker_endpoint(image, broker);
-    if (endpoint == NULL || broker->fenced)
-        return;
-    LIST_EACH(it, probes)
-    if (CONTAINER_OF(it, struct probe, link)->broker_id == broker_id)
-        return;
-    struct probe *probe = MEM_NEW(io_mem(io), struct probe);
-    if (probe == NULL)
-        return;
-    *probe = (struct probe){.active = active,
-                            .broker_id = broker_id,
-                            .broker_epoch = broker->epoch,
-                            .begun_ms = io_now_ns(io) / 1000000,
-                            .lookup = {.work = probe_look_up, .done = probe_looked_up},
-                            .again.fire = probe_again,
-                            .port = endpoint->port};
-    snprintf(probe->host, sizeof probe->host, "%s", endpoint->host);
-    peer_init(&probe->peer, io);
-    probe->peer.up = probe_answered;
-    probe->peer.down = probe_closed;
-    probe->peer.client_id = slice_from_string(active->node->client_id);
-    probe->peer.connect_timeout_ms = probe_timeout_ms(active, broker_id);
-    list_push_back(probes, &probe->link);
-    if (io_address_parse(probe->host, probe->port, &probe->peer.address)) {
-        probe_connect(probe);
-        return;
-    }
-    probe->is_looking_up = true;
-    io_job_start(io, &probe->lookup);
-}
-
-void probes_stop(struct list *probes)
-{
-    LIST_EACH(it, probes)
+    LIST_EACH(it, &probes->_list)
     {
         struct probe *probe = CONTAINER_OF(it, struct probe, link);
-        probe->is_stopped = true;
-        if (probe->peer.state != PEER_OFF)
-            peer_close(&probe->peer);
-        else if (!probe->is_looking_up)
-            probe_end(probe);
+        if (probe->broker_id == broker_id && !probe->is_obsolete)
+            return probe;
+    }
+    return NULL;
+}
+
+static void broker_probes_add(struct broker_probes *probes, const struct image *image,
+                              const struct image_broker *broker)
+{
+    const struct cluster_node *node = probes->_active->node;
+    const struct image_endpoint *endpoint = image_broker_endpoint(image, broker);
+    struct stream_endpoint target = {.security = STREAM_PLAINTEXT};
+    if (endpoint == NULL || !stream_endpoint_set(&target, slice_from_string(endpoint->host), endpoint->port))
+        return;
+    struct probe *probe = MEM_NEW(io_mem(node->io), struct probe);
+    if (probe == NULL)
+        return;
+    *probe = (struct probe){
+        .all = probes, .broker_id = broker->id, .broker_epoch = broker->epoch, .timer.fire = probe_timer_fired};
+    peer_init(&probe->peer, node->io);
+    probe->peer.up = probe_responded;
+    probe->peer.down = probe_closed;
+    probe->peer.client_id = slice_from_string(node->client_id);
+    probe->peer.endpoint = target;
+    probe->peer.endpoint.security = (enum stream_security)endpoint->security;
+    probe->peer.node_id = broker->id;
+    probe->peer.cluster_id = image->cluster_id;
+    list_push_back(&probes->_list, &probe->link);
+    probe_connect(probe);
+}
+
+void broker_probes_update(struct broker_probes *probes)
+{
+    const struct cluster_node *node = probes->_active->node;
+    const struct image *image = metadata_latest(node->metadata);
+    int32_t leader = quorum_leader(metadata_quorum(node->metadata));
+    if (probes->_is_stopped || !image->config->is_controller)
+        return;
+    if (leader >= 0 && leader != node->id)
+        probes->_previous_leader = leader;
+    LIST_EACH(it, &probes->_list)
+    {
+        struct probe *probe = CONTAINER_OF(it, struct probe, link);
+        const struct image_broker *broker = image_broker_by_id(image, probe->broker_id);
+        if (broker == NULL || broker->fenced || broker->epoch != probe->broker_epoch)
+            probe_retire(probe);
+        else if (probe->peer.state == PEER_OFF && !io_timer_running(&probe->timer))
+            probe_connect(probe);
+    }
+    for (int32_t i = 0; i < image->broker_count; i++) {
+        const struct image_broker *broker = &image->brokers[i];
+        bool is_own = broker->id == node->id && image->config->is_broker;
+        if (!broker->fenced && !is_own && broker_probes_find(probes, broker->id) == NULL)
+            broker_probes_add(probes, image, broker);
     }
 }
 
-void probes_free(struct list *probes, struct io *io)
+void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id)
 {
-    for (struct list *it; (it = list_pop_front(probes)) != NULL;) {
+    struct probe *probe = broker_probes_find(probes, broker_id);
+    if (probe != NULL)
+        probe_suspect(probe, 0);
+}
+
+void broker_probes_take_over(struct broker_probes *probes)
+{
+    broker_probes_update(probes);
+    LIST_EACH(it, &probes->_list)
+    {
         struct probe *probe = CONTAINER_OF(it, struct probe, link);
-        peer_fini(&probe->peer);
-        MEM_DELETE(io_mem(io), probe);
+        int64_t grace_ms =
+            probes->_active->_sessions.quick_timeout_ms / 2 + (probe->is_ringmain ? 0 : KAFKA_HEARTBEAT_INTERVAL_MS);
+        probe->suspicion.is_open = false;
+        if (!probe->is_obsolete)
+            probe_suspect(probe, probe->broker_id == probes->_previous_leader ? 0 : grace_ms);
     }
+    probes->_previous_leader = -1;
+}
+
+/* ---- start and stop ---------------------------------------------------------------------------------------------- */
+
+void broker_probes_init(struct broker_probes *probes, struct active_controller *active)
+{
+    *probes = (struct broker_probes){._active = active, ._previous_leader = -1};
+    list_init(&probes->_list);
+}
+
+void broker_probes_stop(struct broker_probes *probes)
+{
+    probes->_is_stopped = true;
+    LIST_EACH(it, &probes->_list)
+    probe_retire(CONTAINER_OF(it, struct probe, link));
+}
+
+bool broker_probes_is_idle(const struct broker_probes *probes)
+{
+    return list_empty(&probes->_list);
+}
+
+void broker_probes_fini(struct broker_probes *probes)
+{
+    LIST_EACH(it, &probes->_list)
+    probe_free(CONTAINER_OF(it, struct probe, link));
 }

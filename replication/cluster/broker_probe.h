@@ -1,10 +1,19 @@
-/* replication/cluster/broker_probe.h -- the active controller checks whether a broker's process has ended or hangs.
+/* replication/cluster/broker_probe.h -- lets the active controller fence a dead or hung broker before its session ends.
  *
- * The probe connects to the broker's inter-broker listener and sends ApiVersions. A refused connection or a timeout
- * ends the broker's session. A broker that responds is probed again for about a second, because a process that is
- * being killed closes its sockets one after the other. The broker's next heartbeat ends the probe.
+ * A probe connects to the broker's inter-broker listener and sends ApiVersions. In KRaft only brokers connect to
+ * controllers, so a firewall may block the other direction. A failed probe therefore counts only if this controller has
+ * reached the same broker epoch before; otherwise the session decides. Every controller, standby or active, learns that
+ * in advance: it probes each broker when it is unfenced, and every ten seconds after that.
  *
- * Core: control shard. Memory: one allocation for each probe; without it the session expires by time.
+ *   the heartbeat is late, its connection has closed,       refused: at once         no heartbeat meanwhile,
+ *   or this node has become the active controller  -------> no response or route:    ----------------------> fenced
+ *                                                           after the probe timeout
+ *
+ * A broker that responds is probed again for about a second, because a process that is being killed closes its sockets
+ * one after the other. A new active controller gives the brokers time to find it before a failure counts, except for
+ * the one on its predecessor's node: a firewall may be newer than the last probe.
+ *
+ * Core: control shard. Memory: one entry per unfenced broker; without it the session decides.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_BROKER_PROBE_H
 #define RINGMAIN_REPLICATION_CLUSTER_BROKER_PROBE_H
@@ -13,9 +22,20 @@
 
 struct active_controller;
 
-/* Does nothing for a broker that is fenced or already being probed. */
-void probe_begin(struct list *probes, struct active_controller *active, int32_t broker_id);
-void probes_stop(struct list *probes); /* they end soon */
-void probes_free(struct list *probes, struct io *io);
+struct broker_probes {
+    struct active_controller *_active;
+    struct list _list;
+    int32_t _previous_leader; /* the last other node that led the quorum; -1: none */
+    bool _is_stopped;
+};
+
+void broker_probes_init(struct broker_probes *probes, struct active_controller *active);
+void broker_probes_update(struct broker_probes *probes); /* the image or the quorum's leader has changed */
+/* On the active controller: checks one broker now, or all of them after an election. */
+void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id);
+void broker_probes_take_over(struct broker_probes *probes);
+void broker_probes_stop(struct broker_probes *probes);
+bool broker_probes_is_idle(const struct broker_probes *probes); /* after broker_probes_stop */
+void broker_probes_fini(struct broker_probes *probes);
 
 #endif

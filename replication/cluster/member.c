@@ -22,6 +22,7 @@ void cluster_member_apply(struct cluster_member *member, const struct image *ima
     if (before != NULL && metadata_is_active(member->node.metadata))
         event_log_write(member->node.io, before, image);
     leader_recovery_apply(&member->active.recovery);
+    active_controller_track_brokers(&member->active);
     liveness_apply(&member->liveness, image);
     lifecycle_apply(&member->lifecycle, image);
     controller_registrar_apply(&member->registrar, image);
