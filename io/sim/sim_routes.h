@@ -8,7 +8,7 @@
 
 #include "io/sim/sim.h"
 
-enum { SIM_NAMES_MAX = 16, SIM_FLOATING_MAX = 32, SIM_DNS_TIMEOUT_MS = 10000 };
+enum { SIM_NAMES_MAX = 16, SIM_FLOATING_MAX = 32, SIM_DNS_TIMEOUT_MS = 5000 };
 
 /* addresses: numeric and separated by commas; "" removes the name. IPv6 addresses have no route. */
 void sim_name_set(struct sim *sim, const char *name, const char *addresses);
