@@ -3,7 +3,7 @@
 
 static const char *const type_names[] = {"",     "boolean", "string", "int",   "short",
                                          "long", "double",  "list",   "class", "password"};
-static const char *const scope_names[] = {"at start only", "per broker", "cluster"};
+static const char *const scope_names[] = {"read-only", "per-broker", "cluster-wide"};
 
 static void add_range(struct page *page, const struct config_key *key)
 {
@@ -38,27 +38,29 @@ const char *config_document(struct arena *arena)
     page_add(
         &page,
         "# Configuration\n\n"
-        "Made from core/config/*.def; `make docs` writes this file again and a test fails when it is stale.\n\n"
-        "`ringmain start [FILE] [--override key=value]...` takes Kafka's `server.properties`. Every error in it is\n"
-        "reported at once with its line and the broker does not start; keys that do nothing here are named in one\n"
-        "warning. A key that is nearly a known one is named with the one that was meant; where data would come to lie\n"
-        "elsewhere by it, the broker does not start.\n\n"
-        "The file may be in UTF-8 or Latin-1. Kafka reads Latin-1 only: of a directory whose name is not plain ASCII,\n"
-        "the spelling under which there is data counts.\n\n"
-        "## Node\n\n\"Changes\" says what a key's value may be changed for while the broker runs.\n\n"
-        "| key | type | default | values | changes | meaning |\n|---|---|---|---|---|---|\n");
+        "This page is generated from core/config/*.def by `make docs`.\n\n"
+        "`ringmain start [FILE] [--override key=value]...` reads Kafka's `server.properties`. If the file has errors,\n"
+        "all of them are reported with their line numbers and the node does not start. Keys that have no effect are\n"
+        "listed in one warning. For a misspelled key the closest known key is suggested; a typo in a key that decides\n"
+        "where data is stored, such as `log.dirs`, is an error.\n\n"
+        "The file can be encoded in UTF-8 or Latin-1. Kafka reads it as Latin-1, so a log directory with a non-ASCII\n"
+        "name has two possible spellings; the one that contains data is used.\n\n"
+        "A dynamic setting in the cluster metadata that is not valid on this node is ignored with a warning.\n\n"
+        "## Node\n\nThe update mode is as in Kafka: a read-only key requires a restart, a per-broker key can be set\n"
+        "dynamically for one broker, and a cluster-wide key also as a default for all brokers.\n\n"
+        "| key | type | default | valid values | update mode | description |\n|---|---|---|---|---|---|\n");
     for (int i = 0; i < config_broker_key_count; i++)
         if (config_broker_keys[i].doc != NULL)
             add_row(&page, &config_broker_keys[i], false);
     page_add(&page,
-             "\n## Topics\n\nAll of them take effect without a restart. A topic that does not set a key uses the\n"
-             "node's key named beside it.\n\n"
-             "| key | type | default | values | node key | meaning |\n|---|---|---|---|---|---|\n");
+             "\n## Topics\n\nChanges take effect without a restart. A topic that does not set a key uses the value of\n"
+             "the node key in the same row.\n\n"
+             "| key | type | default | valid values | node key | description |\n|---|---|---|---|---|---|\n");
     for (int i = 0; i < config_topic_key_count; i++)
         add_row(&page, &config_topic_keys[i], true);
     page_add(&page,
-             "\n## Known, without effect yet\n\nThese keys of Kafka are checked, kept and shown, and named once at "
-             "start.\n\n");
+             "\n## Accepted without effect\n\nThese Kafka keys are validated, stored and returned by DescribeConfigs, "
+             "but have no effect.\nThose that are set are listed in a warning at startup.\n\n");
     for (int i = 0; i < config_broker_key_count; i++)
         if (config_broker_keys[i].doc == NULL)
             page_add(&page, "- `%s`\n", config_broker_keys[i].name);

@@ -73,6 +73,27 @@ static bool set_transaction_topic(struct controller *controller, asked_topic *to
     return segment_bytes != NULL && min_isr_text != NULL;
 }
 
+/* For the share coordinators of Apache Kafka's brokers, which delete old records themselves. */
+static bool set_share_topic(struct controller *controller, asked_topic *topic, struct settings *settings)
+{
+    const struct broker_config *config = controller->image->config;
+    topic->num_partitions = config->share_coordinator_state_topic_num_partitions;
+    topic->replication_factor = replicas_for(controller->image, "share.coordinator.state.topic.replication.factor",
+                                             config->share_coordinator_state_topic_replication_factor);
+    int32_t min_isr = config->share_coordinator_state_topic_min_isr;
+    bool is_set = config_setting(controller->image->layers.node, "share.coordinator.state.topic.min.isr") != NULL;
+    if (!is_set && min_isr > topic->replication_factor)
+        min_isr = topic->replication_factor;
+    const char *bytes = arena_printf(controller->arena, "%d", config->share_coordinator_state_topic_segment_bytes);
+    const char *min_isr_text = arena_printf(controller->arena, "%d", min_isr);
+    add(settings, "cleanup.policy", "delete");
+    add(settings, "compression.type", "producer");
+    add(settings, "min.insync.replicas", min_isr_text);
+    add(settings, "retention.ms", "-1");
+    add(settings, "segment.bytes", bytes);
+    return bytes != NULL && min_isr_text != NULL;
+}
+
 enum err controller_auto_request(struct controller *controller, struct slice name,
                                  struct create_topics_request *request)
 {
@@ -85,6 +106,8 @@ enum err controller_auto_request(struct controller *controller, struct slice nam
         made = set_group_topic(controller, topic, settings);
     else if (made && slice_equal_string(name, CONTROLLER_TRANSACTION_TOPIC))
         made = set_transaction_topic(controller, topic, settings);
+    else if (made && slice_equal_string(name, CONTROLLER_SHARE_TOPIC))
+        made = set_share_topic(controller, topic, settings);
     if (!made)
         return ERR_NO_MEMORY;
     topic->configs.items = settings->items;

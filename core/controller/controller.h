@@ -38,6 +38,7 @@ struct controller {
 /* The topics in which coordinators keep their records. */
 #define CONTROLLER_GROUP_TOPIC       "__consumer_offsets"
 #define CONTROLLER_TRANSACTION_TOPIC "__transaction_state"
+#define CONTROLLER_SHARE_TOPIC "__share_group_state"
 
 enum { CONTROLLER_PARTITIONS_MAX = 10000, CONTROLLER_PRODUCER_IDS = 1000, CONTROLLER_SETTINGS_MAX = 1000 };
 

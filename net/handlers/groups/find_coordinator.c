@@ -1,5 +1,6 @@
-/* FindCoordinator: which broker looks after a group or a transactional id (KIP-699 asks for many at once). The
- * coordinators' topics are made when the first client asks: it is answered when they are there. */
+/* FindCoordinator: which broker looks after a group, a transactional id or the state of a share partition (KIP-699
+ * asks for many at once). The coordinators' topics are made when the first client asks: it is answered when they are
+ * there. Share keys come from Apache Kafka's brokers in the same cluster, which ask any broker. */
 #include "core/controller/controller.h"
 #include "core/coordinator/coordinator.h"
 #include "net/handlers/api.h"
@@ -7,7 +8,7 @@
 #include "net/broker/endpoints.h"
 #include "net/broker/shard.h"
 
-enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, KEY_SHARE = 2, FIRST_WITH_MANY_KEYS = 4 };
+enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, KEY_SHARE = 2, FIRST_WITH_MANY_KEYS = 4, FIRST_WITH_SHARE_KEYS = 6 };
 
 typedef struct find_coordinator_response_coordinator found;
 
@@ -42,9 +43,27 @@ static found refused(struct slice key, int16_t error, struct slice message)
                    .error_message = message};
 }
 
+/* "group:topic id:partition", where the group id may contain colons (Kafka's SharePartitionKey). */
+static bool is_share_key(struct slice key)
+{
+    enum { DIGITS_MAX = 10, ID_LENGTH = UUID_TEXT_SIZE - 1 };
+    size_t at = key.length;
+    while (at > 0 && key.data[at - 1] >= '0' && key.data[at - 1] <= '9')
+        at--;
+    if (at == key.length || key.length - at > DIGITS_MAX || at < ID_LENGTH + 3 || key.data[at - 1] != ':' ||
+        key.data[at - ID_LENGTH - 2] != ':')
+        return false;
+    char text[UUID_TEXT_SIZE] = "";
+    struct uuid topic_id;
+    memcpy(text, key.data + at - 1 - ID_LENGTH, ID_LENGTH);
+    return uuid_parse(text, &topic_id);
+}
+
 static found find(const struct request *request, struct slice topic, struct slice key)
 {
     const struct image *image = request->shard->image;
+    if (slice_equal_string(topic, CONTROLLER_SHARE_TOPIC) && !is_share_key(key))
+        return refused(key, KAFKA_ERROR_INVALID_REQUEST, SLICE_LITERAL(""));
     const struct image_topic *in = image_topic_by_name(image, topic);
     int32_t index = in == NULL ? -1 : coordinator_partition_of(image, in->name, key);
     const struct image_broker *broker = index < 0 ? NULL : image_broker_by_id(image, in->partitions[index].leader);
@@ -117,6 +136,12 @@ void handle_find_coordinator(struct request *request)
     else if (state->asked.key_type == KEY_TRANSACTION)
         state->topic = SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC);
     bool asks = request->header.version < FIRST_WITH_MANY_KEYS || state->asked.coordinator_keys.count > 0;
+    if (state->asked.key_type == KEY_SHARE && request->header.version >= FIRST_WITH_SHARE_KEYS) {
+        state->topic = SLICE_LITERAL(CONTROLLER_SHARE_TOPIC);
+        asks = false;
+        for (int32_t i = 0; i < state->asked.coordinator_keys.count; i++)
+            asks |= is_share_key(state->asked.coordinator_keys.items[i]);
+    }
     if (state->topic.length == 0 || !asks || image_topic_by_name(request->shard->image, state->topic) != NULL) {
         answer(state);
         return;
