@@ -51,6 +51,8 @@
     A(45, AlterPartitionReassignments, alter_partition_reassignments, 0, 0, 1) \
     A(46, ListPartitionReassignments, list_partition_reassignments, 0, 0, 0)   \
     A(47, OffsetDelete, offset_delete, 0, 0, 0)                                \
+    A(48, DescribeClientQuotas, describe_client_quotas, 0, 0, 1)               \
+    A(50, DescribeUserScramCredentials, describe_user_scram_credentials, 0, 0, 0) \
     A(52, Vote, vote, 0, 0, 2)                                                 \
     A(53, BeginQuorumEpoch, begin_quorum_epoch, 0, 0, 1)                       \
     A(54, EndQuorumEpoch, end_quorum_epoch, 0, 0, 1)                           \
@@ -116,6 +118,8 @@ enum wire_api_key {
     API_ALTER_PARTITION_REASSIGNMENTS = 45,
     API_LIST_PARTITION_REASSIGNMENTS = 46,
     API_OFFSET_DELETE = 47,
+    API_DESCRIBE_CLIENT_QUOTAS = 48,
+    API_DESCRIBE_USER_SCRAM_CREDENTIALS = 50,
     API_VOTE = 52,
     API_BEGIN_QUORUM_EPOCH = 53,
     API_END_QUORUM_EPOCH = 54,

@@ -1,0 +1,172 @@
+/* The configuration checks of `ringmain cluster preflight`. What a broker describes is loaded with the code that
+ * `ringmain start` uses, so the result follows this build's real rules. */
+#include "core/meta/image.h"
+#include "core/wire/error.h"
+#include "net/cli/preflight.h"
+
+typedef struct describe_configs_request_describe_configs_resource preflight_resource;
+typedef struct describe_configs_response_describe_configs_result preflight_result;
+typedef struct describe_configs_response_describe_configs_resource_result preflight_entry;
+
+enum { PREFLIGHT_TOPICS_AT_ONCE = 200 };
+
+/* Keys with which a node would start, although it would not do what they ask for. */
+static const struct {
+    const char *key;
+    const char *harmless; /* a value that needs nothing, besides the empty one */
+    const char *consequence;
+} preflight_ignored[] = {
+    {"alter.config.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
+    {"create.topic.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
+    {"client.quota.callback.class", "", "Java plugins are not loaded, and quotas are not enforced."},
+    {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
+     "Java plugins are not loaded; every client is anonymous."},
+    {"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter",
+     "Java plugins are not loaded; metrics are served for Prometheus instead."},
+    {"kafka.metrics.reporters", "", "Java plugins are not loaded; metrics are served for Prometheus instead."},
+    {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+     "Java plugins are not loaded, so consumers would fetch from the leader."},
+    {"delegation.token.secret.key", "",
+     "Delegation tokens would be kept, but clients could not authenticate with them."},
+    {"transaction.two.phase.commit.enable", "false", "Two-phase commit (KIP-939) is not supported."},
+};
+
+static bool preflight_is_described(struct preflight *preflight, const preflight_result *result)
+{
+    if (result->error_code != KAFKA_ERROR_NONE && result->error_code != KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        preflight_add(preflight, preflight->problems, "unchecked", result->resource_name,
+                      "Its configuration could not be read: %s", kafka_error_text(result->error_code));
+    return result->error_code == KAFKA_ERROR_NONE;
+}
+
+/* ---- brokers ----------------------------------------------------------------------------------------------------- */
+
+static void preflight_check_ignored(struct preflight *preflight, struct slice broker, const preflight_entry *entry)
+{
+    bool is_set = entry->config_source != CONFIG_SOURCE_DEFAULT && (entry->is_sensitive || entry->value.length > 0);
+    for (size_t i = 0; is_set && i < COUNT_OF(preflight_ignored); i++)
+        if (slice_equal_string(entry->name, preflight_ignored[i].key) &&
+            (entry->is_sensitive || !slice_equal_string(entry->value, preflight_ignored[i].harmless)))
+            preflight_add(preflight, preflight->problems, "broker", broker, "%s is set. %s", preflight_ignored[i].key,
+                          preflight_ignored[i].consequence);
+}
+
+/* An entry's synonyms are its values in each layer. The values of passwords and of unknown keys are not sent. */
+static void preflight_sort_entry(struct arena *arena, const preflight_entry *entry,
+                                 struct config_settings by_source[CONFIG_SOURCE_DEFAULT])
+{
+    for (int32_t i = 0; i < entry->synonyms.count; i++) {
+        const struct describe_configs_response_describe_configs_synonym *layer = &entry->synonyms.items[i];
+        if (!slice_equal(layer->name, entry->name) || slice_is_null(layer->value) ||
+            layer->source < CONFIG_SOURCE_DYNAMIC_BROKER || layer->source > CONFIG_SOURCE_STATIC)
+            continue;
+        struct config_settings *settings = &by_source[layer->source];
+        struct config_setting setting = {.name = arena_string(arena, layer->name.data, layer->name.length),
+                                         .value = arena_string(arena, layer->value.data, layer->value.length)};
+        if (!arena->failed && settings->count < settings->capacity)
+            settings->items[settings->count++] = setting;
+    }
+}
+
+static void preflight_load(struct preflight *preflight, struct slice broker, const struct config_layers *layers)
+{
+    struct arena *arena = &preflight->cli->arena;
+    struct config_problems problems = {0};
+    const struct broker_config *config;
+    enum err err = config_load(&(struct config_layers){.node = layers->node}, arena, &problems, &config);
+    for (int i = 0; i < problems.count; i++) {
+        bool is_error = problems.items[i].is_error;
+        preflight_add(preflight, is_error ? preflight->problems : preflight->notes, "broker", broker, "%s%s",
+                      is_error ? "It would not start with its configuration. " : "", problems.items[i].text);
+    }
+    problems.count = 0;
+    if (err == ERR_OK)
+        err = config_load_committed(layers, arena, &problems, &config);
+    for (int i = 0; i < problems.count; i++)
+        preflight_add(preflight, preflight->problems, "broker", broker, "A dynamic setting would be ignored. %s",
+                      problems.items[i].text);
+    preflight->is_out_of_memory |= err == ERR_NO_MEMORY;
+}
+
+void preflight_check_broker_config(struct preflight *preflight, int32_t node)
+{
+    struct arena *arena = &preflight->cli->arena;
+    struct slice broker = preflight_node_name(preflight, node);
+    preflight_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER, .resource_name = broker, .configuration_keys.count = -1};
+    struct describe_configs_request request = {.resources = {&resource, 1}, .include_synonyms = true};
+    struct describe_configs_response response;
+    if (!preflight_call(preflight, node, API_DESCRIBE_CONFIGS, &request, &response, NULL))
+        return;
+    const preflight_result *result =
+        response.results.count == 1
+            ? response.results.items
+            : &(preflight_result){.error_code = KAFKA_ERROR_UNKNOWN_SERVER_ERROR, .resource_name = broker};
+    if (!preflight_is_described(preflight, result))
+        return;
+    struct config_settings by_source[CONFIG_SOURCE_DEFAULT] = {0};
+    for (size_t i = 0; i < COUNT_OF(by_source); i++) {
+        by_source[i].capacity = result->configs.count;
+        by_source[i].items = ARENA_ARRAY(arena, struct config_setting, (size_t)result->configs.count + 1);
+    }
+    for (int32_t i = 0; i < result->configs.count; i++) {
+        preflight_check_ignored(preflight, broker, &result->configs.items[i]);
+        preflight_sort_entry(arena, &result->configs.items[i], by_source);
+    }
+    if (!arena->failed)
+        preflight_load(preflight, broker,
+                       &(struct config_layers){.node = &by_source[CONFIG_SOURCE_STATIC],
+                                               .cluster = &by_source[CONFIG_SOURCE_DYNAMIC_DEFAULT],
+                                               .broker = &by_source[CONFIG_SOURCE_DYNAMIC_BROKER]});
+}
+
+/* ---- topics ------------------------------------------------------------------------------------------------------ */
+
+static void preflight_check_topic(struct preflight *preflight, const preflight_result *topic)
+{
+    char why[CONFIG_WHY_SIZE];
+    for (int32_t i = 0; i < topic->configs.count; i++) {
+        const preflight_entry *entry = &topic->configs.items[i];
+        const struct config_key *key = config_topic_key(entry->name);
+        if (entry->config_source != CONFIG_SOURCE_TOPIC || slice_is_null(entry->value))
+            continue;
+        if (key == NULL)
+            preflight_add(preflight, preflight->problems, "topic", topic->resource_name,
+                          "The key %.*s is unknown to this build; it would be kept but have no effect.",
+                          SLICE_ARG(entry->name));
+        else if (!config_check_value(key, entry->value, why))
+            preflight_add(preflight, preflight->problems, "topic", topic->resource_name,
+                          "A setting would be replaced by its default. %s", why);
+        else if (strcmp(key->name, "remote.storage.enable") == 0 && slice_equal_string(entry->value, "true"))
+            preflight_add(preflight, preflight->problems, "topic", topic->resource_name,
+                          "It uses tiered storage (remote.storage.enable=true), so its replicas would be offline.");
+    }
+}
+
+void preflight_check_topic_configs(struct preflight *preflight)
+{
+    struct cli *cli = preflight->cli;
+    preflight_resource resources[PREFLIGHT_TOPICS_AT_ONCE];
+    for (int32_t next = 0; next < preflight->metadata.topics.count;) {
+        struct describe_configs_request request = {.resources.items = resources};
+        struct describe_configs_response response;
+        while (request.resources.count < PREFLIGHT_TOPICS_AT_ONCE && next < preflight->metadata.topics.count)
+            resources[request.resources.count++] =
+                (preflight_resource){.resource_type = CONFIG_RESOURCE_TOPIC,
+                                     .resource_name = preflight->metadata.topics.items[next++].name,
+                                     .configuration_keys.count = -1};
+        /* Each response gets an arena of its own, so that the number of topics does not matter. */
+        struct arena outer = cli->arena;
+        arena_init(&cli->arena, outer.mem, outer.limit);
+        bool has_response =
+            preflight_call(preflight, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response, NULL);
+        for (int32_t i = 0; has_response && i < response.results.count; i++)
+            if (preflight_is_described(preflight, &response.results.items[i]))
+                preflight_check_topic(preflight, &response.results.items[i]);
+        preflight->is_out_of_memory |= cli->arena.failed;
+        arena_fini(&cli->arena);
+        cli->arena = outer;
+        if (!has_response)
+            return;
+    }
+}
