@@ -2,6 +2,7 @@
 #include "core/controller/sessions.h"
 
 #include "core/controller/internal.h"
+#include "core/controller/node_ids.h"
 
 static bool has_reserved_or_repeated(const struct uuid *ids, int32_t count)
 {
@@ -57,6 +58,8 @@ static int16_t check_registration(const struct image *image, const struct sessio
         return KAFKA_ERROR_INCONSISTENT_CLUSTER_ID;
     if (known != NULL && !uuid_equal(known->incarnation, request->incarnation_id) &&
         sessions_is_alive(sessions, known->id, now_ms))
+        return KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION;
+    if (controller_id_is_taken(image, request))
         return KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION;
     if (request->is_migrating_zk_broker)
         return KAFKA_ERROR_BROKER_ID_NOT_REGISTERED;
