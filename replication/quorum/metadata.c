@@ -207,6 +207,10 @@ static void run_turn_end(struct io_hook *hook)
     }
     finish_applied(metadata);
     look_at_log(metadata);
+    /* No-op records produce no new image, but they count towards the next snapshot. */
+    if (metadata->started && metadata->current == metadata->committed && !metadata->is_building &&
+        !metadata->is_in_transaction)
+        maybe_write_snapshot(metadata);
     if (metadata->has_changed) {
         metadata->has_changed = false;
         LIST_EACH(link, &metadata->watchers)
