@@ -123,7 +123,7 @@ static void register_broker(struct boot *boot)
         .done = registered, .records = controller.records.items, .count = controller.records.count};
     if (boot->lost_count > 0)
         DIAG(boot_io(boot), DIAG_ERROR,
-             "partitions have no leader, because their directories are missing; nothing of them is made anew",
+             "partitions have no leader, because their directories are missing; they are not recreated",
              "count=%d", (int)boot->lost_count);
     if (err == ERR_OK)
         err = metadata_change(metadata, &boot->change);
@@ -212,7 +212,7 @@ static void begin(struct io_msg *msg, struct io *io)
         return;
     enum err err = log_dirs_watch(boot->broker.dirs, SPACE_INTERVAL_MS, boot->config->ringmain_disk_reserve_bytes);
     if (err != ERR_OK)
-        boot_fail(boot, "the data directories cannot be watched", err);
+        boot_fail(boot, "the log directories cannot be monitored", err);
     else if (boot->is_joining)
         join_begin(boot);
     else
@@ -227,12 +227,12 @@ static enum err check_place(struct io *io, const char *path, char why[512])
 {
     enum place place = places_read(io_fs(io), io_mem(io), path);
     if (place == PLACE_OF_SERVICE) {
-        snprintf(why, 512, "%.300s is no place for data: %s. Set log.dirs and metadata.log.dir", path,
+        snprintf(why, 512, "%.300s must not be used for data: %s. Set log.dirs and metadata.log.dir", path,
                  places_text(place));
         return ERR_INVALID;
     }
     if (place != PLACE_LASTS)
-        DIAG(io, DIAG_WARN, "data is kept in a place that does not last", "path=%s reason=\"%s\"", path,
+        DIAG(io, DIAG_WARN, "data is stored in a place that does not last", "path=%s reason=\"%s\"", path,
              places_text(place));
     return ERR_OK;
 }
@@ -273,7 +273,7 @@ static void say_dirs(const struct log_dirs *dirs, struct io *io)
         DIAG(io, DIAG_WARN, "a log directory of this node is not in log.dirs: its partitions are offline",
              "directory_id=%s", id);
     if (log_dirs_are_new(dirs))
-        DIAG(io, DIAG_INFO, "a new node: there was nothing in any of its directories", "cluster=%s",
+        DIAG(io, DIAG_INFO, "all log directories were empty and have been formatted for a new node", "cluster=%s",
              log_dirs_cluster_id(dirs));
 }
 
@@ -315,7 +315,7 @@ static enum err check_levels(const struct boot *boot, char why[512])
     for (int i = 0; i < boot->level_count; i++)
         for (int k = 0; k < count; k++)
             if (strcmp(known[k].name, boot->levels[i].name) == 0 && boot->levels[i].fresh > known[k].max) {
-                snprintf(why, 512, "%s is formatted for %s %d, which is of a later release: %d is the highest here",
+                snprintf(why, 512, "%s is formatted for %s %d, but this release supports at most %d",
                          boot->config->metadata_dir, known[k].name, boot->levels[i].fresh, known[k].max);
                 return ERR_UNSUPPORTED;
             }
@@ -350,7 +350,7 @@ static void read_levels(struct boot *boot, struct io *io)
                 boot->levels[i].fresh = records.items[k].feature_level.feature_level;
     }
     if (!is_whole)
-        DIAG(io, DIAG_WARN, "what formatting has left cannot be read: the cluster begins with the usual features",
+        DIAG(io, DIAG_WARN, "bootstrap.checkpoint is corrupt; the cluster starts with the default feature levels",
              "path=%s", path);
     arena_fini(&arena);
     mem_free(io_mem(io), bytes, length + 1);
@@ -383,12 +383,13 @@ static void say_damaged(struct shard_data_events *events, const struct partition
                         const struct log_damage *damage)
 {
     if (damage->is_hole)
-        DIAG(partition_io(partition), DIAG_ERROR, "records are missing: the log goes on behind them",
+        DIAG(partition_io(partition), DIAG_ERROR,
+             "records are missing from a log; the records after the gap are served",
              "topic=%s partition=%d from=%lld below=%lld segment=%020lld", partition->topic, partition->index,
              (long long)damage->offset, (long long)damage->end_offset, (long long)damage->segment_offset);
     else
         DIAG(partition_io(partition), DIAG_ERROR,
-             "damaged batches: the rest of the log is served, these offsets are not",
+             "corrupt batches are skipped; the rest of the log is served",
              "topic=%s partition=%d from=%lld below=%lld segment=%020lld position=%lld end_position=%lld",
              partition->topic, partition->index, (long long)damage->offset, (long long)damage->end_offset,
              (long long)damage->segment_offset, (long long)damage->pos, (long long)damage->end_pos);

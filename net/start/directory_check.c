@@ -52,28 +52,28 @@ static const char *oddity_of(const char *path)
     static const struct {
         const char *text, *what;
     } odd[] = {
-        {"$", "has a placeholder in it, which nothing fills in: write the directory itself"},
-        {"{{", "has a placeholder in it, which nothing fills in: write the directory itself"},
-        {"://", "is an address of the web and no path: write the directory itself"},
-        {"<", "has a placeholder in it, which nothing fills in: write the directory itself"},
-        {"\"", "has quotation marks in it, which would be part of the name: leave them away"},
-        {" #", "has a remark behind it, which would be part of the name: give it a line of its own"},
-        {"\xc2\xa0", "has a blank in it that is none (U+00A0): type it anew"},
-        {"\xe2\x80\x8b", "has a character in it that cannot be seen (U+200B): type it anew"},
-        {"\xef\xbb\xbf", "has a character in it that cannot be seen (U+FEFF): type it anew"},
+        {"$", "contains a placeholder, which is not expanded; write the full path"},
+        {"{{", "contains a placeholder, which is not expanded; write the full path"},
+        {"://", "is a URL; write the path of a local directory"},
+        {"<", "contains a placeholder, which is not expanded; write the full path"},
+        {"\"", "contains quotation marks, which would be part of the name; remove them"},
+        {" #", "is followed by a comment, which would be part of the name; move it to its own line"},
+        {"\xc2\xa0", "contains a no-break space (U+00A0); retype the path"},
+        {"\xe2\x80\x8b", "contains an invisible character (U+200B); retype the path"},
+        {"\xef\xbb\xbf", "contains an invisible character (U+FEFF); retype the path"},
     };
     for (size_t i = 0; i < COUNT_OF(odd); i++)
         if (strstr(path, odd[i].text) != NULL)
             return odd[i].what;
     if (path[0] == '\'')
-        return "has quotation marks in it, which would be part of the name: leave them away";
+        return "contains quotation marks, which would be part of the name; remove them";
     if (path[0] == '~')
-        return "begins with ~, which only a shell understands: write the directory itself";
+        return "begins with ~, which only a shell expands; write the full path";
     if (path[0] != '\0' && path[1] == ':')
-        return "is a path of Windows";
+        return "is a Windows path";
     if (has_percent_signs(path))
-        return "has a placeholder in it, which nothing fills in: write the directory itself";
-    return is_list(path) ? "looks like several directories: put commas between them" : NULL;
+        return "contains a placeholder, which is not expanded; write the full path";
+    return is_list(path) ? "looks like several directories; put commas between them" : NULL;
 }
 
 static bool is_ascii(const char *text)
@@ -90,7 +90,7 @@ static const char *settle(struct check *check, const char *path)
     enum presence best = presence_of(check->fs, path);
     const char *found = path, *odd = best == IS_ABSENT ? oddity_of(path) : NULL;
     if (best == IS_THERE && path[0] != '\0' && path[strspn(path, "/")] == '\0')
-        odd = "is where everything begins: give the data a directory of its own";
+        odd = "is the root directory; use a dedicated directory for the data";
     if (odd != NULL)
         complain(check, true, path, odd, NULL);
     if (is_ascii(path) || check->setting->line <= 0)
@@ -100,14 +100,15 @@ static const char *settle(struct check *check, const char *path)
         enum presence presence = presence_of(check->fs, others[i]);
         if (presence == HAS_DATA && best == HAS_DATA)
             complain(check, true, found,
-                     "has data, and so has the same name in another encoding: take one of them away:", others[i]);
+                     "has data, and so does the same name in another encoding; remove one of them:", others[i]);
         if (presence > best) {
             best = presence;
             found = others[i];
         }
     }
     if (found != path)
-        complain(check, false, path, "is there in another encoding, as Kafka reads this file, and is used:", found);
+        complain(check, false, path,
+                 "exists in another encoding, the one in which Kafka reads this file, and is used:", found);
     return found;
 }
 

@@ -224,7 +224,7 @@ bool format_levels(int16_t version, const char *const *wanted, int count, struct
     version = asked >= 0 ? (int16_t)asked : version;
     for (int i = 0; i < count; i++)
         if (!is_feature(wanted[i])) {
-            snprintf(why, 512, "--feature %.200s: there is no such feature here, or it is not written as name=level",
+            snprintf(why, 512, "--feature %.200s: the feature is unknown, or it is not written as name=level",
                      wanted[i]);
             return false;
         }
@@ -235,7 +235,8 @@ bool format_levels(int16_t version, const char *const *wanted, int count, struct
         if (level == -1)
             level = is_metadata ? version : version >= first_version(known[i].name) ? known[i].fresh : 0;
         if (level < known[i].min || level > known[i].max) {
-            snprintf(why, 512, "%s can be %d to %d here", known[i].name, known[i].min, known[i].max);
+            snprintf(why, 512, "%s must be between %d and %d in this release", known[i].name, known[i].min,
+                     known[i].max);
             return false;
         }
         struct meta_record *record = level == 0 ? NULL : meta_records_add(levels, arena, META_FEATURE_LEVEL);

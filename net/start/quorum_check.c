@@ -73,8 +73,8 @@ enum err quorum_check(struct io *io, const struct config_settings *settings, str
         has_cluster(io, settings))
         return ERR_OK;
     return config_problem_add(problems, arena, true, zookeeper->line,
-                              "%s=%s: topics of a cluster with ZooKeeper are not known here, and this node would start "
-                              "a new cluster without them; if that is wanted, set process.roles=broker,controller",
+                              "%s=%s: ZooKeeper clusters are not supported, and this node would start "
+                              "a new cluster without their topics; to do so, set process.roles=broker,controller",
                               zookeeper->name, zookeeper->value);
 }
 

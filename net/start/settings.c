@@ -96,11 +96,12 @@ static enum err read_file(struct io *io, const char *file, struct arena *arena, 
     err = config_parse_properties(slice_of(text, length), arena, settings, problems);
     mem_free(io_mem(io), text, length + 1);
     if (err == ERR_OK && settings->count == 0) /* as a full disk or a failed export leaves it */
-        return config_problem_add(problems, arena, true, 0,
-                                  "the configuration file %s has no settings: its topics would be missed", file);
+        return config_problem_add(
+            problems, arena, true, 0,
+            "the configuration file %s has no settings; with the defaults this node would not find its topics", file);
     if (err == ERR_OK && !has_broker_key(settings)) /* a consumer's, or log4j's */
         return config_problem_add(problems, arena, true, 0,
-                                  "the configuration file %s has no setting of a broker: is it another program's?",
+                                  "the configuration file %s has no broker settings; is it another program's file?",
                                   file);
     return err;
 }

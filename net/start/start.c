@@ -135,8 +135,9 @@ static void say_told(const struct process *process, struct broker *broker)
         else if (io_address_parse(host, 0, &address) && !own_address(&address))
             note = " note=\"this is not an address of this machine\"";
         bool is_ipv6 = strchr(host, ':') != NULL;
-        DIAG(io, DIAG_INFO, "clients are told to connect to", "listener=%s address=%s%s%s:%u%s", listener->name,
-             is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "", (unsigned)broker_told_port(broker, i), note);
+        DIAG(io, DIAG_INFO, "advertised listener: clients are told to connect to", "listener=%s address=%s%s%s:%u%s",
+             listener->name, is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "",
+             (unsigned)broker_told_port(broker, i), note);
     }
 }
 

@@ -64,8 +64,8 @@ static void stop_control(struct boot *boot)
         io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) == ERR_OK)
         return;
     if (!boot_is_idle(boot) || quorum_failed(metadata_quorum(boot->control.metadata))) {
-        DIAG(io, DIAG_WARN, "the metadata log cannot be ended: the next start looks at its newest records again",
-             "failed=%s", quorum_failed(metadata_quorum(boot->control.metadata)) ? "yes" : "no");
+        DIAG(io, DIAG_WARN, "the metadata log cannot be closed cleanly; the next start recovers it", "failed=%s",
+             quorum_failed(metadata_quorum(boot->control.metadata)) ? "yes" : "no");
         boot->clean = false;
     }
     boot->unwatch.done = unwatched;
@@ -157,7 +157,7 @@ static void stop_connections_here(struct io_call *call)
 static void too_late(struct io_timer *timer)
 {
     struct boot *boot = CONTAINER_OF(timer, struct boot, deadline);
-    DIAG(boot_io(boot), DIAG_WARN, "the stop takes too long and is cut off; what was not flushed is recovered",
+    DIAG(boot_io(boot), DIAG_WARN, "the shutdown timed out; the next start recovers the logs that were not flushed",
          "limit_ms=%lld", (long long)boot->config->ringmain_stop_timeout_ms);
     boot->clean = false;
     boot_end(boot);
