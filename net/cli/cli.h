@@ -97,6 +97,7 @@ int cluster_command(int argc, char **argv);
 int top_command(int argc, char **argv);
 int dump_command(int argc, char **argv);
 int recover_command(int argc, char **argv);
+int recover_quorum_command(int argc, char **argv);
 int format_command(int argc, char **argv);
 int demo_command(int argc, char **argv);
 int bench_command(int argc, char **argv);

@@ -6,25 +6,27 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char usage[] = "usage: ringmain COMMAND [ARGUMENT]...\n"
-                            "\n"
-                            "  start     Run a broker, a controller or both.\n"
-                            "  demo      Run a three-node demo cluster on this machine.\n"
-                            "  format    Format the log directories of a cluster node.\n"
-                            "  topic     Create, list, describe, alter and delete topics.\n"
-                            "  config    Describe and alter the configuration of topics and brokers.\n"
-                            "  produce   Write lines of text to a topic, one record per line.\n"
-                            "  consume   Print the records of a topic.\n"
-                            "  group     List, describe and delete consumer groups, and reset their offsets.\n"
-                            "  txn       List and describe transactions, and abort hanging ones.\n"
-                            "  cluster   Check the cluster, manage brokers and voters, and reassign partitions.\n"
-                            "  top       Show the live activity of a broker.\n"
-                            "  bench     Generate load and measure throughput and latency.\n"
-                            "  dump      Print and verify the files of a log directory.\n"
-                            "  recover   Replay the journal into the log segments after a crash.\n"
-                            "  version   Print the version.\n"
-                            "\n"
-                            "Run `ringmain COMMAND --help` for the options of a command.\n";
+static const char usage[] =
+    "usage: ringmain COMMAND [ARGUMENT]...\n"
+    "\n"
+    "  start           Run a broker, a controller or both.\n"
+    "  demo            Run a three-node demo cluster on this machine.\n"
+    "  format          Format the log directories of a cluster node.\n"
+    "  topic           Create, list, describe, alter and delete topics.\n"
+    "  config          Describe and alter the configuration of topics and brokers.\n"
+    "  produce         Write lines of text to a topic, one record per line.\n"
+    "  consume         Print the records of a topic.\n"
+    "  group           List, describe and delete consumer groups, and reset their offsets.\n"
+    "  txn             List and describe transactions, and abort hanging ones.\n"
+    "  cluster         Check the cluster, manage brokers and voters, and reassign partitions.\n"
+    "  top             Show the live activity of a broker.\n"
+    "  bench           Generate load and measure throughput and latency.\n"
+    "  dump            Print and verify the files of a log directory.\n"
+    "  recover         Replay the journal into the log segments after a crash.\n"
+    "  recover-quorum  Restore the metadata quorum after a majority of the controllers was lost.\n"
+    "  version         Print the version.\n"
+    "\n"
+    "Run `ringmain COMMAND --help` for the options of a command.\n";
 
 static const struct {
     const char *name;
@@ -34,7 +36,7 @@ static const struct {
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},
     {"consume", consume_command}, {"group", group_command},     {"dump", dump_command},
     {"bench", bench_command},     {"txn", txn_command},         {"recover", recover_command},
-    {"format", format_command},   {"demo", demo_command},
+    {"format", format_command},   {"demo", demo_command},       {"recover-quorum", recover_quorum_command},
 };
 
 /* What a full disk has not taken is no success. */

@@ -122,8 +122,9 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
         err = quorum_first_voters(quorum, fs);
     if (err == ERR_OK)
         err = quorum_replay_all(quorum, fs, why);
-    if (err == ERR_OK)
-        err = quorum_check_voters(quorum, fs, why);
+    if (err != ERR_OK || quorum->options.is_offline)
+        return err;
+    err = quorum_check_voters(quorum, fs, why);
     if (err == ERR_OK)
         quorum_note_committed(quorum, fs);
     return err;
@@ -241,7 +242,7 @@ static enum err open_once(struct io *io, struct fs *fs, const struct quorum_opti
     if (err == ERR_CORRUPT && quorum_may_mend(options) && !quorum->has_damaged &&
         quorum_mark_damaged(quorum, fs, why) == ERR_OK)
         err = ERR_AGAIN;
-    if (err == ERR_OK && !quorum->is_alone)
+    if (err == ERR_OK && !quorum->is_alone && !options->is_offline)
         err = open_core(quorum, fs, why);
     if (err != ERR_OK) {
         if (why[0] == '\0')

@@ -70,6 +70,7 @@ struct quorum_options {
     /* Of a node with others around it; all zero: it is alone. */
     bool has_others;
     bool is_controller; /* may vote */
+    bool is_offline;    /* opened by a tool and never started: force.h */
     struct uuid directory_id;
     const char *cluster_id;
     struct quorum_addresses voters;  /* controller.quorum.voters; none: the log says who they are */

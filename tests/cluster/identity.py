@@ -1,0 +1,287 @@
+"""One cluster id, one history: empty nodes, changed lists and addresses, node ids, and the recovery of a lost quorum."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+import time
+
+from tests.harness import programs
+from tests.harness.nodes import Cluster, Node, Plan, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.topics import produce, records
+
+SETTINGS = {"ringmain.shards": "1", "ringmain.metrics.enable": "false"}
+LINES = [str(number) for number in range(100)]
+SECONDS = 60
+
+
+def require(condition: bool, what: str) -> None:
+    if not condition:
+        raise RuntimeError(f"not true: {what}")
+
+
+def launch(nodes: list[Node], *options: str) -> None:
+    """Starts the nodes with an empty log file, with new options if there are any."""
+    for node in nodes:
+        if options:
+            node.use_options(*options)
+        with (node.folder / "earlier.log").open("a") as earlier:
+            earlier.write(node.log())
+        (node.folder / "log").write_text("")
+        node.launch()
+
+
+def is_ready(node: Node) -> bool:
+    return 'msg="ready"' in node.log()
+
+
+def start(nodes: list[Node], *options: str) -> None:
+    launch(nodes, *options)
+    expect(nodes, 'msg="ready"')
+
+
+def expect(nodes: list[Node], text: str) -> None:
+    for node in nodes:
+        wait_for(lambda: text in node.log() or not node.is_running(), SECONDS)  # noqa: B023
+        require(text in node.log(), f"node {node.id} logs '{text}': {node.log_tail()}")
+
+
+def expect_refusal(node: Node, text: str) -> None:
+    expect([node], text)
+    require(node.process is not None and node.process.wait(SECONDS) > 0, f"node {node.id} exits with an error")
+
+
+def kill(nodes: list[Node]) -> None:
+    for node in nodes:
+        node.kill()
+
+
+def identity(node: Node, key: str) -> str:
+    return re.findall(rf"^{key}=(.*)$", (node.data / "meta.properties").read_text(), re.MULTILINE)[0]
+
+
+def fill(cluster: Cluster, replicas: list[int], topic: str = "orders") -> None:
+    cluster.assign(topic, replicas)
+    require(wait_for(lambda: cluster.partition(topic)["leader"] > 0, SECONDS), f"{topic} has a leader")
+    require(produce(cluster, topic, "\n".join(LINES) + "\n"), f"{topic} accepts records")
+
+
+def expect_records(cluster: Cluster, in_sync: int, topic: str = "orders") -> None:
+    cluster.wait_for_isr(topic, in_sync, seconds=SECONDS)
+    require(records(cluster, topic) == LINES, f"{topic} has all its records")
+
+
+def found(cluster: Cluster) -> list[Node]:
+    nodes = cluster.nodes[:3]
+    start(nodes, "--cluster", hosts(nodes))
+    fill(cluster, [1, 2, 3])
+    return nodes
+
+
+def hosts(nodes: list[Node]) -> str:
+    return ",".join(node.host for node in nodes)
+
+
+def upgrade_voters(cluster: Cluster) -> None:
+    require(wait_for(lambda: cluster.run("cluster", "upgrade-voters").returncode == 0, SECONDS, 0.3), "the voters become dynamic")
+    expect(cluster.nodes[:3], "the set of voters changed")
+
+
+def voters(cluster: Cluster) -> list[int]:
+    answer = cluster.query("cluster", "voters")
+    return sorted(n["id"] for n in (answer or {}).get("nodes", []) if n["role"] != "observer" and n["state"] == "up")
+
+
+def recover_quorum(node: Node, *options: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([node.cluster.binary, "recover-quorum", str(node.data), *options], capture_output=True, text=True, timeout=60)
+
+
+# ---- empty controllers ------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_empty_nodes_wait_for_the_one_with_data(cluster: Cluster) -> list[str]:
+    """The list changes too, so the id that the empty nodes derive from it is not the cluster's."""
+    first, *empty = found(cluster)
+    kill(cluster.nodes)
+    for node in empty:
+        node.lose_disk()
+        node.host = f"{cluster.net}.{node.id + 10}"
+    launch(empty, "--cluster", cluster.hosts)
+    expect(empty, f"waiting_for=1@{first.host}:9093")
+    require(not any(map(is_ready, empty)), "the empty nodes form no cluster")
+    start([first], "--cluster", cluster.hosts)
+    expect(empty, 'msg="ready"')
+    require(len({identity(node, "cluster.id") for node in cluster.nodes}) == 1, "all nodes have one cluster id")
+    expect_records(cluster, 3)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_unsafe_change_of_voters_is_refused(cluster: Cluster) -> list[str]:
+    first, second, _ = cluster.nodes
+    start([first], "--cluster", first.host)
+    fill(cluster, [1])
+    launch([second], "--cluster", cluster.hosts)
+    expect_refusal(second, "Restart that node with the new list first")
+    first.stop()
+    start(cluster.nodes, "--cluster", cluster.hosts)
+    expect_records(cluster, 1)
+    first.stop()
+    for changed in (first.host, f"{cluster.hosts},{cluster.net}.4,{cluster.net}.5"):
+        launch([first], "--cluster", changed)
+        expect_refusal(first, "the voters cannot change from 1,2,3")
+    start([first], "--cluster", cluster.hosts)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_log_with_another_history_is_refused(cluster: Cluster) -> list[str]:
+    first = found(cluster)[0]
+    kill(cluster.nodes)
+    old = first.data.rename(first.folder / "old")
+    for node in cluster.nodes[1:]:
+        node.lose_disk()
+    start(cluster.nodes)
+    fill(cluster, [2, 3], "notes")
+    first.stop()
+    first.lose_disk()
+    shutil.copytree(old, first.data)
+    launch([first])
+    expect_refusal(first, "has a different history")
+    log = "__cluster_metadata-0/00000000000000000000.log"
+    require((first.data / log).read_bytes().startswith((old / log).read_bytes()), "the refused log keeps its records")
+    require(recover_quorum(first, "--discard-log").returncode == 0, "the log is discarded")
+    start([first])
+    expect_records(cluster, 2, "notes")
+    require(wait_for(lambda: any(first.data.glob("orders-0.*-stray")), SECONDS), "the old partition is set aside")
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc", settings=SETTINGS | {"controller.quorum.voters": ""}, start=False)
+def identity_controller_without_initial_voters_does_not_vote(cluster: Cluster) -> list[str]:
+    first, second = cluster.nodes
+    cluster.settings["controller.quorum.bootstrap.servers"] = f"{first.host}:{first.controller_port}"
+    first.format("--standalone")
+    second.format("--no-initial-controllers")
+    launch([second])
+    time.sleep(1)
+    start([first])
+    expect([second], 'msg="ready"')
+    require("role=leader" not in second.log() and voters(cluster) == [1], "node 1 is the only voter")
+    fill(cluster, [2, 1])
+    return []
+
+
+# ---- the ways back ----------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_dynamic_voters_survive_a_move_and_a_lost_majority(cluster: Cluster) -> list[str]:
+    first, *lost = found(cluster)
+    upgrade_voters(cluster)
+    kill(cluster.nodes)
+    for node in cluster.nodes:
+        node.host = f"{cluster.net}.{node.id + 10}"
+    start(cluster.nodes, "--cluster", cluster.hosts)
+    expect_records(cluster, 3)
+    for node in cluster.nodes:
+        expect([first], f"{node.id}@{node.host}:9093")
+    require("stop the node first" in recover_quorum(first, "--force-voter").stderr, "a running node is not changed")
+    kill(cluster.nodes)
+    for node in lost:
+        node.lose_disk()
+    require("(dynamic)" in recover_quorum(first).stdout, "the report names the kind of quorum")
+    require(recover_quorum(first, "--force-voter").returncode == 0, "the survivor becomes the only voter")
+    start([first])
+    start(lost)
+    expect_records(cluster, 3)
+    require(wait_for(lambda: voters(cluster) == [1, 2, 3], SECONDS, 0.3), "the new controllers become voters")
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_static_survivor_continues_alone(cluster: Cluster) -> list[str]:
+    first = found(cluster)[0]
+    fill(cluster, [1], "notes")
+    kill(cluster.nodes)
+    require(recover_quorum(first, "--force-voter").returncode == 0, "the survivor becomes the only voter")
+    start([first], "--cluster", first.host)
+    cluster.wait_for_leader("notes")
+    expect_records(cluster, 1, "notes")
+    return []
+
+
+# ---- --join -----------------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS, start=False)
+def identity_joining_brokers_get_one_id_each(cluster: Cluster) -> list[str]:
+    first, *joiners = cluster.nodes
+    start([first], "--cluster", first.host)
+    first.pause()  # so that all of them see the same brokers
+    launch(joiners, "--join", first.address)
+    time.sleep(0.5)
+    first.resume()
+    expect(joiners, 'msg="ready"')
+    ids = [int(identity(node, "node.id")) for node in joiners]
+    require(len(set(ids)) == 3, f"the node ids differ: {ids}")
+    fill(cluster, [ids[0], 1])
+    joiners[0].kill()
+    joiners[0].lose_disk()
+    start(joiners[:1])
+    require(int(identity(joiners[0], "node.id")) == ids[0], "a broker with a new disk has its old id")
+    expect_records(cluster, 2)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.ALL, nodes="Abc,Rb", start=False)
+def identity_join_takes_the_listener_names(cluster: Cluster) -> list[str]:
+    first, second = cluster.nodes
+    listeners = f"INTERNAL://{first.address},CONTROLLER://{first.host}:{first.controller_port}"
+    first.settings = {
+        "listeners": listeners,
+        "advertised.listeners": listeners,
+        "inter.broker.listener.name": "INTERNAL",
+        "listener.security.protocol.map": "INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    }
+    first.format()
+    first.start()
+    require(wait_for(lambda: cluster.alive() == [1], SECONDS), "the first broker is unfenced")
+    second.settings = {"listeners": f"OTHER://{second.host}:9092"}
+    launch([second], "--join", first.address)
+    expect_refusal(second, "no listener named INTERNAL")
+    second.settings = {}
+    start([second])
+    fill(cluster, [2, 1])
+    expect_records(cluster, 2)
+    second.stop()
+    start([second], "--join", f"{cluster.net}.9:9092")  # nobody listens there: the saved names are used
+    require("listener=INTERNAL" in second.log(), "the listener keeps its name")
+    return []
+
+
+@scenario(Tier.CI, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_cluster_of_the_previous_release_keeps_its_command_lines(cluster: Cluster) -> list[str]:
+    joiner = cluster.add(Plan("R", "b"))
+    for node in cluster.nodes:
+        node.binary = programs.previous_release()
+    founders = found(cluster)
+    start([joiner], "--join", founders[0].address)
+    before = [(identity(node, "cluster.id"), identity(node, "node.id")) for node in cluster.nodes]
+    founders[2].stop()
+    founders[2].lose_disk()
+    founders[2].binary = ""
+    start(founders[2:])
+    expect_records(cluster, 3)
+    kill(cluster.nodes)
+    for node in cluster.nodes:
+        node.binary = ""
+    start([joiner, *founders[:2]])
+    start(founders[2:])
+    require(before == [(identity(node, "cluster.id"), identity(node, "node.id")) for node in cluster.nodes], "the identities stay")
+    expect_records(cluster, 3)
+    return []
