@@ -30,6 +30,7 @@ static const struct cluster_subcommand cluster_subcommands[] = {
     {"add-voter", "NODE HOST:PORT", "Add a running controller to the voters.", .run = cluster_add_voter,
      .argument_count = 2},
     {"remove-voter", "NODE", "Remove a controller from the voters.", .run = cluster_remove_voter, .argument_count = 1},
+    {"preflight", "", "List what an Apache Kafka cluster uses that this build lacks.", .run = cluster_preflight},
 };
 
 /* Options may come before the subcommand, so it is the first argument that names one. NULL if there is none. */
