@@ -1,0 +1,101 @@
+"""One link between two live brokers drops packets; and a healthy cluster under full load, in which nothing may change."""
+
+from __future__ import annotations
+
+import subprocess
+import time
+
+from tests.harness.load import Load
+from tests.harness.network import NET, NOBODY, ip
+from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+WAIT_MAX_SECONDS = 3.0
+REPAIR_MAX_SECONDS = 2.0
+
+
+def longest_stalls(loads: list[Load], seconds: float) -> list[float]:
+    """For each producer, the longest time without an acknowledgement."""
+    now = begin = time.monotonic()
+    sizes, moved, longest = [-1] * len(loads), [begin] * len(loads), [0.0] * len(loads)
+    while now - begin < seconds:
+        time.sleep(0.02)
+        now = time.monotonic()
+        for i, load in enumerate(loads):
+            longest[i] = max(longest[i], now - moved[i])
+            if (size := load.acked.stat().st_size) != sizes[i]:
+                sizes[i], moved[i] = size, now
+    return longest
+
+
+def log_bytes(node: Node, topic: str) -> int:
+    return sum(path.stat().st_size for path in node.data.glob(f"{topic}-0/*.log"))
+
+
+def cut_link(cluster: Cluster, name: str, one: Node, other: Node, both_ways: bool, seconds: float) -> list[str]:
+    """Each end of the link leads a topic that the other end follows."""
+    assert cluster.network
+    third = next(n for n in cluster.brokers if n not in (one, other))
+    topics = [f"{name}-{one.id}", f"{name}-{other.id}"]
+    cluster.assign(topics[0], [one.id, other.id, third.id], "--config", "min.insync.replicas=2")
+    cluster.assign(topics[1], [other.id, one.id, third.id], "--config", "min.insync.replicas=2")
+    loads = [Load(cluster, topic) for topic in topics]
+    if not all(load.makes_progress(20) for load in loads):
+        return [f"{name}: the producers do not start"]
+    cluster.excluded = [one, other]
+    if both_ways:
+        cluster.network.cut(one.id, [other.id])
+    else:
+        ip(cluster.network.spaces[one.id], f"neighbour replace {NET}.{other.id} lladdr {NOBODY} dev wire nud permanent")
+    stalls = longest_stalls(loads, seconds)
+    cluster.heal(one)
+    repaired = time.monotonic()
+    behind = [(min(cluster.brokers, key=lambda node: log_bytes(node, topic)), topic) for topic in topics]
+    sizes = [log_bytes(node, topic) for node, topic in behind]
+    wait_for(lambda: all(log_bytes(node, topic) > size for (node, topic), size in zip(behind, sizes, strict=True)), 30, 0.02)
+    repair = time.monotonic() - repaired
+    for topic in topics:
+        cluster.wait_for_isr(topic, 3)
+    cluster.excluded = []
+    print(f"    {name}: acks=all waited {stalls[0]:.1f} and {stalls[1]:.1f} s; replication resumed after {repair:.1f} s", flush=True)
+    problems = [f"{name}: acks=all waited {stall:.1f} s" for stall in stalls if stall > WAIT_MAX_SECONDS]
+    if repair > REPAIR_MAX_SECONDS:
+        problems.append(f"{name}: replication resumed only {repair:.1f} s after the repair")
+    return problems + [problem for load in loads for problem in load.stop()]
+
+
+def without_controller(cluster: Cluster) -> list[Node]:
+    controller = cluster.active_controller()
+    return [n for n in cluster.brokers if n is not controller][:2]
+
+
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True)
+def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
+    one, other = without_controller(cluster)
+    problems = cut_link(cluster, "both-ways", one, other, True, 8) + cut_link(cluster, "one-way", one, other, False, 4)
+    if not all("shrinking the ISR" in n.log() and "expanding the ISR" in n.log() for n in (one, other)):
+        problems.append("a leader has not logged its ISR changes")
+    return problems
+
+
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True)
+def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[str]:
+    problems = []
+    for name, both_ways, seconds in (("both-ways", True, 19), ("one-way", False, 8)):
+        controller = cluster.active_controller()
+        assert controller is not None
+        problems += cut_link(cluster, name, controller, without_controller(cluster)[0], both_ways, seconds)
+    return problems
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=900)
+def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
+    limits = ("min.insync.replicas=2", "segment.bytes=134217728", "retention.bytes=134217728", "file.delete.delay.ms=1000")
+    cluster.create("full", *(word for limit in limits for word in ("--config", limit)), partitions=12)
+    words = ["bench", "produce", "--topic", "full", "--partitions", "12", "--acks", "all", "--connections", "12", "--in-flight", "5"]
+    words += ["--record-bytes", "1024", "--batch-bytes", "262144", "--seconds", "600", "--bootstrap", cluster.nodes[0].address]
+    done = subprocess.run([cluster.binary, *words], capture_output=True, text=True, timeout=800, preexec_fn=end_with_parent)
+    print(done.stdout, flush=True)
+    problems = [] if done.returncode == 0 else [f"the load has failed: {done.stderr[-300:]}"]
+    lines = [line for node in cluster.nodes for line in node.log().splitlines()]
+    return problems + [line for line in lines if "level=warn" in line and "does not last" not in line or " the ISR" in line][:10]
