@@ -12,7 +12,7 @@ enum {
     REPEATED_ERROR_MS = 10000,    /* shorter runs of errors are normal while a leader changes */
 };
 
-/* ---- who follows whom ------------------------------------------------------------------------------------------- */
+/* ---- partitions ------ ------------------------------------------------------------------------------------------- */
 
 struct key {
     struct uuid topic_id;
@@ -42,7 +42,7 @@ static void free_following(struct following *following)
     MEM_DELETE(fetchers->mem, following);
 }
 
-static void aim(struct leader *leader)
+static void leader_set_target(struct leader *leader)
 {
     const struct image *image = fetchers_image(leader->fetchers);
     const struct image_broker *broker = image_broker_by_id(image, leader->id);
@@ -57,12 +57,12 @@ static void aim(struct leader *leader)
     node_link_mean(&leader->node, broker->epoch);
 }
 
-static void time_is_up(struct io_timer *timer)
+static void leader_backoff_done(struct io_timer *timer)
 {
     leader_look(CONTAINER_OF(timer, struct leader, timer));
 }
 
-static void ask_leader(struct io_hook *hook);
+static void leader_send_fetch(struct io_hook *hook);
 
 static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
 {
@@ -74,8 +74,8 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
         return NULL;
     leader->fetchers = fetchers;
     leader->id = id;
-    leader->timer.fire = time_is_up;
-    leader->hook.run = ask_leader;
+    leader->timer.fire = leader_backoff_done;
+    leader->hook.run = leader_send_fetch;
     list_init(&leader->due);
     list_init(&leader->settled);
     arena_init(&leader->asked, fetchers->mem, FETCHERS_ARENA_BYTES);
@@ -97,7 +97,7 @@ static void following_look(struct following *following)
     leader_look(following->leader);
 }
 
-static void follow(struct fetchers *fetchers, struct partition *partition, int32_t id)
+static void fetchers_follow(struct fetchers *fetchers, struct partition *partition, int32_t id)
 {
     struct following *following = following_find(fetchers, partition->topic_id, partition->index);
     struct leader *leader = leader_of(fetchers, id);
@@ -145,20 +145,20 @@ void fetchers_role(struct fetchers *fetchers, struct partition *partition)
     if (fetchers->is_stopping)
         return;
     if (follows) {
-        follow(fetchers, partition, image->leader);
+        fetchers_follow(fetchers, partition, image->leader);
         return;
     }
     struct following *following = following_find(fetchers, partition->topic_id, partition->index);
     if (following == NULL)
         return;
     following->partition = NULL;
-    following_look(following); /* the session is told to forget it */
+    following_look(following); /* the next fetch removes it from the session */
 }
 
-/* ---- what came -------------------------------------------------------------------------------------------------- */
+/* ---- responses -------------------------------------------------------------------------------------------------- */
 
-/* Mostly one of the two has heard of a change some milliseconds before the other, and acks=all waits meanwhile: so the
- * first pauses are short. */
+/* Most errors mean that one of the two brokers has applied a metadata change a few milliseconds before the other.
+ * acks=all waits meanwhile, so the backoff starts short. */
 static void following_pause(struct following *following, int32_t limit_ms)
 {
     enum { FIRST_MS = 4 };
@@ -181,13 +181,13 @@ void following_done(struct following *following, bool pauses)
     following_look(following);
 }
 
-/* A session tells a high watermark once: where an answer was not taken as it came, the next fetch begins a new one. */
-static void hear_all_again(struct leader *leader)
+/* A session reports each high watermark only once, so a response that was not fully applied requires a new session. */
+static void leader_reset_session(struct leader *leader)
 {
     leader->wants_session = true;
 }
 
-static void followed(struct partition_follow *follow)
+static void following_append_done(struct partition_follow *follow)
 {
     struct following *following = CONTAINER_OF(follow, struct following, follow);
     if (follow->error == KAFKA_ERROR_CORRUPT_MESSAGE || follow->error == KAFKA_ERROR_INVALID_TXN_STATE ||
@@ -197,8 +197,8 @@ static void followed(struct partition_follow *follow)
              following->partition != NULL ? following->partition->topic : "(deleted)", following->index,
              following->leader->id, kafka_error_name(follow->error));
     if (follow->error == KAFKA_ERROR_FENCED_LEADER_EPOCH)
-        hear_all_again(following->leader);
-    /* Of an earlier epoch of this node's own: there is a better question already. */
+        leader_reset_session(following->leader);
+    /* FENCED_LEADER_EPOCH: the response was for an earlier epoch, so the next fetch needs no backoff. */
     following_done(following, follow->error != KAFKA_ERROR_NONE && follow->error != KAFKA_ERROR_FENCED_LEADER_EPOCH);
 }
 
@@ -213,8 +213,8 @@ bool following_mends(struct following *following, const struct partition_positio
          following->leader->id);
     following->is_busy = true;
     following->leader->busy_count++;
-    following->follow =
-        (struct partition_follow){.done = followed, .leader_epoch = position->leader_epoch, .offset = offset};
+    following->follow = (struct partition_follow){
+        .done = following_append_done, .leader_epoch = position->leader_epoch, .offset = offset};
     partition_follow_truncate(partition, &following->follow);
     return true;
 }
@@ -233,7 +233,7 @@ static void following_note_error(struct following *following, int16_t error)
          following->leader->id, (long long)following->sent.fetch_offset, kafka_error_name(error));
 }
 
-static void take(struct following *following, const struct fetch_response_partition_data *data)
+static void following_apply_response(struct following *following, const struct fetch_response_partition_data *data)
 {
     struct partition *partition = following->partition;
     following_note_error(following, data->error_code);
@@ -247,7 +247,7 @@ static void take(struct following *following, const struct fetch_response_partit
         following_done(following, true);
         return;
     }
-    following->follow = (struct partition_follow){.done = followed,
+    following->follow = (struct partition_follow){.done = following_append_done,
                                                   .leader_epoch = following->sent.leader_epoch,
                                                   .offset = following->sent.fetch_offset,
                                                   .records = data->records.data,
@@ -263,41 +263,41 @@ static void take(struct following *following, const struct fetch_response_partit
         DIAG(following->leader->fetchers->io, DIAG_INFO, "truncating a replica whose log diverges from its leader",
              "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
              (long long)following->follow.offset, following->leader->id);
-    hear_all_again(following->leader);
+    leader_reset_session(following->leader);
     partition_follow_truncate(partition, &following->follow);
 }
 
-/* The session is kept when the answer belongs to it. */
-static void note_session(struct leader *leader, int16_t error, int32_t session_id)
+/* The session continues if the response belongs to it. */
+static void leader_update_session(struct leader *leader, int16_t error, int32_t session_id)
 {
     bool goes_on = error == KAFKA_ERROR_NONE && session_id != 0;
     leader->session_id = goes_on ? session_id : 0;
     leader->session_epoch = !goes_on ? 0 : leader->session_epoch == INT32_MAX ? 1 : leader->session_epoch + 1;
 }
 
-static void pause_all(struct leader *leader, int32_t limit_ms)
+static void leader_pause_all(struct leader *leader, int32_t limit_ms)
 {
     list_splice(&leader->due, &leader->settled);
     LIST_EACH(link, &leader->due)
     following_pause(CONTAINER_OF(link, struct following, link), limit_ms);
 }
 
-static void answered(struct node_call *call)
+static void leader_fetch_done(struct node_call *call)
 {
     struct leader *leader = CONTAINER_OF(call, struct leader, call);
     struct fetch_response response;
     leader->is_asking = false;
     if (call->err != ERR_OK || peer_decode(&call->got, &response) != ERR_OK) {
-        note_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
+        leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         if (call->err != ERR_CANCELED) /* at another address: at once */
-            pause_all(leader, RECONNECT_PAUSE_MAX_MS);
+            leader_pause_all(leader, RECONNECT_PAUSE_MAX_MS);
         leader_look(leader);
         return;
     }
-    note_session(leader, response.error_code, response.session_id);
+    leader_update_session(leader, response.error_code, response.session_id);
     if (response.error_code != KAFKA_ERROR_NONE && response.error_code != KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND &&
         response.error_code != KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH)
-        pause_all(leader, INT32_MAX);
+        leader_pause_all(leader, INT32_MAX);
     for (int32_t t = 0; t < response.responses.count && !leader->fetchers->is_stopping; t++) {
         const struct fetch_response_fetchable_topic_response *topic = &response.responses.items[t];
         for (int32_t i = 0; i < topic->partitions.count; i++) {
@@ -305,15 +305,15 @@ static void answered(struct node_call *call)
             struct following *following = following_find(leader->fetchers, topic->topic_id, data->partition_index);
             if (following != NULL && following->leader == leader && following->is_asked && !following->is_busy &&
                 following->partition != NULL)
-                take(following, data);
+                following_apply_response(following, data);
             else /* it has another leader now: an error of it would end every wait of this session */
-                hear_all_again(leader);
+                leader_reset_session(leader);
         }
     }
     leader_look(leader);
 }
 
-/* ---- asking ----------------------------------------------------------------------------------------------------- */
+/* ---- requests--------------------------------------------------------------------------------------------------- */
 
 /* A follower's versions follow from the cluster's metadata.version, not from what the leader could do. */
 static int16_t fetch_version(const struct image *image)
@@ -328,7 +328,7 @@ static int16_t fetch_version(const struct image *image)
     return 13;
 }
 
-static void free_gone(struct leader *leader)
+static void leader_free_removed(struct leader *leader)
 {
     LIST_EACH(link, &leader->due)
     {
@@ -338,23 +338,23 @@ static void free_gone(struct leader *leader)
     }
 }
 
-static void nudge_done(struct node_call *call)
+static void leader_interrupt_done(struct node_call *call)
 {
     struct leader *leader = CONTAINER_OF(call, struct leader, nudge);
     leader->is_nudging = false;
     leader_look(leader);
 }
 
-/* The open fetch may wait for replica.fetch.wait.max.ms, and the producers of a new partition with it. A leader of
- * Ringmain's ends that wait when any request stands behind it; Apache's answers this one afterwards. */
-static void nudge(struct leader *leader)
+/* The fetch in flight may wait for replica.fetch.wait.max.ms, and the producers of a new partition would wait with it.
+ * A Ringmain leader completes a follower's fetch as soon as another request follows it. Apache's leaders do not. */
+static void leader_interrupt_fetch(struct leader *leader)
 {
     enum { WITHOUT_FIELDS = 2 };
     static const struct api_versions_request hello;
     leader->has_news = false;
     leader->is_nudging = true;
     arena_reset(&leader->nudged);
-    leader->nudge = (struct node_call){.done = nudge_done,
+    leader->nudge = (struct node_call){.done = leader_interrupt_done,
                                        .api_key = API_VERSIONS,
                                        .version_max = WITHOUT_FIELDS,
                                        .timeout_ms = leader->call.timeout_ms,
@@ -363,16 +363,16 @@ static void nudge(struct leader *leader)
     node_link_ask(&leader->node, &leader->nudge);
 }
 
-static void ask_leader(struct io_hook *hook)
+static void leader_send_fetch(struct io_hook *hook)
 {
     struct leader *leader = CONTAINER_OF(hook, struct leader, hook);
     struct fetchers *fetchers = leader->fetchers;
     int64_t pause_until_ns = INT64_MAX;
     if (fetchers->is_stopping || fetchers_image(fetchers) == NULL)
         return;
-    aim(leader);
+    leader_set_target(leader);
     if (leader->is_asking && leader->has_news && !leader->is_nudging)
-        nudge(leader);
+        leader_interrupt_fetch(leader);
     if (leader->is_asking || leader->busy_count > 0)
         return;
     if (leader->wants_session)
@@ -380,22 +380,22 @@ static void ask_leader(struct io_hook *hook)
     leader->has_news = leader->wants_session = false;
     arena_reset(&leader->answer);
     int ready = plan_fetch(leader, &pause_until_ns);
-    free_gone(leader);
+    leader_free_removed(leader);
     if (ready < 0) {
-        note_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
+        leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         pause_until_ns = io_now_ns(fetchers->io) + 100 * MS;
     }
     if (ready <= 0) {
-        if (leader->session_id != 0) /* what it was told to forget was not sent */
-            note_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
+        if (leader->session_id != 0) /* the forgotten partitions were not sent */
+            leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         if (pause_until_ns != INT64_MAX && io_timer_start(fetchers->io, &leader->timer, pause_until_ns) != ERR_OK)
-            MAYBE(false); /* the next image looks again */
+            MAYBE(false); /* the next image retries */
         return;
     }
     if (pause_until_ns != INT64_MAX && io_timer_start(fetchers->io, &leader->timer, pause_until_ns) != ERR_OK)
         MAYBE(false);
     leader->is_asking = true;
-    leader->call = (struct node_call){.done = answered,
+    leader->call = (struct node_call){.done = leader_fetch_done,
                                       .api_key = API_FETCH,
                                       .version_min = 13,
                                       .version_max = fetch_version(fetchers_image(fetchers)),
@@ -414,7 +414,7 @@ void leader_look(struct leader *leader)
         io_at_turn_end(fetchers->io, &leader->hook);
 }
 
-/* ---- life ------------------------------------------------------------------------------------------------------- */
+/* ---- start and stop --------------------------------------------------------------------------------------------- */
 
 bool leader_is_idle(const struct leader *leader)
 {
@@ -422,7 +422,7 @@ bool leader_is_idle(const struct leader *leader)
            node_link_is_off(&leader->node);
 }
 
-static void look_whether_stopped(struct io_hook *hook)
+static void fetchers_check_stopped(struct io_hook *hook)
 {
     struct fetchers *fetchers = CONTAINER_OF(hook, struct fetchers, hook);
     if (!fetchers->is_stopping || fetchers->stopped == NULL)
@@ -435,7 +435,7 @@ static void look_whether_stopped(struct io_hook *hook)
     stopped(fetchers->context);
 }
 
-static void link_closed(struct node_link *node)
+static void leader_link_closed(struct node_link *node)
 {
     leader_look(CONTAINER_OF(node, struct leader, node));
 }
@@ -450,7 +450,7 @@ void fetchers_stop(struct fetchers *fetchers, void (*stopped)(void *context), vo
     {
         struct leader *leader = CONTAINER_OF(link, struct leader, link);
         io_timer_stop(fetchers->io, &leader->timer);
-        node_link_close(&leader->node, link_closed);
+        node_link_close(&leader->node, leader_link_closed);
     }
     io_at_turn_end(fetchers->io, &fetchers->hook);
 }
@@ -486,7 +486,7 @@ enum err fetchers_open(struct io *io, const struct fetchers_options *options, st
     fetchers->io = io;
     fetchers->mem = io_mem(io);
     fetchers->options = *options;
-    fetchers->hook.run = look_whether_stopped;
+    fetchers->hook.run = fetchers_check_stopped;
     list_init(&fetchers->leaders);
     map_init(&fetchers->followings, fetchers->mem);
     fetchers->check.run = fetchers_check;

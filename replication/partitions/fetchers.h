@@ -1,20 +1,22 @@
-/* replication/partitions/fetchers.h -- copies the partitions that other brokers lead, of one shard.
+/* replication/partitions/fetchers.h -- the replica fetchers of one data shard: they copy the partitions that other
+ * brokers lead.
  *
- *   fetchers_role (an image) -> who follows whom -> one Fetch at a time to each leader -> core/partition/follow.h
- *                                                        ^                                         |
- *                                                        +------ all of its partitions are done <--+
+ *   fetchers_role (a new image) -> one Fetch in flight to each leader -> core/partition/follow.h appends the records
+ *                                           ^                                         |
+ *                                           +---- all partitions of the response <----+
+ *                                                 are appended, and fsynced
  *
- * Partitions that are busy, or pause after an error, are left out. Sessions (KIP-227): after the first answer a request
- * names only what has changed, so that an idle partition costs nothing.
+ * A partition that is backing off after an error is left out. With a fetch session (KIP-227), a request lists only the
+ * partitions that have changed, so an idle partition costs nothing.
  *
- * What a leader answers, and what follows from it (Kafka's AbstractFetcherThread):
- *   records, or none              appended; the high watermark follows
- *   DivergingEpoch                cut back to where both logs may be the same
- *   OFFSET_OUT_OF_RANGE           the leader's end is asked for: cut back to it, or begin anew at its start
- *   any other error               again after replica.fetch.backoff.ms
+ * What follows from the leader's response for a partition (Kafka's AbstractFetcherThread):
+ *   records, or none       they are appended, and the high watermark is updated
+ *   DivergingEpoch         the log is truncated to the last offset that both logs may have in common
+ *   OFFSET_OUT_OF_RANGE    the log is truncated to the leader's end, or restarts at its start (offset_reset.c)
+ *   any other error        the fetch is retried with a backoff of up to replica.fetch.backoff.ms
  *
- * Core: the data shard. Memory: io_mem of the shard; an answer stays until its partitions are done with it. Errors: an
- * answer that cannot be read closes the connection.
+ * Core: the data shard. Memory: io_mem of the shard; a response is kept until all its partitions are appended. Errors:
+ * a response that cannot be decoded closes the connection.
  */
 #ifndef RINGMAIN_REPLICATION_PARTITIONS_FETCHERS_H
 #define RINGMAIN_REPLICATION_PARTITIONS_FETCHERS_H
@@ -33,8 +35,8 @@ struct fetchers_options {
 enum err fetchers_open(struct io *io, const struct fetchers_options *options, struct fetchers **fetchers) MUST_CHECK;
 /* shard_data_events.role */
 void fetchers_role(struct fetchers *fetchers, struct partition *partition);
-/* Nothing is asked or written any more after stopped(), which is never called inside. */
+/* Nothing is fetched or written after stopped(), which is never called inside. */
 void fetchers_stop(struct fetchers *fetchers, void (*stopped)(void *context), void *context);
-void fetchers_close(struct fetchers *fetchers); /* stopped, or its loop will not turn any more */
+void fetchers_close(struct fetchers *fetchers); /* when stopped, or its event loop will not run again */
 
 #endif

@@ -1,4 +1,4 @@
-/* replication/partitions/internal.h -- what the files of this room share. */
+/* replication/partitions/internal.h -- the state that the files of the replica fetcher share. */
 #ifndef RINGMAIN_REPLICATION_PARTITIONS_INTERNAL_H
 #define RINGMAIN_REPLICATION_PARTITIONS_INTERNAL_H
 
@@ -88,7 +88,7 @@ bool following_mends(struct following *following, const struct partition_positio
 /* plan.c: the next Fetch. 0: there is nothing to ask now; below 0: no memory. */
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 
-/* seek.c: where the leader's log ends and begins, for one whose offsets it does not have. */
+/* offset_reset.c: after OFFSET_OUT_OF_RANGE. */
 void seek_start(struct following *following);
 /* Before it gets another leader, whose partitions would all wait for the answer of one that may be dead. */
 void seek_give_up(struct following *following);

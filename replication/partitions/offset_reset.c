@@ -1,5 +1,7 @@
-/* The leader does not have the offset that was asked for: its log has been cut, or has moved on while this node was
- * away. Its end tells which; then its start (Kafka's AbstractFetcherThread.fetchOffsetAndTruncate). */
+/* Handles OFFSET_OUT_OF_RANGE on a follower, like Kafka's AbstractFetcherThread.fetchOffsetAndTruncate.
+ *
+ * ListOffsets returns the leader's log end offset. If that is below the fetch offset, the replica is truncated to it.
+ * Otherwise a second request returns the leader's log start offset, and the replica restarts there. */
 #include "replication/partitions/internal.h"
 
 #include "core/wire/error.h"
@@ -7,7 +9,7 @@
 
 #include <stdio.h>
 
-enum { LATEST = -1, EARLIEST_LOCAL = -4, ANSWER_BYTES = 1 << 20, TOPIC_NAME_SIZE = 250 };
+enum { LATEST = -1, EARLIEST_LOCAL = -4, RESPONSE_BYTES = 1 << 20, TOPIC_NAME_SIZE = 250 };
 
 struct seek {
     struct node_call call;
@@ -15,20 +17,20 @@ struct seek {
     struct leader *leader;
     struct arena arena;
     int32_t leader_epoch;
-    char name[TOPIC_NAME_SIZE]; /* the partition may go before it is asked for */
+    char name[TOPIC_NAME_SIZE]; /* the partition may be deleted before the request is sent */
     struct list_offsets_request request;
     struct list_offsets_request_list_offsets_topic topic;
     struct list_offsets_request_list_offsets_partition part;
 };
 
-static void ask(struct seek *seek, int64_t timestamp);
+static void offset_reset_send(struct seek *seek, int64_t timestamp);
 
-static void followed(struct partition_follow *follow)
+static void offset_reset_truncate_done(struct partition_follow *follow)
 {
     following_done(CONTAINER_OF(follow, struct following, follow), follow->error != KAFKA_ERROR_NONE);
 }
 
-static void finish(struct seek *seek)
+static void offset_reset_abandon(struct seek *seek)
 {
     struct following *following = seek->following;
     struct leader *leader = seek->leader;
@@ -41,16 +43,16 @@ static void finish(struct seek *seek)
         leader_look(leader);
 }
 
-/* Goes on with a cut; following_done comes from there. */
-static void cut(struct seek *seek, int64_t offset, bool restarts)
+/* following_done is called when the truncation has completed. */
+static void offset_reset_truncate(struct seek *seek, int64_t offset, bool restarts)
 {
     struct following *following = seek->following;
     struct leader *leader = seek->leader;
     DIAG(leader->fetchers->io, DIAG_INFO, "truncating a replica whose fetch offset is out of range",
          "topic=%s partition=%d offset=%lld begins_anew=%s leader=%d", following->partition->topic, following->index,
          (long long)offset, restarts ? "true" : "false", leader->id);
-    following->follow =
-        (struct partition_follow){.done = followed, .leader_epoch = seek->leader_epoch, .offset = offset};
+    following->follow = (struct partition_follow){
+        .done = offset_reset_truncate_done, .leader_epoch = seek->leader_epoch, .offset = offset};
     leader->seek = NULL;
     arena_fini(&seek->arena);
     MEM_DELETE(leader->fetchers->mem, seek);
@@ -60,7 +62,7 @@ static void cut(struct seek *seek, int64_t offset, bool restarts)
         partition_follow_truncate(following->partition, &following->follow);
 }
 
-static void told(struct node_call *call)
+static void offset_reset_send_done(struct node_call *call)
 {
     struct seek *seek = CONTAINER_OF(call, struct seek, call);
     struct following *following = seek->following;
@@ -71,28 +73,27 @@ static void told(struct node_call *call)
                    response.topics.items[0].partitions.items[0].error_code == KAFKA_ERROR_NONE;
     if (!is_good || following == NULL || following->partition == NULL ||
         !partition_follow_position(following->partition, &position) || position.leader_epoch != seek->leader_epoch) {
-        finish(seek);
+        offset_reset_abandon(seek);
         return;
     }
     int64_t offset = response.topics.items[0].partitions.items[0].offset;
     if (seek->part.timestamp == LATEST && offset >= position.fetch_offset)
-        ask(seek, EARLIEST_LOCAL);
+        offset_reset_send(seek, EARLIEST_LOCAL);
     else if (seek->part.timestamp == LATEST)
-        cut(seek, offset, false);
+        offset_reset_truncate(seek, offset, false);
     else if (offset > position.fetch_offset)
-        cut(seek, offset, true);
-    else
-        finish(
-            seek); /* within the leader's log by now; or he has lost its epoch, and goes on to say so (KAFKA-20961) */
+        offset_reset_truncate(seek, offset, true);
+    else /* the offset is in range by now, or the leader has lost its epoch (KAFKA-20961) */
+        offset_reset_abandon(seek);
 }
 
-static void ask(struct seek *seek, int64_t timestamp)
+static void offset_reset_send(struct seek *seek, int64_t timestamp)
 {
     struct leader *leader = seek->leader;
     arena_reset(&seek->arena);
     seek->part.timestamp = timestamp;
     seek->call =
-        (struct node_call){.done = told,
+        (struct node_call){.done = offset_reset_send_done,
                            .api_key = API_LIST_OFFSETS,
                            .version_min = timestamp == EARLIEST_LOCAL ? 8 : 4,
                            .timeout_ms = (int32_t)fetchers_image(leader->fetchers)->config->replica_socket_timeout_ms,
@@ -105,7 +106,7 @@ void seek_start(struct following *following)
 {
     struct leader *leader = following->leader;
     struct seek *seek = leader->seek != NULL ? NULL : MEM_NEW(leader->fetchers->mem, struct seek);
-    if (seek == NULL) { /* one at a time: the others ask again after their pause */
+    if (seek == NULL) { /* one at a time: the others retry after their backoff */
         following_done(following, true);
         return;
     }
@@ -113,7 +114,7 @@ void seek_start(struct following *following)
     seek->following = following;
     seek->leader = leader;
     seek->leader_epoch = following->sent.leader_epoch;
-    arena_init(&seek->arena, leader->fetchers->mem, ANSWER_BYTES);
+    arena_init(&seek->arena, leader->fetchers->mem, RESPONSE_BYTES);
     WIRE_DEFAULTS(list_offsets_request_schema, &seek->request);
     wire_set_defaults(&list_offsets_request_list_offsets_topic_struct, &seek->topic);
     wire_set_defaults(&list_offsets_request_list_offsets_partition_struct, &seek->part);
@@ -126,7 +127,7 @@ void seek_start(struct following *following)
     seek->request.replica_id = leader->fetchers->options.node_id;
     seek->request.topics.items = &seek->topic;
     seek->request.topics.count = 1;
-    ask(seek, LATEST);
+    offset_reset_send(seek, LATEST);
 }
 
 void seek_give_up(struct following *following)
