@@ -4,6 +4,7 @@
 #include "core/wire/error.h"
 #include "net/broker/control.h"
 #include "net/client/client.h"
+#include "net/http/gauges.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 
@@ -119,12 +120,16 @@ static void stop_now(struct io_msg *msg, struct io *io)
     broker_stop(CONTAINER_OF(msg, struct node, stop)->broker);
 }
 
-static void stop(struct node *node)
+static void begin_stop(struct node *node)
 {
     int control = sim_node_shards(node->sim) - 1;
     node->stop.run = stop_now;
     io_post(sim_node_io(node->sim, control), control, &node->stop);
     sim_node_wake(node->sim);
+}
+
+static void wait_until_stopped(struct node *node)
+{
     while (!sim_node_ended(node->sim))
         turn();
     assert_true(broker_stopped_cleanly(node->broker));
@@ -133,6 +138,12 @@ static void stop(struct node *node)
     struct sim_leaks leaks = sim_node_off(node->sim);
     assert_int_equal(leaks.memory_bytes, 0);
     assert_int_equal(leaks.sockets, 0);
+}
+
+static void stop(struct node *node)
+{
+    begin_stop(node);
+    wait_until_stopped(node);
 }
 
 static int clock_warnings;
@@ -404,6 +415,29 @@ static void a_command_that_was_given_up_does_not_arrive_later(void **state)
     assert_null(image_topic_by_name(image_at(0), SLICE_LITERAL("late")));
 }
 
+static uint64_t broker_state(int node)
+{
+    struct shard *control = broker_control(nodes[node].broker);
+    gauges_of_node(control->control);
+    return control->metrics.values[METRIC_BROKER_STATE];
+}
+
+static void wait_for_broker_state(int node, uint64_t wanted)
+{
+    for (int64_t until_ns = sim_now_ns(sim) + 20 * (int64_t)1000000000; broker_state(node) != wanted; turn())
+        assert_true(sim_now_ns(sim) < until_ns);
+}
+
+static void the_broker_state_follows_the_lifecycle(void **state)
+{
+    enum { RECOVERY = 2, RUNNING = 3, PENDING_CONTROLLED_SHUTDOWN = 6 };
+    wait_ms(SECOND_MS);
+    assert_true(broker_state(0) == RUNNING && broker_state(1) == RUNNING);
+    begin_stop(&nodes[1]);
+    wait_for_broker_state(1, PENDING_CONTROLLED_SHUTDOWN);
+    wait_until_stopped(&nodes[1]);
+}
+
 /* ---- requests whose client has given up ------------------------------------------------------------------------- */
 
 static void send_create(const char *name, int32_t timeout_ms)
@@ -529,6 +563,7 @@ int main(void)
         TEST(a_new_partition_is_followed_at_once),
         TEST(a_clock_that_is_hours_off_is_said_once_and_old_records_are_not),
         TEST(a_command_that_was_given_up_does_not_arrive_later),
+        TEST(the_broker_state_follows_the_lifecycle),
         TEST(a_request_in_flight_is_dropped_with_its_client),
         TEST(a_request_that_waits_for_a_controller_is_dropped_with_its_client),
         TEST(automatic_creation_is_dropped_with_its_client),
