@@ -31,8 +31,18 @@ static void say_idle(struct io *io, const struct image_topic *before, const stru
         for (int k = 0; before != NULL && k < before->override_count; k++)
             had = had || strcmp(before->overrides[k].name, setting->name) == 0;
         if (!had && key != NULL && config_topic_key_idle(key))
-            DIAG(io, DIAG_WARN, "a topic's setting has no effect yet", "topic=%s key=%s", after->name, key->name);
+            DIAG(io, DIAG_WARN, "a topic setting is accepted but has no effect", "topic=%s key=%s", after->name,
+                 key->name);
     }
+}
+
+static bool say_config_differs(const struct image_topic *before, const struct image_topic *after)
+{
+    bool differs = before->override_count != after->override_count;
+    for (int i = 0; !differs && i < after->override_count; i++)
+        differs = strcmp(before->overrides[i].name, after->overrides[i].name) != 0 ||
+                  strcmp(before->overrides[i].value, after->overrides[i].value) != 0;
+    return differs;
 }
 
 static bool say_topic(struct image_differ *differ, const struct image_topic *before, const struct image_topic *after)
@@ -47,10 +57,10 @@ static bool say_topic(struct image_differ *differ, const struct image_topic *bef
         DIAG(io, DIAG_INFO, "a topic was deleted", "topic=%s id=%s partitions=%d", before->name, id,
              (int)before->partition_count);
     else if (after->partition_count != before->partition_count)
-        DIAG(io, DIAG_INFO, "a topic has more partitions", "topic=%s id=%s partitions=%d before=%d", after->name, id,
-             (int)after->partition_count, (int)before->partition_count);
-    else if (after->overrides != before->overrides)
-        DIAG(io, DIAG_INFO, "a topic's settings or replicas have changed", "topic=%s id=%s", after->name, id);
+        DIAG(io, DIAG_INFO, "partitions were added to a topic", "topic=%s id=%s partitions=%d before=%d", after->name,
+             id, (int)after->partition_count, (int)before->partition_count);
+    else if (say_config_differs(before, after))
+        DIAG(io, DIAG_INFO, "the configuration of a topic was changed", "topic=%s id=%s", after->name, id);
     if (after != NULL)
         say_idle(io, before, after);
     return true;

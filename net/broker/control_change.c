@@ -34,7 +34,7 @@ static void control_change_done(struct controller_call *call)
 /* Deciding says what is wrong with each part; the rest is not done either. */
 static void control_change_misplaced(struct control_change *change)
 {
-    static const struct slice why = SLICE_LITERAL("Nothing was changed: the request is in part for another broker.");
+    static const struct slice why = SLICE_LITERAL("No changes were made: part of the request is for another broker.");
     struct controller_call *call = &change->call;
     if (controller_call_refuse_valid(call, KAFKA_ERROR_INVALID_REQUEST, why))
         request_answer(change->request, call->response);

@@ -9,6 +9,7 @@
 
 #include "core/meta/image.h"
 #include "core/shard/shard_data.h"
+#include "net/conn/refusals.h"
 #include "net/conn/server.h"
 #include "net/broker/fetch_session.h"
 #include "net/broker/forwardable.h"
@@ -38,6 +39,7 @@ struct shard {
     struct control *control;   /* NULL on data shards */
     struct conn_server server; /* data shards */
     struct metrics metrics;
+    struct refusal_streaks refusal_streaks;
     struct fetch_session_cache fetch_sessions; /* data shards; made by the first fetch that wants a session */
     struct producer_ids producer_ids;          /* data shards */
     struct fetchers *fetchers;                 /* data shards: of partitions that others lead */

@@ -190,7 +190,7 @@ static void refuse_waiting(struct conn_gate *gate)
 {
     for (int i = 0; i < gate->_listener_count; i++)
         while (!list_empty(&gate->_listeners[i].queue))
-            refuse(gate, take_waiting(gate, i), gate->_stopping ? "the broker stops" : "no memory");
+            refuse(gate, take_waiting(gate, i), gate->_stopping ? "the broker is shutting down" : "out of memory");
 }
 
 /* One of each listener in turn, so that none is left out when the node is nearly full. */
@@ -221,7 +221,7 @@ static void tell_waiting(const struct conn_gate *gate, int index, const struct i
                    gate->count >= gate->config->max_connections;
     char text[IO_ADDRESS_TEXT_SIZE];
     io_address_format(peer, text);
-    DIAG(gate->io, DIAG_WARN, "a connection has to wait", "peer=%s reason=%s connections=%d waiting=%d", text,
+    DIAG(gate->io, DIAG_WARN, "a connection is delayed by a limit", "peer=%s reason=%s connections=%d waiting=%d", text,
          is_full ? "max.connections" : "max.connection.creation.rate", gate->count, gate->_waiting_count);
 }
 
@@ -249,16 +249,16 @@ static void on_asked(struct io_msg *msg, struct io *io)
         return;
     }
     if (gate->_stopping)
-        refuse(gate, pass, "the broker stops");
+        refuse(gate, pass, "the broker is shutting down");
     else if (pass->_ip == NULL)
-        refuse(gate, pass, "no memory");
+        refuse(gate, pass, "out of memory");
     else if (is_full(gate, 0) && !gate->config->listeners_parsed[pass->listener].is_spared)
         refuse(gate, pass,
-               "connections have their share of the descriptors, the rest is for logs: raise LimitNOFILE, ulimit -n");
+               "the remaining file descriptors are reserved for log segments; raise LimitNOFILE or ulimit -n");
     else if (pass->_ip->count > ip_limits_of(&gate->_ip_limits, &pass->peer, gate->config->max_connections_per_ip))
         refuse(gate, pass, "max.connections.per.ip");
     else if (gate->_waiting_count == GATE_WAITING_MAX)
-        refuse(gate, pass, "too many wait for max.connections or max.connection.creation.rate");
+        refuse(gate, pass, "too many connections wait for max.connections or max.connection.creation.rate");
     else
         wait_in_line(gate, pass);
 }

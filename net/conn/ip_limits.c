@@ -61,9 +61,8 @@ static void look_up(struct ip_lookup *lookup)
 static void take_over(struct ip_limits *limits, struct ip_lookup *lookup)
 {
     if (lookup->unknown != NULL)
-        DIAG(limits->io, DIAG_WARN,
-             "a name in max.connections.per.ip.overrides has no address: its limit does not count", "entry=\"%.*s\"",
-             (int)strcspn(lookup->unknown, ","), lookup->unknown);
+        DIAG(limits->io, DIAG_WARN, "cannot resolve a host in max.connections.per.ip.overrides; its limit is ignored",
+             "entry=\"%.*s\"", (int)strcspn(lookup->unknown, ","), lookup->unknown);
     free_lookup(limits, limits->_known);
     limits->_known = lookup;
 }
@@ -100,7 +99,7 @@ void ip_limits_set(struct ip_limits *limits, const char *setting)
         return;
     struct ip_lookup *lookup = new_lookup(limits, setting);
     if (lookup == NULL) {
-        DIAG_EVENT(limits->io, DIAG_WARN, "max.connections.per.ip.overrides stays as it was: out of memory");
+        DIAG_EVENT(limits->io, DIAG_WARN, "out of memory; max.connections.per.ip.overrides keeps its previous value");
         return;
     }
     struct config_ip_limit entry;

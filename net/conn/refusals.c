@@ -5,7 +5,12 @@
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 
-enum { CHOSEN_BYTES = 96, REASON_BYTES = 256 };
+enum {
+    CHOSEN_BYTES = 96,
+    REASON_BYTES = 256,
+    STREAK_MS = 30000,    /* a transient error that lasts so long is a real one */
+    STREAK_GAP_MS = 5000, /* after a longer pause it is a new occurrence */
+};
 
 /* ---- one line ---------------------------------------------------------------------------------------------------- */
 
@@ -20,17 +25,15 @@ static enum diag_level refusal_level(const struct request *request, const struct
     switch (refusal->error) {
     case KAFKA_ERROR_UNSUPPORTED_VERSION: /* how a newer client learns which ApiVersions to ask with */
         return request->header.api_key == API_VERSIONS ? DIAG_DEBUG : DIAG_WARN;
-    case KAFKA_ERROR_LEADER_NOT_AVAILABLE: /* a whole topic has just been made; a partition has lost its directory */
-        return refusal->partition < 0 ? DIAG_DEBUG : DIAG_WARN;
     case KAFKA_ERROR_MEMBER_ID_REQUIRED:
     case KAFKA_ERROR_REBALANCE_IN_PROGRESS:
-    case KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS:
     case KAFKA_ERROR_CONCURRENT_TRANSACTIONS:
     case KAFKA_ERROR_UNSTABLE_OFFSET_COMMIT:
     case KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND:
     case KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH:
     case KAFKA_ERROR_FETCH_SESSION_TOPIC_ID_ERROR:
     case KAFKA_ERROR_ELECTION_NOT_NEEDED:
+    case KAFKA_ERROR_OPERATION_NOT_ATTEMPTED: /* another part of the request has the reason */
         return DIAG_DEBUG;
     case KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION:
     case KAFKA_ERROR_UNKNOWN_TOPIC_ID:
@@ -40,10 +43,76 @@ static enum diag_level refusal_level(const struct request *request, const struct
     case KAFKA_ERROR_TRANSACTIONAL_ID_NOT_FOUND:
     case KAFKA_ERROR_RESOURCE_NOT_FOUND:
     case KAFKA_ERROR_NO_REASSIGNMENT_IN_PROGRESS:
+    case KAFKA_ERROR_SECURITY_DISABLED:
+    /* Clients and nodes recover from these by themselves after a restart, a rebalance or a leader change. */
+    case KAFKA_ERROR_UNKNOWN_MEMBER_ID:
+    case KAFKA_ERROR_ILLEGAL_GENERATION:
+    case KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER:
+    case KAFKA_ERROR_REBOOTSTRAP_REQUIRED:
+    case KAFKA_ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
+    case KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS:
         return DIAG_INFO;
     default:
         return DIAG_WARN;
     }
+}
+
+/* The sender retries, and succeeds once it, or this node, has seen the newest metadata. */
+static bool refusal_is_transient(const struct request *request, const struct refusal *refusal)
+{
+    int16_t api = request->header.api_key;
+    bool is_of_node = api == API_ALTER_PARTITION || api == API_ASSIGN_REPLICAS_TO_DIRS ||
+                      api == API_OFFSET_FOR_LEADER_EPOCH || api == API_WRITE_TXN_MARKERS ||
+                      api == API_UPDATE_RAFT_VOTER || api == API_FETCH_SNAPSHOT;
+    switch (refusal->error) {
+    case KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER:
+    case KAFKA_ERROR_LEADER_NOT_AVAILABLE:
+    case KAFKA_ERROR_REPLICA_NOT_AVAILABLE:
+    case KAFKA_ERROR_BROKER_NOT_AVAILABLE:
+    case KAFKA_ERROR_FENCED_LEADER_EPOCH:
+    case KAFKA_ERROR_UNKNOWN_LEADER_EPOCH:
+    case KAFKA_ERROR_OFFSET_NOT_AVAILABLE:
+    case KAFKA_ERROR_INCONSISTENT_TOPIC_ID:
+    case KAFKA_ERROR_NOT_CONTROLLER:
+    case KAFKA_ERROR_NOT_COORDINATOR:
+    case KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE:
+    case KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS:
+    case KAFKA_ERROR_INELIGIBLE_REPLICA:
+    case KAFKA_ERROR_NEW_LEADER_ELECTED:
+    case KAFKA_ERROR_STALE_BROKER_EPOCH:
+    case KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION: /* until the session of a killed broker has expired */
+    case KAFKA_ERROR_SNAPSHOT_NOT_FOUND:
+        return true;
+    case KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION: /* Metadata is how clients wait for a topic */
+    case KAFKA_ERROR_UNKNOWN_TOPIC_ID:
+        return is_of_node || api == API_METADATA || refusal->is_transient;
+    case KAFKA_ERROR_INVALID_UPDATE_VERSION:
+    case KAFKA_ERROR_REQUEST_TIMED_OUT:
+        return is_of_node || refusal->is_transient;
+    default:
+        return refusal->is_transient;
+    }
+}
+
+/* True once in every STREAK_MS for which the subject's error has kept coming. */
+static bool refusal_persists(const struct request *request, struct diag_subject subject)
+{
+    if (request->streaks == NULL)
+        return false;
+    struct refusal_streak *slots = request->streaks->slots;
+    uint64_t key = (uint64_t)subject.kind << 32 | subject.thing;
+    struct refusal_streak *streak = &slots[hash_bytes(&key, sizeof key, 0) % COUNT_OF(request->streaks->slots)];
+    int64_t now_ns = io_now_ns(request->io);
+    bool is_over = streak->subject == 0 || now_ns - streak->last_ns > STREAK_GAP_MS * (int64_t)1000000;
+    if (is_over)
+        *streak = (struct refusal_streak){.subject = key, .first_ns = now_ns};
+    if (streak->subject != key) /* the first keeps the slot, so that many failing clients do not hide each other */
+        return false;
+    streak->last_ns = now_ns;
+    if (now_ns - streak->first_ns < STREAK_MS * (int64_t)1000000)
+        return false;
+    streak->first_ns = now_ns;
+    return true;
 }
 
 /* The keys whose limits a client has met. */
@@ -125,8 +194,9 @@ static const char *api_name(const struct request *request)
 
 void refusal_say(struct request *request, const struct refusal *refusal)
 {
-    const struct diag_site *site = &refusal_sites[refusal_level(request, refusal)];
     struct diag_subject subject = subject_of(request, refusal);
+    bool is_routine = refusal_is_transient(request, refusal) && !refusal_persists(request, subject);
+    const struct diag_site *site = &refusal_sites[is_routine ? DIAG_DEBUG : refusal_level(request, refusal)];
     request->_told = true;
     if (!diag_hears(request->io, site, subject))
         return;

@@ -1,15 +1,16 @@
-/* net/conn/refusals.h -- whoever is refused asks the operator, who has the log: every refusal leaves a line there.
+/* net/conn/refusals.h -- logs the errors that requests are answered with, so that an operator can see why a client
+ * fails.
  *
  *   level=warn msg="a request was refused" api=Produce version=9 error=MESSAGE_TOO_LARGE reason="..."
- *       setting=max.message.bytes topic=orders partition=0 client="app-7" peer=10.1.2.3 port=51312
+ *       setting=max.message.bytes what="orders" partition=0 client="app-7" peer=10.1.2.3 port=51312
  *
- * refusals_note looks through an answer for error codes, wherever its table has some, and says each code once, with the
- * first topic, partition, group or resource that it stands for and how many more there are. So no handler has to think
- * of it. What only the place of the refusal knows is said there, by refusal_say.
+ * refusals_note searches a response for error codes and logs each code once, with the first topic, partition, group or
+ * resource that has it and the number of others, so handlers need not log. A handler that knows more calls refusal_say.
  *
- * Each kind (API and error code) has the limits of io/reactor/diag.h on each shard. What is part of the protocol's
- * usual course (MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS, ...) is for the level debug; "there is no such thing" is
- * info. What a client has chosen is cut short and cannot end its quotes.
+ * Steps of the protocol (MEMBER_ID_REQUIRED) are logged at level debug. So are transient errors, which a client retries
+ * after a leader, coordinator or controller has moved, until the same client has had the same one for 30 s. Requests
+ * for something that does not exist are info, all other errors warnings. Each API and error code has the rate limits of
+ * io/reactor/diag.h on each shard. Text chosen by a client is truncated and cannot end its quotes.
  *
  * Core: the request's own. Memory: the request's arena, for the few that are printed.
  */
@@ -26,6 +27,15 @@ struct refusal {
     int32_t partition;   /* -1: none */
     int32_t more;        /* how many others of the answer have the same code */
     const char *setting; /* the keys whose limits were met; NULL: those that the code speaks of */
+    bool is_transient;   /* although its code usually is not */
+};
+
+/* One shard's memory of who has been getting a transient error, and since when. Zero-initialise. */
+struct refusal_streaks {
+    struct refusal_streak {
+        uint64_t subject;
+        int64_t first_ns, last_ns;
+    } slots[64];
 };
 
 void refusal_say(struct request *request, const struct refusal *refusal);

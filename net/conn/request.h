@@ -25,6 +25,7 @@
 struct conn;
 struct conn_block;
 struct handler;
+struct refusal_streaks;
 struct shard;
 
 /* Rewrites a response before it leaves its handler's shard; embedded by its user. */
@@ -40,6 +41,7 @@ struct request {
     const struct request_hooks *hooks;
     const struct wire_api *api;
     const struct handler *handler; /* its row of net/handlers/table.c, from dispatch on */
+    struct refusal_streaks *streaks; /* of its shard, while a handler has it */
     struct wire_request_header header;
     struct slice body; /* within the frame; a produce handler may write into its records */
     struct arena arena;

@@ -99,7 +99,10 @@ static void refuse(struct conn_server *server, io_socket socket, const struct io
 {
     char text[IO_ADDRESS_TEXT_SIZE];
     io_address_format(peer, text);
-    DIAG(server->io, DIAG_WARN, "a connection was refused", "peer=%s reason=\"%s\"", text, reason);
+    if (server->_stopping) /* clients retry at another broker */
+        DIAG(server->io, DIAG_DEBUG, "a connection was refused", "peer=%s reason=\"%s\"", text, reason);
+    else
+        DIAG(server->io, DIAG_WARN, "a connection was refused", "peer=%s reason=\"%s\"", text, reason);
     server->refused_count++;
     io_close_socket(server->io, socket);
 }

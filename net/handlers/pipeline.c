@@ -7,6 +7,7 @@
 
 static void pipeline_handle(struct request *request)
 {
+    request->streaks = &request->shard->refusal_streaks;
     if (!authorize_is_on(request) || authorize_request(request))
         request->handler->handle(request);
 }

@@ -162,12 +162,12 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         return MHD_YES;
     }
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
-        return answer_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are served\n");
+        return answer_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET and HEAD are supported.\n");
     if (strcmp(url, "/metrics") == 0)
         return answer_metrics(*state);
     if (strcmp(url, "/health") == 0)
         return answer_text(connection, MHD_HTTP_OK, "ok\n");
-    return answer_text(connection, MHD_HTTP_NOT_FOUND, "there are /metrics and /health\n");
+    return answer_text(connection, MHD_HTTP_NOT_FOUND, "Not found. Try /metrics or /health.\n");
 }
 
 static void on_completed(void *context, struct MHD_Connection *connection, void **state,

@@ -159,6 +159,10 @@ static void tell_refusals(const struct fetch *fetch)
         struct uuid id = uuid_is_zero(part->topic_id) ? part->position.topic_id : part->topic_id;
         refusal->what = refusal_topic(request, request->shard->image, id, part->position.topic);
         refusal->partition = part->position.partition;
+        /* A follower may learn of a topic before its leader does, and resets its offset by itself. */
+        refusal->is_transient = fetch->replica_id >= 0 && (refusal->error == KAFKA_ERROR_UNKNOWN_TOPIC_ID ||
+                                                           refusal->error == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
+                                                           refusal->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
     }
     refusals_say(request, &refusals);
 }

@@ -447,6 +447,8 @@ static void produce_note_refusal(struct produce *produce, struct refusals *refus
     refusal->reason = slice_from_string(why);
     refusal->what = refusal_topic(produce->request, produce->request->shard->image, part->topic_id, part->topic);
     refusal->partition = part->index;
+    /* This is how a producer is told that the transaction coordinator has moved or is loading. */
+    refusal->is_transient = part->unverified && refusal->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
 }
 
 static void produce_count(struct produce *produce)
@@ -473,7 +475,7 @@ static void produce_finish(struct io_scatter *scatter)
     bool failed = false;
     for (int32_t i = 0; i < produce->part_count; i++)
         if (produce->parts[i].append.is_stranded) { /* after an answer it would ask this node who leads */
-            request_refuse(produce->request, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER,
+            request_refuse(produce->request, KAFKA_ERROR_NETWORK_EXCEPTION,
                            "this broker is isolated from the cluster; closing the connection");
             return;
         }

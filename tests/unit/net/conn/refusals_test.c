@@ -96,6 +96,31 @@ static void the_usual_course_of_the_protocol_is_for_debugging(void **state)
     arena_fini(&request.arena);
 }
 
+/* One response a second to a client that looks for its coordinator; how many lines they leave. */
+static int lines_of_not_coordinator(int seconds)
+{
+    struct heartbeat_response response = {.error_code = KAFKA_ERROR_NOT_COORDINATOR};
+    printed_count = 0;
+    for (int i = 0; i < seconds; i++, io.now_ns += 1000000000) {
+        request._told = false;
+        refusals_note(&request, &response);
+    }
+    return printed_count;
+}
+
+static void a_transient_error_is_a_warning_only_when_it_persists(void **state)
+{
+    struct refusal_streaks streaks = {0};
+    ask(API_HEARTBEAT, 4, SLICE_NULL);
+    request.streaks = &streaks;
+    assert_int_equal(lines_of_not_coordinator(20), 0);
+    io.now_ns += 10 * (int64_t)1000000000; /* the next leader change */
+    assert_int_equal(lines_of_not_coordinator(20), 0);
+    assert_int_equal(lines_of_not_coordinator(20), 1);
+    assert_true(says(0, "level=warn") && says(0, "error=NOT_COORDINATOR"));
+    arena_fini(&request.arena);
+}
+
 /* A code that nobody has thought of still has its line, with its name and a reason. */
 static void every_code_has_a_name_and_a_reason(void **state)
 {
@@ -118,6 +143,7 @@ int main(void)
         cmocka_unit_test(an_answer_without_errors_says_nothing),
         cmocka_unit_test(each_code_of_an_answer_is_one_line),
         cmocka_unit_test(the_usual_course_of_the_protocol_is_for_debugging),
+        cmocka_unit_test(a_transient_error_is_a_warning_only_when_it_persists),
         cmocka_unit_test(every_code_has_a_name_and_a_reason),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
