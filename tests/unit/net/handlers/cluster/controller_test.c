@@ -6,6 +6,7 @@
 #include "core/wire/messages.h"
 #include "net/broker/control.h"
 #include "tests/support/sim_broker.h"
+#include "tests/support/sim_far.h"
 #include "tests/support/test.h"
 
 enum { BROKERS_PORT = 9092, CONTROLLERS_PORT = 9093, SECOND_MS = 1000 };
@@ -144,45 +145,70 @@ static void a_silent_broker_is_fenced_in_time(void **state)
     assert_false(image_broker_by_id(image_now(), 1)->fenced);
 }
 
-/* Nothing listens at 10.0.0.2:9092. */
+static struct sim_far far; /* the listener of broker 2 */
+
+static void far_has_closed_its_port(struct io_listener *listener)
+{
+}
+
+static void far_closes_its_port(void)
+{
+    far.listener.stopped = far_has_closed_its_port;
+    io_listen_stop(sim_broker_other_io(&host), &far.listener);
+    sim_far_cut(&far);
+    wait_ms(1);
+}
+
+/* Often enough for the short session. */
+static void beat_steadily(int64_t epoch)
+{
+    for (int i = 0; i < 6; i++) {
+        wait_ms(200);
+        beat(2, epoch, false);
+    }
+}
+
 static void a_broker_whose_process_has_ended_is_fenced_at_once(void **state)
 {
-    struct broker_registration_response entered = enter(2, 5);
-    beat(2, entered.broker_epoch, false);
-    beat(2, entered.broker_epoch, false);
+    memset(&far, 0, sizeof far);
+    sim_far_open(&far, sim_broker_other_io(&host), BROKERS_PORT);
+    beat(2, enter(2, 5).broker_epoch, false);
+    wait_ms(100);
+    far_closes_its_port();
     node_link_aim(&link, SLICE_LITERAL("10.0.0.1"), BROKERS_PORT); /* ends the connection */
     wait_ms(SECOND_MS / 2);
     assert_true(image_broker_by_id(image_now(), 2)->fenced);
     assert_int_equal(enter(2, 6).error_code, KAFKA_ERROR_NONE); /* its successor need not wait */
-}
-
-static void hang(struct io_listener *listener, io_socket socket, const struct io_address *peer)
-{
-}
-static void hangs_no_more(struct io_listener *listener)
-{
+    sim_far_close(&far);
 }
 
 /* Its kernel takes connections, its process does not answer. */
 static void a_broker_that_hangs_is_fenced_within_a_second(void **state)
 {
-    struct io *io = sim_broker_other_io(&host);
-    static struct io_listener listener;
-    struct io_address address;
+    memset(&far, 0, sizeof far);
+    sim_far_open(&far, sim_broker_other_io(&host), BROKERS_PORT);
     int64_t epoch = enter(2, 5).broker_epoch;
-    assert_true(io_address_parse("10.0.0.2", BROKERS_PORT, &address));
-    listener = (struct io_listener){.accepted = hang, .stopped = hangs_no_more};
-    assert_int_equal(io_listen(io, &listener, &address, &(struct io_listen_options){.backlog = 8}), ERR_OK);
-    for (int i = 0; i < 6; i++) {
-        beat(2, epoch, false);
-        wait_ms(200);
-    }
+    beat_steadily(epoch);
+    far.holds = true;
+    wait_ms(200);
     assert_false(image_broker_by_id(image_now(), 2)->fenced);
     wait_ms(SECOND_MS - 250);
     assert_true(image_broker_by_id(image_now(), 2)->fenced);
     assert_false(beat(2, epoch, false).is_fenced);
-    io_listen_stop(io, &listener);
-    wait_ms(1);
+    far_closes_its_port();
+    sim_far_close(&far);
+}
+
+/* 10.0.0.2:9092 refuses from the start, as behind a firewall. */
+static void the_session_decides_for_a_broker_that_was_never_reachable(void **state)
+{
+    beat_steadily(enter(2, 5).broker_epoch);
+    node_link_aim(&link, SLICE_LITERAL("10.0.0.1"), BROKERS_PORT); /* ends the connection */
+    sim_node_wake(host.other);
+    sim_run_for(host.sim, 1900 * (int64_t)1000000);
+    assert_false(image_broker_by_id(image_now(), 2)->fenced);
+    wait_ms(200);
+    assert_true(image_broker_by_id(image_now(), 2)->fenced);
 }
 
 static void a_broker_with_several_directories_says_where_replicas_lie(void **state)
@@ -341,6 +367,7 @@ int main(void)
         TEST(a_broker_registers_is_let_in_and_leaves),
         TEST(a_silent_broker_is_fenced_in_time),
         TEST(a_broker_that_hangs_is_fenced_within_a_second),
+        TEST(the_session_decides_for_a_broker_that_was_never_reachable),
         TEST(a_broker_whose_process_has_ended_is_fenced_at_once),
         TEST(a_broker_with_several_directories_says_where_replicas_lie),
         TEST(controllers_are_found_on_their_own_listener),
