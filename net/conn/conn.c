@@ -3,8 +3,13 @@
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
+
+static_assert((int)CONFIG_PLAINTEXT == STREAM_PLAINTEXT && (int)CONFIG_SSL == STREAM_SSL &&
+                  (int)CONFIG_SASL_PLAINTEXT == STREAM_SASL_PLAINTEXT && (int)CONFIG_SASL_SSL == STREAM_SASL_SSL,
+              "both use the ids of Kafka's security protocols");
 
 static void on_bytes(struct io_receiver *receiver, const uint8_t *data, size_t length, enum err err);
 static void on_stopped(struct io_receiver *receiver);
@@ -18,7 +23,8 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     if (conn == NULL)
         return false;
     conn->server = server;
-    conn->socket = socket;
+    stream_open(&conn->stream, server->io, socket,
+                (enum stream_security)server->config->listeners_parsed[listener].security);
     conn->session = (struct request_session){
         .principal = PRINCIPAL_ANONYMOUS, .peer = *peer, .listener = listener, .origin = SESSION_SOCKET};
     conn->visitor = visitor;
@@ -32,7 +38,7 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     list_push_back(&server->_conns, &conn->link);
     server->conn_count++;
     conn->reading = CONN_SMALL;
-    io_receive_start(server->io, &conn->receiver, socket);
+    stream_receive_start(&conn->stream, &conn->receiver);
     return true;
 }
 
@@ -76,7 +82,7 @@ static void free_if_idle(struct conn *conn)
     list_remove(&conn->link);
     io_hook_stop(&conn->answer_hook);
     io_timer_stop(server->io, &conn->mute_timer);
-    io_close_socket(server->io, conn->socket);
+    stream_close(&conn->stream);
     conn_server_forget(server, conn);
     MEM_DELETE(io_mem(server->io), conn);
 }
@@ -85,7 +91,7 @@ void conn_close(struct conn *conn)
 {
     if (!conn->closing) {
         conn->closing = true;
-        io_shutdown(conn->server->io, conn->socket);
+        stream_shutdown(&conn->stream);
         LIST_EACH(link, &conn->requests)
         request_abandon(CONTAINER_OF(link, struct request, _link));
         conn_stop_reading(conn);
@@ -284,7 +290,6 @@ bool conn_must_pause(const struct conn *conn)
 /* Chooses how to go on reading when nothing is being received. */
 static void conn_read_on(struct conn *conn)
 {
-    struct io *io = conn->server->io;
     ASSERT(conn->reading == CONN_PAUSED);
     if (conn->closing) {
         free_if_idle(conn);
@@ -300,19 +305,19 @@ static void conn_read_on(struct conn *conn)
         }
         conn->reading = CONN_BULK;
         conn->bulk.done = on_bulk;
-        io_receive_into(io, &conn->bulk, conn->socket, conn->block->data + conn->block_filled,
-                        conn->block_wanted - conn->block_filled);
+        stream_receive_into(&conn->stream, &conn->bulk, conn->block->data + conn->block_filled,
+                            conn->block_wanted - conn->block_filled);
         return;
     }
     if (conn->frame_size == 0 && conn->bulk_left > 0 && conn->stash_size == 0) {
         conn->reading = CONN_BULK_HEAD;
         conn->bulk.done = on_bulk_head;
-        io_receive_into(io, &conn->bulk, conn->socket, conn->head + conn->head_length,
-                        sizeof(conn->head) - conn->head_length);
+        stream_receive_into(&conn->stream, &conn->bulk, conn->head + conn->head_length,
+                            sizeof(conn->head) - conn->head_length);
         return;
     }
     conn->reading = CONN_SMALL;
-    io_receive_start(io, &conn->receiver, conn->socket);
+    stream_receive_start(&conn->stream, &conn->receiver);
 }
 
 static void on_bytes(struct io_receiver *receiver, const uint8_t *data, size_t length, enum err err)
@@ -416,6 +421,6 @@ void conn_stop_reading(struct conn *conn)
 {
     if (conn->reading == CONN_SMALL) {
         conn->reading = CONN_STOPPING;
-        io_receive_stop(conn->server->io, &conn->receiver);
+        stream_receive_stop(&conn->stream, &conn->receiver);
     }
 }

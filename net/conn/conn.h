@@ -27,6 +27,7 @@
 #define RINGMAIN_NET_CONN_CONN_H
 
 #include "net/conn/request_internal.h"
+#include "io/stream/stream.h"
 #include "net/conn/server.h"
 
 struct conn_visitor; /* server.c */
@@ -60,7 +61,7 @@ enum request_state { REQUEST_WAITING, REQUEST_RUNNING, REQUEST_ANSWERED, REQUEST
 
 struct conn {
     struct conn_server *server;
-    io_socket socket;
+    struct stream stream;
     struct request_session session;
     struct io_receiver receiver;
     struct io_op bulk;

@@ -4,7 +4,6 @@
 
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
-#include "io/reactor/socket_health.h"
 #include "net/conn/conn.h"
 #include "net/conn/refusals.h"
 
@@ -113,8 +112,7 @@ void request_close(struct request *request)
 
 bool request_client_has_gone(const struct request *request)
 {
-    return request->is_abandoned ||
-           (request->_conn != NULL && io_socket_peer_has_closed(request->io, request->_conn->socket));
+    return request->is_abandoned || (request->_conn != NULL && stream_peer_has_closed(&request->_conn->stream));
 }
 
 void request_discard(struct request *request)

@@ -245,7 +245,7 @@ void conn_send_answers(struct conn *conn)
     if (conn->sending_count > 0) {
         conn->sending_ns = io_recent_ns(conn->server->io);
         conn->send.done = on_sent;
-        io_send(conn->server->io, &conn->send, conn->socket);
+        stream_send(&conn->stream, &conn->send);
     }
     if (conn->server->_stopping) {
         if (conn->request_count == 0)
