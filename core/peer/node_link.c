@@ -178,12 +178,15 @@ void node_link_mean(struct node_link *link, int64_t life)
 void node_link_set_target(struct node_link *link, const struct node_target *target)
 {
     link->_cluster_id = target->cluster_id;
-    if (link->_node_id == target->node_id && link->_endpoint.port == target->port &&
-        link->_endpoint.security == target->security && slice_equal_string(target->host, link->_endpoint.host))
+    bool is_same_node = link->_node_id == target->node_id || target->host.length == 0;
+    if (is_same_node && link->_endpoint.port == target->port && link->_endpoint.security == target->security &&
+        slice_equal_string(target->host, link->_endpoint.host))
         return;
-    if (link->_node_id != target->node_id || target->node_id < 0)
-        link->_log = (struct link_log){.is_reported = false};
-    link->_node_id = target->node_id;
+    if (target->host.length > 0) { /* a link that pauses without a target keeps its node's series of failures */
+        if (link->_node_id != target->node_id || target->node_id < 0)
+            link->_log = (struct link_log){.is_reported = false};
+        link->_node_id = target->node_id;
+    }
     link->_endpoint.security = target->security;
     bool fits = stream_endpoint_set(&link->_endpoint, target->host, target->port);
     MAYBE(fits); /* no name is longer: requests fail as without a target */

@@ -64,7 +64,7 @@ struct node_link {
     struct link_log _log;
     int64_t _name_checked_ns;
     bool _has_lost_call; /* with the connection that is ending */
-    bool _is_looking_up, _is_closing, _was_moved;
+    bool _is_closing, _was_moved;
     void (*_closed)(struct node_link *link);
 };
 

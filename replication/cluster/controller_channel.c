@@ -170,8 +170,12 @@ static void channel_queue_responded(struct node_call *node)
 
 static void channel_queue_aim(struct channel_queue *queue, struct slice host, uint16_t port)
 {
-    node_link_aim(&queue->link, host, port);
-    node_link_mean(&queue->link, quorum_epoch(metadata_quorum(queue->channel->node->metadata)));
+    const struct quorum *quorum = metadata_quorum(queue->channel->node->metadata);
+    node_link_set_target(&queue->link, &(struct node_target){.node_id = quorum_leader(quorum),
+                                                             .cluster_id = quorum_cluster_id(quorum),
+                                                             .host = host,
+                                                             .port = port});
+    node_link_mean(&queue->link, quorum_epoch(quorum));
 }
 
 static void channel_queue_disconnect(struct channel_queue *queue)
@@ -310,7 +314,7 @@ void controller_channel_init(struct controller_channel *channel, const struct cl
         struct channel_queue *queue = &channel->queues[i];
         queue->channel = channel;
         node_link_init(&queue->link, io);
-        queue->link.drops_unsent = true; /* a retry goes to the next controller, and this one may become active again */
+        queue->link.purpose = "controller-channel";
         queue->link.client_id = slice_from_string(node->client_id);
         list_init(&queue->waiting);
         arena_init(&queue->arena, io_mem(io), CHANNEL_ARENA_BYTES);
