@@ -2,6 +2,7 @@
 #include "tests/sim/cluster.h"
 
 #include "net/broker/control.h"
+#include "tests/sim/cluster_compaction.h"
 #include "tests/sim/cluster_world.h"
 
 #include <inttypes.h>
@@ -339,6 +340,10 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
     }
     if (cluster_one_in(cluster, 8)) {
         cluster_lose_ends(cluster, cluster_between(cluster, 0, cluster->count - 1));
+        come_right(cluster);
+    }
+    if (cluster->compacts && !cluster->may_lose && cluster_one_in(cluster, 3)) {
+        cluster_miss_tombstone(cluster);
         come_right(cluster);
     }
     if (cluster->deletes)
