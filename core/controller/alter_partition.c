@@ -2,6 +2,7 @@
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
+#include "core/controller/resignation.h"
 
 typedef struct alter_partition_request_partition_data asked_partition;
 typedef struct alter_partition_response_partition_data told_partition;
@@ -52,9 +53,31 @@ static bool makes_sense(const struct image_partition *partition, const struct id
     return has_leader && !(recovers && isr->count > 1) && !(recovers && partition->leader_recovery_state == 0);
 }
 
-static int16_t check_members(const struct image *image, const struct id_list *isr, const int64_t *epochs)
+static bool leader_resigns(const struct image_partition *partition, const struct id_list *isr, const int64_t *epochs)
+{
+    for (int32_t i = 0; i < isr->count; i++)
+        if (isr->items[i] == partition->leader)
+            return epochs[i] == CONTROLLER_LEADER_RESIGNS;
+    return false;
+}
+
+/* Enough members must remain for acks=all, and each must be one that could be elected today. */
+static bool leader_may_resign(const struct image *image, const struct image_topic *topic,
+                              const struct image_partition *partition, const struct id_list *isr)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < partition->isr_count; i++)
+        count += partition->isr[i] != partition->leader && id_list_has(isr, partition->isr[i]) &&
+                 controller_is_acceptable(image, partition, partition->isr[i]);
+    return count > 0 && count >= topic->config.min_insync_replicas;
+}
+
+static int16_t check_members(const struct image *image, const struct image_partition *partition,
+                             const struct id_list *isr, const int64_t *epochs)
 {
     for (int32_t i = 0; i < isr->count; i++) {
+        if (isr->items[i] == partition->leader && epochs[i] == CONTROLLER_LEADER_RESIGNS)
+            continue;
         const struct image_broker *broker = image_broker_by_id(image, isr->items[i]);
         if (broker == NULL || broker->fenced || broker->in_controlled_shutdown ||
             (epochs[i] != -1 && epochs[i] != broker->epoch))
@@ -76,7 +99,7 @@ static int16_t check_request(const struct asking *asking, const struct image_par
         return KAFKA_ERROR_INVALID_UPDATE_VERSION;
     if (!makes_sense(partition, isr, asked->leader_recovery_state))
         return KAFKA_ERROR_INVALID_REQUEST;
-    return check_members(asking->controller->image, isr, epochs);
+    return check_members(asking->controller->image, partition, isr, epochs);
 }
 
 static void tell_state(const struct image_partition *now, const struct partition_change_record *change,
@@ -114,6 +137,11 @@ static enum err alter_one(const struct asking *asking, const struct image_topic 
     if (!read_isr(controller->arena, asked, &isr, &epochs))
         return ERR_NO_MEMORY;
     told->error_code = check_request(asking, now, asked, &isr, epochs);
+    if (told->error_code == KAFKA_ERROR_NONE && leader_resigns(now, &isr, epochs)) {
+        if (!leader_may_resign(controller->image, topic, now, &isr))
+            told->error_code = KAFKA_ERROR_INELIGIBLE_REPLICA;
+        id_list_remove(&isr, now->leader);
+    }
     if (told->error_code != KAFKA_ERROR_NONE)
         return ERR_OK;
     if (!partition_change_init(&change, controller, topic, asked->partition_index))
@@ -126,7 +154,7 @@ static enum err alter_one(const struct asking *asking, const struct image_topic 
     if (err != ERR_OK)
         return err;
     if (record != NULL && record->leader != -2 && record->leader != asking->sender->id) {
-        told->error_code = KAFKA_ERROR_NEW_LEADER_ELECTED; /* it ended a reassignment that the sender is not part of */
+        told->error_code = KAFKA_ERROR_NEW_LEADER_ELECTED; /* it has resigned, or a reassignment has removed it */
         return ERR_OK;
     }
     tell_state(now, record, told);

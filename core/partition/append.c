@@ -13,6 +13,7 @@
 #include "core/log/log_follow.h"
 #include "core/partition/lead.h"
 #include "core/partition/internal.h"
+#include "core/partition/stalled_disk.h"
 #include "core/partition/stalled_followers.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
@@ -345,24 +346,9 @@ static void add_to_group(struct partition *partition, struct append_group *group
     group->count++;
 }
 
-/* What was remembered of batches that did not get into the log. */
-static void undo_producers(struct partition *partition, const struct append_group *group, int appended)
-{
-    for (int i = group->count - 1; i >= appended; i--)
-        if (group->before[i].id != BATCH_NO_PRODUCER_ID)
-            producer_state_undo(&partition->producers, &group->before[i]);
-}
-
 static void count_appended(struct partition *partition, uint64_t bytes, uint64_t records, uint64_t batches)
 {
-    enum { TOGETHER_BYTES = 1 << 20 };
     struct metrics *metrics = partition->_context->metrics;
-    int64_t *uncounted = &partition->_context->appends.uncounted_bytes[partition->_dir];
-    *uncounted += (int64_t)bytes;
-    if (*uncounted >= TOGETHER_BYTES) {
-        log_dirs_count_written(partition->_context->dirs, partition->_dir, *uncounted);
-        *uncounted = 0;
-    }
     partition->bytes_in += bytes;
     partition->records_in += records;
     metrics_add(metrics, METRIC_BYTES_IN, bytes);
@@ -374,20 +360,15 @@ static void count_appended(struct partition *partition, uint64_t bytes, uint64_t
 /* `appended` of the group are in the log; err says why the others are not. */
 static void finish_group(struct partition *partition, struct append_group *group, int appended, enum err err)
 {
-    uint64_t bytes = 0, records = 0;
-    bool has_marker = false;
-    undo_producers(partition, group, appended);
-    if (err == ERR_NO_SPACE)
-        log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
+    uint64_t records = 0;
+    partition_undo_producers(partition, group->before, group->count, appended);
+    uint64_t bytes = partition_written(partition, group->pieces, appended, err);
     for (int i = 0; i < appended; i++) {
         ASSERT(group->pieces[i].base_offset == group->appends[i]->base_offset);
-        bytes += group->appends[i]->length;
         records += (uint64_t)group->appends[i]->header.record_count;
-        has_marker |= (group->appends[i]->header.attributes & BATCH_CONTROL) != 0;
     }
     count_appended(partition, bytes, records, (uint64_t)appended);
-    partition_flush_later(partition, bytes);
-    partition_appended(partition, bytes, has_marker);
+    partition_appended(partition, bytes);
     for (int i = 0; i < group->count; i++) {
         group->appends[i]->log_start_offset = log_start_offset(partition->log);
         if (i < appended)
@@ -410,7 +391,7 @@ static void ring_write_done(struct log_write *log_write)
     if (error == KAFKA_ERROR_NONE) {
         finish_group(partition, &write->group, log_write->appended, log_write->err);
     } else {
-        undo_producers(partition, &write->group, log_write->appended);
+        partition_undo_producers(partition, write->group.before, write->group.count, log_write->appended);
         for (int i = 0; i < write->group.count; i++)
             answer(write->group.appends[i], error);
     }
@@ -447,7 +428,7 @@ static void write_group(struct partition *partition, struct append_group *group)
         return;
     struct io *io = partition->_context->io;
     int64_t begin_ns = io_recent_ns(io);
-    enum err err = log_append(partition->log, group->pieces, group->count, partition->leader_epoch, &appended);
+    enum err err = partition_write_inline(partition, group->pieces, group->count, partition->leader_epoch, &appended);
     metrics_time(partition->_context->metrics, METRIC_TIME_APPEND, io_measure_ns(io) - begin_ns);
     finish_group(partition, group, appended, err);
 }
@@ -518,6 +499,7 @@ void partition_append_queue(struct partition *partition)
             /* It comes again; what was sent behind it must not get in before it. */
             partition->producers.lost_beginning |=
                 append->header.producer_id != BATCH_NO_PRODUCER_ID && append->header.base_sequence == 0;
+            append->is_stranded |= !append->by_coordinator && partition_has_stepped_down(partition);
             if (error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS)
                 refuse(partition, append, error);
             else

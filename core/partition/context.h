@@ -3,7 +3,7 @@
  * The shard (core/shard) has one context, and each of its partitions points to it. It holds the shard's services, the
  * work queues that its partitions share, and the listener through which a partition reports to the shard.
  *
- * Core:    the owning shard.
+ * Core:    the owning shard, except for `progress`.
  * Memory:  embedded in the shard, which closes every partition before it calls partition_context_fini().
  */
 #ifndef RINGMAIN_CORE_PARTITION_CONTEXT_H
@@ -13,6 +13,8 @@
 #include "core/partition/partition.h"
 #include "core/partition/throttle.h"
 #include "io/base/hash.h"
+
+#include <stdatomic.h>
 
 struct append_group;
 struct follow_room;
@@ -80,6 +82,10 @@ struct partition_context {
         struct list watched; /* of struct replicas */
         struct io_timer timer;
     } stalls;
+    struct {                      /* the control shard reads these to find a shard that is blocked on its disk */
+        _Atomic(uint32_t) writes; /* incremented before and after each write on the event loop */
+        _Atomic(uint32_t) polls;  /* of stalled_disk_poll() */
+    } progress;
     struct throttle leader_throttle, follower_throttle;
 };
 

@@ -28,7 +28,7 @@ static int64_t deadline_ns(const struct partition *partition)
 
 static void flush_log(struct partition *partition)
 {
-    if (partition->_flush.started_ns == 0)
+    if (partition->_flush.started_ns == 0 && log_durable_offset(partition->log) < log_end_offset(partition->log))
         partition->_flush.started_ns = io_recent_ns(partition->_context->io);
     log_commit(partition->log);
 }
@@ -60,6 +60,14 @@ static void enter(struct partition *partition)
     list_push_back(is_hasty(partition) ? &context->flush.hasty : &context->flush.unflushed, &partition->_flush.link);
 }
 
+/* Without memory for the timer: the checkpoints flush too. */
+static void arm(struct partition_context *context, int64_t at_ns)
+{
+    if (!context->is_stopping && (!io_timer_running(&context->flush.timer) || context->flush.timer.deadline_ns > at_ns))
+        (void)!io_timer_start(context->io, &context->flush.timer, at_ns);
+}
+
+
 static void flush_now(struct partition *partition)
 {
     struct partition_context *context = partition->_context;
@@ -70,15 +78,13 @@ static void flush_now(struct partition *partition)
     partition->_flush.dirty_since_ns = io_now_ns(context->io);
     partition->_flush.dirty_bytes = 0;
     flush_log(partition);
-    if (!log_is_flushing(partition->log)) /* sealed, or on its way out */
-        leave(partition);
-}
-
-/* Without memory for the timer: the checkpoints flush too. */
-static void arm(struct partition_context *context, int64_t at_ns)
-{
-    if (!context->is_stopping && (!io_timer_running(&context->flush.timer) || context->flush.timer.deadline_ns > at_ns))
-        (void)!io_timer_start(context->io, &context->flush.timer, at_ns);
+    if (log_is_flushing(partition->log))
+        return;
+    leave(partition); /* the journal has the bytes, or the log is sealed or being deleted */
+    if (partition->replicas != NULL) { /* stalled_disk.c looks for leaders in these lists */
+        enter(partition);
+        arm(context, deadline_ns(partition));
+    }
 }
 
 void partition_flush_later(struct partition *partition, uint64_t bytes)
@@ -111,6 +117,7 @@ void partition_flush_forget(struct partition *partition)
 {
     leave(partition);
     partition->_flush.dirty_bytes = 0;
+    partition->_flush.started_ns = 0;
 }
 
 void partition_flushed(struct partition *partition)

@@ -229,8 +229,7 @@ void partition_set_watermark(struct partition *partition, int64_t offset)
     int64_t start = log_start_offset(partition->log);
     offset = offset > start ? offset : start;
     if (offset > partition->high_watermark) {
-        partition_advance_high_watermark(partition, offset, partition->_hidden_bytes);
-        partition->_hidden_bytes = 0;
+        partition_advance_high_watermark(partition, offset);
     } else if (offset < partition->high_watermark) {
         partition->high_watermark = offset;
         wait_queue_move(&partition->waits);
@@ -312,23 +311,13 @@ static bool written(struct partition_follow *follow, int count, int appended, en
 {
     struct partition *partition = follow->_partition;
     const struct follow_room *room = follow->_room;
-    uint64_t bytes = 0;
-    bool has_marker = false;
-    for (int i = count - 1; i >= appended; i--)
-        if (room->before[i].id != BATCH_NO_PRODUCER_ID)
-            producer_state_undo(&partition->producers, &room->before[i]);
-    for (int i = 0; i < appended; i++) {
-        bytes += room->batches.headers[i].size;
-        has_marker |= (room->batches.headers[i].attributes & BATCH_CONTROL) != 0;
-    }
-    partition->_hidden_bytes += bytes;
-    partition->_hides_marker |= has_marker;
+    partition_undo_producers(partition, room->before, count, appended);
+    uint64_t bytes = partition_written(partition, room->batches.pieces, appended, err);
     if (!partition->_is_copy)
         metrics_add(partition->_context->metrics, METRIC_REPLICATION_BYTES_IN, bytes);
     if (partition->_is_follower_throttled)
         throttle_count(&partition->_context->follower_throttle, bytes,
                        follow->high_watermark > log_end_offset(partition->log));
-    partition_flush_later(partition, bytes);
     if (err != ERR_OK)
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     return follow->error == KAFKA_ERROR_NONE;
@@ -435,7 +424,7 @@ static void append_step(struct partition_follow *follow)
             log_write(partition->log, &follow->_write);
             return;
         }
-        err = log_append(partition->log, batches->pieces, count, -1, &appended);
+        err = partition_write_inline(partition, batches->pieces, count, -1, &appended);
         if (!written(follow, count, appended, err))
             break;
     }

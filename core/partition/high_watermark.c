@@ -14,6 +14,22 @@ int64_t partition_counted_end(const struct partition *partition)
     return shows_all ? log_end_offset(partition->log) : log_durable_offset(partition->log);
 }
 
+void partition_advance_high_watermark(struct partition *partition, int64_t offset)
+{
+    int64_t end = log_end_offset(partition->log);
+    ASSERT(partition->high_watermark < offset && offset <= end);
+    producer_state_replicated(&partition->producers, offset);
+    partition->high_watermark = offset;
+    /* All bytes above the old high watermark count, so a fetch may be woken early but is never missed. */
+    wait_queue_add(&partition->waits, partition->_hidden_bytes);
+    if (partition->_hides_marker) /* the last stable offset may have advanced over older records too */
+        wait_queue_move(&partition->waits);
+    if (offset < end)
+        return;
+    partition->_hidden_bytes = 0;
+    partition->_hides_marker = false;
+}
+
 void partition_update_high_watermark(struct partition *partition)
 {
     /* While a write is on its way, what it has written is told when it is over. */
@@ -24,22 +40,12 @@ void partition_update_high_watermark(struct partition *partition)
     if (partition->state != PARTITION_ONLINE || partition->_write != NULL)
         return;
     int64_t end = partition_counted_end(partition);
-    if (end <= partition->high_watermark)
-        return;
-    /* All that waits counts, also when only a part of it is shown: a reader may be woken early, but never missed. */
-    partition_advance_high_watermark(partition, end, partition->_hidden_bytes);
-    if (partition->_hides_marker) /* more is stable now than was appended */
-        wait_queue_move(&partition->waits);
-    if (end < log_end_offset(partition->log))
-        return;
-    partition->_hidden_bytes = 0;
-    partition->_hides_marker = false;
+    if (end > partition->high_watermark)
+        partition_advance_high_watermark(partition, end);
 }
 
-void partition_appended(struct partition *partition, uint64_t bytes, bool has_marker)
+void partition_appended(struct partition *partition, uint64_t bytes)
 {
-    partition->_hidden_bytes += bytes;
-    partition->_hides_marker |= has_marker;
     partition_update_high_watermark(partition);
     if (partition->replica_count > 1) {
         wait_queue_add(&partition->replica_waits, bytes);

@@ -25,9 +25,21 @@ void partition_resign(struct partition *partition);           /* fails what wait
 void partition_log_moved(struct log_listener *listener);
 void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage);
 
+/* write.c */
+/* log_append(), on the event loop. */
+enum err partition_write_inline(struct partition *partition, struct log_piece *pieces, int count, int32_t leader_epoch,
+                                int *appended) MUST_CHECK;
+/* before[i] is the entry of batch i's producer as it was before that batch; id BATCH_NO_PRODUCER_ID: it has none. */
+void partition_undo_producers(struct partition *partition, const struct producer_entry *before, int count,
+                              int appended);
+/* Accounts for the first `appended` pieces, which are in the log, and returns their bytes. */
+uint64_t partition_written(struct partition *partition, const struct log_piece *pieces, int appended, enum err err);
+
 /* high_watermark.c */
+/* The only way in which the high watermark rises; `offset` is above it. Wakes the fetches that wait. */
+void partition_advance_high_watermark(struct partition *partition, int64_t offset);
 void partition_update_high_watermark(struct partition *partition);
-void partition_appended(struct partition *partition, uint64_t bytes, bool has_marker); /* by a leader */
+void partition_appended(struct partition *partition, uint64_t bytes); /* by a leader */
 void partition_flush_for_reader(struct partition *partition);
 /* How much of its own log this replica counts: all of it, or only what is durable. */
 int64_t partition_counted_end(const struct partition *partition);

@@ -49,14 +49,8 @@ void lead_advance(struct partition *partition)
     const struct replicas_leader leader = lead_position(partition);
     int64_t offset = replicas_high_watermark(partition->replicas, &leader);
     if (offset > partition->high_watermark) {
-        partition_advance_high_watermark(partition, offset, partition->_hidden_bytes);
+        partition_advance_high_watermark(partition, offset);
         partition->_context->listener->high_watermark_moved(partition);
-        if (partition->_hides_marker)
-            wait_queue_move(&partition->waits);
-        if (offset == log_end_offset(partition->log)) {
-            partition->_hidden_bytes = 0;
-            partition->_hides_marker = false;
-        }
     }
     answer_waiting(partition);
 }

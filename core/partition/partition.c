@@ -51,16 +51,6 @@ int64_t partition_last_stable(const struct partition *partition)
     return unstable < partition->high_watermark ? unstable : partition->high_watermark;
 }
 
-void partition_advance_high_watermark(struct partition *partition, int64_t offset, uint64_t bytes)
-{
-    ASSERT(offset <= partition_log_end(partition));
-    producer_state_replicated(&partition->producers, offset);
-    if (offset <= partition->high_watermark)
-        return;
-    partition->high_watermark = offset;
-    wait_queue_add(&partition->waits, bytes);
-}
-
 void partition_moved(struct partition *partition)
 {
     wait_queue_move(&partition->waits);

@@ -299,9 +299,6 @@ int64_t partition_log_end(const struct partition *partition);
 int64_t partition_last_stable(const struct partition *partition);
 /* Whoever waits has to look again: log start, leader epoch or state are others. */
 void partition_moved(struct partition *partition);
-/* The only way the high watermark rises: by the append of a single replica, the fetch of a follower, or the answer of a
- * leader. Wakes. */
-void partition_advance_high_watermark(struct partition *partition, int64_t offset, uint64_t bytes);
 /* DeleteRecords (KIP-107): -1 is the high watermark. A Kafka error code; the new start in *low_watermark. */
 int16_t partition_delete_records(struct partition *partition, int64_t offset, int64_t *low_watermark);
 /* OffsetForLeaderEpoch (KIP-101, KIP-279): UNDEFINED is -1, -1. */

@@ -1,6 +1,7 @@
 /* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
  * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
 #include "core/controller/controller.h"
+#include "core/partition/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
@@ -422,13 +423,14 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     /* The controller's answer to the leader may come before the image that has it. */
     bool is_outrun = !moved && now->partition_epoch < partition->partition_epoch;
     tiered_note_config(partition, &topic->config);
+    bool has_stepped_down = !moved && partition_has_stepped_down(partition); /* likewise */
     partition->config = &topic->config;
     partition->image = now;
     partition->internal = topic->is_internal;
     partition->leader_epoch = now->leader_epoch;
     partition->partition_epoch = is_outrun ? partition->partition_epoch : now->partition_epoch;
-    partition->leads = now->leader == data->context.broker_id;
-    partition->_is_leaderless = now->leader < 0;
+    partition->leads = now->leader == data->context.broker_id && !has_stepped_down;
+    partition->_is_leaderless = now->leader < 0 || has_stepped_down;
     partition->replica_count = now->replica_count;
     partition->isr_count = is_outrun ? partition->isr_count : now->isr_count;
     partition->_is_leader_throttled = throttle_names(topic, throttle_keys[THROTTLE_GIVES], partition->index,

@@ -1,5 +1,6 @@
 #include "replication/cluster/alter_partition.h"
 
+#include "core/controller/resignation.h"
 #include "core/metrics/metrics.h"
 #include "core/partition/lead.h"
 #include "core/shard/shard_data.h"
@@ -14,6 +15,7 @@ struct isr_change { /* pending in its partition, and waiting for the controller 
     struct uuid topic_id;
     int32_t index;
     int32_t partition_epoch; /* in which it was opened; it ends with that */
+    bool resigns;
 };
 
 struct isr_result { /* what the control shard has copied from the response for one partition */
@@ -33,18 +35,32 @@ static void isr_send_soon(struct alter_partition_manager *manager)
         io_at_turn_end(manager->options.io, &manager->hook);
 }
 
-static void isr_enqueue(struct alter_partition_manager *manager, struct partition *partition)
+/* NULL: no memory. */
+static struct isr_change *isr_enqueue(struct alter_partition_manager *manager, struct partition *partition)
 {
     struct isr_change *change = MEM_NEW(io_mem(manager->options.io), struct isr_change);
     if (change == NULL) {
         partition_isr_drop(partition); /* the next check proposes it again */
-        return;
+        return NULL;
     }
     change->partition_epoch = partition->partition_epoch;
     change->topic_id = partition->topic_id;
     change->index = partition->index;
     list_push_back(&manager->wanted, &change->link);
     isr_send_soon(manager);
+    return change;
+}
+
+/* Until the controller has decided, the broker goes on leading with the same ISR. */
+bool alter_partition_resign(struct alter_partition_manager *manager, struct partition *partition)
+{
+    if (manager->is_stopping || partition->replicas->is_changing)
+        return false;
+    partition->replicas->is_changing = true;
+    struct isr_change *change = isr_enqueue(manager, partition);
+    if (change != NULL)
+        change->resigns = true;
+    return change != NULL;
 }
 
 void alter_partition_propose(struct alter_partition_manager *manager, struct partition *partition)
@@ -92,12 +108,13 @@ static bool isr_add_partition(struct alter_partition_manager *manager, struct is
     if (item == NULL || ids == NULL || states == NULL || result->isr == NULL)
         return false;
     wire_set_defaults(&alter_partition_request_partition_data_struct, item);
+    int64_t own_epoch = change->resigns ? CONTROLLER_LEADER_RESIGNS : *manager->options.broker_epoch;
     for (int32_t i = 0; i < count; i++) {
         bool is_self = members[i]->id == manager->options.node_id;
         ids[i] = members[i]->id;
         wire_set_defaults(&alter_partition_request_broker_state_struct, &states[i]);
         states[i].broker_id = members[i]->id;
-        states[i].broker_epoch = is_self ? *manager->options.broker_epoch : members[i]->broker_epoch;
+        states[i].broker_epoch = is_self ? own_epoch : members[i]->broker_epoch;
     }
     item->partition_index = partition->index;
     item->leader_epoch = partition->leader_epoch;
@@ -211,11 +228,24 @@ static void isr_send_on_control(struct io_call *call)
 
 /* ---- the response ----------------------------------------------------------------------------------------------- */
 
+/* FENCED_LEADER_EPOCH: the response to an earlier attempt was lost. NONE: the controller has not seen the request to
+ * resign, which versions before 3 cannot carry. */
+static void isr_end_resignation(struct alter_partition_manager *manager, struct partition *partition, int16_t error)
+{
+    if (error == KAFKA_ERROR_NEW_LEADER_ELECTED || error == KAFKA_ERROR_FENCED_LEADER_EPOCH)
+        partition_step_down(partition);
+    else if (error == KAFKA_ERROR_INELIGIBLE_REPLICA || error == KAFKA_ERROR_NONE)
+        manager->handover.was_refused = true;
+}
+
 static void isr_apply_result(struct alter_partition_manager *manager, const struct isr_result *result)
 {
     struct partition *partition = isr_partition_of(manager, result->change);
     bool is_over = true;
-    metrics_add(manager->options.metrics, METRIC_ISR_FAILURES, result->error != KAFKA_ERROR_NONE);
+    bool has_resigned = result->change->resigns && result->error == KAFKA_ERROR_NEW_LEADER_ELECTED;
+    metrics_add(manager->options.metrics, METRIC_ISR_FAILURES, result->error != KAFKA_ERROR_NONE && !has_resigned);
+    if (partition != NULL && result->change->resigns)
+        isr_end_resignation(manager, partition, result->error);
     switch (result->error) {
     case KAFKA_ERROR_NONE:
         if (partition != NULL)
@@ -287,6 +317,7 @@ static void isr_send(struct io_hook *hook)
 void alter_partition_watch(struct alter_partition_manager *manager)
 {
     int64_t interval_ms = shard_data_newest_image(manager->options.data)->config->replica_lag_time_max_ms / 2;
+    handover_watch(manager);
     if (!io_timer_running(&manager->timer))
         isr_retry_in(manager, interval_ms < 1 ? 1 : interval_ms > INT32_MAX ? INT32_MAX : (int)interval_ms);
 }
@@ -320,12 +351,14 @@ void alter_partition_stop(struct alter_partition_manager *manager)
 {
     manager->is_stopping = true;
     io_timer_stop(manager->options.io, &manager->timer);
+    io_timer_stop(manager->options.io, &manager->handover.timer);
 }
 
 void alter_partition_fini(struct alter_partition_manager *manager)
 {
     io_hook_stop(&manager->hook);
     io_timer_stop(manager->options.io, &manager->timer);
+    io_timer_stop(manager->options.io, &manager->handover.timer);
     LIST_EACH(link, &manager->wanted)
     isr_dequeue(manager, CONTAINER_OF(link, struct isr_change, link));
     arena_fini(&manager->arena);

@@ -14,6 +14,7 @@
 
 #include "io/reactor/scatter.h"
 #include "replication/cluster/controller_channel.h"
+#include "replication/cluster/handover.h"
 
 struct partition;
 
@@ -39,11 +40,15 @@ struct alter_partition_manager {
     enum err err;
     int16_t error; /* of the whole response */
     bool is_in_flight, is_stopping;
+    struct handover handover;
 };
 
 void alter_partition_init(struct alter_partition_manager *manager, const struct alter_partition_options *options);
 /* A follower has caught up and may join the ISR, or is stalled and must leave it. */
 void alter_partition_propose(struct alter_partition_manager *manager, struct partition *partition);
+/* Asks the controller to remove this broker from the ISR and elect another leader (handover.h). False: another change
+ * of the partition is pending. */
+bool alter_partition_resign(struct alter_partition_manager *manager, struct partition *partition) MUST_CHECK;
 /* The shard leads a partition with followers: starts the periodic check for lagging ones. */
 void alter_partition_watch(struct alter_partition_manager *manager);
 void alter_partition_stop(struct alter_partition_manager *manager);

@@ -209,7 +209,7 @@ static void lifecycle_build_heartbeat(struct lifecycle *lifecycle)
     beat->broker_id = lifecycle->channel->node->id;
     beat->broker_epoch = lifecycle->epoch;
     beat->current_metadata_offset = applied >= 0 ? applied : quorum_committed_offset(metadata_quorum(metadata));
-    beat->want_fence = !lifecycle->_wants_to_serve;
+    beat->want_fence = !lifecycle->_wants_to_serve || lifecycle->_watchdog.wants_fence;
     beat->want_shut_down = lifecycle->state == LIFECYCLE_LEAVING;
     beat->offline_log_dirs.items = lifecycle->_offline;
     int offline_count = 0;
@@ -256,6 +256,8 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
     if (response->error_code != KAFKA_ERROR_NONE)
         return usual_ms;
     lifecycle_note_fence(lifecycle, response->is_fenced);
+    if (lifecycle->state == LIFECYCLE_SERVING)
+        watchdog_sample(&lifecycle->_watchdog, lifecycle->channel->node, usual_ms);
     switch (lifecycle->state) {
     case LIFECYCLE_CATCHING_UP:
         if (!response->is_caught_up)

@@ -17,6 +17,7 @@
 #include "core/dirs/log_dirs.h"
 #include "core/wire/messages.h"
 #include "replication/cluster/controller_channel.h"
+#include "replication/cluster/watchdog.h"
 
 struct replica_dirs;
 struct liveness;
@@ -52,6 +53,7 @@ struct lifecycle {
     int32_t _leaving_count;       /* other brokers that are about to stop */
     bool _is_in_flight, _is_urgent, _wants_to_serve, _has_others, _is_stopped, _was_told_stale, _is_fenced;
     int16_t _last_error;
+    struct watchdog _watchdog;
 };
 
 void lifecycle_init(struct lifecycle *lifecycle, struct controller_channel *channel, struct liveness *liveness,

@@ -4,6 +4,7 @@
  *                    liveness.h                 whether the other brokers still list this one while heartbeats fail
  *                    replica_dirs.h             which log directory holds each replica
  *                    alter_partition.h          ISR changes; one for each data shard, so it is not in this struct
+ *                    handover.h, watchdog.h     giving up leadership when a disk is full, slow or hung
  *                    controller_channel.h       carries the requests of all of these to the active controller
  *   as a controller  controller_registration.h  its own endpoints and features
  *                    active_controller.h        broker sessions, fencing and periodic elections while it is active

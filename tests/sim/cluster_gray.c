@@ -35,7 +35,6 @@ struct gray_producer {
 struct cluster_gray {
     struct gray_producer producers[NODES_MAX];
     bool is_producing;
-    int32_t untimed_leader; /* its disk fails; 0: none */
 };
 
 static const struct image_topic *gray_topic(const struct cluster *cluster, int node)
@@ -95,7 +94,7 @@ static void gray_wait_ms(struct cluster *cluster, int ms, bool is_timed)
         for (int i = 0; i < cluster->count; i++) {
             struct gray_producer *producer = &cluster->gray->producers[i];
             asker_turn(&producer->asker);
-            if (is_timed && producer->since_ns > 0 && producer->leader != cluster->gray->untimed_leader &&
+            if (is_timed && producer->since_ns > 0 &&
                 sim_now_ns(cluster->sim) - producer->since_ns > GRAY_WAIT_MAX_MS * MS)
                 cluster_broke(cluster, "K12: acks=all waits more than %d ms for partition %d at broker %d",
                               GRAY_WAIT_MAX_MS, producer->partition, producer->leader);
@@ -215,23 +214,60 @@ static void gray_hang_all_disks(struct cluster *cluster, int ms)
         cluster_broke(cluster, "K12: a stall of all disks has changed a leader or an ISR");
 }
 
+/* Below the default reserve. Free space is measured once a second, so the repair begins that much later. */
+enum { GRAY_FULL_BYTES = 100 << 20, GRAY_MEASURE_MS = 1000 };
+
+static void gray_set_full(struct cluster *cluster, int node, bool is_full)
+{
+    sim_disk_set_free(sim_node_disk(cluster->hosts[node].node), is_full ? GRAY_FULL_BYTES : (int64_t)1 << 40);
+}
+
+static void gray_fill_disk(struct cluster *cluster, int node, int ms)
+{
+    cluster_say(cluster, "gray: the disk of node %d is full for %d ms", node + 1, ms);
+    gray_set_full(cluster, node, true);
+    gray_wait_ms(cluster, ms, true);
+    gray_set_full(cluster, node, false);
+    gray_wait_ms(cluster, GRAY_MEASURE_MS, true);
+}
+
+/* No leader is better than another, so leadership must stop moving. Each broker tries at most four times in this time.
+ */
+static void gray_fill_all_disks(struct cluster *cluster, int ms)
+{
+    enum { ATTEMPTS = 4, RECOVERY_MS = 3000 };
+    int32_t epoch = gray_topic(cluster, 0)->partitions[0].leader_epoch;
+    cluster_say(cluster, "gray: all disks are full for %d ms", ms);
+    for (int i = 0; i < cluster->count; i++)
+        gray_set_full(cluster, i, true);
+    gray_wait_ms(cluster, ms, false);
+    if (gray_topic(cluster, 0)->partitions[0].leader_epoch > epoch + ATTEMPTS * REPLICAS)
+        cluster_broke(cluster, "K12: leadership keeps moving between full disks");
+    for (int i = 0; i < cluster->count; i++)
+        gray_set_full(cluster, i, false);
+    gray_wait_ms(cluster, RECOVERY_MS, false);
+}
+
 /* ---- the episode ------------------------------------------------------------------------------------------------- */
 
 void cluster_fail_gray(struct cluster *cluster)
 {
     enum { WARM_UP_MS = 700, STEP_MS = 20 };
     int node = cluster_between(cluster, 0, cluster->count - 1), ms = cluster_between(cluster, 3000, 19000);
-    int kind = cluster_between(cluster, 0, 5);
+    int kind = cluster_between(cluster, 0, 7);
     gray_create_topic(cluster);
     gray_open_producers(cluster);
     gray_wait_ms(cluster, WARM_UP_MS + cluster_between(cluster, 0, WARM_UP_MS), true);
-    cluster->gray->untimed_leader = kind == 1 || kind == 2 ? node + 1 : 0;
     if (kind == 0)
         gray_hang_all_disks(cluster, ms / 4);
     else if (kind == 1)
         gray_hang_disk(cluster, node, ms);
     else if (kind == 2)
         gray_slow_disk(cluster, node, ms);
+    else if (kind == 3)
+        gray_fill_disk(cluster, node, ms);
+    else if (kind == 4)
+        gray_fill_all_disks(cluster, ms);
     else
         gray_cut_link(cluster, node, ms);
     cluster_say(cluster, "gray: repaired");

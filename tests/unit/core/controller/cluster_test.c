@@ -1,5 +1,6 @@
 /* What the controller decides for many brokers: who leads, who is in sync, who may stop. What is expected is what a
  * running Apache Kafka 4.3.1 decides in the same steps. */
+#include "core/controller/resignation.h"
 #include "core/controller/partition_change.h"
 #include "core/wire/error.h"
 #include "tests/unit/core/controller/cluster.h"
@@ -328,6 +329,22 @@ static int16_t alter(struct cluster *cluster, struct uuid topic, struct ask ask)
     return response.error_code != 0 ? response.error_code : response.topics.items[0].partitions.items[0].error_code;
 }
 
+static void a_leader_may_resign_while_enough_others_are_in_sync(void **state)
+{
+    struct cluster *cluster = *state;
+    struct uuid topic = create(cluster, "t", (int32_t[]){1, 2, 3}, 3)->id;
+    const int64_t resigns = CONTROLLER_LEADER_RESIGNS;
+    assert_int_equal(alter(cluster, topic, (struct ask){1, 0, 0, 0, {1, 3, 2}, resigns}),
+                     KAFKA_ERROR_INELIGIBLE_REPLICA); /* only for itself */
+    assert_int_equal(alter(cluster, topic, (struct ask){1, 0, 0, 0, {1}, resigns}), KAFKA_ERROR_INELIGIBLE_REPLICA);
+    assert_string_equal(told(cluster, "t"), "1 123 - -");
+    assert_int_equal(alter(cluster, topic, (struct ask){1, 0, 0, 0, {2, 3, 1}, resigns}),
+                     KAFKA_ERROR_NEW_LEADER_ELECTED);
+    assert_string_equal(told(cluster, "t"), "2 23 - -");
+    assert_int_equal(alter(cluster, topic, (struct ask){1, 0, 0, 0, {2, 3, 1}, resigns}),
+                     KAFKA_ERROR_FENCED_LEADER_EPOCH);
+}
+
 static void a_leader_changes_who_is_in_sync(void **state)
 {
     struct cluster *cluster = *state;
@@ -593,6 +610,7 @@ int main(void)
         CLUSTER_TEST(who_leaves_or_has_lost_its_copy_may_not_lead),
         CLUSTER_TEST(fewer_replicas_are_enough_when_all_of_them_are_in_sync),
         CLUSTER_TEST(a_leader_changes_who_is_in_sync),
+        CLUSTER_TEST(a_leader_may_resign_while_enough_others_are_in_sync),
         CLUSTER_TEST(a_reassignment_ends_when_all_who_come_are_in_sync),
         CLUSTER_TEST(who_was_moved_away_is_not_eligible),
         CLUSTER_TEST(a_reassignment_can_be_called_off),

@@ -1,6 +1,7 @@
 /* Writing under pressure: over the budget of dirty bytes, on a full disk, and what is flushed when nobody waits. The
  * machine is the real one; calls of interest go through a table of the test's own, which may hold or fail them. */
 #include "io/reactor/backend.h"
+#include "core/partition/internal.h"
 #include "tests/unit/core/partition/fixture.h"
 
 static struct io_backend faulty;
@@ -312,7 +313,7 @@ static void bytes_are_sent_on_their_way_before_the_kernel_makes_anybody_wait(voi
     for (int i = 0; i < 20; i++) {
         struct log_piece piece = {.data = bytes, .header = &header};
         assert_int_equal(log_append(first()->log, &piece, 1, 3, &appended), ERR_OK);
-        partition_advance_high_watermark(first(), log_end_offset(first()->log), batch.length);
+        partition_advance_high_watermark(first(), log_end_offset(first()->log));
         turns(2);
     }
     while (log_is_busy(first()->log))

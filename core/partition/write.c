@@ -1,0 +1,52 @@
+/* The steps of an append that a leader (append.c) and a follower (follow.c) have in common. Both update the producer
+ * state batch by batch before the write, so that each batch is checked against those before it, and both undo the
+ * updates of the batches that the write did not store. */
+#include "core/partition/internal.h"
+
+static void write_count_progress(struct partition_context *context)
+{
+    _Atomic(uint32_t) *writes = &context->progress.writes; /* only this thread stores to it */
+    atomic_store_explicit(writes, atomic_load_explicit(writes, memory_order_relaxed) + 1, memory_order_relaxed);
+}
+
+enum err partition_write_inline(struct partition *partition, struct log_piece *pieces, int count, int32_t leader_epoch,
+                                int *appended)
+{
+    write_count_progress(partition->_context);
+    enum err err = log_append(partition->log, pieces, count, leader_epoch, appended);
+    write_count_progress(partition->_context);
+    return err;
+}
+
+void partition_undo_producers(struct partition *partition, const struct producer_entry *before, int count, int appended)
+{
+    for (int i = count - 1; i >= appended; i--)
+        if (before[i].id != BATCH_NO_PRODUCER_ID)
+            producer_state_undo(&partition->producers, &before[i]);
+}
+
+static void write_count_space(struct partition *partition, uint64_t bytes)
+{
+    enum { REPORT_EVERY_BYTES = 1 << 20 }; /* the counter is shared by all shards */
+    int64_t *uncounted = &partition->_context->appends.uncounted_bytes[partition->_dir];
+    *uncounted += (int64_t)bytes;
+    if (*uncounted < REPORT_EVERY_BYTES)
+        return;
+    log_dirs_count_written(partition->_context->dirs, partition->_dir, *uncounted);
+    *uncounted = 0;
+}
+
+uint64_t partition_written(struct partition *partition, const struct log_piece *pieces, int appended, enum err err)
+{
+    uint64_t bytes = 0;
+    for (int i = 0; i < appended; i++) {
+        bytes += pieces[i].header->size;
+        partition->_hides_marker |= (pieces[i].header->attributes & BATCH_CONTROL) != 0;
+    }
+    partition->_hidden_bytes += bytes;
+    if (err == ERR_NO_SPACE)
+        log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
+    write_count_space(partition, bytes);
+    partition_flush_later(partition, bytes);
+    return bytes;
+}

@@ -1,0 +1,57 @@
+#include "replication/cluster/watchdog.h"
+
+#include "core/partition/context.h"
+#include "core/shard/shard_data.h"
+#include "io/reactor/diag.h"
+
+/* For how long the value has stood still while `is_due` held. */
+static int64_t watchdog_note(struct watchdog_signal *signal, int64_t value, bool is_due, int64_t interval_ms)
+{
+    signal->unchanged_ms = is_due && value == signal->value ? signal->unchanged_ms + interval_ms : 0;
+    signal->value = value;
+    return signal->unchanged_ms;
+}
+
+/* NULL: nothing is stalled. */
+static const char *watchdog_find_stall(struct watchdog *watchdog, const struct cluster_node *node, int64_t interval_ms)
+{
+    const struct broker_config *config = metadata_latest(node->metadata)->config;
+    const struct quorum *quorum = metadata_quorum(node->metadata);
+    const char *reason = NULL;
+    int64_t committed = quorum_committed_offset(quorum);
+    if (watchdog_note(&watchdog->_metadata, committed, quorum_end_offset(quorum) > committed + 1, interval_ms) >=
+        config->broker_session_timeout_ms)
+        reason = "the metadata log is not being written to disk";
+    ASSERT(node->shard_count <= WATCHDOG_SHARDS_MAX);
+    for (int i = 0; i < node->shard_count; i++) {
+        struct partition_context *context = shard_data_context(node->shards[i]);
+        uint32_t writes = atomic_load_explicit(&context->progress.writes, memory_order_relaxed);
+        uint32_t polls = atomic_load_explicit(&context->progress.polls, memory_order_relaxed);
+        if (watchdog_note(&watchdog->_timers[i], polls, polls != 0, interval_ms) >= config->broker_session_timeout_ms)
+            reason = "the event loop of a data shard is blocked";
+        if (watchdog_note(&watchdog->_writes[i], writes, writes % 2 == 1, interval_ms) >=
+            config->ringmain_replica_stall_time_max_ms - interval_ms)
+            reason = watchdog->_writes[i].unchanged_ms > 0 ? "a write to a log directory does not return" : reason;
+    }
+    return config->ringmain_replica_stall_time_max_ms > 0 ? reason : NULL;
+}
+
+static bool watchdog_most_remain(const struct image *image)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < image->broker_count; i++)
+        count += image->brokers[i].id != image->node_id && !image->brokers[i].fenced;
+    return count * 2 >= image->broker_count && count > 0;
+}
+
+void watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node, int64_t heartbeat_interval_ms)
+{
+    const char *reason = watchdog_find_stall(watchdog, node, heartbeat_interval_ms);
+    if (reason == NULL) {
+        watchdog->wants_fence = false;
+    } else if (!watchdog->wants_fence && watchdog_most_remain(metadata_latest(node->metadata))) {
+        watchdog->wants_fence = true;
+        DIAG(node->io, DIAG_ERROR, "this broker asks to be fenced so that other replicas take over; check its disks",
+             "reason=\"%s\"", reason);
+    }
+}
