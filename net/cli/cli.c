@@ -2,7 +2,7 @@
 
 #include "core/wire/error.h"
 #include "io/real/console.h"
-#include "net/broker/forwardable.h"
+#include "net/handlers/api.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -194,9 +194,10 @@ int cli_status_timeout_ms(const struct cli *cli)
 /* The command keeps waiting, since an election may be about to end, but the operator learns what for. */
 static void cli_report_slow(const char *host, uint16_t port, int16_t api_key)
 {
+    const struct handler *handler = api_key < 0 ? NULL : handler_find(api_key, AT_BROKERS);
     if (api_key < 0)
         cli_error("The broker at %s:%u does not respond to a new connection. Still waiting.", host, (unsigned)port);
-    else if (forwardable_index(api_key) >= 0)
+    else if (handler != NULL && (handler->flags & FORWARDABLE) != 0)
         cli_error("The broker at %s:%u has not responded to %s yet. This request needs the active controller, so the "
                   "controller quorum may be down: run `ringmain cluster describe`. Still waiting.",
                   host, (unsigned)port, wire_api_find(api_key)->name);
@@ -204,6 +205,11 @@ static void cli_report_slow(const char *host, uint16_t port, int16_t api_key)
         cli_error("The broker at %s:%u has not responded to %s yet: run `ringmain cluster describe` to check the "
                   "cluster. Still waiting.",
                   host, (unsigned)port, wire_api_find(api_key)->name);
+}
+
+static void cli_report_retrying(const char *reason)
+{
+    cli_error("%s Run `ringmain cluster describe` to check the cluster. Still retrying.", reason);
 }
 
 bool cli_connect(struct cli *cli)
@@ -221,6 +227,7 @@ bool cli_connect(struct cli *cli)
         return false;
     }
     cli->client.on_slow = cli_report_slow;
+    cli->client.on_retrying = cli_report_retrying;
     arena_init(&cli->arena, cli->client.mem, (size_t)1 << 30);
     return true;
 }

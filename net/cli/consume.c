@@ -94,7 +94,7 @@ bool consumer_ask_offset(struct consumer *consumer, const struct position *posit
             return false;
         if (!kafka_error_retriable(error) || client_gives_up(client, until_ns))
             return cli_refused("Cannot list the offsets of topic", consumer->topic, error, SLICE_NULL);
-        client_pause(client, PAUSE_MS);
+        client_retry(client, PAUSE_MS, until_ns, error);
         if (!consumer_find_leaders(consumer))
             return false;
     }
@@ -337,6 +337,17 @@ static bool bear_trouble(struct consumer *consumer)
     return !consumer->exit_at_end;
 }
 
+/* The other partitions may be fine, but the metadata has to be refreshed until this one has a leader again. */
+static bool waits_for_a_leader(const struct consumer *consumer)
+{
+    for (int32_t i = 0; i < consumer->position_count; i++) {
+        const struct position *position = &consumer->positions[i];
+        if (position->leader < 0 && !(consumer->exit_at_end && position->next >= position->stop))
+            return true;
+    }
+    return false;
+}
+
 bool consumer_round(struct consumer *consumer)
 {
     int32_t leaders[CLIENT_LINKS_MAX];
@@ -355,15 +366,17 @@ bool consumer_round(struct consumer *consumer)
         return false;
     for (int32_t i = 0; i < consumer->position_count; i++)
         consumer->positions[i].written = consumer->positions[i].next;
-    bool is_headless = count == 0 && consumer->position_count > 0; /* a group's member may have none */
+    bool is_headless = waits_for_a_leader(consumer);
     if (is_headless)
         consumer->trouble = KAFKA_ERROR_LEADER_NOT_AVAILABLE;
     else if (!consumer->stale)
         consumer->trouble_since_ns = 0;
-    if (ok && (consumer->stale || count == 0)) {
+    if (ok && (consumer->stale || is_headless || count == 0)) { /* a group's member may have no partition */
         if ((consumer->stale || is_headless) && !bear_trouble(consumer))
             return false;
-        client_pause(&consumer->cli->client, PAUSE_MS);
+        struct client *client = &consumer->cli->client;
+        int64_t since_ns = consumer->trouble_since_ns != 0 ? consumer->trouble_since_ns : io_now_ns(client->io);
+        client_retry(client, PAUSE_MS, since_ns + (int64_t)client->timeout_ms * 1000000, consumer->trouble);
         ok = consumer_find_leaders(consumer);
     }
     return ok;
@@ -426,8 +439,8 @@ int consume_command(int argc, char **argv)
                       .examples =
                           "  ringmain consume greetings --exit\n"
                           "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
-                          "  ringmain consume orders --group billing      (Ctrl-C leaves the group)\n"
-                          "  ringmain consume orders --json      (one JSON document per line)\n",
+                          "  ringmain consume orders --group billing      # Ctrl-C leaves the group\n"
+                          "  ringmain consume orders --json      # each record is a line of JSON\n",
                       .json_help = "Print each record as a JSON document on its own line.",
                       .options = options,
                       .option_count = COUNT_OF(options)};

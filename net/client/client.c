@@ -118,6 +118,18 @@ void client_pause(struct client *client, int ms)
     io_timer_stop(client->io, &pause.timer);
 }
 
+void client_retry(struct client *client, int ms, int64_t until_ns, int16_t error)
+{
+    int64_t waited_ms = client->timeout_ms - (until_ns - io_now_ns(client->io)) / 1000000;
+    if (client->on_retrying != NULL && waited_ms >= CLIENT_SLOW_MS) {
+        char reason[sizeof client->why];
+        snprintf(reason, sizeof reason, "The cluster responds with %s.", kafka_error_name(error));
+        client->on_retrying(error == KAFKA_ERROR_NONE ? client->why : reason);
+        client->on_retrying = NULL;
+    }
+    client_pause(client, ms);
+}
+
 bool client_gives_up(const struct client *client, int64_t until_ns)
 {
     return client->interrupts > 0 || io_now_ns(client->io) >= until_ns;

@@ -31,6 +31,8 @@ struct client {
     char why[512];
     /* Optional. Called once, when a connection (api_key -1) or a response has taken CLIENT_SLOW_MS. */
     void (*on_slow)(const char *host, uint16_t port, int16_t api_key);
+    /* Optional. Called once, when client_retry has gone on for CLIENT_SLOW_MS. */
+    void (*on_retrying)(const char *reason);
     struct client_link *_awaited; /* whose answer is waited for: a signal closes it */
     const char *_bootstrap;
     struct client_link *_links[CLIENT_LINKS_MAX];
@@ -62,6 +64,9 @@ int client_version(struct client *client, int32_t node, int16_t api_key);
 bool client_bootstrap_address(struct client *client, struct slice *host, int32_t *port);
 /* Lets time pass, between tries; a signal ends it. */
 void client_pause(struct client *client, int ms);
+/* The pause of a retry loop that ends at until_ns, timeout_ms after it began. error: the Kafka error code of the last
+ * try, or KAFKA_ERROR_NONE if client->why has the reason. */
+void client_retry(struct client *client, int ms, int64_t until_ns, int16_t error);
 /* No more tries: a signal has come, or it is later than until_ns. */
 bool client_gives_up(const struct client *client, int64_t until_ns);
 /* For whoever does other things than calls for long: has a signal come? */

@@ -44,6 +44,6 @@ enum err client_find_coordinator(struct client *client, enum client_coordinator 
             return err;
         if (!kafka_error_retriable(*error) || client_gives_up(client, until_ns))
             return ERR_INVALID;
-        client_pause(client, PAUSE_MS);
+        client_retry(client, PAUSE_MS, until_ns, *error);
     }
 }

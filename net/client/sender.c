@@ -121,7 +121,7 @@ static enum err find_leaders(struct sender *sender, int64_t until_ns)
             return refuse(sender, error, SLICE_NULL);
         if (client_gives_up(sender->client, until_ns))
             return err == ERR_OK ? refuse(sender, error, SLICE_NULL) : err;
-        client_pause(sender->client, PAUSE_MS);
+        client_retry(sender->client, PAUSE_MS, until_ns, err == ERR_OK ? error : KAFKA_ERROR_NONE);
     }
 }
 
@@ -180,7 +180,7 @@ static enum err get_producer_id(struct sender *sender, int64_t until_ns)
         bool again = err != ERR_OK || kafka_error_retriable(response.error_code);
         if (!again || client_gives_up(sender->client, until_ns))
             return err == ERR_OK ? refuse(sender, response.error_code, SLICE_NULL) : err;
-        client_pause(sender->client, PAUSE_MS);
+        client_retry(sender->client, PAUSE_MS, until_ns, err == ERR_OK ? response.error_code : KAFKA_ERROR_NONE);
     }
     return ERR_OK;
 }
@@ -490,7 +490,7 @@ static enum err insist(struct sender *sender, struct shipment *shipment)
         bool again = err != ERR_OK || kafka_error_retriable(error);
         if (!again || client_gives_up(sender->client, until_ns))
             return err == ERR_OK ? refuse_shipment(sender, shipment, error, message) : err;
-        client_pause(sender->client, PAUSE_MS);
+        client_retry(sender->client, PAUSE_MS, until_ns, err == ERR_OK ? error : KAFKA_ERROR_NONE);
         err = find_leaders(sender, until_ns);
         if (err != ERR_OK)
             return err;

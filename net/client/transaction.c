@@ -31,7 +31,7 @@ static enum err insist(struct transaction *transaction, struct client *client, s
             return err == ERR_OK ? ERR_INVALID : err;
         if (err != ERR_OK || transaction->error != KAFKA_ERROR_CONCURRENT_TRANSACTIONS)
             transaction->coordinator = CLIENT_ANY_BROKER;
-        client_pause(client, PAUSE_MS);
+        client_retry(client, PAUSE_MS, until_ns, err == ERR_OK ? transaction->error : KAFKA_ERROR_NONE);
     }
 }
 

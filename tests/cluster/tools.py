@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import socket
 import subprocess
+import threading
 import time
 from typing import Any
 
@@ -119,6 +120,25 @@ def tools_distrust_a_leader_without_followers(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, namespaces=True)
+def tools_report_dropped_packets(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    leader = cluster.node(cluster.node(1).known_controller())
+    first, second = (node for node in cluster.nodes if node is not leader)
+    cluster.isolate(first)
+    [done] = tools.quickly(["cluster describe --json"], first)
+    description = json.loads(done.stdout)
+    tools.check("an isolated broker is told from a lost quorum", done.returncode == 1 and "bootstrap_isolated" in kinds(description), done)
+    cluster.heal(first)
+    cluster.unplug(leader)
+    cluster.unplug(second)
+    [done] = tools.quickly(["cluster describe"], leader, second, first)
+    tools.check("describe reports the lost quorum", done.returncode == 1 and "no active controller" in done.stderr, done)
+    cluster.heal(leader)
+    cluster.heal(second)
+    return tools.problems
+
+
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False)
 def tools_notice_shared_addresses(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
@@ -158,6 +178,26 @@ def describe_warns_of_an_unreplicated_offsets_topic(cluster: Cluster) -> list[st
     wait_for(lambda: cluster.alive() == [1], 30, 0.2)
     done = tools.run("cluster describe --timeout 10000", cluster.node(1))
     tools.check("offline partitions are an error", done.returncode == 1 and "offline partition" in done.stderr, done)
+    return tools.problems
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL)
+def consume_resumes_a_partition_that_was_offline(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    first, second = cluster.nodes
+    cluster.run("topic", "create", "orders", "--replica-assignment", "1,2")
+    cluster.run("produce", "orders", "--partition", "1", text="before\n")
+    consumer = tools.start("consume orders --count 2", first)
+    assert consumer.stdout is not None and consumer.stderr is not None
+    killer = threading.Timer(60, consumer.kill)
+    killer.start()
+    tools.check("the first record arrives", consumer.stdout.readline() == "before\n")
+    second.stop()
+    tools.check("the consumer says what it waits for", "LEADER_NOT_AVAILABLE" in consumer.stderr.readline())
+    second.start()
+    cluster.run("produce", "orders", "--partition", "1", text="after\n")
+    tools.check("it reads on", consumer.stdout.read() == "after\n" and consumer.wait() == 0)
+    killer.cancel()
     return tools.problems
 
 
