@@ -4,6 +4,7 @@
  *   a
  *            crash would bring the end back
  *   PLACE    a job finds the last batch that stays                                      until here nothing has changed
+ *   ASIDE    only with sets_aside: a job copies what goes of the segment that stays; later ones are renamed
  *   CLEAR    when nothing stays: no leader epoch is known to the next start but those of the batches it reads
  *   SHORTEN  later segments are named .deleted, the newest first; the log is shorter for everybody
  *   KEEP     a job: names and the shorter file go to the device, then it is over
@@ -15,7 +16,7 @@
 #include "core/log/log_follow.h"
 #include "core/log/walk.h"
 
-enum { CUT_QUIET, CUT_PLACE, CUT_CLEAR, CUT_SHORTEN, CUT_KEEP };
+enum { CUT_QUIET, CUT_PLACE, CUT_ASIDE, CUT_CLEAR, CUT_SHORTEN, CUT_KEEP };
 enum { SOON_NS = 1000000, LATER_NS = 100000000, MARK_AGAIN = 50, LOOKS_MAX = 1000 };
 
 static void cut_step(struct log_cut *cut);
@@ -47,6 +48,7 @@ static void cut_begin(struct log *log, struct log_cut *cut, bool restarts)
     cut->_log = log;
     cut->_segment = cut->_made = NULL;
     cut->_looks = 0;
+    cut->_begun_ms = io_wall_ms(log->io);
     cut->_stage = CUT_QUIET;
     cut->_restarts = restarts;
     cut->_shortens = cut->_is_named = false;
@@ -160,6 +162,7 @@ static void index_ready(struct log_index_waiter *waiter, enum err err)
 }
 
 static void find_place(struct log_cut *cut);
+static void set_aside(struct log_cut *cut);
 static void clear_epochs(struct log_cut *cut);
 
 static void quiet_step(struct log_cut *cut)
@@ -183,7 +186,7 @@ static void quiet_step(struct log_cut *cut)
     if (log->journal != NULL)
         journal_leave(log->journal, &log->journal_source);
     if (cut->_restarts) {
-        clear_epochs(cut);
+        set_aside(cut);
         return;
     }
     struct segment *segment = segment_below(log, cut->offset);
@@ -279,11 +282,7 @@ static void place_done(struct io_job *job)
     choose_last(cut, cut->_segment);
     log_ref_release(&cut->_segment->ref);
     cut->_segment = NULL;
-    cut->_stage = CUT_SHORTEN;
-    if (cut->_restarts)
-        clear_epochs(cut);
-    else
-        cut_step(cut);
+    set_aside(cut);
 }
 
 static void find_place(struct log_cut *cut)
@@ -291,6 +290,54 @@ static void find_place(struct log_cut *cut)
     cut->_pos = segment_floor(cut->_segment, cut->offset - 1);
     cut->_job = (struct io_job){.work = place_work, .done = place_done};
     io_job_start(cut->_log->io, &cut->_job);
+}
+
+static void begin_shortening(struct log_cut *cut)
+{
+    cut->_stage = CUT_SHORTEN;
+    if (cut->_restarts)
+        clear_epochs(cut);
+    else
+        cut_step(cut);
+}
+
+static void set_aside_work(struct io_job *job, struct fs *fs)
+{
+    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
+    cut->err = log_set_aside_tail(cut->_log->directory, fs, io_job_mem(job), cut->_segment,
+                                  cut->_restarts ? 0 : cut->_pos, cut->_begun_ms);
+}
+
+static void set_aside_done(struct io_job *job)
+{
+    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
+    if (cut->err != ERR_OK) {
+        cut_finish(cut, cut->err);
+        return;
+    }
+    log_ref_release(&cut->_segment->ref);
+    cut->_segment = NULL;
+    begin_shortening(cut);
+}
+
+static void set_aside(struct log_cut *cut)
+{
+    struct log *log = cut->_log;
+    struct segment *segment = cut->_restarts ? SEGMENT_OF(log->segments.next) : log_segment_of(log, cut->_last_offset);
+    if (!cut->sets_aside || segment->size <= (cut->_restarts ? 0 : cut->_pos)) {
+        begin_shortening(cut);
+        return;
+    }
+    enum err err = log_segment_file(log, segment);
+    if (err != ERR_OK) {
+        cut_finish(cut, err);
+        return;
+    }
+    log_hold(segment);
+    cut->_segment = segment;
+    cut->_stage = CUT_ASIDE;
+    cut->_job = (struct io_job){.work = set_aside_work, .done = set_aside_done};
+    io_job_start(log->io, &cut->_job);
 }
 
 /* Of the old log they would say that an empty one has a last epoch. */
@@ -403,7 +450,10 @@ static enum err drop_behind(struct log *log, const struct segment *last)
     enum err err = ERR_OK;
     while (err == ERR_OK && log_active(log) != last) {
         struct segment *newest = log_active(log);
-        err = log_rename_deleted(log, newest);
+        if (log->cut->sets_aside)
+            err = log_set_aside_segment(log, newest, log->cut->_begun_ms);
+        if (err == ERR_OK)
+            err = log_rename_deleted(log, newest);
         if (err != ERR_OK)
             break;
         newest->replaced = true; /* its name may be given again */

@@ -56,6 +56,7 @@ int64_t log_last_written_ms(struct log *log);
 struct log_cut {
     void (*done)(struct log_cut *cut);
     int64_t offset;
+    bool sets_aside; /* what is removed stays in the directory, in files named *.truncated */
     enum err err;
     /* Private: */
     struct log *_log;
@@ -67,6 +68,7 @@ struct log_cut {
     struct segment *_made;    /* an empty one that takes the place of all */
     int64_t _last_offset;     /* base offset of the one that is the last then */
     int64_t _pos, _end_offset;
+    int64_t _begun_ms; /* wall clock; names the files that are set aside */
     int32_t _looks;
     uint8_t _stage;
     bool _restarts, _shortens, _is_named;

@@ -215,6 +215,11 @@ bool log_clean_holds(const struct log *log, const struct segment *segment);
 void log_drop_waiting(struct log *log);  /* segments below the start that could not go before */
 void log_close_removed(struct log *log); /* descriptors of those that nobody holds any more */
 enum err log_rename_deleted(struct log *log, const struct segment *segment) MUST_CHECK;
+/* log_set_aside.c. The first copies the end of an open segment and blocks; the second renames a whole one. */
+enum err log_set_aside_tail(const char *directory, struct fs *fs, struct mem *mem, const struct segment *segment,
+                            int64_t from_pos, int64_t time_ms) MUST_CHECK;
+enum err log_set_aside_segment(struct log *log, const struct segment *segment, int64_t time_ms) MUST_CHECK;
+
 /* log_cut.c */
 bool log_is_held(const struct log *log); /* a cut is at work: files stay as they are but for it */
 void log_drop_tails(struct log *log);    /* behind segments that nobody reads any more */

@@ -319,10 +319,46 @@ static void a_cut_of_nothing_starts_no_second_flush(void **state)
     close_all(log);
 }
 
+static bool add_set_aside_bytes(void *context, const char *name, bool is_directory)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    snprintf(path, sizeof path, "/log/%s", name);
+    if (strstr(name, ".truncated") != NULL && fs_info(sim_disk_fs(sim_node_disk(node)), path, &info) == ERR_OK)
+        *(int64_t *)context += info.size;
+    return true;
+}
+
+static void a_truncation_can_set_aside_every_byte_that_it_removes(void **state)
+{
+    int64_t end;
+    for (int64_t offset = 0; offset < 2 * BATCHES - 2; offset++) {
+        room_open((uint64_t)offset + 1);
+        struct log *log = filled(&end);
+        int64_t size = log_size_bytes(log), kept_bytes = 0;
+        struct log_cut change = {.done = cut_done, .offset = offset, .sets_aside = true};
+        is_cut = false;
+        log_truncate(log, &change);
+        while (!is_cut)
+            step(node);
+        assert_int_equal(change.err, ERR_OK);
+        end = log_end_offset(log);
+        settle_log(node, log);
+        log_close(log);
+        log = open_on(node, 0, NULL);
+        assert_int_equal(log_end_offset(log), end);
+        assert_int_equal(fs_list(sim_disk_fs(sim_node_disk(node)), "/log", add_set_aside_bytes, &kept_bytes), ERR_OK);
+        assert_true(kept_bytes > 0);
+        assert_int_equal(kept_bytes, size - log_size_bytes(log));
+        close_all(log);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cut_ends_the_log_at_a_batch_wherever_it_is),
+        cmocka_unit_test(a_truncation_can_set_aside_every_byte_that_it_removes),
         cmocka_unit_test(a_cut_at_or_behind_the_end_only_forgets_epochs),
         cmocka_unit_test(an_empty_log_begins_where_it_is_told_to),
         cmocka_unit_test(readers_keep_the_bytes_that_are_cut),
