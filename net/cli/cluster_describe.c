@@ -1,6 +1,7 @@
 /* `ringmain cluster describe`: the brokers, the controller quorum and the partitions that need attention. */
 #include "net/cli/cluster.h"
 #include "net/cli/cluster_health.h"
+#include "net/cli/cluster_offline.h"
 
 static const char *const state_names[] = {"up", "fenced", "gone"};
 
@@ -24,12 +25,16 @@ static json_t *json_partitions(const struct cluster_view *view, bool (*is_one)(c
     json_t *list = json_array();
     for (int32_t i = 0; i < view->partition_count; i++) {
         const struct cluster_partition *p = &view->partitions[i];
-        if (is_one(p))
-            json_array_append_new(list,
-                                  json_pack("{s:o,s:i,s:i,s:o,s:o,s:o,s:o}", "topic", cli_json_text(p->topic),
-                                            "partition", p->index, "leader", p->leader, "replicas",
-                                            cluster_json_ids(p->replicas), "isr", cluster_json_ids(p->isr), "adding",
-                                            cluster_json_ids(p->adding), "removing", cluster_json_ids(p->removing)));
+        if (!is_one(p))
+            continue;
+        json_t *entry =
+            json_pack("{s:o,s:i,s:i,s:o,s:o,s:o,s:o}", "topic", cli_json_text(p->topic), "partition", p->index,
+                      "leader", p->leader, "replicas", cluster_json_ids(p->replicas), "isr", cluster_json_ids(p->isr),
+                      "adding", cluster_json_ids(p->adding), "removing", cluster_json_ids(p->removing));
+        struct cluster_ids awaited;
+        if (is_one == is_offline && cluster_offline_waits_for(view, p, &awaited))
+            json_object_set_new(entry, "waiting_for", cluster_json_ids(awaited));
+        json_array_append_new(list, entry);
     }
     return list;
 }
@@ -105,6 +110,9 @@ static void print_partitions(const struct cluster_view *view, const char *what,
             print_ids("  adding ", p->adding);
         if (p->removing.count > 0)
             print_ids("  removing ", p->removing);
+        struct cluster_ids awaited;
+        if (is_one == is_offline && cluster_offline_waits_for(view, p, &awaited) && awaited.count > 0)
+            print_ids("  waits for broker ", awaited);
         printf("\n");
         left--;
     }

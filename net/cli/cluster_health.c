@@ -1,5 +1,7 @@
 #include "net/cli/cluster_health.h"
 
+#include "net/cli/cluster_offline.h"
+
 #include <stdarg.h>
 
 enum { HEALTH_MESSAGE_BYTES = 1024 };
@@ -180,10 +182,12 @@ static void health_check_partitions(struct cluster_health *health)
     int32_t offline = 0;
     for (int32_t i = 0; i < health->view->partition_count; i++)
         offline += health->view->partitions[i].leader < 0;
-    if (offline > 0)
+    const char *advice = offline > 0 ? cluster_offline_advice(health->view) : "";
+    health->_is_out_of_memory |= advice == NULL;
+    if (offline > 0 && advice != NULL)
         health_add(health, HEALTH_ERROR, "offline_partitions",
-                   "There %s %d offline partition%s. A partition without a leader can be neither read nor written.",
-                   offline == 1 ? "is" : "are", offline, offline == 1 ? "" : "s");
+                   "There %s %d offline partition%s. A partition without a leader can be neither read nor written. %s",
+                   offline == 1 ? "is" : "are", offline, offline == 1 ? "" : "s", advice);
     health_check_internal_topic(health, "__consumer_offsets", "offsets.topic.replication.factor");
     health_check_internal_topic(health, "__transaction_state", "transaction.state.log.replication.factor");
 }
