@@ -20,6 +20,7 @@ from tests.harness.results import Results
 PROGRAM = TOP / "build/conformance/conformance"
 STORIES, EVENTS = 60, 40  # each story has brokers and a topic of its own; their ids fit a byte
 SETTINGS = {"broker.session.timeout.ms": "600000", "ringmain.session.timeout.ms": "600000", "controller.quorum.append.linger.ms": "0"}
+SETTINGS["ringmain.recovery.wait.ms"] = "-1"  # brokers on paper report no logs; no election may follow from a timeout
 DRAWN = ("topicId", "brokerEpoch")  # by chance, or by the place in the log
 SETS = ("eligibleLeaderReplicas", "lastKnownElr", "features")  # in the order of a Java HashSet
 
@@ -58,11 +59,21 @@ def keeps_a_stranger(record: Record) -> bool:
     return "replicas" in record and not set(record.get("eligibleLeaderReplicas", [])) <= set(record["replicas"])
 
 
+def elects_unseen(line: str, kafka: list[Record], ringmain: list[Record]) -> bool:
+    """Kafka elects the last known leader on its own, where Ringmain first queries the logs; nothing else may differ."""
+    unclean = {record["partitionId"] for record in kafka if record.get("leaderRecoveryState") == 1}
+    if not unclean or line == "election of type 1":
+        return False
+    waits = all(record.get("leader", -1) < 0 for record in ringmain if record.get("partitionId") in unclean)
+    theirs, ours = ([record for record in records if record.get("partitionId") not in unclean] for records in (kafka, ringmain))
+    return waits and theirs == ours
+
+
 def compare_story(lines: list[str], theirs: list[list[Record]], ours: list[list[Record]]) -> tuple[int, bool]:
     """Records that are equal, and whether none differs."""
     equal = 0
     for at, (kafka, ringmain) in enumerate(zip(theirs, ours, strict=True)):
-        if any(map(keeps_a_stranger, kafka)):
+        if any(map(keeps_a_stranger, kafka)) or elects_unseen(lines[at], kafka, ringmain):
             break
         if kafka != ringmain:
             for line, records in zip(lines[:at], theirs, strict=False):
