@@ -1,3 +1,4 @@
+#include "core/config/cordons.h"
 #include "core/config/internal.h"
 
 #include <stdio.h>
@@ -154,10 +155,12 @@ static enum err check_together(struct broker_config *config, struct arena *arena
                                const struct config_settings *node)
 {
     bool has_ms = config->log_retention_ms != CONFIG_UNSET_LONG;
+    const char *cordon_problem = cordons_problem(config_setting(node, "cordoned.log.dirs"), config);
     const struct {
         bool bad;
         const char *key, *text;
     } rules[] = {
+        {cordon_problem != NULL, "cordoned.log.dirs", cordon_problem},
         {config->node_id < 0, "node.id", "node.id must not be negative"},
         {config_setting(node, "node.id") != NULL && config->broker_id >= 0 && config->broker_id != config->node_id,
          "broker.id", "node.id and broker.id are both set and differ"},

@@ -1,3 +1,4 @@
+#include "core/config/cordons.h"
 #include "core/controller/internal.h"
 
 #include <stdio.h>
@@ -271,6 +272,14 @@ static bool is_of_a_store(const char *name)
 }
 
 /* KIP-226. A broker's keys that are not known to us are kept and do nothing, as in Kafka (plug-ins may read them). */
+/* Only a broker itself knows its log directories. */
+static bool is_this_broker(const struct alter *alter)
+{
+    char own[16];
+    snprintf(own, sizeof own, "%d", alter->controller->image->node_id);
+    return slice_equal_string(alter->name, own);
+}
+
 static struct verdict check_broker_settings(const struct alter *alter)
 {
     struct arena *arena = alter->controller->arena;
@@ -292,7 +301,11 @@ static struct verdict check_broker_settings(const struct alter *alter)
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST,
                           "Cannot update these configs at default cluster level, broker id must be specified: [%s]",
                           setting->name);
-        if (key->scope == CONFIG_PER_BROKER && key->doc != NULL) /* sockets are opened at start only */
+        bool is_cordon = strcmp(key->name, "cordoned.log.dirs") == 0;
+        if (is_cordon && is_this_broker(alter) && cordons_problem(setting->value, alter->controller->image->config))
+            return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "%s",
+                          cordons_problem(setting->value, alter->controller->image->config));
+        if (key->scope == CONFIG_PER_BROKER && key->doc != NULL && !is_cordon) /* sockets are opened at start only */
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "Cannot update these configs dynamically: [%s]",
                           setting->name);
         if (!config_check_value(key, slice_from_string(setting->value), why))

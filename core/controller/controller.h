@@ -23,6 +23,7 @@ struct controller_ids {
 };
 
 struct recovery;
+struct sessions;
 
 struct controller {
     const struct image *image;
@@ -32,6 +33,7 @@ struct controller {
     int16_t kraft_version;       /* only for features: in, and out as it was asked to be */
     int64_t next_offset;         /* where the records will begin; 0: right behind the image */
     struct meta_records records; /* out */
+    const struct sessions *sessions; /* only for placement: the cordons that brokers have reported; may be NULL */
     const struct recovery *recovery; /* only for unclean elections: what the replicas have reported; may be NULL */
 };
 

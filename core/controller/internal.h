@@ -56,6 +56,20 @@ bool controller_allows_unclean(const struct controller *controller, const struct
 
 bool controller_has_elr(const struct image *image);
 
+/* reassignments.c */
+struct verdict controller_begin_reassignment(struct controller *controller, const struct image_topic *topic,
+                                             int32_t index, const int32_t *wanted, int32_t count);
+
+/* internal_topics.c. The first is for a broker that the image does not have yet, the second follows ISR changes. */
+enum err controller_grow_internal_topics(struct controller *controller, int32_t broker_id) MUST_CHECK;
+enum err controller_raise_transaction_min_isr(struct controller *controller) MUST_CHECK;
+
+/* cordons.c */
+bool controller_is_cordoned(const struct controller *controller, const struct image_broker *broker);
+bool controller_cordons_cover(const struct image_broker *broker, const struct broker_heartbeat_request *request);
+enum err controller_record_cordons(struct controller *controller, const struct image_broker *broker,
+                                   const struct broker_heartbeat_request *request) MUST_CHECK;
+
 /* recovery_queries.c */
 struct recovery_partition;
 struct recovery_partition *recovery_find(const struct recovery *recovery, struct uuid topic_id, int32_t index);

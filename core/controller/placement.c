@@ -45,14 +45,18 @@ static void shuffle(struct prng *random, int32_t *ids, int32_t count)
     }
 }
 
-static bool fill_racks(struct racks *racks, struct arena *arena, const struct image *image)
+static bool fill_racks(struct racks *racks, const struct controller *controller)
 {
+    const struct image *image = controller->image;
+    struct arena *arena = controller->arena;
     size_t brokers = (size_t)image->broker_count + 1;
     racks->items = ARENA_ARRAY(arena, struct rack, brokers);
     for (int32_t i = 0; racks->items != NULL && i < image->broker_count; i++) {
         const struct image_broker *broker = &image->brokers[i];
         if (broker->in_controlled_shutdown &&
             !broker->fenced) /* once it has stopped it is as good as any that is away */
+            continue;
+        if (controller_is_cordoned(controller, broker))
             continue;
         struct rack *rack = rack_of(racks, broker->rack == NULL ? "" : broker->rack);
         if (rack->serving == NULL) {
@@ -123,7 +127,7 @@ struct verdict controller_place(struct controller *controller, struct uuid topic
     struct racks racks = {0};
     prng_seed(&racks.random, get_u64(topic_id.bytes) ^ (uint64_t)(uint32_t)first_partition);
     placement->replicas = ARENA_ARRAY(controller->arena, const int32_t *, (size_t)placement->partition_count);
-    if (placement->replicas == NULL || !fill_racks(&racks, controller->arena, image))
+    if (placement->replicas == NULL || !fill_racks(&racks, controller))
         return NO_MEMORY;
     for (int32_t i = 0; i < racks.count; i++) {
         serving += racks.items[i].serving_count;
@@ -131,7 +135,9 @@ struct verdict controller_place(struct controller *controller, struct uuid topic
     }
     if (serving == 0)
         return refuse(controller->arena, KAFKA_ERROR_INVALID_REPLICATION_FACTOR,
-                      "Unable to replicate the partition %d time(s): All brokers are currently fenced.", wanted);
+                      "Unable to replicate the partition %d time(s): All brokers are currently fenced, or have all "
+                      "their log directories cordoned.",
+                      wanted);
     if (wanted > usable)
         return refuse(
             controller->arena, KAFKA_ERROR_INVALID_REPLICATION_FACTOR,

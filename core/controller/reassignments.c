@@ -60,8 +60,8 @@ static struct verdict check_factor(struct controller *controller, const struct i
 
 /* The replicas are those wanted, and behind them those that leave when the others are in sync. Who is coming
  * already still is: a request that is repeated changes nothing. */
-static struct verdict reassignment_begin(struct controller *controller, const struct image_topic *topic, int32_t index,
-                                         const int32_t *wanted, int32_t count)
+struct verdict controller_begin_reassignment(struct controller *controller, const struct image_topic *topic,
+                                             int32_t index, const int32_t *wanted, int32_t count)
 {
     const struct image_partition *now = &topic->partitions[index];
     struct partition_change change;
@@ -106,8 +106,8 @@ static struct verdict reassignment_decide(struct controller *controller, struct 
     if (!is_bad(verdict))
         verdict = check_replicas(controller, asked->replicas.items, asked->replicas.count, 0);
     return is_bad(verdict) ? verdict
-                           : reassignment_begin(controller, topic, asked->partition_index, asked->replicas.items,
-                                                asked->replicas.count);
+                           : controller_begin_reassignment(controller, topic, asked->partition_index,
+                                                           asked->replicas.items, asked->replicas.count);
 }
 
 enum err controller_alter_reassignments(struct controller *controller,

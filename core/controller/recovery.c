@@ -8,7 +8,6 @@ enum {
     RECOVERY_ELECTIONS_MAX = 5000,   /* per batch of records */
     RECOVERY_UNCLEAN_WAIT_MS = 2000, /* for the report of a live replica, where unclean elections are allowed */
     RECOVERY_UNREACHABLE_MS = 30000,
-    RECOVERY_WAIT_MS = 10000,
 };
 
 /* The reports of one partition, counted. "Members" are those of the last known ISR. */
@@ -142,7 +141,7 @@ static const struct recovery_replica *recovery_choose(const struct controller *c
                                                       enum recovery_outcome *outcome)
 {
     struct recovery_tally tally = recovery_count(partition, controller->image, topic);
-    int64_t wait_ms = RECOVERY_WAIT_MS;
+    int64_t wait_ms = controller->image->config->ringmain_recovery_wait_ms;
     *outcome = recovery_judge(partition, &tally, wait_ms, now_ms);
     if (*outcome != RECOVERY_WAIT || tally.online == 0)
         return tally.best;

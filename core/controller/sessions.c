@@ -95,6 +95,12 @@ bool sessions_is_alive(const struct sessions *sessions, int32_t id, int64_t now_
     return session != NULL && session->heard_ms >= 0 && now_ms - session->heard_ms < patience_ms(sessions, session);
 }
 
+bool sessions_is_cordoned(const struct sessions *sessions, int32_t id)
+{
+    const struct session *session = session_of(sessions, id);
+    return session != NULL && session->is_cordoned;
+}
+
 int64_t sessions_heard_ms(const struct sessions *sessions, int32_t id)
 {
     const struct session *session = session_of(sessions, id);
@@ -250,6 +256,9 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     if (err == ERR_OK && request->offline_log_dirs.count > 0)
         err = controller_lose_directories(controller, broker, request->offline_log_dirs.items,
                                           request->offline_log_dirs.count);
+    if (err == ERR_OK)
+        err = controller_record_cordons(controller, broker, request);
+    session->is_cordoned = controller_cordons_cover(broker, request);
     if (next == BROKER_STOPPING && session->stops_behind < 0)
         session->stops_behind = controller_next_offset(controller) + controller->records.count - 1;
     if (next == BROKER_MAY_STOP) /* its next process need not wait until this one is missed (KAFKA-19047) */

@@ -40,6 +40,7 @@ struct session {
     int64_t missed_ms;    /* when it was heard of last before it was missed; -1: it is not */
     int64_t alive_ms;     /* of the last heartbeat or response to a probe; -1: none in this term */
     int64_t checked_ms;   /* the failure_ms for which it was last named by sessions_doubt */
+    bool is_cordoned;     /* all of its log directories are, by its last heartbeat */
     bool is_doubted;      /* since it was heard of */
     int64_t applied;      /* the last metadata offset that it has applied */
     int64_t stops_behind; /* STOPPING: the offset at which that was decided; -1: not stopping */
@@ -60,6 +61,7 @@ void sessions_fini(struct sessions *sessions);
 /* This node has become the active controller. */
 enum err sessions_begin(struct sessions *sessions, const struct image *image, int64_t now_ms) MUST_CHECK;
 bool sessions_is_alive(const struct sessions *sessions, int32_t id, int64_t now_ms);
+bool sessions_is_cordoned(const struct sessions *sessions, int32_t id);
 int64_t sessions_heard_ms(const struct sessions *sessions, int32_t id); /* -1: never */
 /* A broker that is not fenced and has no session is fenced next. */
 void sessions_forget(struct sessions *sessions, int32_t id);

@@ -670,6 +670,7 @@ static int choose(const struct log_dirs *dirs)
     for (int i = 0; i < dirs->count; i++) {
         int32_t count = atomic_load_explicit(&dirs->dirs[i].partition_count, memory_order_relaxed);
         int64_t rank = count + (log_dirs_is_full(dirs, i) ? (int64_t)1 << 32 : 0);
+        rank += atomic_load_explicit(&dirs->dirs[i].cordoned, memory_order_relaxed) ? (int64_t)1 << 33 : 0;
         if (log_dirs_is_offline(dirs, i) || (best >= 0 && rank >= best_rank))
             continue;
         best = i;

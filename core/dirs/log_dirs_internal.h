@@ -20,7 +20,7 @@ struct log_dir {
     void *manifest; /* of the clean stop before; NULL: none that can be believed */
     size_t manifest_length;
     uint32_t recovery_crc; /* of the recovery-point checkpoint as written last */
-    _Atomic(bool) offline, full;
+    _Atomic(bool) offline, full, cordoned;
     _Atomic(bool) exhausted;    /* log_dirs_room.c: the room was given back */
     _Atomic(bool) was_refused;  /* a write has found no space since the watch looked last */
     bool has_room, gave_room;   /* the start, then the watch's job */

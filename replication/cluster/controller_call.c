@@ -21,6 +21,7 @@ static enum err controller_call_decide(struct controller_call *call, const struc
     struct controller controller = {.image = image,
                                     .arena = call->arena,
                                     .any_broker = call->is_forwarded,
+                                    .sessions = call->active->_has_sessions ? &call->active->_sessions : NULL,
                                     .recovery = &call->active->recovery.reports,
                                     .ids = topic_ids_init(&ids, call->active->node->io),
                                     .next_offset = quorum_end_offset(metadata_quorum(call->active->node->metadata))};

@@ -1,5 +1,6 @@
 /* AlterReplicaLogDirs (KIP-113): which log directory a partition shall lie in. The answer comes at once; the move goes
  * on behind it (core/shard/log_dir_move.h). */
+#include "core/dirs/log_dirs_cordon.h"
 #include "core/dirs/log_dirs.h"
 #include "core/shard/log_dir_move.h"
 #include "core/wire/error.h"
@@ -133,6 +134,8 @@ static int16_t refusal(const struct request *request, struct move *move, const s
         return KAFKA_ERROR_LOG_DIR_NOT_FOUND;
     if (log_dirs_is_offline(dirs, move->dir))
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+    if (log_dirs_is_cordoned(dirs, move->dir))
+        return KAFKA_ERROR_INVALID_REPLICA_ASSIGNMENT;
     move->is_wished = (known == NULL || !is_of_node(known, request->shard->broker->node_id)) && move->index >= 0;
     return known == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;
 }

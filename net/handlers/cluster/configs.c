@@ -1,5 +1,6 @@
 /* DescribeConfigs, AlterConfigs, IncrementalAlterConfigs (KIP-133, KIP-226, KIP-339, KIP-569). What is changed reaches
  * every shard with the next image. The rules are core/controller's. */
+#include "core/config/cordons.h"
 #include "net/handlers/api.h"
 #include "net/broker/control_change.h"
 #include "net/broker/shard.h"
@@ -56,12 +57,33 @@ void handle_alter_configs(struct request *request)
     control_change_handle(request, &api);
 }
 
+/* The controller cannot check cordoned.log.dirs against this broker's directories, so an invalid value is not
+ * forwarded either. */
+static bool has_invalid_cordons(const struct image *image,
+                                const struct incremental_alter_configs_request_alter_configs_resource *resource)
+{
+    enum { OPERATION_SET = 0, OPERATION_APPEND = 2, VALUE_MAX = 8192 };
+    for (int32_t i = 0; resource->resource_type == CONFIG_RESOURCE_BROKER && i < resource->configs.count; i++) {
+        struct slice name = resource->configs.items[i].name, value = resource->configs.items[i].value;
+        int8_t operation = resource->configs.items[i].config_operation;
+        char text[VALUE_MAX];
+        if (!slice_equal_string(name, "cordoned.log.dirs") || value.length == 0 ||
+            (operation != OPERATION_SET && operation != OPERATION_APPEND))
+            continue;
+        snprintf(text, sizeof text, "%.*s", SLICE_ARG(value));
+        if (cordons_problem(text, image->config) != NULL)
+            return true;
+    }
+    return false;
+}
+
 static bool incremental_alter_is_misplaced(const struct image *image, const void *asked)
 {
     const struct incremental_alter_configs_request *request = asked;
     for (int32_t i = 0; i < request->resources.count; i++)
         if (is_of_another_broker(image, request->resources.items[i].resource_type,
-                                 request->resources.items[i].resource_name))
+                                 request->resources.items[i].resource_name) ||
+            has_invalid_cordons(image, &request->resources.items[i]))
             return true;
     return false;
 }

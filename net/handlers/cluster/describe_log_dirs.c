@@ -3,6 +3,7 @@
  *   every data shard lists its partitions -> the connection's shard puts the lists together by directory
  *   -> every data shard frees its list -> the answer
  */
+#include "core/dirs/log_dirs_cordon.h"
 #include "core/log/log.h"
 #include "core/dirs/log_dirs.h"
 #include "core/shard/log_dir_move.h"
@@ -141,6 +142,7 @@ static bool fill_dir(struct gather *gather, dir_answer *dir, int index)
         dir->error_code = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
         return true;
     }
+    dir->is_cordoned = log_dirs_is_cordoned(dirs, index);
     log_dirs_space(dirs, index, &dir->total_bytes, &dir->usable_bytes);
     dir->topics.items = ARENA_ARRAY(&request->arena, topic_answer, (size_t)image->topic_count);
     if (dir->topics.items == NULL)
