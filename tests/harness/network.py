@@ -31,6 +31,13 @@ def ip(space: int, *commands: str) -> None:
     subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True, preexec_fn=lambda: enter(space))
 
 
+def enter_private_loopback() -> None:
+    """Moves this process into a new network namespace that has only a loopback interface."""
+    if not unshare():
+        raise RuntimeError("cannot create a network namespace")
+    ip(this_space(), "link set lo up")
+
+
 class Network:
     """The caller, and the clients that it starts, are at the switch."""
 

@@ -47,3 +47,16 @@ def compare(cluster: Cluster, topic: str) -> list[str]:
 def try_create(cluster: Cluster, topic: str) -> bool:
     done = cluster.run("topic", "create", topic, "--replication-factor", "1", "--timeout", "3000")
     return done.returncode == 0 or "TOPIC_ALREADY_EXISTS" in done.stderr
+
+
+def wait_until_replicated(cluster: Cluster, seconds: float = 90) -> None:
+    """Until every broker is unfenced and no partition is under-replicated or offline."""
+
+    def is_replicated() -> bool:
+        state = cluster.query("cluster", "describe")
+        if state is None or state["under_replicated"] or state["offline"]:
+            return False
+        return sum(broker["state"] == "up" for broker in state["brokers"]) == len(cluster.brokers)
+
+    if not wait_for(is_replicated, seconds, 0.2):
+        raise RuntimeError(f"the cluster is not fully replicated: {cluster.query('cluster', 'describe')}")

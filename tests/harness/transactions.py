@@ -20,7 +20,7 @@ class Transactions:
     """Consumes, transforms, produces and commits its offsets in transactions, every third of which is aborted."""
 
     def __init__(self, cluster: Cluster, name: str, count: int) -> None:
-        self.cluster, self.out, self.count = cluster, f"{name}-out", count
+        self.cluster, self.id, self.out, self.count = cluster, f"{name}-id", f"{name}-out", count
         for topic in (f"{name}-in", self.out):
             cluster.create(topic, "--config", "min.insync.replicas=2", partitions=3)
         done = cluster.run("produce", f"{name}-in", text="".join(f"{i}\n" for i in range(count)))
@@ -28,7 +28,7 @@ class Transactions:
             raise RuntimeError(f"the input is not taken: {done.stderr[-300:]}")
         program = compiled("tests/interop/clients/c/transact.c", "-lrdkafka")
         self.process = subprocess.Popen(
-            [program, "transact", cluster.bootstrap, f"{name}-in", self.out, f"{name}-group", f"{name}-id", str(count)],
+            [program, "transact", cluster.bootstrap, f"{name}-in", self.out, f"{name}-group", self.id, str(count)],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
@@ -36,6 +36,11 @@ class Transactions:
             preexec_fn=end_with_parent,
         )
         cluster.loads.append(self.process)
+
+    def has_begun(self) -> bool:
+        """Whether its first transaction has begun."""
+        described = self.cluster.query("txn", "describe", self.id)
+        return isinstance(described, list) and any(each.get("state", "Empty") != "Empty" for each in described)
 
     def is_running(self) -> bool:
         return self.process.poll() is None

@@ -1,0 +1,89 @@
+"""A rolling upgrade from the previous release, and the way back, lose nothing."""
+
+from __future__ import annotations
+
+import time
+
+from tests.harness import programs
+from tests.harness.load import Load
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.topics import compare, wait_until_replicated
+from tests.harness.transactions import Transactions
+
+NEEDS = [Need.PREVIOUS_RELEASE, Need.LIBRDKAFKA, Need.KCAT]
+PARTITIONS, QUEUED, READ_PER_STEP, TRANSACTED = 6, 100, 10, 600
+
+
+class Workload:
+    """An acks=all load that runs throughout; in each step a transactional client, and a group that resumes at its offset."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.problems: list[str] = []
+        self.transactions: list[Transactions] = []
+        self.consumed = 0
+        cluster.create("load", "--config", "min.insync.replicas=2", "--config", "retention.bytes=123456789012", partitions=PARTITIONS)
+        cluster.create("queue")
+        cluster.run("produce", "queue", text="".join(f"{i}\n" for i in range(QUEUED))).check_returncode()
+        self.load = Load(cluster, "load", PARTITIONS)
+
+    def begin_step(self) -> None:
+        client = Transactions(self.cluster, f"step-{len(self.transactions)}", TRANSACTED)
+        self.transactions.append(client)
+        if not wait_for(client.has_begun, 60, 0.1):
+            self.problems.append(f"{client.out}: no transaction has begun")
+
+    def end_step(self, step: str) -> None:
+        if not self.load.makes_progress(30):
+            self.problems.append(f"{step}: the producer is stuck")
+        read = self.cluster.run("consume", "queue", "--group", "resumes", "--count", str(READ_PER_STEP)).stdout.split()
+        if read != [str(self.consumed + i) for i in range(READ_PER_STEP)]:
+            self.problems.append(f"{step}: the group had committed offset {self.consumed}, but read {read}")
+        self.consumed += READ_PER_STEP
+
+    def verify(self) -> list[str]:
+        if "123456789012" not in self.cluster.run("config", "describe", "topic", "load").stdout:
+            self.problems.append("the topic's configuration is lost")
+        self.problems += self.load.stop() + compare(self.cluster, "load")
+        return self.problems + [problem for client in self.transactions for problem in client.end()]
+
+
+def replace(node: Node, binary: str, workload: Workload) -> None:
+    workload.begin_step()
+    if not node.stop():
+        workload.problems.append(f"node {node.id} did not stop")
+    time.sleep(1)  # the others accept records that it has to fetch
+    node.binary = binary
+    node.start()
+    wait_until_replicated(node.cluster)
+    workload.end_step(f"node {node.id} runs {binary}")
+
+
+def start_previous_release(cluster: Cluster) -> Workload:
+    for node in cluster.nodes:
+        node.binary = programs.previous_release()
+        node.use_options("--cluster", cluster.hosts)
+    cluster.start()
+    workload = Workload(cluster)
+    workload.begin_step()
+    workload.transactions[0].process.wait(150)
+    workload.end_step("before the upgrade")
+    return workload
+
+
+@scenario(Tier.CI, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900)
+def rolling_upgrade_under_load(cluster: Cluster) -> list[str]:
+    workload = start_previous_release(cluster)
+    for node in cluster.nodes:
+        replace(node, cluster.binary, workload)
+    return workload.verify()
+
+
+@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900)
+def rolling_upgrade_and_downgrade_under_load(cluster: Cluster) -> list[str]:
+    workload = start_previous_release(cluster)
+    for binary in (cluster.binary, programs.previous_release()):
+        for node in reversed(cluster.nodes):
+            replace(node, binary, workload)
+    return workload.verify()
