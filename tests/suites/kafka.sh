@@ -2,6 +2,7 @@
 # Apache Kafka's own integration tests, from its test jars, against nodes that are processes: as many, and with the settings,
 # as each test asks for.
 # usage: kafka.sh BINARY|kafka|inside CLASS[#METHOD]...
+#        kafka.sh fetch                                     only downloads the jars
 #   kafka.sh build/ringmain org.apache.kafka.tools.LeaderElectionCommandTest
 #   kafka.sh kafka org.apache.kafka.tools.LeaderElectionCommandTest#testTopicDoesNotExist     the same against Apache Kafka
 #   kafka.sh inside ...                                     against Kafka's objects in the test's process, as its authors do
@@ -15,6 +16,7 @@ if [ ! "$libs/.complete" -nt tests/suites/kafka/pom.xml ]; then
     mvn -q -B -f tests/suites/kafka/pom.xml dependency:copy-dependencies -DoutputDirectory="$libs"
     touch "$libs/.complete"
 fi
+[ "$1" != fetch ] || exit 0
 out=${2%%#*}
 out=$work/${out##*.}-$(basename "$1")
 rm -rf "$out" && mkdir -p "$out/nodes"

@@ -7,7 +7,7 @@ binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
 ci="instrumented conformance clusters peers benchmark"
-rest="more_conformance more_clusters more_peers chaos fuzz mutations old_kernel"
+rest="more_conformance more_clusters more_peers chaos fuzz suites mutations old_kernel"
 
 sanitizers() {
     local san walk
@@ -40,17 +40,21 @@ part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jo
 part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
 
 part_more_conformance() { run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"; }
+part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
 part_fuzz() { run fuzz 3600 tests/fuzz/run.sh "${FUZZ_SECONDS:-60}"; }
 part_mutations() { run mutations 43200 python3 tests/mutation/run.py; }
 
-part_more_clusters() {
-    run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"
-}
-
 part_chaos() {
     run "chaos" 1800 python3 tests/cluster/chaos.py "$binary" --nodes Rbc,Rbc,Rbc --seconds 300
     run "chaos with an Apache Kafka node" 1800 python3 tests/cluster/chaos.py "$binary" --nodes Abc,Rbc,Rbc --seconds 300
+}
+
+part_suites() {
+    local suite
+    for suite in franz-go franz-go-admin kafka-go sarama kafka-python librdkafka rskafka rust-rdkafka kafka; do
+        run "suite $suite" 7200 python3 tests/suites/run.py "$binary" $suite
+    done
 }
 
 part_old_kernel() {

@@ -1,0 +1,85 @@
+"""Downloads published packages at pinned versions into build/suites, once, with each registry's own client. Nothing is patched."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+from tests.harness.nodes import TOP
+
+FOLDER = TOP / "build/suites"
+
+
+def run(*command: str | Path, cwd: Path = FOLDER) -> str:
+    done = subprocess.run(command, cwd=cwd, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    if done.returncode != 0:
+        raise RuntimeError(f"{' '.join(map(str, command))} failed: {(done.stdout + done.stderr)[-2000:]}")
+    return done.stdout
+
+
+def _once(name: str, fetch: Callable[[Path], Path]) -> Path:
+    """`fetch` works in an empty folder and returns the unpacked sources."""
+    target, scratch = FOLDER / name, FOLDER / f"{name}.download"
+    if not target.exists():
+        shutil.rmtree(scratch, ignore_errors=True)
+        scratch.mkdir(parents=True)
+        shutil.copytree(fetch(scratch), scratch / "copy", symlinks=True)
+        run("chmod", "-R", "u+w", scratch / "copy")  # Go's module cache is read-only
+        (scratch / "copy").rename(target)
+        shutil.rmtree(scratch)
+    return target
+
+
+def go_module(module: str, version: str) -> Path:
+    def fetch(scratch: Path) -> Path:
+        return Path(json.loads(run("go", "mod", "download", "-json", f"{module}@{version}", cwd=scratch))["Dir"])
+
+    return _once(f"{module.rpartition('/')[2]}-{version}", fetch)
+
+
+def python_environment(name: str, *requirements: str) -> Path:
+    """The interpreter of a virtual environment with these packages."""
+    environment = FOLDER / f"{name}.venv"
+    if not environment.exists():
+        run("python3", "-m", "venv", environment)
+    run(environment / "bin/pip", "install", "--quiet", *requirements)
+    return environment / "bin/python"
+
+
+def python_sdist(python: Path, project: str, version: str) -> Path:
+    def fetch(scratch: Path) -> Path:
+        run(python, "-m", "pip", "download", "--no-deps", "--no-binary", project, f"{project}=={version}", cwd=scratch)
+        shutil.unpack_archive(next(scratch.glob("*.tar.gz")), scratch / "unpacked")
+        return next((scratch / "unpacked").iterdir())
+
+    return _once(f"{project}-{version}", fetch)
+
+
+def crate(name: str, version: str) -> Path:
+    def fetch(scratch: Path) -> Path:
+        manifest = f'[package]\nname = "fetch"\nedition = "2021"\n[lib]\npath = "none"\n[dependencies]\n{name} = "={version}"\n'
+        (scratch / "Cargo.toml").write_text(manifest)
+        found = json.loads(run("cargo", "metadata", "--format-version", "1", cwd=scratch))["packages"]
+        return Path(next(package["manifest_path"] for package in found if package["name"] == name)).parent
+
+    return _once(f"{name}-{version}", fetch)
+
+
+def debian_source(package: str, version: str, release: str) -> Path:
+    """From this machine's Debian mirror, with package lists of its own: the machine's apt configuration does not change."""
+
+    def fetch(scratch: Path) -> Path:
+        mirror = run(TOP / "tests/support/debian_mirror.sh").strip()
+        (scratch / "sources.list").write_text(f"deb-src {mirror} {release} main\n")
+        (scratch / "lists/partial").mkdir(parents=True)
+        places = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "none", "State::Lists": "lists", "Cache": "lists"}
+        apt = ["apt-get", *(f"-oDir::{key}={scratch / name}" for key, name in places.items())]
+        run(*apt, "update", cwd=scratch)
+        run(*apt, "source", "--download-only", f"{package}={version}", cwd=scratch)
+        shutil.unpack_archive(next(scratch.glob("*.orig.tar.*z")), scratch / "unpacked")
+        return next((scratch / "unpacked").iterdir())
+
+    return _once(f"{package}-{version}", fetch)

@@ -1,0 +1,259 @@
+"""The suites: which package each comes from, which nodes it expects, and how its tests are run and their results read."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import urllib.request
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent, wait_for
+from tests.suites import packages
+
+KAFKA_VERSION = "4.3.1"
+Outcomes = Iterator[tuple[str, str]]  # the test's name, and "passed", "failed" or "skipped"
+
+
+class Suite:
+    tools: tuple[str, ...] = ()
+    nodes = 1
+    first_id = 1
+    settings: Mapping[str, str] = {}
+    pattern = ""  # matches a result in the suite's output, with the groups `name` and `outcome`
+
+    def __init__(self, name: str, binary: str) -> None:
+        self.name, self.binary, self.log = name, binary, packages.FOLDER / f"{name}.log"
+
+    def prepare(self) -> None:
+        """Downloads and builds. The tests themselves run without a network."""
+        raise NotImplementedError
+
+    def configure(self, node: Node) -> None:
+        pass
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        """All tests, or those named."""
+        raise NotImplementedError
+
+    def execute(self, command: Sequence[str | Path], cwd: Path, **variables: str) -> Outcomes:
+        """A command that fails without reporting a failed test, or that reports no test, is itself a failed test."""
+        outcomes = set()
+        with (
+            self.log.open("a", buffering=1) as log,
+            subprocess.Popen(
+                command, cwd=cwd, env=os.environ | variables, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                text=True, errors="replace", preexec_fn=end_with_parent,
+            ) as process,
+        ):  # fmt: skip
+            for line in process.stdout or ():
+                log.write(line)
+                if line.startswith("panic: "):  # Go has not run the remaining tests
+                    yield line.strip(), "failed"
+                if match := re.search(self.pattern, line):
+                    word = match["outcome"].lower()
+                    outcome = "passed" if word in ("pass", "passed", "ok", "successful") else "failed"
+                    outcome = "skipped" if word in ("skip", "skipped", "xfail", "ignored", "aborted") else outcome
+                    outcomes.add(outcome)
+                    yield match["name"], outcome
+        if not outcomes or (process.returncode != 0 and "failed" not in outcomes):
+            yield f"{Path(command[0]).name}, which exited with {process.returncode},", "failed"
+
+
+def write_script(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"#!/bin/bash\n{text}\n")
+    path.chmod(0o755)
+
+
+def java_command() -> str:
+    return " ".join(JAVA[:-1]) + f' "{KAFKA}/*:$CLASSPATH"'
+
+
+class GoSuite(Suite):
+    tools: tuple[str, ...] = ("go",)
+    pattern = r"^ *--- (?P<outcome>PASS|FAIL|SKIP): (?P<name>\S+)"
+    module = version = tags = selected = left_out = ""
+    package = "."
+    variables: Mapping[str, str] = {}
+
+    def prepare(self) -> None:
+        self.folder = packages.go_module(self.module, self.version) / self.package
+        self.program = packages.FOLDER / f"{self.name}.test"
+        packages.run("go", "test", "-mod=mod", "-vet=off", f"-tags={self.tags}", "-c", "-o", self.program, cwd=self.folder)
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        options = ["-test.v", "-test.timeout=60m", f"-test.run={'|'.join(tests) or self.selected}", f"-test.skip={self.left_out}"]
+        return self.execute([self.program, *options], self.folder, KAFKA_VERSION=KAFKA_VERSION, **self.variables)
+
+
+class FranzGo(GoSuite):
+    module, version, package, nodes = "github.com/twmb/franz-go", "v1.22.4", "pkg/kgo", 3
+    variables = {"KGO_TEST_RF": "3", "KGO_SEEDS": "127.0.0.1:9092", "KGO_TEST_STABLE_FETCH": "true", "KGO_LOG_LEVEL": "none"}
+
+
+class FranzGoAdmin(FranzGo):
+    module, version, package = "github.com/twmb/franz-go/pkg/kadm", "v1.20.1", "."
+
+
+class KafkaGo(GoSuite):
+    module, version = "github.com/segmentio/kafka-go", "v0.4.50"
+    settings = {"message.max.bytes": "200000000", "advertised.listeners": "PLAINTEXT://localhost:9092"}
+    left_out = "TestReaderConsumerGroup/(consumer_group_commits_on_close|verify_offset_committed)"  # panic with any broker
+
+
+class Sarama(GoSuite):
+    """Its clients reach five brokers through Toxiproxy."""
+
+    tools = ("go", "java", "mvn")
+    module, version, tags, nodes = "github.com/IBM/sarama", "v1.61.0", "functional", 5
+    settings = {"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0", "default.replication.factor": "2"}
+    selected = "TestFunc|VersionMatrix|ReadOnly|ConsumerHigh|ConsumerPartial|ConsumerGroupDeadlock|TestInterceptors|RemoteBroker|Java"
+    left_out = "TxnProduceWithBrokerFailure|ListConsumerGroupOffsets$|BufferedSequence"  # stop containers or read their logs
+
+    def prepare(self) -> None:
+        super().prepare()
+        packages.run(TOP / "tests/support/kafka_jars.sh")
+        packages.run("env", f"GOBIN={packages.FOLDER}/toxiproxy", "go", "install", "github.com/Shopify/toxiproxy/v2/cmd/server@v2.12.0")
+
+    def configure(self, node: Node) -> None:
+        internal = f"INTERNAL://127.0.0.1:{node.port + 100}"
+        node.settings |= {
+            "listeners": f"PLAINTEXT://{node.address},{internal},CONTROLLER://127.0.0.1:{node.controller_port}",
+            "advertised.listeners": f"PLAINTEXT://127.0.0.1:{29090 + node.id},{internal}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "inter.broker.listener.name": "INTERNAL",
+            "broker.rack": str(node.id),
+        }
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        api = "http://127.0.0.1:8474"
+        command = [str(packages.FOLDER / "toxiproxy/server"), "-host", "127.0.0.1", "-port", "8474"]
+        cluster.loads.append(subprocess.Popen(command, stdout=subprocess.DEVNULL, text=True, preexec_fn=end_with_parent))
+        proxies = [{"name": f"kafka{n.id}", "listen": f"127.0.0.1:{29090 + n.id}", "upstream": n.address} for n in cluster.nodes]
+
+        def populate() -> bool:
+            try:
+                opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+                return bool(opener.open(f"{api}/populate", json.dumps(proxies).encode(), 10))
+            except OSError:
+                return False
+
+        if not wait_for(populate, 30):
+            raise RuntimeError("Toxiproxy did not start")
+        write_script(  # the suite runs `docker compose exec -T kafka-1 kafka-console-TOOL.sh ...`
+            cluster.folder / "bin/docker",
+            "case $5 in *producer.sh) tool=ConsoleProducer ;; *consumer.sh) tool=consumer.ConsoleConsumer ;; *) exit 1 ;; esac\n"
+            f'shift 5\nexec {java_command()} org.apache.kafka.tools.$tool "${{@//kafka-1:9091/127.0.0.1:9092}}"',
+        )
+        self.variables = {"TOXIPROXY_ADDR": api, "PATH": f"{cluster.folder}/bin:{os.environ['PATH']}"}
+        return super().run(cluster, tests)
+
+
+class KafkaPython(Suite):
+    first_id = 0
+    settings = {"num.partitions": "3", "group.initial.rebalance.delay.ms": "0"}
+    pattern = r"^test/\S+::(?P<name>\S+) (?P<outcome>PASSED|FAILED|ERROR|SKIPPED|XFAIL)"
+
+    def prepare(self) -> None:
+        libraries = ("pytest==8.4.2", "pytest-timeout==2.4.0", "pytest-mock==3.15.1", "lz4", "python-snappy", "zstandard", "xxhash")
+        self.python = packages.python_environment(self.name, *libraries)
+        self.folder = packages.python_sdist(self.python, "kafka-python", "3.0.12")
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        files = [f"test/integration/test_{area}_integration.py" for area in ("admin", "consumer", "producer")]
+        command = [str(self.python), "-m", "pytest", "-v", "--tb=short", "--show-capture=no", "-k", " or ".join(tests), *files]
+        uri = f"kafka://{cluster.bootstrap}"
+        return self.execute(command, self.folder, KAFKA_VERSION=KAFKA_VERSION, KAFKA_ROOT=str(cluster.folder), KAFKA_URI=uri)
+
+
+class RustSuite(Suite):
+    tools = ("cargo", "cmake")
+    pattern = r"^test (?P<name>\S+) \.\.\. (?P<outcome>ok|FAILED|ignored)"
+    crate = version = ""
+    options: tuple[str, ...] = ()
+    variables: Mapping[str, str] = {}
+
+    def prepare(self) -> None:
+        self.folder = packages.crate(self.crate, self.version)
+        packages.run("cargo", "test", "--no-run", *self.options, cwd=self.folder)
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        command = ["cargo", "test", "--offline", "--no-fail-fast", *self.options, "--", *tests]
+        return self.execute(command, self.folder, **self.variables)
+
+
+class Rskafka(RustSuite):
+    crate, version, options = "rskafka", "0.6.0", ("--features", "full", "--tests")
+    settings = {"num.partitions": "3", "auto.create.topics.enable": "false"}
+    variables = {"TEST_INTEGRATION": "1", "TEST_BROKER_IMPL": "kafka", "KAFKA_CONNECT": "127.0.0.1:9092"}
+
+
+class RustRdkafka(RustSuite):
+    crate, version, options, first_id = "rdkafka", "0.38.0", ("--tests",), 0
+    settings = {"num.partitions": "3", "group.initial.rebalance.delay.ms": "0", "advertised.listeners": "PLAINTEXT://localhost:9092"}
+    variables = {"RUST_LOG": "off", "KAFKA_HOST": "localhost:9092", "KAFKA_VERSION": KAFKA_VERSION}
+
+
+class Librdkafka(Suite):
+    tools = ("apt-get", "g++", "java", "mvn")
+    nodes = 3
+    settings = {"num.partitions": "4", "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
+    pattern = r"^\| (?P<name>\d{4}_\S+) +\| +(?P<outcome>PASSED|FAILED) \|"
+    # All that use a broker, except TLS and SASL (0097 0126 0135 0142), ACLs (0115 0119) and known issues (0028 0047).
+    tests = """0001 0002 0003 0005 0007 0008 0011 0012 0013 0014 0015 0016 0017 0018 0019 0020 0021 0022 0026 0029 0030 0031 0033
+        0034 0035 0036 0038 0039 0040 0041 0042 0044 0045 0048 0049 0050 0051 0054 0055 0056 0057 0059 0060 0061 0063
+        0064 0065 0067 0069 0070 0073 0075 0076 0077 0081 0082 0083 0084 0085 0086 0088 0089 0090 0091 0093 0094 0099
+        0102 0103 0109 0110 0112 0113 0114 0118 0122 0123 0125 0127 0129 0130 0132 0137 0139 0140"""
+
+    def prepare(self) -> None:
+        self.folder = packages.debian_source("librdkafka", "2.8.0-1", "trixie")
+        packages.run(TOP / "tests/support/kafka_jars.sh")
+        if not (self.folder / "Makefile.config").exists():
+            packages.run("./configure", "--disable-optimization", "--disable-curl", "--disable-gssapi", cwd=self.folder)
+        packages.run("make", f"-j{os.cpu_count()}", "libs", cwd=self.folder)
+        packages.run("make", f"-j{os.cpu_count()}", "-C", "tests", "build", cwd=self.folder)
+
+    def configure(self, node: Node) -> None:
+        node.settings["broker.rack"] = f"RACK{node.id}"
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        write_script(cluster.folder / "bin/kafka-topics.sh", f'exec {java_command()} org.apache.kafka.tools.TopicCommand "$@"')
+        conf = cluster.folder / "test.conf"
+        conf.write_text(f"bootstrap.servers={cluster.bootstrap}\nbroker.address.family=v4\ntest.timeout.multiplier=2\n")
+        variables = {"KAFKA_PATH": str(cluster.folder), "BROKERS": cluster.bootstrap, "RDKAFKA_TEST_CONF": str(conf)}
+        variables |= {"LD_LIBRARY_PATH": f"{self.folder}/src:{self.folder}/src-cpp", "TEST_KAFKA_VERSION": "3.9.0"}
+        for test in tests or self.tests.split():
+            yield from self.execute(["./test-runner", "-p1", "-Q"], self.folder / "tests", TESTS=test, **variables)
+
+
+class KafkaTools(Suite):
+    """Each test starts the nodes that it needs: see kafka.sh."""
+
+    tools = ("java", "javac", "mvn")
+    nodes = 0
+    pattern = r"^(?P<name>.*) :: (?P<outcome>SUCCESSFUL|FAILED|ABORTED)$"
+    classes = """ClusterToolTest DeleteRecordsCommandTest GetOffsetShellTest LeaderElectionCommandTest LogDirsCommandTest
+        MetadataQuorumCommandTest TopicCommandTest reassign.ReassignPartitionsCommandTest"""
+
+    def prepare(self) -> None:
+        packages.run(TOP / "tests/suites/kafka.sh", "fetch")
+
+    def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
+        for test in tests or [f"org.apache.kafka.tools.{name}" for name in self.classes.split()]:
+            yield from self.execute([TOP / "tests/suites/kafka.sh", self.binary, test], TOP)
+
+
+SUITES: dict[str, type[Suite]] = {
+    "franz-go": FranzGo,
+    "franz-go-admin": FranzGoAdmin,
+    "kafka-go": KafkaGo,
+    "sarama": Sarama,
+    "kafka-python": KafkaPython,
+    "librdkafka": Librdkafka,
+    "rskafka": Rskafka,
+    "rust-rdkafka": RustRdkafka,
+    "kafka": KafkaTools,
+}
