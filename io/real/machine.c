@@ -111,7 +111,7 @@ static bool mask_signals(struct machine *machine, char why[512])
     if (machine->options.on_signal != NULL) {
         machine->signal_fd = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
         if (machine->signal_fd < 0) {
-            snprintf(why, 512, "signals cannot be read: %s", strerror(errno));
+            snprintf(why, 512, "cannot create a signalfd: %s", strerror(errno));
             return false;
         }
     } else {
@@ -199,7 +199,7 @@ static enum err open_slow_lane(struct machine *machine, char why[512])
     };
     enum err err = slow_lane_open(&options, &machine->slow_lane);
     if (err != ERR_OK)
-        snprintf(why, 512, "no threads for jobs: %s", MACHINE_MORE_THREADS);
+        snprintf(why, 512, "cannot start the threads for blocking I/O: %s", MACHINE_MORE_THREADS);
     for (int i = 0; i < machine->shards; i++)
         machine->shard[i]->slow_lane = machine->slow_lane;
     return err;

@@ -75,14 +75,14 @@ static enum err explain(int error, const char *kernel, char why[512])
     case EACCES:
         snprintf(
             why, 512,
-            "io_uring is forbidden here (kernel %s): set sysctl kernel.io_uring_disabled=0, and in a container use "
+            "io_uring is not permitted (kernel %s): set sysctl kernel.io_uring_disabled=0, and in a container use "
             "a seccomp profile that allows io_uring_setup, io_uring_enter and io_uring_register "
             "(docker: --security-opt seccomp=unconfined)",
             kernel);
         return ERR_UNSUPPORTED;
     case ENOSYS:
         snprintf(why, 512,
-                 "this kernel (%s) has no io_uring, or a sandbox hides it: Linux 6.1 or newer with CONFIG_IO_URING is "
+                 "this kernel (%s) has no io_uring, or a sandbox blocks it: Linux 6.1 or newer with CONFIG_IO_URING is "
                  "needed",
                  kernel);
         return ERR_UNSUPPORTED;
@@ -90,14 +90,15 @@ static enum err explain(int error, const char *kernel, char why[512])
         snprintf(why, 512, "this kernel (%s) is too old: Linux 6.1 or newer is needed", kernel);
         return ERR_UNSUPPORTED;
     case ENOMEM:
-        snprintf(why, 512, "no memory for an io_uring: free memory, or raise the limit of locked memory (ulimit -l)");
+        snprintf(why, 512,
+                 "cannot set up io_uring: out of memory; free some, or raise the limit of locked memory (ulimit -l)");
         return ERR_NO_MEMORY;
     case EMFILE:
     case ENFILE:
-        snprintf(why, 512, "no file descriptor left for an io_uring: raise the limit (ulimit -n)");
+        snprintf(why, 512, "cannot set up io_uring: too many open files; raise the limit (ulimit -n)");
         return ERR_NO_DESCRIPTOR;
     default:
-        snprintf(why, 512, "io_uring cannot be set up: %s", strerror(error));
+        snprintf(why, 512, "cannot set up io_uring: %s", strerror(error));
         return err_from_errno(error);
     }
 }

@@ -193,7 +193,8 @@ static void hand_over(struct io_listener *listener, int fd)
     }
     if (fd >= uring_of(listener->_io)->last_descriptors) {
         DIAG(listener->_io, DIAG_WARN, "a connection was refused",
-             "port=%u reason=\"the last descriptors are for logs\" raise=\"ulimit -n, LimitNOFILE=\"",
+             "port=%u reason=\"the remaining file descriptors are reserved for log files\" "
+             "raise=\"ulimit -n, LimitNOFILE=\"",
              (unsigned)listener->port);
         close(fd);
         return;
@@ -208,7 +209,7 @@ static void hand_over(struct io_listener *listener, int fd)
 static bool accept_later(struct io_listener *listener, int error)
 {
     struct io *io = listener->_io;
-    DIAG(io, DIAG_WARN, "connections have to wait: they cannot be accepted now", "port=%u reason=\"%s\"%s",
+    DIAG(io, DIAG_WARN, "cannot accept connections; retrying", "port=%u reason=\"%s\"%s",
          (unsigned)listener->port, strerror(error), error == EMFILE ? " raise=\"ulimit -n, LimitNOFILE=\"" : "");
     return io_timer_start(io, &listener->_retry, io->now_ns + ACCEPT_RETRY_MS * (int64_t)1000000) == ERR_OK;
 }
@@ -228,7 +229,7 @@ static bool accept_goes_on(struct io_listener *listener, int result)
     case EBADF:
     case EINVAL:
     case ENOTSOCK:
-        DIAG(listener->_io, DIAG_ERROR, "a listener has ended: no more connections are accepted",
+        DIAG(listener->_io, DIAG_ERROR, "a listener has failed and accepts no more connections",
              "port=%u reason=\"%s\"", (unsigned)listener->port, strerror(error));
         return false;
     default: /* ECONNABORTED and errors of the network that belong to one connection (accept(2)) */

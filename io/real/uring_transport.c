@@ -20,7 +20,7 @@ enum err uring_open_pipe(struct uring *uring, char why[512])
     if (uring->null_fd < 0)
         uring->null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (uring->null_fd < 0 || pipe2(uring->pipe, O_CLOEXEC | O_NONBLOCK) != 0) {
-        snprintf(why, 512, "no pipe for a shard: %s (ulimit -n; ringmain.transport=sendfile needs none)",
+        snprintf(why, 512, "cannot create a pipe for splice: %s; raise ulimit -n or set ringmain.transport=sendfile",
                  strerror(errno));
         return err_from_errno(errno);
     }
@@ -168,7 +168,7 @@ void uring_zero_copy_done(struct uring *uring, struct io_op *op, int result, uin
     if ((flags & IORING_CQE_F_MORE) == 0)
         give_buffer(uring, copy);
     if (result == -ENOBUFS || result == -ENOMEM) {
-        DIAG(&uring->io, DIAG_WARN, "locked memory is short: records are sent without zero copy for a while",
+        DIAG(&uring->io, DIAG_WARN, "not enough locked memory; zero-copy sends are suspended",
              "raise=\"ulimit -l, LimitMEMLOCK=\"");
         uring->zero_copy_from_ns = uring->io.now_ns + SHORT_OF_LOCKED_NS;
         uring_send_go_on(uring, send, STEP_ON);
