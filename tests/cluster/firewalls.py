@@ -1,0 +1,87 @@
+"""Packet filters between the nodes: outages that have to be logged and survived, and firewalls that must fence nobody."""
+
+from __future__ import annotations
+
+import subprocess
+import time
+
+from tests.harness.network import enter
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+FAILING = "the connection to a node is failing"
+RESTORED = "the connection to a node is restored"
+REPAIR_MAX_SECONDS = 2.0
+
+
+def set_filter(node: Node, hook: str = "input", rule: str = "") -> None:
+    """Replaces the node's only rule."""
+    assert node.cluster.network
+    space = node.cluster.network.spaces[node.id]
+    text = f"flush ruleset\ntable inet test {{\nchain rules {{\ntype filter hook {hook} priority 0\n{rule}\n}}\n}}\n"
+    subprocess.run(["nft", "-f", "-"], input=text, text=True, check=True, preexec_fn=lambda: enter(space))
+
+
+def link_lines(node: Node, since: int, message: str, other: Node) -> list[str]:
+    return [line for line in node.log()[since:].splitlines() if message in line and f"node={other.id} address={other.address}" in line]
+
+
+def interrupt_fetcher(follower: Node, leader: Node, hook: str, rule: str, seconds: float) -> list[str]:
+    since = len(follower.log())
+    set_filter(follower, hook, rule)
+    time.sleep(seconds)
+    set_filter(follower)
+    repaired = time.monotonic()
+    if not wait_for(lambda: bool(link_lines(follower, since, RESTORED, leader)), 30, 0.02):
+        return [f"{rule}: no line says that the link works again"]
+    delay = time.monotonic() - repaired
+    warnings = link_lines(follower, since, FAILING, leader)
+    print(f"    {rule}: restored after {delay:.2f} s", flush=True)
+    problems = [] if len(warnings) == 1 else [f"{rule}: one warning is expected, not {warnings}"]
+    return problems + [f"{rule}: restored only {delay:.1f} s after the repair"] * (delay > REPAIR_MAX_SECONDS)
+
+
+@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True)
+def interrupted_link_is_logged_and_restored_at_once(cluster: Cluster) -> list[str]:
+    leader, follower = cluster.brokers
+    cluster.assign("orders", [leader.id, follower.id])
+    cluster.wait_for_isr("orders", 2)
+    problems = []
+    for hook, rule, seconds in (
+        ("input", f"ip saddr {leader.host} drop", 3),
+        ("output", f"ip daddr {leader.host} drop", 7),
+        ("input", f"ip saddr {leader.host} drop", 14),
+        ("output", f"ip daddr {leader.host} meta l4proto tcp reject with tcp reset", 10),
+    ):
+        time.sleep(2)
+        problems += interrupt_fetcher(follower, leader, hook, rule, seconds)
+    return problems
+
+
+def change_controller(cluster: Cluster, kills: bool) -> None:
+    active = cluster.active_controller()
+    assert active is not None
+    if kills:
+        active.kill()
+    else:
+        active.stop()
+    time.sleep(4)
+    active.start()
+
+
+@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rc,Rc,Rb,Rb", namespaces=True, start=False)
+@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rc,Rc,Rb,Ab", namespaces=True, start=False)
+def firewall_in_front_of_the_brokers_fences_nobody(cluster: Cluster) -> list[str]:
+    """The first firewall is there from the start; the others appear after the controllers have reached the brokers."""
+    controllers = [node for node in cluster.nodes if node.is_controller]
+    match = f"ip saddr {{ {', '.join(node.host for node in controllers)} }} tcp dport {cluster.brokers[0].port}"
+    for number, verdict in enumerate(("reject with tcp reset", "drop", "reject", "reject with icmp type host-unreachable")):
+        for broker in cluster.brokers:
+            set_filter(broker, "input", f"{match} {verdict}")
+        if number == 0:
+            cluster.start()
+        change_controller(cluster, kills=number % 2 == 1)
+        for broker in cluster.brokers:
+            set_filter(broker)
+        time.sleep(2)
+    return [line for node in controllers for line in node.log().splitlines() if "fencing a broker" in line]
