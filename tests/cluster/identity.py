@@ -285,3 +285,15 @@ def identity_cluster_of_the_previous_release_keeps_its_command_lines(cluster: Cl
     require(before == [(identity(node, "cluster.id"), identity(node, "node.id")) for node in cluster.nodes], "the identities stay")
     expect_records(cluster, 3)
     return []
+
+
+# ---- an idle cluster --------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"metadata.log.max.snapshot.interval.ms": "500"})
+def identity_follower_of_an_idle_cluster_writes_snapshots(cluster: Cluster) -> list[str]:
+    folder = cluster.node(2).data / "__cluster_metadata-0"
+    time.sleep(1)  # the last change of the start
+    before = len(list(folder.glob("*.checkpoint")))
+    require(wait_for(lambda: len(list(folder.glob("*.checkpoint"))) >= before + 2, 30), "no-op records lead to snapshots")
+    return []

@@ -127,7 +127,7 @@ def completion():
         return set(sh("source %s; %s" % (script, line)).stdout.split())
     def told(*words):
         return subprocess.run([ringmain, *words, "--help"], capture_output=True, text=True).stdout
-    commands = set(re.findall(r"^  (\w+)  ", told(), re.M))
+    commands = set(re.findall(r"^  (\w[\w-]*)  ", told(), re.M))
     check("completion: commands", len(commands) > 10 and offered("''") == commands, offered("''") ^ commands)
     for command in sorted(commands - {"version"}):
         options = set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", told(command), re.M)) | {"--help"}

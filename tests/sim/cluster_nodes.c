@@ -30,6 +30,7 @@ static void set_listeners(const struct cluster *cluster, struct settings *settin
 {
     set(settings, "controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093%s",
         cluster->voters == NODES_MAX ? ",4@10.0.0.4:9093,5@10.0.0.5:9093" : "");
+    set(settings, "ringmain.quorum.wait.for.all.voters=%s", cluster->seed % 4 == 0 ? "false" : "true");
     set(settings, "controller.listener.names=CONTROLLER");
     set(settings, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
     if (i < cluster->voters) {

@@ -238,6 +238,11 @@ void cluster_lose_ends(struct cluster *cluster, int i);
 void cluster_fail_gray(struct cluster *cluster); /* at most once in a seed, while the cluster is healthy */
 void cluster_close_gray(struct cluster *cluster);
 
+/* ---- cluster_identity.c: in a calm cluster; false: not possible in this seed ------------------------------------- */
+
+bool cluster_lose_two_voters(struct cluster *cluster);
+bool cluster_offer_other_history(struct cluster *cluster);
+
 /* ---- cluster_inside.c -------------------------------------------------------------------------------------------- */
 
 void cluster_look_inside(struct cluster *cluster);
