@@ -41,8 +41,6 @@ static enum err force_append_voters(struct quorum *quorum, struct raft_key self)
     if (err == ERR_OK)
         err = quorum_append_controls(quorum,
                                      &(struct quorum_control){CONTROL_VOTERS, slice_of(value.data, value.length)}, 1);
-    if (err == ERR_OK)
-        log_flush(quorum->log);
     wire_writer_fini(&value);
     MEM_DELETE(quorum->mem, voters);
     return err;
@@ -58,7 +56,11 @@ enum err quorum_force_only_voter(struct quorum *quorum, struct fs *fs)
     quorum->raft.election = (struct raft_election){epoch + FORCE_EPOCH_GAP, RAFT_NONE, {.id = RAFT_NONE}};
     quorum->raft.voters = (struct raft_voters){.count = 1, .keys = {self}};
     enum err err = quorum_write_election(quorum, fs);
-    return err == ERR_OK && quorum->kraft_version > 0 ? force_append_voters(quorum, self) : err;
+    if (err == ERR_OK && quorum->kraft_version > 0)
+        err = force_append_voters(quorum, self);
+    if (!quorum->failed && log_end_offset(quorum->log) > log_durable_offset(quorum->log))
+        log_flush(quorum->log);
+    return err;
 }
 
 bool quorum_force_is_done(const struct quorum *quorum)

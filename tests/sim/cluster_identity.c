@@ -36,7 +36,8 @@ static bool identity_has_all_metadata(const struct cluster *cluster, int survivo
 {
     for (int i = 0; i < cluster->count; i++)
         if (cluster->hosts[i].state != HOST_READY ||
-            quorum_end_offset(identity_quorum(cluster, i)) > quorum_committed_offset(identity_quorum(cluster, survivor)) + 1)
+            quorum_end_offset(identity_quorum(cluster, i)) >
+                quorum_committed_offset(identity_quorum(cluster, survivor)) + 1)
             return false;
     return true;
 }
@@ -49,7 +50,8 @@ bool cluster_lose_two_voters(struct cluster *cluster)
         return false;
     for (int ms = 0; ms < QUIET_WITHIN_MS && !identity_has_all_metadata(cluster, survivor); ms++)
         cluster_pass(cluster);
-    if (!identity_has_all_metadata(cluster, survivor) || !identity_data_survives(cluster_image_of(cluster, survivor), survivor))
+    if (!identity_has_all_metadata(cluster, survivor) ||
+        !identity_data_survives(cluster_image_of(cluster, survivor), survivor))
         return false;
     cluster_crash_node(cluster, survivor, false);
     for (int i = 0; i < NODES_MIN; i++) {
@@ -61,7 +63,8 @@ bool cluster_lose_two_voters(struct cluster *cluster)
         cluster_pass(cluster);
         for (int i = 0; i < NODES_MIN; i++)
             if (cluster->hosts[i].state != HOST_OFF && quorum_role(identity_quorum(cluster, i)) == QUORUM_LEADER)
-                cluster_broke(cluster, "K13: the empty node %d leads while node %d has the metadata", i + 1, survivor + 1);
+                cluster_broke(cluster, "K13: the empty node %d leads while node %d has the metadata", i + 1,
+                              survivor + 1);
     }
     cluster->down_until_ns[survivor] = 0;
     return true;
@@ -80,7 +83,8 @@ static void identity_shift_time(struct cluster *cluster, int i, int by_ms)
     size_t length;
     if (fs_read_file(fs, cluster->hosts[i].mem, path, FILE_MAX, &data, &length) != ERR_OK)
         cluster_broke(cluster, "node %d has no metadata log", i + 1);
-    for (size_t pos = 0; batch_read_header((uint8_t *)data + pos, length - pos, &header) == ERR_OK && header.size <= length - pos;
+    for (size_t pos = 0;
+         batch_read_header((uint8_t *)data + pos, length - pos, &header) == ERR_OK && header.size <= length - pos;
          pos += header.size) {
         uint8_t *batch = (uint8_t *)data + pos;
         size_t from = batch_crc_from(&header);

@@ -532,6 +532,31 @@ static void who_mends_its_log_votes_when_all_that_is_committed_is_on_its_device(
     assert_true(ask(3, 5, false, (struct raft_point){10, 4}).granted);
 }
 
+static void an_empty_voter_votes_only_for_the_most_complete_of_all_logs(void **state)
+{
+    begin(3, NULL);
+    raft.started_empty = true;
+    store();
+    assert_false(ask(2, 0, true, (struct raft_point){0, 0}).granted); /* empty too, and voter 3 is unknown */
+    assert_false(ask(2, 5, true, (struct raft_point){40, 5}).granted);
+    assert_true(ask(3, 5, true, (struct raft_point){41, 5}).granted);
+    assert_false(ask(2, 6, false, (struct raft_point){40, 5}).granted); /* voter 3 may have a committed record more */
+    assert_true(ask(3, 6, false, (struct raft_point){41, 5}).granted);
+}
+
+static void an_empty_voter_is_elected_only_when_all_others_are_empty(void **state)
+{
+    begin(3, NULL);
+    raft.started_empty = true;
+    store();
+    pass(2000);
+    assert_false(ask(2, 0, true, (struct raft_point){0, 0}).granted);
+    answer_all((struct raft_reply){.leader = RAFT_NONE, .granted = true});
+    assert_int_equal(raft.state, RAFT_PROSPECTIVE);
+    ask(3, 0, true, (struct raft_point){0, 0});
+    assert_int_equal(raft.state, RAFT_CANDIDATE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -561,6 +586,8 @@ int main(void)
         cmocka_unit_test_setup(a_new_leader_says_nothing_of_what_was_committed_before, set_up),
         cmocka_unit_test_setup(an_epoch_that_has_a_leader_gets_no_vote, set_up),
         cmocka_unit_test_setup(who_mends_its_log_votes_when_all_that_is_committed_is_on_its_device, set_up),
+        cmocka_unit_test_setup(an_empty_voter_votes_only_for_the_most_complete_of_all_logs, set_up),
+        cmocka_unit_test_setup(an_empty_voter_is_elected_only_when_all_others_are_empty, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
