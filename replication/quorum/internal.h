@@ -93,9 +93,8 @@ struct quorum {
     struct topic_config config; /* of the metadata log */
     struct quorum_replay *replay;
     struct quorum_options options;
-    bool is_alone;
+    bool is_alone; /* a quorum of one without a controller listener */
     int32_t node_id;
-    int32_t epoch;       /* alone: of what is appended */
     int64_t next_offset; /* of the next proposal */
     int64_t committed;   /* last committed offset */
     int32_t committed_epoch;
@@ -106,7 +105,7 @@ struct quorum {
     struct io_check check;
     struct log_listener listener;
 
-    /* ---- of a node with others ---- */
+    /* ---- Raft ---- */
     struct raft raft;
     struct raft_log view; /* the log, as the core sees it */
     struct prng random;
@@ -265,6 +264,7 @@ int64_t quorum_snapshot_ms(struct slice bytes); /* what its header says, of its 
 
 /* Its bytes, name and place, or snapshot->err. */
 void quorum_prepare_snapshot(struct quorum *quorum, struct quorum_snapshot *snapshot);
+void quorum_elect_alone(struct quorum *quorum);
 enum err quorum_open_empty_log(struct quorum *quorum, int64_t offset, struct log **log) MUST_CHECK;
 
 /* ---- voters.c ---- */
@@ -361,6 +361,12 @@ void quorum_look_at_mending(struct quorum *quorum);
 /* 0: none is written, or it cannot be read. */
 enum err quorum_read_point(struct quorum *quorum, struct fs *fs, int64_t *point, bool *readable) MUST_CHECK;
 void quorum_note_later(struct quorum *quorum); /* something was committed */
+
+/* A node with others waits for quorum_start, when its listeners are open. */
+static inline bool quorum_is_polled(const struct quorum *quorum)
+{
+    return quorum->is_started || quorum->is_alone;
+}
 
 static inline int64_t quorum_now_ms(const struct quorum *quorum)
 {

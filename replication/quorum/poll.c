@@ -232,12 +232,8 @@ void quorum_turn_end(struct io_hook *hook)
 {
     enum { ROUNDS = 8 }; /* what one round makes possible is for the next; more would be a fault */
     struct quorum *quorum = CONTAINER_OF(hook, struct quorum, at_turn_end);
-    if (quorum->is_alone) {
-        quorum_append_queued(quorum);
-        return;
-    }
     note_failure(quorum);
-    if (!quorum->is_started || quorum->failed)
+    if (!quorum_is_polled(quorum) || quorum->failed)
         return;
     struct raft *raft = &quorum->raft;
     raft_now(raft, quorum_now_ms(quorum));

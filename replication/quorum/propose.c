@@ -125,7 +125,7 @@ enum err quorum_propose(struct quorum *quorum, struct quorum_proposal *proposal)
         quorum_make_batch(quorum->mem, io_wall_ms(quorum->io), proposal->records, proposal->count, &data, &size);
     if (err != ERR_OK)
         return err;
-    if (!quorum->is_alone && !quorum_batch_is_sound(data, size)) {
+    if (!quorum_batch_is_sound(data, size)) {
         DIAG(quorum->io, DIAG_ERROR, "a metadata change was rejected because other nodes could not decode its records",
              "type=%d count=%d", proposal->records[0].type, proposal->count);
         mem_free(quorum->mem, data, size);

@@ -14,11 +14,7 @@ static void durable_moved(struct log_listener *listener)
         quorum_event(quorum);
         return;
     }
-    if (quorum->is_alone) {
-        quorum_commit(quorum, log_durable_offset(quorum->log));
-        if (log_end_offset(quorum->log) > log_durable_offset(quorum->log))
-            log_flush(quorum->log);
-    } else if (quorum->is_started) {
+    if (quorum_is_polled(quorum)) {
         raft_now(&quorum->raft, quorum_now_ms(quorum));
         raft_log_flushed(&quorum->raft);
         quorum_event(quorum);
@@ -149,19 +145,10 @@ static struct raft_settings settings_of(const struct broker_config *config)
                                   .retry_ms = config->controller_quorum_retry_backoff_ms};
 }
 
-/* The state follows from what the disk says of the last life. */
-static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
+static void init_raft(struct quorum *quorum, const struct raft_election *stored)
 {
     const struct quorum_voters *voters = quorum_voters(quorum);
     struct raft_voters_record record = {.voters = voters->keys, .offset = voters->offset < 0 ? -1 : voters->offset};
-    struct quorum_state stored;
-    enum err err = quorum_read_election(quorum, fs, &stored, why);
-    if (err != ERR_OK && err != ERR_NOT_FOUND)
-        return err;
-    quorum->observers = mem_alloc(quorum->mem, QUORUM_OBSERVERS_MAX * sizeof *quorum->observers);
-    if (quorum->observers == NULL)
-        return ERR_NO_MEMORY;
-    prng_seed(&quorum->random, io_random(quorum->io));
     quorum_view_init(quorum);
     struct raft_options options = {.self = {quorum->node_id, quorum->options.directory_id},
                                    .is_controller = quorum->options.is_controller || quorum->is_alone,
@@ -172,11 +159,43 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
                                    .log = &quorum->view,
                                    .random = &quorum->random,
                                    .voters = &record,
-                                   .stored = err == ERR_OK ? &stored.election : NULL,
+                                   .stored = stored,
                                    .now_ms = quorum_now_ms(quorum)};
     raft_init(&quorum->raft, &options);
     if (quorum->committed + 1 > quorum->raft.high_watermark)
         quorum->raft.high_watermark = quorum->committed + 1;
+}
+
+/* A quorum of one elects itself in the epoch after that of its log. No other node can learn of that election, so it
+ * needs neither quorum-state nor a LeaderChange record, which saves a start three fsyncs. */
+void quorum_elect_alone(struct quorum *quorum)
+{
+    struct raft *raft = &quorum->raft;
+    init_raft(quorum, NULL);
+    ASSERT(raft->state == RAFT_LEADER);
+    raft_election_stored(raft, raft_election_change(raft));
+    raft_log_appended(raft);
+    raft->todo = (struct raft_todo){0};
+    quorum->was_active = true;
+    quorum->has_told_failure = false;
+    quorum->report.epoch = raft->election.epoch;
+}
+
+/* The state follows from what the disk says of the last life. */
+static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
+{
+    struct quorum_state stored;
+    if (quorum->is_alone) {
+        quorum_elect_alone(quorum);
+        return ERR_OK;
+    }
+    enum err err = quorum_read_election(quorum, fs, &stored, why);
+    if (err != ERR_OK && err != ERR_NOT_FOUND)
+        return err;
+    quorum->observers = mem_alloc(quorum->mem, QUORUM_OBSERVERS_MAX * sizeof *quorum->observers);
+    if (quorum->observers == NULL)
+        return ERR_NO_MEMORY;
+    init_raft(quorum, err == ERR_OK ? &stored.election : NULL);
     return quorum->raft.todo.store_election ? quorum_write_election(quorum, fs) : ERR_OK;
 }
 
@@ -193,6 +212,7 @@ static void init(struct quorum *quorum, struct io *io, const struct quorum_optio
     quorum->timer.fire = time_is_up;
     quorum->heard.id = -1;
     quorum_history_init(&quorum->history);
+    prng_seed(&quorum->random, io_random(io));
     quorum->join_ms = quorum->described_epoch = -1;
     struct list *const lists[] = {&quorum->queued,  &quorum->entries, &quorum->voters,  &quorum->nodes,
                                   &quorum->fetches, &quorum->kept,    &quorum->dropped, &quorum->leaving};
@@ -242,7 +262,7 @@ static enum err open_once(struct io *io, struct fs *fs, const struct quorum_opti
     if (err == ERR_CORRUPT && quorum_may_mend(options) && !quorum->has_damaged &&
         quorum_mark_damaged(quorum, fs, why) == ERR_OK)
         err = ERR_AGAIN;
-    if (err == ERR_OK && !quorum->is_alone && !options->is_offline)
+    if (err == ERR_OK && !options->is_offline)
         err = open_core(quorum, fs, why);
     if (err != ERR_OK) {
         if (why[0] == '\0')
@@ -290,7 +310,7 @@ bool quorum_hand_over(struct quorum *quorum)
 {
     enum { PATIENCE_MS = 1000 };
     const struct raft *raft = &quorum->raft;
-    if (quorum->is_alone || !quorum->is_started || raft->voters.count < 2)
+    if (!quorum->is_started || raft->voters.count < 2)
         return true;
     if (raft->state == RAFT_LEADER)
         resign(quorum, PATIENCE_MS);
@@ -335,7 +355,7 @@ enum quorum_role quorum_role(const struct quorum *quorum)
                                              [RAFT_RESIGNED] = QUORUM_UNATTACHED,   [RAFT_LEADER] = QUORUM_LEADER};
     if (quorum->failed)
         return QUORUM_UNATTACHED;
-    return quorum->is_alone ? QUORUM_LEADER : roles[quorum->raft.state];
+    return roles[quorum->raft.state];
 }
 
 /* What stands in the log from before has been told, or is no fact about the cluster. */
@@ -353,8 +373,8 @@ static bool has_told_all(const struct quorum *quorum)
 
 bool quorum_is_active(const struct quorum *quorum)
 {
-    if (quorum->failed || quorum->is_alone)
-        return !quorum->failed;
+    if (quorum->failed)
+        return false;
     return quorum->raft.state == RAFT_LEADER && !quorum->raft.todo.begin_epoch && !quorum->raft.is_stopping &&
            has_told_all(quorum);
 }
@@ -363,8 +383,6 @@ int32_t quorum_leader(const struct quorum *quorum)
 {
     if (quorum->failed)
         return -1;
-    if (quorum->is_alone)
-        return quorum->node_id;
     return quorum->raft.state == RAFT_RESIGNED ? -1 : quorum->raft.election.leader;
 }
 
@@ -381,17 +399,17 @@ bool quorum_leader_address(const struct quorum *quorum, struct slice *host, uint
 
 int32_t quorum_epoch(const struct quorum *quorum)
 {
-    return quorum->is_alone ? quorum->epoch : quorum->raft.election.epoch;
+    return quorum->raft.election.epoch;
 }
 
 int32_t quorum_missed(const struct quorum *quorum)
 {
-    return quorum->is_alone || quorum->raft.state != RAFT_LEADER ? -1 : quorum->raft.missed;
+    return quorum->raft.state != RAFT_LEADER ? -1 : quorum->raft.missed;
 }
 
 int64_t quorum_majority_heard_ms(const struct quorum *quorum)
 {
-    return quorum->is_alone ? -1 : raft_majority_heard_ms(&quorum->raft);
+    return raft_majority_heard_ms(&quorum->raft);
 }
 
 int64_t quorum_committed_offset(const struct quorum *quorum)

@@ -5,7 +5,7 @@
  *
  * Who leads and what is committed decides replication/raft, which neither reads a clock nor writes a byte; this room
  * gives it the log, the disk and the other nodes, and carries out what it wants. A node that is alone (no other voter,
- * no controller listener) needs none of it: its records are committed when they are on the device.
+ * no controller listener) is a quorum of one that does not store its elections.
  *
  * Start: newest snapshot, then the log behind it as far as it was committed, handed to `replay` in order. Files, in
  * `__cluster_metadata-0/` of the metadata directory: Kafka's segments, snapshots `<end offset>-<epoch>.checkpoint` in

@@ -379,7 +379,6 @@ enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512])
     }
     quorum->bytes_since_snapshot = place.bytes;
     quorum->next_offset = place.last + 1;
-    quorum->epoch = place.epoch + 1; /* alone, every start is an election that the only voter wins */
     quorum->committed = place.last;
     if (!list_empty(&quorum->entries)) {
         const struct quorum_entry *first = CONTAINER_OF(quorum->entries.next, struct quorum_entry, link);

@@ -60,7 +60,6 @@ static void begin_anew(struct quorum *quorum, struct quorum_snapshot *snapshot, 
     log_listen(log, &quorum->listener);
     while (!list_empty(&quorum->entries)) /* nobody waits for them any more */
         quorum_free_entry(quorum, CONTAINER_OF(list_pop_front(&quorum->entries), struct quorum_entry, link));
-    quorum->epoch = snapshot->epoch;
     quorum->committed = snapshot->offset;
     quorum->committed_epoch = snapshot->epoch;
     quorum->next_offset = snapshot->offset + 1;
@@ -68,6 +67,7 @@ static void begin_anew(struct quorum *quorum, struct quorum_snapshot *snapshot, 
     snapshot->_kept->size_bytes = (int64_t)snapshot->_bytes.length;
     quorum_keep_snapshot(quorum, snapshot->_kept);
     snapshot->_kept = NULL;
+    quorum_elect_alone(quorum);
     DIAG(quorum->io, DIAG_INFO, "the metadata log was rewritten; metadata changes are accepted again", "offset=%lld",
          (long long)quorum->next_offset);
 }
@@ -96,7 +96,7 @@ void quorum_revive(struct quorum *quorum, struct quorum_snapshot *snapshot)
     ASSERT(quorum_may_revive(quorum));
     quorum_give_up_proposals(quorum, ERR_SEALED);
     snapshot->offset = end > quorum->committed + 1 ? end : quorum->committed + 1;
-    snapshot->epoch = quorum->epoch + 1;
+    snapshot->epoch = quorum_epoch(quorum) + 1;
     quorum_prepare_snapshot(quorum, snapshot);
     snapshot->_job = (struct io_job){.work = write_anew, .done = written_anew};
     io_job_start(quorum->io, &snapshot->_job);

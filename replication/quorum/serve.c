@@ -13,7 +13,7 @@ static bool is_closed(const struct quorum *quorum)
 static void refuse(struct quorum *quorum, struct quorum_call *call)
 {
     call->raft.error = KAFKA_ERROR_BROKER_NOT_AVAILABLE;
-    call->raft.epoch = quorum->is_alone ? quorum->epoch : quorum->raft.election.epoch;
+    call->raft.epoch = quorum->raft.election.epoch;
     call->raft.leader = RAFT_NONE;
     call->done(call);
 }
@@ -108,10 +108,6 @@ int quorum_replicas(const struct quorum *quorum, struct quorum_replica *to, int 
 {
     int count = 0;
     int64_t now_ms = io_wall_ms(quorum->io);
-    if (quorum->is_alone) {
-        *to = (struct quorum_replica){{.id = quorum->node_id}, true, log_end_offset(quorum->log), now_ms, now_ms};
-        return 1;
-    }
     const struct raft_voters *voters = &quorum->raft.voters;
     for (int32_t i = 0; i < voters->count && count < capacity; i++) {
         const struct raft_peer *peer = raft_peer_of(&quorum->raft, voters->keys[i]);
