@@ -33,13 +33,13 @@ static enum err check_meta(struct log_dirs *dirs, struct log_dir *dir, const str
                            char why[512])
 {
     if (meta->node_id != dirs->node_id) {
-        snprintf(why, 512, "%.300s/meta.properties is of node.id %d, but this is node %d: correct node.id or log.dirs",
+        snprintf(why, 512, "%.300s/meta.properties has node.id %d, but this is node %d; correct node.id or log.dirs",
                  dir->path, meta->node_id, dirs->node_id);
         return ERR_INVALID;
     }
     if (dirs->cluster_id[0] != '\0' && strcmp(dirs->cluster_id, meta->cluster_id) != 0) {
         snprintf(why, 512,
-                 "%.200s/meta.properties is of cluster %.60s, but this is cluster %.60s: correct log.dirs or "
+                 "%.200s/meta.properties belongs to cluster %.60s, but this is cluster %.60s; correct log.dirs or "
                  "metadata.log.dir",
                  dir->path, meta->cluster_id, dirs->cluster_id);
         return ERR_INVALID;
@@ -74,9 +74,9 @@ static enum err read_meta(struct log_dirs *dirs, struct fs *fs, struct log_dir *
     if (err == ERR_OK)
         return check_meta(dirs, dir, &meta, why);
     snprintf(why, 512,
-             "%.200s is not readable as Kafka's meta.properties: put it back, with the lines version=1, node.id=%d and "
+             "%.200s is not a valid meta.properties file; restore it with the lines version=1, node.id=%d and "
              "cluster.id=%.60s",
-             path, dirs->node_id, dirs->cluster_id[0] == '\0' ? "(that of the cluster)" : dirs->cluster_id);
+             path, dirs->node_id, dirs->cluster_id[0] == '\0' ? "(the cluster's id)" : dirs->cluster_id);
     return ERR_INVALID;
 }
 
@@ -216,13 +216,14 @@ static enum err refuse_without_metadata(struct log_dirs *dirs, struct fs *fs, co
         if (find_metadata_log(fs, dirs->dirs[i].path, &found) != ERR_OK || !found)
             continue;
         snprintf(why, 512,
-                 "the metadata log lies in %.150s, but is looked for in %.150s: set metadata.log.dir to the former",
+                 "the metadata log is in %.150s, but is expected in %.150s; set metadata.log.dir to the former",
                  dirs->dirs[i].path, dirs->metadata_path);
         return ERR_NOT_FOUND;
     }
     snprintf(why, 512,
              "%.130s was in use before, but there is no metadata log in %.130s/" LOG_DIRS_METADATA_TOPIC
-             "-0: is a drive not mounted, or metadata.log.dir another one? Without it every topic would be gone",
+             "-0; check that the disk is mounted and metadata.log.dir is unchanged. Starting without it would lose "
+             "every topic",
              witness->path, dirs->metadata_path);
     return ERR_NOT_FOUND;
 }
@@ -231,9 +232,9 @@ static enum err refuse_without_metadata(struct log_dirs *dirs, struct fs *fs, co
 static enum err refuse_without_meta(const struct log_dirs *dirs, const struct log_dir *dir, char why[512])
 {
     snprintf(why, 512,
-             "%.200s has partitions, but no meta.properties: put it back, with the lines version=1, node.id=%d and "
+             "%.200s has partitions, but no meta.properties; restore it with the lines version=1, node.id=%d and "
              "cluster.id=%.60s",
-             dir->path, dirs->node_id, dirs->cluster_id[0] == '\0' ? "(that of the cluster)" : dirs->cluster_id);
+             dir->path, dirs->node_id, dirs->cluster_id[0] == '\0' ? "(the cluster's id)" : dirs->cluster_id);
     return ERR_NOT_FOUND;
 }
 
@@ -257,7 +258,7 @@ static enum err look_for_traces(struct log_dirs *dirs, struct fs *fs, bool has_m
 static enum err begin(struct log_dirs *dirs, struct fs *fs, const char *unusable, char why[512])
 {
     if (unusable[0] != '\0') { /* it may be the one that is not new */
-        snprintf(why, 512, "a new node needs every one of its directories; %.400s", unusable);
+        snprintf(why, 512, "all log directories must be usable at a node's first start: %.400s", unusable);
         return ERR_IO;
     }
     dirs->is_new = dirs->cluster_id[0] == '\0';
@@ -269,7 +270,7 @@ static enum err begin(struct log_dirs *dirs, struct fs *fs, const char *unusable
         if (err == ERR_OK)
             continue;
         if (why[0] == '\0')
-            snprintf(why, 512, "%.400s cannot be made a data directory: %s", dir->path, err_text(err));
+            snprintf(why, 512, "cannot format the log directory %.400s: %s", dir->path, err_text(err));
         return err;
     }
     return ERR_OK;
@@ -299,7 +300,7 @@ enum err log_dirs_identify(struct log_dirs *dirs, struct fs *fs, char unusable[5
     if (err == ERR_OK && dirs->metadata_path != NULL)
         err = find_metadata_log(fs, dirs->metadata_path, &has_metadata);
     if (err != ERR_OK && why[0] == '\0')
-        snprintf(why, 512, "%.400s cannot be looked at: %s", dirs->metadata_path, err_text(err));
+        snprintf(why, 512, "cannot read the directory %.400s: %s", dirs->metadata_path, err_text(err));
     if (err == ERR_OK && (blank > 0 || !has_metadata))
         err = look_for_traces(dirs, fs, has_metadata, why);
     if (err != ERR_OK)
@@ -308,7 +309,8 @@ enum err log_dirs_identify(struct log_dirs *dirs, struct fs *fs, char unusable[5
         return begin(dirs, fs, unusable, why);
     if (formatted == 0 && blank > 0) {
         snprintf(why, 512,
-                 "%.150s has the metadata log of a node, but %.150s no meta.properties: is a drive not mounted?",
+                 "%.150s has the metadata log of a node, but %.150s has no meta.properties; check that the disk is "
+                 "mounted",
                  dirs->metadata_path, dirs->dirs[0].path);
         return ERR_NOT_FOUND;
     }
@@ -335,8 +337,8 @@ static enum err refuse_blank(const struct log_dirs *dirs, const struct log_dir *
     char id[UUID_TEXT_SIZE];
     uuid_format(missing, id);
     snprintf(why, 512,
-             "%.150s is empty, and the directory with directory.id=%s is missing: is its drive mounted? If it is lost "
-             "for good, and this a new one, write meta.properties there: version=1, node.id=%d, cluster.id=%.60s",
+             "%.150s is empty, and the directory with directory.id=%s is missing; check that its disk is mounted. If "
+             "the disk was replaced, create meta.properties there with version=1, node.id=%d, cluster.id=%.60s",
              dir->path, id, dirs->node_id, dirs->cluster_id);
     return ERR_NOT_FOUND;
 }

@@ -148,7 +148,7 @@ static void say_exhausted(struct log_dirs *dirs, struct log_dir *dir)
     bool exhausted = atomic_load_explicit(&dir->exhausted, memory_order_relaxed);
     if (exhausted && !dir->said_exhausted)
         DIAG(dirs->io, DIAG_ERROR,
-             "a drive has no space, no inodes or no quota left: only the metadata is written, topics can be deleted",
+             "a file system has no space, inodes or quota left; only metadata is written, and topics can be deleted",
              "path=%s free_bytes=%lld", dir->path,
              (long long)atomic_load_explicit(&dir->free_bytes, memory_order_relaxed));
     dir->said_exhausted = exhausted;
@@ -161,12 +161,13 @@ static void say_changes(struct log_dirs *dirs, int index)
     bool offline = log_dirs_is_offline(dirs, index), full = log_dirs_is_full(dirs, index);
     long long free_bytes = (long long)atomic_load_explicit(&dir->free_bytes, memory_order_relaxed);
     if (offline && !dir->said_offline)
-        DIAG(dirs->io, DIAG_ERROR, "a log directory is offline until a restart", "path=%s", dir->path);
+        DIAG(dirs->io, DIAG_ERROR, "a log directory is offline until the broker restarts", "path=%s", dir->path);
     if (full && !dir->said_full)
-        DIAG(dirs->io, DIAG_ERROR, "a log directory is full: producing to it is refused",
+        DIAG(dirs->io, DIAG_ERROR, "a log directory is full; produce requests for its partitions are rejected",
              "path=%s free_bytes=%lld reserve_bytes=%lld", dir->path, free_bytes, (long long)dirs->watch.reserve_bytes);
     else if (!full && dir->said_full)
-        DIAG(dirs->io, DIAG_INFO, "a log directory has room again", "path=%s free_bytes=%lld", dir->path, free_bytes);
+        DIAG(dirs->io, DIAG_INFO, "a log directory has free space again", "path=%s free_bytes=%lld", dir->path,
+             free_bytes);
     say_exhausted(dirs, dir);
     dir->said_offline = offline;
     dir->said_full = full;
@@ -182,7 +183,7 @@ static void watch_done(struct io_job *job)
         say_exhausted(dirs, &dirs->metadata);
     watch->running = false;
     if (dirs->stray_count > 0)
-        DIAG(dirs->io, DIAG_WARN, "partitions that are of no topic of this cluster were put away",
+        DIAG(dirs->io, DIAG_WARN, "renamed the directories of partitions that are not assigned to this broker",
              "count=%d suffix=-stray", dirs->stray_count);
     dirs->stray_count = 0;
     if (watch->unwatch != NULL) {

@@ -91,9 +91,9 @@ const char *places_text(enum place place)
     static const char *const texts[] = {
         [PLACE_LASTS] = "it lasts",
         [PLACE_OF_SERVICE] = "systemd empties it whenever the service stops (PrivateTmp)",
-        [PLACE_MEMORY] = "it is in memory and gone with the next restart of the machine",
-        [PLACE_TEMPORARY] = "the system empties it, at a restart or by age",
-        [PLACE_CONTAINER] = "it is in the container's own layer and gone with the container",
+        [PLACE_MEMORY] = "it is in memory and is lost when the machine restarts",
+        [PLACE_TEMPORARY] = "the system deletes its files at a reboot or by age",
+        [PLACE_CONTAINER] = "it is in the container's writable layer and is deleted with the container",
     };
     return texts[place];
 }

@@ -163,7 +163,8 @@ static void open_done(struct io_job *job)
     if (journal->err == ERR_OK)
         return;
     journal->file = IO_NONE;
-    DIAG(journal->io, DIAG_WARN, "no journal here: every partition is flushed by itself, which takes longer",
+    DIAG(journal->io, DIAG_WARN,
+         "cannot use a journal in this log directory; each partition is fsynced separately, which is slower",
          "file=\"%s\" error=\"%s\"", journal->path, err_text(journal->err));
 }
 

@@ -254,8 +254,8 @@ void journal_hurry(struct journal *journal)
 void journal_end(struct journal *journal, enum err err)
 {
     if (journal->state == JOURNAL_READY)
-        DIAG(journal->io, DIAG_ERROR, "the journal cannot be written any more", "file=\"%s\" error=\"%s\"",
-             journal->path, err_text(err));
+        DIAG(journal->io, DIAG_ERROR, "a write to the journal failed; the journal is disabled",
+             "file=\"%s\" error=\"%s\"", journal->path, err_text(err));
     journal->state = JOURNAL_OVER;
     journal->err = err;
     journal->gathers = NULL;

@@ -24,7 +24,7 @@ static void flush_put_off(struct log *log)
 {
     enum { AGAIN_NS = 100000000 };
     struct log_flush_job *flush = &log->flush;
-    DIAG(log->io, DIAG_WARN, "a flush has to wait, acks=all with it: it is tried again", "directory=%s reason=\"%s\"",
+    DIAG(log->io, DIAG_WARN, "cannot fsync a log; retrying while acks=all requests wait", "directory=%s reason=\"%s\"",
          log->directory, err_text(flush->err));
     for (int i = 0; i < flush->count; i++)
         flush->segments[i]->dirty = true;

@@ -175,7 +175,7 @@ void partition_offline(struct partition *partition)
         partition->state = PARTITION_OFFLINE;
     /* A failed write or flush seals the whole directory; its other partitions hear of it at their next tick. */
     if (partition->log != NULL && log_is_sealed(partition->log)) {
-        DIAG(partition->_context->io, DIAG_ERROR, "a write or flush failed: the log directory goes offline",
+        DIAG(partition->_context->io, DIAG_ERROR, "taking a log directory offline because a write or fsync failed",
              "topic=%s partition=%d directory=%s", partition->topic, partition->index, log_directory(partition->log));
         log_dirs_fail(partition->_context->dirs, partition->_dir);
     }

@@ -448,7 +448,8 @@ static void replayed(struct log_replay *replay)
         partition_set_watermark(partition, partition->high_watermark < end ? partition->high_watermark : end);
     partition_moved(partition);
     if (replay->err != ERR_OK || follow->_memory_failed) { /* nobody knows its producers: as after a failed open */
-        DIAG(partition->_context->io, DIAG_ERROR, "the producers of a partition cannot be read: it is offline",
+        DIAG(partition->_context->io, DIAG_ERROR,
+             "a replica is offline because its producer state cannot be rebuilt after a truncation",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(replay->err));
         partition_offline(partition);
         finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);

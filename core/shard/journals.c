@@ -25,7 +25,7 @@ void journals_open(struct io_hook *hook)
         if (options.bytes == 0 || log_dirs_is_offline(dirs, dir))
             continue;
         if (journal_open(data->io, &options, &data->context.journals[dir]) != ERR_OK)
-            DIAG(data->io, DIAG_WARN, "no memory for a journal: every partition is flushed by itself",
+            DIAG(data->io, DIAG_WARN, "no memory for a journal; each partition is fsynced separately",
                  "directory=\"%s\"", options.directory);
     }
 }
@@ -105,14 +105,13 @@ static void tell(struct io *io, const struct replay *replay)
 {
     const struct journal_replay *journal = &replay->journal;
     if (journal->had_any && journal->forget)
-        DIAG(io, DIAG_WARN, "a journal is left out: another program has written here since", "directory=\"%s\"",
-             journal->directory);
+        DIAG(io, DIAG_WARN, "not replaying a journal because another program has since written to its log directory",
+             "directory=\"%s\"", journal->directory);
     else if (journal->had_any)
-        DIAG(io, DIAG_INFO, "what the journal held was written into the segments",
-             "directory=\"%s\" partitions=%lld bytes=%lld", journal->directory, (long long)journal->partitions,
-             (long long)journal->bytes);
+        DIAG(io, DIAG_INFO, "replayed the journal into the log segments", "directory=\"%s\" partitions=%lld bytes=%lld",
+             journal->directory, (long long)journal->partitions, (long long)journal->bytes);
     if (journal->damaged_blocks > 0)
-        DIAG(io, DIAG_ERROR, "a part of the journal is damaged: newest records may be missing",
+        DIAG(io, DIAG_ERROR, "part of the journal is corrupt; the newest records may be missing",
              "directory=\"%s\" blocks=%lld", journal->directory, (long long)journal->damaged_blocks);
 }
 
@@ -139,7 +138,7 @@ static enum err replay_all(struct io *io, struct fs *fs, struct log_dirs *dirs, 
             return err;
         if (err == ERR_OK)
             continue;
-        DIAG(io, DIAG_ERROR, "the journal cannot be replayed: the directory stays offline",
+        DIAG(io, DIAG_ERROR, "a log directory is offline because its journal cannot be replayed",
              "directory=\"%s\" error=\"%s\"", replay.journal.directory, err_text(err));
         log_dirs_fail(dirs, dir);
     }

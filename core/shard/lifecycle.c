@@ -194,7 +194,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     if (err == ERR_NO_DESCRIPTOR)
         shard_of(partition)->budget.lacks_descriptors = true;
     if (err_is_shortage(err)) { /* tried again when there may be some */
-        DIAG(partition->_context->io, DIAG_WARN, "a partition cannot be opened now; it is tried again",
+        DIAG(partition->_context->io, DIAG_WARN, "cannot open the log of a partition; retrying",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(err));
         partition->_context->must_retry = true;
         apply->failed_count++;
@@ -202,15 +202,15 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     }
     if (err == ERR_NOT_FOUND) {
         DIAG(partition->_context->io, DIAG_ERROR,
-             "a partition's directory is missing: it is offline until a start finds it", "topic=%s partition=%d",
-             partition->topic, partition->index);
+             "a replica is offline because its directory is missing; restore the directory and restart the broker",
+             "topic=%s partition=%d", partition->topic, partition->index);
         partition->_is_missing = partition->_dir < 0;
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
         return;
     }
     if (err != ERR_OK) {
-        DIAG(partition->_context->io, DIAG_ERROR, "a partition cannot be opened and is offline",
+        DIAG(partition->_context->io, DIAG_ERROR, "a replica is offline because its log cannot be opened",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
@@ -276,7 +276,8 @@ static void create_done(struct io_job *job)
     struct log_dirs_place fresh = {.clean = true};
     enum err err = task->err;
     if (err == ERR_OK && task->put_aside)
-        DIAG(data->io, DIAG_WARN, "a directory that was in a partition's way was put aside as -stray",
+        DIAG(data->io, DIAG_WARN,
+             "a directory with the name of a new partition already existed and was renamed to -stray",
              "directory=\"%s\"", task->path);
     if (err == ERR_OK)
         err = open_log(data, partition, task->path, &fresh);

@@ -121,12 +121,12 @@ static void tell_left_alone(struct partition *partition, const struct log_clean 
 {
     struct io *io = partition->_context->io;
     if (clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT)
-        DIAG(io, DIAG_WARN, "a partition is not compacted any more: it has what cannot be read",
+        DIAG(io, DIAG_WARN, "marking a partition as uncleanable; it is not compacted until the next restart",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(clean->err));
     if (clean->err != ERR_OK || clean->old_messages == 0 || partition->_told_old_messages)
         return;
     partition->_told_old_messages = true;
-    DIAG(io, DIAG_INFO, "messages of Kafka's old formats are left as they are by compaction",
+    DIAG(io, DIAG_INFO, "compaction leaves messages of format versions 0 and 1 unchanged",
          "topic=%s partition=%d messages=%lld", partition->topic, partition->index, (long long)clean->old_messages);
 }
 

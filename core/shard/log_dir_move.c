@@ -125,7 +125,7 @@ static void drop(struct partition_move *move)
 
 void move_give_up(struct partition_move *move, const char *why)
 {
-    DIAG(move->data->io, DIAG_ERROR, "a partition stays in its log directory: it cannot be moved",
+    DIAG(move->data->io, DIAG_ERROR, "cannot move a replica to another log directory; it stays where it is",
          "topic=%s partition=%d wanted=\"%s\" reason=\"%s\"", move->copy->topic, move->copy->index,
          log_dirs_path(move->data->context.dirs, move->copy->_dir), why);
     drop(move);
@@ -252,7 +252,7 @@ static void appended(struct partition_follow *follow)
     move->segment_count = log_segment_count(move->copy->log);
     bool is_bad = follow->error == KAFKA_ERROR_CORRUPT_MESSAGE || follow->error == KAFKA_ERROR_INVALID_TXN_STATE;
     if (is_bad && move->partition != NULL && move->cut_offset == INT64_MAX)
-        move_give_up(move, "its log has damaged records");
+        move_give_up(move, "its log has corrupt records");
     busy_ended(move, follow->error == KAFKA_ERROR_KAFKA_STORAGE_ERROR ? MOVE_PAUSE_NS : 0);
 }
 
@@ -291,7 +291,7 @@ static void piece_found(struct log_read *read)
     struct partition_move *move = CONTAINER_OF(read, struct partition_move, read);
     if (read->err != ERR_OK) {
         if (read->err == ERR_CORRUPT && move->partition != NULL)
-            move_give_up(move, "its log has damaged records");
+            move_give_up(move, "its log has corrupt records");
         busy_ended(move, MOVE_PAUSE_NS);
         return;
     }
@@ -488,7 +488,7 @@ void move_resume(struct partition *partition)
     if (!log_dirs_has_future(partition->_context->dirs, slice_from_string(partition->topic), partition->index, &dir) ||
         dir == partition->_dir)
         return;
-    DIAG(partition->_context->io, DIAG_INFO, "a partition's move to another log directory begins anew",
+    DIAG(partition->_context->io, DIAG_INFO, "restarting the unfinished move of a replica to another log directory",
          "topic=%s partition=%d directory=\"%s\"", partition->topic, partition->index,
          log_dirs_path(partition->_context->dirs, dir));
     int16_t ignored = partition_move(partition, dir);
@@ -609,7 +609,7 @@ static void step(struct partition_move *move)
         move->is_kept = true;
         drop(move);
     } else if (move->partition != NULL && move->is_made && is_offline(move->copy)) {
-        move_give_up(move, "the wanted log directory has failed");
+        move_give_up(move, "the destination log directory is offline");
     } else if (move->partition == NULL && is_still_read(move)) {
         move_step_later(move, SOON_NS);
     } else if (move->partition == NULL) {

@@ -166,8 +166,8 @@ static void take_place(struct partition_move *move)
     move->not_before_ns = io_now_ns(data->io) + MOVE_PAUSE_NS;
     mem_free_string(data->mem, move->path);
     move->path = mem_copy_string(data->mem, log_directory(partition->log), strlen(log_directory(partition->log)));
-    DIAG(data->io, DIAG_INFO, "a partition has moved to another log directory",
-         "topic=%s partition=%d directory=\"%s\"", partition->topic, partition->index, log_directory(partition->log));
+    DIAG(data->io, DIAG_INFO, "moved a replica to another log directory", "topic=%s partition=%d directory=\"%s\"",
+         partition->topic, partition->index, log_directory(partition->log));
     move_release(partition);
     log_flush(partition->log); /* its epochs */
     partition_log_moved(&partition->_listener);

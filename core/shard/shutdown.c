@@ -32,7 +32,7 @@ static void note(struct shard_data *data, enum err err)
     if (err == ERR_OK || data->stop->err != ERR_OK)
         return;
     data->stop->err = err;
-    DIAG(data->io, DIAG_WARN, "not all can be written at this stop: the next start looks at the newest records again",
+    DIAG(data->io, DIAG_WARN, "the shutdown is not clean because a write failed; the next start runs log recovery",
          "reason=\"%s\"", err_text(err));
 }
 

@@ -53,11 +53,12 @@ void startup_check_log(struct partition *partition)
     for (int i = 0; i < log_damage_count(log); i++)
         partition_log_damaged(&partition->_listener, log_damage_at(log, i));
     if (log_cut_bytes(log) > 0)
-        DIAG(data->io, DIAG_WARN, "the end of a log was cut off: it was torn, and never flushed",
+        DIAG(data->io, DIAG_WARN, "log recovery truncated an incomplete write that was never fsynced",
              "topic=%s partition=%d end_offset=%lld bytes=%lld", partition->topic, partition->index,
              (long long)log_end_offset(log), (long long)log_cut_bytes(log));
     if (log_missing_front(log) >= 0)
-        DIAG(data->io, DIAG_WARN, "a log begins later than it did: its oldest segments were removed, or are lost",
+        DIAG(data->io, DIAG_WARN,
+             "the log start offset has advanced because the oldest segments were deleted or are lost",
              "topic=%s partition=%d from=%lld below=%lld", partition->topic, partition->index,
              (long long)log_missing_front(log), (long long)log_start_offset(log));
     if (log_damage_count(log) > 0) /* the next crash must not make it look like a torn end */
