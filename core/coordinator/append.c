@@ -15,6 +15,7 @@
 
 #include "core/partition/lead.h"
 #include "core/wire/batch.h"
+#include "core/wire/marker.h"
 #include "io/reactor/scatter.h"
 
 struct flight {
@@ -175,17 +176,6 @@ static void flight_depart(struct coordinator_partition *partition, struct list *
                   &flight->call);
 }
 
-static bool flight_put_marker(struct batch_builder *builder, const struct machine_append *append)
-{
-    uint8_t key[4], value[6];
-    put_i16(key, 0); /* version */
-    put_i16(key + 2, append->kind == MACHINE_APPEND_COMMIT ? 1 : 0);
-    put_i16(value, 0);
-    put_i32(value + 2, append->coordinator_epoch);
-    return batch_builder_add(builder, append->timestamp_ms, slice_of(key, sizeof key), slice_of(value, sizeof value),
-                             SLICE_NULL, 0);
-}
-
 /* Packed, when there is memory for it and it becomes smaller. */
 static struct slice flight_pack(struct flight *flight, struct slice plain)
 {
@@ -230,7 +220,9 @@ static void flight_build(struct flight *flight)
         if (append->kind >= MACHINE_APPEND_COMMIT) {
             flight->append.transaction_version = append->transaction_version;
             header.attributes |= BATCH_CONTROL;
-            fits &= flight_put_marker(&builder, append);
+            const struct marker marker = {.commit = append->kind == MACHINE_APPEND_COMMIT,
+                                          .coordinator_epoch = append->coordinator_epoch};
+            fits &= marker_add_record(&builder, &marker, append->timestamp_ms);
         }
         ASSERT(fits);
     }

@@ -9,6 +9,7 @@
 #include "core/wire/batch.h"
 #include "core/wire/compress.h"
 #include "core/wire/old_messages.h"
+#include "core/wire/marker.h"
 
 enum { UNPACKED_MAX = 64 << 20, PAUSE_MS = 5, PAUSE_MAX_MS = 640 };
 
@@ -113,22 +114,16 @@ static void load_arrives(struct io_msg *msg, struct io *io)
 /* ---- back on the control shard: replay ----------------------------------------------------------------------------
  */
 
-static enum err replay_marker(struct coordinator_load *load, const struct batch_header *header, struct slice body)
+static enum err replay_marker(struct coordinator_load *load, const struct batch_header *header, struct slice batch)
 {
-    struct batch_records records;
-    struct batch_record record;
-    if (header->record_count == 0) /* compacted: of its transaction nothing is left */
-        return ERR_OK;
-    batch_records_init(&records, body, header->record_count);
-    if (batch_records_next(&records, &record) != ERR_OK || record.key.length < 4)
-        return ERR_CORRUPT;
-    int16_t type = get_i16(record.key.data + 2);
-    if (type != 0 && type != 1)
-        return ERR_OK; /* a control record that is not a transaction's end */
+    struct marker stored;
+    enum err err = marker_read(batch, header, &stored);
+    if (err != ERR_OK) /* ERR_NOT_FOUND: compacted away, or a control record that ends no transaction */
+        return err == ERR_NOT_FOUND ? ERR_OK : err;
     struct machine_marker marker = {.offset = header->base_offset,
                                     .producer_id = header->producer_id,
                                     .producer_epoch = header->producer_epoch,
-                                    .commit = type == 1};
+                                    .commit = stored.commit};
     return load->coordinator->options.kind->replay_marker(load->partition->machine, &marker);
 }
 
@@ -163,7 +158,7 @@ static enum err replay_batch(struct coordinator_load *load, const uint8_t *data,
     struct slice body = slice_of(data + BATCH_HEADER_BYTES, header->size - BATCH_HEADER_BYTES);
     enum compress_codec codec = (enum compress_codec)(header->attributes & BATCH_CODEC_MASK);
     if (header->attributes & BATCH_CONTROL)
-        return replay_marker(load, header, body);
+        return replay_marker(load, header, slice_of(data, header->size));
     if (codec == COMPRESS_NONE)
         return replay_records(load, header, body);
     struct compress_buffer unpacked;

@@ -2,22 +2,27 @@
 
 enum { KEY_BYTES = 4, VALUE_BYTES = 6, TYPE_ABORT = 0, TYPE_COMMIT = 1 };
 
+bool marker_add_record(struct batch_builder *builder, const struct marker *marker, int64_t timestamp_ms)
+{
+    uint8_t key[KEY_BYTES], value[VALUE_BYTES];
+    put_i16(key, 0);
+    put_i16(key + 2, marker->commit ? TYPE_COMMIT : TYPE_ABORT);
+    put_i16(value, 0);
+    put_i32(value + 2, marker->coordinator_epoch);
+    return batch_builder_add(builder, timestamp_ms, slice_of(key, sizeof(key)), slice_of(value, sizeof(value)),
+                             SLICE_NULL, 0);
+}
+
 struct slice marker_build(uint8_t to[MARKER_BATCH_BYTES], const struct marker *marker, int64_t producer_id,
                           int16_t producer_epoch, int64_t timestamp_ms)
 {
-    uint8_t key[KEY_BYTES], value[VALUE_BYTES];
     struct batch_builder builder;
     struct batch_header header = {.producer_id = producer_id,
                                   .producer_epoch = producer_epoch,
                                   .base_sequence = -1,
                                   .attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL};
-    put_i16(key, 0);
-    put_i16(key + 2, marker->commit ? TYPE_COMMIT : TYPE_ABORT);
-    put_i16(value, 0);
-    put_i32(value + 2, marker->coordinator_epoch);
     batch_builder_init(&builder, to, MARKER_BATCH_BYTES);
-    bool fits = batch_builder_add(&builder, timestamp_ms, slice_of(key, sizeof(key)), slice_of(value, sizeof(value)),
-                                  SLICE_NULL, 0);
+    bool fits = marker_add_record(&builder, marker, timestamp_ms);
     ASSERT(fits);
     return batch_builder_finish(&builder, &header);
 }

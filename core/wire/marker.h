@@ -18,6 +18,8 @@ struct marker {
     bool commit;
 };
 
+/* The record alone, for a control batch that the caller builds. False: it does not fit. */
+bool marker_add_record(struct batch_builder *builder, const struct marker *marker, int64_t timestamp_ms) MUST_CHECK;
 /* The whole batch, at offset 0. Its bytes lie in `to`. */
 struct slice marker_build(uint8_t to[MARKER_BATCH_BYTES], const struct marker *marker, int64_t producer_id,
                           int16_t producer_epoch, int64_t timestamp_ms);
