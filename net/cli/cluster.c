@@ -20,6 +20,8 @@ static const struct cluster_subcommand cluster_subcommands[] = {
      .argument_count = 1},
     {"rebalance", "", "Even out replicas, bytes and leaders across the brokers.", .run = cluster_rebalance},
     {"cancel", "", "Cancel all reassignments in progress.", .run = cluster_cancel},
+    {"elect", "[TOPIC]", "Elect the preferred leaders, or force leaders for offline partitions.",
+     .command = cluster_elect_command},
     {"cordon", "BROKER", "Stop placing new partitions on a broker.", .run = cluster_cordon, .argument_count = 1},
     {"uncordon", "BROKER", "Place new partitions on a broker again.", .run = cluster_uncordon, .argument_count = 1},
     {"remove", "BROKER", "Unregister a broker that is drained and stopped.", .run = cluster_remove,

@@ -28,5 +28,6 @@ int cluster_upgrade_voters(struct cli *cli, const struct cluster_options *option
 int cluster_add_voter(struct cli *cli, const struct cluster_options *options);
 int cluster_remove_voter(struct cli *cli, const struct cluster_options *options);
 int cluster_preflight(struct cli *cli, const struct cluster_options *options);
+int cluster_elect_command(int argc, char **argv);
 
 #endif
