@@ -138,7 +138,7 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     broker->fenced = !is_same_life || known->fenced;
     broker->in_controlled_shutdown = is_same_life && known->in_controlled_shutdown;
     response->broker_epoch = epoch;
-    return ERR_OK;
+    return known == NULL ? controller_grow_internal_topics(controller, request->broker_id) : ERR_OK;
 }
 
 enum err controller_unregister(struct controller *controller, struct sessions *sessions, int32_t id, int16_t *error)
