@@ -81,7 +81,7 @@ void handle_list_transactions(struct request *request);
 void handle_update_features(struct request *request);
 void handle_broker_heartbeat(struct request *request);
 void handle_envelope(struct request *request);
-void handle_broker_api(struct request *request); /* runs the row's controller_api */
+void handle_controller_api(struct request *request); /* runs the row's controller_api */
 void handle_create_topics(struct request *request);
 extern const struct controller_api create_topics_api;
 void create_topics_redact(void *result); /* for a caller that may create the topic but not describe its settings */

@@ -2,7 +2,7 @@
  *
  *   fetch.c         request -> parts; phases; what may be sent (KIP-74)
  *   fetch_shards.c  parts by owning shard: read, wait, give back
- *   fetch_rest.c    partitions of a follower's session that become parts only when they have news
+ *   fetch_idle.c    partitions of a follower's session that become parts only when they have news
  *   fetch_answer.c  parts -> response, session bookkeeping
  *
  *     READ (all shards) -> enough, an error, or no time left? -> answer -> (sent) release
@@ -100,7 +100,7 @@ void fetch_wait_all(struct fetch *fetch, uint64_t missing_bytes, void (*all_home
 void fetch_stop_waiting(struct fetch *fetch);
 void fetch_release_all(struct fetch *fetch); /* now or by message; the fetch may go afterwards */
 
-/* fetch_rest.c */
+/* fetch_idle.c */
 void fetch_rest_begin(struct fetch *fetch); /* of an incremental request, when its slices are made */
 bool fetch_rest_make_room(struct fetch *fetch) MUST_CHECK;
 struct rest *fetch_rest_find(struct fetch_slice *slice, struct shard *shard); /* on the owner's shard; NULL: none */

@@ -5,7 +5,7 @@
 #include "net/broker/control_change.h"
 #include "net/handlers/api.h"
 
-void handle_broker_api(struct request *request)
+void handle_controller_api(struct request *request)
 {
     control_change_handle(request, request->handler->controller_api);
 }
@@ -21,5 +21,5 @@ void handle_broker_heartbeat(struct request *request)
     if (!request_decode(request, asked))
         return;
     request->speaks_for = &asked->broker_id;
-    handle_broker_api(request);
+    handle_controller_api(request);
 }
