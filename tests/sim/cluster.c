@@ -3,6 +3,7 @@
 
 #include "net/broker/control.h"
 #include "tests/sim/cluster_compaction.h"
+#include "tests/sim/cluster_stale.h"
 #include "tests/sim/cluster_world.h"
 
 #include <inttypes.h>
@@ -348,6 +349,8 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
     }
     if (cluster->deletes)
         delete_everywhere(cluster);
+    if (cluster_one_in(cluster, 4))
+        cluster_abandon_request(cluster);
     uint64_t trace = sim_trace_hash(cluster->sim);
     snprintf(
         report, report_size,
