@@ -231,7 +231,8 @@ static enum broker_state gauges_broker_state(const struct control *control)
         return BROKER_SHUTTING_DOWN;
     switch (control->member.lifecycle.state) {
     case LIFECYCLE_SERVING:
-        return own == NULL || own->fenced ? BROKER_RECOVERY : BROKER_RUNNING;
+        return own == NULL || own->fenced || lifecycle_is_fenced(&control->member.lifecycle) ? BROKER_RECOVERY
+                                                                                             : BROKER_RUNNING;
     case LIFECYCLE_LOADING:
         return BROKER_RECOVERY;
     case LIFECYCLE_LEAVING:

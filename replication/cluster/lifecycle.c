@@ -143,6 +143,13 @@ void lifecycle_apply(struct lifecycle *lifecycle, const struct image *image)
     lifecycle_send_in(lifecycle, 0);
 }
 
+bool lifecycle_is_fenced(const struct lifecycle *lifecycle)
+{
+    int64_t silent_ms = lifecycle_now_ms(lifecycle) - lifecycle->_heard_ms;
+    return lifecycle->_is_fenced ||
+           (lifecycle->_has_others && silent_ms > lifecycle_config(lifecycle)->broker_session_timeout_ms);
+}
+
 void lifecycle_stop(struct lifecycle *lifecycle)
 {
     lifecycle->_is_stopped = true;

@@ -62,6 +62,9 @@ void lifecycle_init(struct lifecycle *lifecycle, struct controller_channel *chan
 void lifecycle_register(struct lifecycle *lifecycle, const struct broker_registration_request *request,
                         void (*moved)(struct lifecycle *lifecycle));
 void lifecycle_begin(struct lifecycle *lifecycle, int64_t epoch);
+/* While it is SERVING: the controller has fenced this broker, or must be assumed to, because no heartbeat has been
+ * acknowledged for broker.session.timeout.ms. */
+bool lifecycle_is_fenced(const struct lifecycle *lifecycle);
 void lifecycle_serve(struct lifecycle *lifecycle); /* the logs are open */
 /* False: no controlled shutdown is needed or possible. Otherwise the state becomes LEFT later. */
 bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle *lifecycle));

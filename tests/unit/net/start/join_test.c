@@ -433,6 +433,11 @@ static void the_broker_state_follows_the_lifecycle(void **state)
     enum { RECOVERY = 2, RUNNING = 3, PENDING_CONTROLLED_SHUTDOWN = 6 };
     wait_ms(SECOND_MS);
     assert_true(broker_state(0) == RUNNING && broker_state(1) == RUNNING);
+    sim_block(sim, nodes[1].sim, nodes[0].sim, true); /* it is fenced, and cannot learn of it */
+    wait_for_broker_state(1, RECOVERY);
+    assert_true(image_broker_by_id(image_at(0), 2)->fenced && broker_state(0) == RUNNING);
+    sim_block(sim, nodes[1].sim, nodes[0].sim, false);
+    wait_for_broker_state(1, RUNNING);
     begin_stop(&nodes[1]);
     wait_for_broker_state(1, PENDING_CONTROLLED_SHUTDOWN);
     wait_until_stopped(&nodes[1]);
