@@ -86,6 +86,8 @@ static bool refusal_is_transient(const struct request *request, const struct ref
     case KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION: /* Metadata is how clients wait for a topic */
     case KAFKA_ERROR_UNKNOWN_TOPIC_ID:
         return is_of_node || api == API_METADATA || refusal->is_transient;
+    case KAFKA_ERROR_TOPIC_ALREADY_EXISTS: /* several brokers ask for an internal topic at once */
+        return refusal->what.length > 2 && memcmp(refusal->what.data, "__", 2) == 0;
     case KAFKA_ERROR_INVALID_UPDATE_VERSION:
     case KAFKA_ERROR_REQUEST_TIMED_OUT:
         return is_of_node || refusal->is_transient;

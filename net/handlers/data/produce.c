@@ -476,7 +476,8 @@ static void produce_finish(struct io_scatter *scatter)
     for (int32_t i = 0; i < produce->part_count; i++)
         if (produce->parts[i].append.is_stranded) { /* after an answer it would ask this node who leads */
             request_refuse(produce->request, KAFKA_ERROR_NETWORK_EXCEPTION,
-                           "this broker is isolated from the cluster; closing the connection");
+                           "this broker may no longer lead the partition; closing the connection so that the client "
+                           "asks another broker");
             return;
         }
     produce_count(produce);
