@@ -82,7 +82,9 @@ static bool ask_brokers(struct cluster_view *view)
     struct describe_cluster_response response;
     WIRE_DEFAULTS(describe_cluster_request_schema, &request);
     if (!client_bootstrap_address(&view->cli->client, &view->bootstrap_host, &view->bootstrap_port))
-        return cli_error("%s", view->cli->client.why);
+        return cli_error("%s A broker that is starting accepts clients only once the controller quorum is up. Check "
+                         "its log, or pass more brokers to --bootstrap.",
+                         view->cli->client.why);
     request.include_fenced_brokers =
         client_version(&view->cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER) >= FIRST_WITH_FENCED;
     if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response))
