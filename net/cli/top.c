@@ -332,8 +332,8 @@ static bool show(struct top *top, bool live)
 static bool take_next(struct top *top, int which)
 {
     enum err err = take(top, which);
-    int doubt_ms = err == ERR_OK ? top_health_doubt_ms(&top->health, &top->samples[which]) : 0;
-    if (doubt_ms > 0) {
+    int doubt_ms;
+    while (err == ERR_OK && (doubt_ms = top_health_doubt_ms(&top->health, &top->samples[which])) > 0) {
         client_pause(&top->cli->client, doubt_ms);
         err = take(top, which);
     }

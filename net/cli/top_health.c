@@ -1,6 +1,6 @@
 #include "net/cli/top_health.h"
 
-enum { TOP_OVERDUE_MS = 900 };
+enum { TOP_OVERDUE_MS = 900, TOP_RECHECK_MS = 200 };
 
 int32_t top_quorum_leader(const struct top_sample *sample)
 {
@@ -12,22 +12,30 @@ void top_health_note(struct top_health *health, const struct top_sample *sample)
 {
     double offset = top_value(sample, "ringmain_quorum_committed_offset");
     if (!health->_has_sample || offset != health->_committed_offset)
-        *health = (struct top_health){._has_sample = true, ._committed_offset = offset, ._changed_ns = sample->time_ns};
+        *health = (struct top_health){._has_sample = true,
+                                      ._has_advanced = health->_has_sample,
+                                      ._committed_offset = offset,
+                                      ._changed_ns = sample->time_ns};
 }
 
 /* A node that is alone writes no no-op records. */
-static int64_t top_health_stall_ms(const struct top_health *health, const struct top_sample *sample)
+static bool top_is_alone(const struct top_sample *sample)
 {
     double brokers = top_value(sample, "ringmain_active_brokers") + top_value(sample, "ringmain_fenced_brokers");
-    bool is_alone = brokers == 0 || (brokers == 1 && top_value(sample, "ringmain_active_controller") > 0);
-    return is_alone ? 0 : (sample->time_ns - health->_changed_ns) / 1000000;
+    return brokers == 0 || (brokers == 1 && top_value(sample, "ringmain_active_controller") > 0);
+}
+
+static int64_t top_health_stall_ms(const struct top_health *health, const struct top_sample *sample)
+{
+    return top_is_alone(sample) ? 0 : (sample->time_ns - health->_changed_ns) / 1000000;
 }
 
 int top_health_doubt_ms(const struct top_health *health, const struct top_sample *sample)
 {
     int64_t stall_ms = top_health_stall_ms(health, sample);
-    bool is_doubtful = top_quorum_leader(sample) >= 0 && stall_ms >= TOP_OVERDUE_MS && stall_ms < TOP_STALL_MS;
-    return is_doubtful ? (int)(TOP_STALL_MS - stall_ms) : 0;
+    if (top_is_alone(sample) || top_quorum_leader(sample) < 0 || stall_ms >= TOP_STALL_MS)
+        return 0;
+    return !health->_has_advanced || stall_ms >= TOP_OVERDUE_MS ? TOP_RECHECK_MS : 0;
 }
 
 const char *top_health_problem(const struct top_health *health, const struct top_sample *sample)

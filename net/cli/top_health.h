@@ -13,7 +13,7 @@
 enum { TOP_STALL_MS = 2000 };
 
 struct top_health {
-    bool _has_sample;
+    bool _has_sample, _has_advanced;
     double _committed_offset;
     int64_t _changed_ns; /* when that offset was first seen */
 };
@@ -21,7 +21,8 @@ struct top_health {
 int32_t top_quorum_leader(const struct top_sample *sample); /* -1: none */
 /* Call it for every sample, before the following two. */
 void top_health_note(struct top_health *health, const struct top_sample *sample);
-/* If a no-op record is overdue but that is no stall yet: how long until it would be one. Otherwise 0. */
+/* If the log has not been seen to advance yet, or a no-op record is overdue, but that is no stall so far: how long to
+ * wait before the next sample. Otherwise 0. */
 int top_health_doubt_ms(const struct top_health *health, const struct top_sample *sample);
 /* Sentences in lines of at most 71 columns; NULL: nothing is wrong. */
 const char *top_health_problem(const struct top_health *health, const struct top_sample *sample);

@@ -112,11 +112,25 @@ def tools_distrust_a_leader_without_followers(cluster: Cluster) -> list[str]:
     followers = [node for node in cluster.nodes if node is not leader]
     for node in followers:
         node.pause()
-    table, top = tools.quickly(["cluster describe", "top --count 1"], leader)
+    table, top = tools.quickly(["cluster describe", "top --count 1 --interval 10"], leader)
     tools.check("describe fails", table.returncode == 1 and "quorum" in table.stderr, table)
     tools.check("top warns", "WARNING" in top.stdout, top)
     for node in followers:
         node.resume()
+    return tools.problems
+
+
+@scenario(Tier.CI, nodes="Rc,Rb", settings=SMALL, start=False)
+def tools_report_a_hung_dedicated_controller(cluster: Cluster) -> list[str]:
+    """The broker goes on naming the controller as the quorum's leader."""
+    tools = Tools(cluster)
+    start_with_metrics(cluster)
+    controller, broker = cluster.nodes
+    controller.pause()
+    table, top = tools.quickly(["cluster describe", "top --count 1 --interval 10"], broker)
+    tools.check("describe names the voter", table.returncode == 1 and f"Voter 1 at {controller.host}" in table.stdout, table)
+    tools.check("top warns", "WARNING" in top.stdout, top)
+    controller.resume()
     return tools.problems
 
 
@@ -165,6 +179,33 @@ def demo_refuses_busy_ports(cluster: Cluster) -> list[str]:
         done = subprocess.run(words, capture_output=True, text=True, timeout=20)
     is_refused = done.returncode == 1 and "already in use" in done.stderr and not (cluster.folder / "demo").exists()
     return [] if is_refused else [f"the demo did not refuse port {port}: {done}"]
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SMALL)
+def plans_avoid_cordoned_and_fenced_brokers(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    first, _, third, fourth = cluster.nodes
+    cluster.create("before", partitions=8, replicas=2)
+    done = tools.run("cluster drain 4 --execute --throttle 50", first)
+    tools.check("the drain succeeds", done.returncode == 0 and "Warning" not in done.stderr, done)
+    cluster.create("after", partitions=8, replicas=2)
+    drained = tools.broker(fourth)
+    tools.check("a drained broker gets no new partitions", drained["cordoned"] and drained["replicas"] == 0, drained)
+    left = tools.run("config describe topic before", first).stdout + tools.run("config describe broker 1", first).stdout
+    tools.check("the throttle is removed", "throttled" not in left, left)
+    moves = json.loads(tools.run("cluster rebalance --json", first).stdout)["moves"]
+    tools.check("rebalance avoids it", all(4 not in move["to"] for move in moves), moves)
+
+    done = tools.run("cluster add 4 --execute", first)
+    added = tools.broker(fourth)
+    tools.check("add uncordons it", done.returncode == 0 and not added["cordoned"] and added["replicas"] >= 7, (done, added))
+
+    cluster.assign("skewed", [1, 3], partitions=12)
+    third.stop()
+    moves = json.loads(tools.run("cluster rebalance --json", first).stdout)["moves"]
+    uses_fenced = [m for m in moves if (3 in m["to"] and 3 not in m["from"]) or m["to"][0] == 3 != m["from"][0]]
+    tools.check("a fenced broker gets neither replicas nor leaderships", moves and not uses_fenced, moves)
+    return tools.problems
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | {"offsets.topic.replication.factor": "1"})
