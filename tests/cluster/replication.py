@@ -354,12 +354,13 @@ def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
     produce(cluster, "interrupted", ("x" * 1000 + "\n") * 20000)
     broker = cluster.brokers[-1]
     words = [cluster.binary, "cluster", "drain", str(broker.id), "--execute", "--at-once", "1", "--bootstrap", cluster.bootstrap]
+    words += ["--throttle", "1"]  # so that it is still running when the signal comes
     process = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
     time.sleep(2)
     process.send_signal(signal.SIGINT)
     said = process.communicate(timeout=30)[1]
-    problems = [] if process.returncode == 1 and "goes on" in said else [f"interrupted: {process.returncode} {said}"]
-    cluster.run("cluster", "drain", str(broker.id), "--execute", seconds=240)
+    problems = [] if process.returncode == 1 and "not completed" in said else [f"interrupted: {process.returncode} {said}"]
+    cluster.run("cluster", "drain", str(broker.id), "--execute", "--throttle", "1000", seconds=240)
     places = [broker.id in p["replicas"] for p in cluster.query("topic", "describe", "interrupted")[0]["partitions"]]
     return [*problems, f"not all have moved: {places}"] if any(places) else problems
 

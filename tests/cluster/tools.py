@@ -208,6 +208,27 @@ def plans_avoid_cordoned_and_fenced_brokers(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL)
+def drain_throttles_and_waits_for_what_is_in_progress(cluster: Cluster) -> list[str]:
+    tools = Tools(cluster)
+    first, second = cluster.nodes
+    cluster.assign("orders", [2], partitions=2)
+    cluster.run("produce", "orders", "--partition", "0", text=("x" * 999 + "\n") * 30000)
+    drain = tools.start("cluster drain 2 --execute --throttle 1 --at-once 1", first)
+    tools.check("the reassignment starts", wait_for(lambda: bool(tools.describe(first)["moving"]), 30, 0.1))
+    drain.terminate()
+    _, said = drain.communicate(timeout=30)
+    tools.check("an interrupted drain fails", drain.returncode == 1 and "not completed" in said, said)
+    throttled = {c["name"]: c["value"] for c in cluster.query("config", "describe", "topic", "orders")}
+    tools.check("only the running partition is throttled", throttled.get("follower.replication.throttled.replicas") == "0:1", throttled)
+    done = tools.run("cluster drain 2 --execute --throttle 1000", first)
+    tools.check("the next drain waits for it", done.returncode == 0 and tools.broker(second)["replicas"] == 0, done)
+    for word, is_cordoned in (("uncordon", False), ("cordon", True)):
+        done = tools.run(f"cluster {word} 2", first)
+        tools.check(f"{word} works", done.returncode == 0 and tools.broker(second)["cordoned"] == is_cordoned, done)
+    return tools.problems
+
+
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | {"offsets.topic.replication.factor": "1"})
 def describe_warns_of_an_unreplicated_offsets_topic(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
