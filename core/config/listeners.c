@@ -52,13 +52,13 @@ static const char *host_problem(struct slice host)
         if (c == '%' && colons > 1) /* fe80::1%eth0 */
             break;
         if (c < 0x80 && strchr("$<>{}()%", c) != NULL)
-            return "has a placeholder for its host, which nothing fills in: write the name or the address itself";
+            return "has an unresolved placeholder as its host; write the host name or IP address";
         if (!(c < 0x80 && (isalnum(c) || strchr("-._:", c) != NULL)))
-            return "has a host that is neither a name nor an address";
+            return "does not have a valid host name or IP address";
         colons += c == ':';
         is_ipv6 = is_ipv6 && (isxdigit(c) || c == ':' || c == '.');
     }
-    return colons == 0 || (colons > 1 && is_ipv6) ? NULL : "has a host that is neither a name nor an address";
+    return colons == 0 || (colons > 1 && is_ipv6) ? NULL : "does not have a valid host name or IP address";
 }
 
 const char *config_parse_address(struct slice text, struct slice *host, uint16_t *port)
@@ -178,7 +178,7 @@ static void advertise(struct load *load, struct config_listener *listener, const
             if (advertised[i].host[0] != '\0' && config_is_any_host(advertised[i].host))
                 complain(
                     load, "advertised.listeners",
-                    "is no address that a client can connect to: write this machine's name, or leave the host empty",
+                    "is not an address that clients can connect to; use this host's name, or leave the host empty",
                     slice_from_string(advertised[i].host));
         }
 }
@@ -193,8 +193,8 @@ static void make_listener(struct load *load, struct config_listener *listener, c
         listener->security == CONFIG_PLAINTEXT)
         return;
     complain(load, "listeners",
-             "needs TLS or SASL, which this version cannot serve; only PLAINTEXT listeners can be opened: map it to "
-             "PLAINTEXT in listener.security.protocol.map, or remove it",
+             "needs TLS or SASL, which this version does not support; only PLAINTEXT listeners can be opened: map it "
+             "to PLAINTEXT in listener.security.protocol.map, or remove it",
              slice_from_string(endpoint->name));
 }
 
@@ -272,7 +272,7 @@ static void check_controller_names(struct load *load)
         if (name == NULL)
             load->err = ERR_NO_MEMORY;
         else if (security_of(load, key, name, true, &security) && security != CONFIG_PLAINTEXT)
-            complain(load, key, "needs TLS or SASL, which this version cannot speak", item);
+            complain(load, key, "needs TLS or SASL, which this version does not support", item);
     }
 }
 
@@ -310,7 +310,7 @@ static void name_strangers(struct load *load)
             has_listener(load->config, setting->name + sizeof prefix - 1))
             continue;
         load->err = config_problem_add(load->problems, load->arena, false, setting->line,
-                                       "%s: there is no such listener, has no effect", setting->name);
+                                       "%s: there is no such listener, so the key has no effect", setting->name);
     }
 }
 
@@ -341,7 +341,7 @@ enum err config_load_listeners(struct broker_config *config, struct arena *arena
         for (int k = 0; k < count; k++)
             known = known || strcmp(bound[k].name, advertised[i].name) == 0;
         if (!known)
-            complain(&load, "advertised.listeners", "is not among the listeners",
+            complain(&load, "advertised.listeners", "is not one of the listeners",
                      slice_from_string(advertised[i].name));
     }
     if (open == 0 && config->is_broker && problems->error_count == 0)
@@ -351,7 +351,7 @@ enum err config_load_listeners(struct broker_config *config, struct arena *arena
         for (int k = 0; k < count; k++)
             known = known || strcasecmp(bound[k].name, config->inter_broker_listener_name) == 0;
         if (!known)
-            complain(&load, "inter.broker.listener.name", "is not among the listeners",
+            complain(&load, "inter.broker.listener.name", "is not one of the listeners",
                      slice_from_string(config->inter_broker_listener_name));
     }
     config->listeners_parsed = listeners;

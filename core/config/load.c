@@ -26,8 +26,8 @@ const char *config_effective(const struct config_layers *layers, const struct co
 static const char *hint(const char *typed)
 {
     if (strstr(typed, " #") != NULL || strstr(typed, "\t#") != NULL)
-        return ". A comment needs a line of its own: behind a value it is a part of it";
-    return typed[0] == '"' || typed[0] == '\'' ? ". Leave the quotation marks away: they are a part of the value" : "";
+        return ". A comment needs a line of its own; after a value it is part of the value";
+    return typed[0] == '"' || typed[0] == '\'' ? ". Remove the quotation marks; they are part of the value" : "";
 }
 
 static enum err load_key(const struct config_layers *layers, const struct config_key *key, struct broker_config *config,
@@ -85,7 +85,7 @@ static enum err load_directories(struct broker_config *config, struct arena *are
             twice = twice || strcmp(dirs[i], dir) == 0;
         if (dir == NULL || twice) {
             enum err err = config_problem_add(problems, arena, dir == NULL, config_line_of(node, key),
-                                              dir == NULL ? "%s: an empty directory name%s" : "%s: '%s' is named twice",
+                                              dir == NULL ? "%s: a directory name is empty%s" : "%s: '%s' is listed twice",
                                               key, dir == NULL ? "" : dir);
             if (err != ERR_OK)
                 return err;
@@ -94,7 +94,7 @@ static enum err load_directories(struct broker_config *config, struct arena *are
         dirs[count++] = dir;
     }
     if (count == 0 && problems->error_count == 0)
-        return config_problem_add(problems, arena, true, config_line_of(node, key), "%s: names no directory", key);
+        return config_problem_add(problems, arena, true, config_line_of(node, key), "%s: no directory is listed", key);
     config->log_dirs_parsed = dirs;
     config->log_dir_count = count;
     config->metadata_dir = config->metadata_log_dir != NULL ? config->metadata_log_dir : dirs[0];
@@ -121,12 +121,13 @@ static enum err check_promises(const struct broker_config *config, struct arena 
         const char *key, *text;
     } promises[] = {
         {!is_empty(node, "authorizer.class.name") && !config->ringmain_without_authorizer, "authorizer.class.name",
-         "there is no authorization yet, every client could read, write and delete everything; remove the key, or set "
-         "ringmain.without.authorizer=true if that is wanted"},
+         "authorization is not supported, so every client could read, write and delete everything; remove the key, or "
+         "set ringmain.without.authorizer=true to accept that"},
         {is_true(node, "remote.log.storage.system.enable"), "remote.log.storage.system.enable",
-         "there is no remote storage yet, records that lie there could not be read; remove the key if there are none"},
+         "tiered storage is not supported; remove the key to start with the replicas of tiered topics offline "
+         "(ringmain cluster preflight lists them)"},
         {strcmp(config->security_inter_broker_protocol, "PLAINTEXT") != 0, "security.inter.broker.protocol",
-         "TLS and SASL are not there yet; only PLAINTEXT can be served"},
+         "TLS and SASL are not supported; use PLAINTEXT"},
     };
     for (size_t i = 0; i < COUNT_OF(promises); i++)
         if (promises[i].bad) {
@@ -142,7 +143,7 @@ static enum err check_promises(const struct broker_config *config, struct arena 
             continue;
         enum err err =
             config_problem_add(problems, arena, true, setting->line,
-                               "%s=%s: there are no config.providers to fill this in; write the value itself",
+                               "%s=%s: config.providers are not supported; write the value itself",
                                setting->name, setting->value);
         if (err != ERR_OK)
             return err;

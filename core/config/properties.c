@@ -231,7 +231,7 @@ enum err config_parse_properties(struct slice text, struct arena *arena, struct 
             return ERR_NO_MEMORY;
         enum err err = good
                            ? settings_put(settings, arena, name, value, line)
-                           : config_problem_add(problems, arena, true, line, "a \\u escape or a NUL that is not valid");
+                           : config_problem_add(problems, arena, true, line, "invalid \\u escape or NUL character");
         if (err != ERR_OK)
             return err;
     }

@@ -48,7 +48,7 @@ static const char *read_voter(struct slice item, bool has_id, struct config_vote
     const char *problem = config_parse_address(address, host, &voter->port);
     if (problem != NULL)
         return problem;
-    return host->length == 0 || voter->port == 0 ? "is no address that another node can connect to" : NULL;
+    return host->length == 0 || voter->port == 0 ? "is not an address that other nodes can connect to" : NULL;
 }
 
 static enum err load_voters(struct quorum_load *load, const char *key, const char *text, bool has_id,
@@ -66,7 +66,7 @@ static enum err load_voters(struct quorum_load *load, const char *key, const cha
         list[count].id = -2 - count;
         const char *problem = read_voter(item, has_id, &list[count], &host);
         for (int i = 0; i < count && problem == NULL; i++)
-            problem = list[i].id == list[count].id ? "has the id of another one" : NULL;
+            problem = list[i].id == list[count].id ? "has the same id as another voter" : NULL;
         if (problem != NULL) {
             enum err err = blame(load, key, item, problem);
             if (err != ERR_OK)
@@ -140,34 +140,35 @@ enum err config_check_cluster(const struct broker_config *config, struct arena *
         const char *key, *text;
     } rules[] = {
         {!config->is_broker && !config->is_controller, false, "process.roles",
-         "names no role: write broker, controller or both"},
+         "is empty; set it to broker, controller or both"},
         {!config_is_chosen(node, "node.id") && !config_is_chosen(node, "broker.id"), false, "node.id",
-         "is not set: each node of a cluster needs a number of its own"},
+         "is not set: each node of a cluster needs a unique id"},
         {config->voter_count + config->bootstrap_server_count == 0, false, "controller.quorum.bootstrap.servers",
-         "is not set, and neither is controller.quorum.voters: one of them has to say where the controllers are"},
+         "is not set, and neither is controller.quorum.voters: one of them is required to find the controllers"},
         {config->voter_count > 0 && config->is_controller && !is_voter(config, config->node), false,
-         "controller.quorum.voters", "does not name this node (node.id), although process.roles has controller"},
+         "controller.quorum.voters",
+         "does not include this node (node.id), although process.roles includes controller"},
         {pure_broker && is_voter(config, config->node), false, "controller.quorum.voters",
-         "names this node (node.id), although process.roles does not have controller"},
+         "includes this node (node.id), although process.roles does not include controller"},
         {listeners.named == 0, false, "controller.listener.names",
-         "is not set: it names the listener that the controllers use"},
+         "is not set: it must name the listener that the controllers use"},
         {pure_broker && listeners.open > 0, false, "controller.listener.names",
-         "names one of this node's listeners, although process.roles does not have controller"},
+         "names one of this node's listeners, although process.roles does not include controller"},
         {config->is_controller && listeners.open < listeners.named, false, "controller.listener.names",
-         "names a listener that is not among listeners: a controller has to open it"},
+         "names a listener that is not in listeners: a controller must listen on it"},
         {pure_controller && listeners.others > 0, false, "listeners",
-         "has one that controller.listener.names does not name, although process.roles does not have broker"},
+         "may contain only those in controller.listener.names, because process.roles does not include broker"},
         {config->is_broker && config->inter_broker_listener < 0, false, "inter.broker.listener.name",
-         "has to be one of the listeners; it is PLAINTEXT unless set"},
+         "must be one of the listeners; it defaults to PLAINTEXT"},
         {pure_broker && config->controller_quorum_auto_join_enable, false, "controller.quorum.auto.join.enable",
-         "is for controllers, and process.roles does not have controller"},
+         "applies only to controllers, and process.roles does not include controller"},
         {config->replica_fetch_wait_max_ms > config->replica_socket_timeout_ms, false, "replica.fetch.wait.max.ms",
-         "is longer than replica.socket.timeout.ms: each fetch of a quiet partition would end in an error"},
+         "is longer than replica.socket.timeout.ms: every fetch of an idle partition would time out"},
         {config->replica_fetch_wait_max_ms > config->replica_lag_time_max_ms, false, "replica.fetch.wait.max.ms",
-         "is longer than replica.lag.time.max.ms: followers of quiet partitions would often count as not in sync"},
+         "is longer than replica.lag.time.max.ms: followers of idle partitions would often leave the ISR"},
         {config->broker_heartbeat_interval_ms > config->broker_session_timeout_ms / 2, true,
          "broker.heartbeat.interval.ms",
-         "is more than half of broker.session.timeout.ms: one late heartbeat and the broker counts as dead"},
+         "is more than half of broker.session.timeout.ms: one late heartbeat would get the broker fenced"},
     };
     for (size_t i = 0; i < COUNT_OF(rules) && config->names_others; i++)
         if (rules[i].bad) {

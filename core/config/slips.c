@@ -111,10 +111,10 @@ static enum err name_slip(const struct config_settings *node, const struct confi
 {
     bool is_error = is_vital(meant) && !is_said_elsewhere(node, meant);
     return config_problem_add(problems, arena, is_error, setting->line,
-                              "%s: no key of a broker, did you mean %s? Its value '%s' %s", setting->name, meant,
+                              "%s: unknown broker key, did you mean %s? Its value '%s' %s", setting->name, meant,
                               config_key_sensitive(config_broker_key(slice_from_string(meant))) ? "[hidden]"
                                                                                                 : setting->value,
-                              is_error ? "is too important to be passed over: correct the name" : "is not used");
+                              is_error ? "cannot be ignored safely: correct the name" : "is not used");
 }
 
 /* NULL: it never was a key, or what has come after it is there as well. */
@@ -130,7 +130,7 @@ static enum err name_successor(const struct config_setting *setting, const char 
                                struct config_problems *problems)
 {
     return config_problem_add(problems, arena, false, setting->line,
-                              "%s: no key any more, set %s instead. Its value '%s' is not used", setting->name,
+                              "%s: this key was removed, set %s instead. Its value '%s' is not used", setting->name,
                               successor, setting->value);
 }
 
@@ -178,7 +178,7 @@ enum err config_name_idle_keys(const struct config_settings *node, struct arena 
     }
     if (idle.length + unknown.length == 0)
         return ERR_OK;
-    return config_problem_add(problems, arena, false, 0, "keys that do nothing here: %s%s%s%s", idle.text,
+    return config_problem_add(problems, arena, false, 0, "keys that have no effect: %s%s%s%s", idle.text,
                               idle.length > 0 && unknown.length > 0 ? "; " : "", unknown.length > 0 ? "unknown: " : "",
                               unknown.text);
 }

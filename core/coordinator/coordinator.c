@@ -136,11 +136,11 @@ void coordinator_loaded(struct coordinator_partition *partition, const char *why
         int64_t took_ns = io_now_ns(coordinator->io) - partition->load_ns;
         coordinator->longest_load_ns = took_ns > coordinator->longest_load_ns ? took_ns : coordinator->longest_load_ns;
         partition->phase = PHASE_ACTIVE;
-        DIAG(coordinator->io, DIAG_DEBUG, "a coordinator has loaded a partition", "topic=%s partition=%d",
+        DIAG(coordinator->io, DIAG_DEBUG, "coordinator partition loaded", "topic=%s partition=%d",
              coordinator->options.kind->topic, partition->index);
         coordinator_machine_loaded(partition->machine);
     } else {
-        DIAG(coordinator->io, DIAG_WARN, "a coordinator could not load a partition; it tries again",
+        DIAG(coordinator->io, DIAG_WARN, "cannot load a coordinator partition; retrying",
              "topic=%s partition=%d why=\"%s\"", coordinator->options.kind->topic, partition->index, why_not);
         close_machine(partition);
         retry_later(partition);

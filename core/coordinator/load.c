@@ -13,7 +13,7 @@
 
 enum { UNPACKED_MAX = 64 << 20, PAUSE_MS = 5, PAUSE_MAX_MS = 640 };
 
-static const char NO_MEMORY[] = "no memory; ringmain.memory.bytes allows more";
+static const char NO_MEMORY[] = "not enough memory; raise ringmain.memory.bytes";
 
 struct coordinator_load {
     struct io_msg msg;

@@ -21,11 +21,11 @@ static struct io *txns_host_io(struct txns_host *host)
 static void txns_tell_late(struct io *io, struct txn_machine *machine)
 {
     for (int32_t i = 0; i < machine->late_count && i < TXN_LATE_MAX; i++)
-        DIAG(io, DIAG_WARN, "a transaction is aborted: it was open for longer than its transaction.timeout.ms",
+        DIAG(io, DIAG_WARN, "aborting a transaction that exceeded its transaction.timeout.ms",
              "transactional_id=\"%s\" producer=%lld epoch=%d timeout_ms=%d", machine->late[i].id,
              (long long)machine->late[i].producer_id, machine->late[i].epoch, machine->late[i].timeout_ms);
     if (machine->late_count > TXN_LATE_MAX)
-        DIAG(io, DIAG_WARN, "more transactions are aborted for the same reason", "transactions=%d",
+        DIAG(io, DIAG_WARN, "aborting more transactions that exceeded their timeout", "transactions=%d",
              machine->late_count - TXN_LATE_MAX);
     machine->late_count = 0;
 }
@@ -49,7 +49,7 @@ static void txns_host_drain(struct coordinator_machine *base)
     } while (!list_empty(&machine->to_mark) || !list_empty(&machine->appends) || !list_empty(&machine->answers));
     host->draining = false;
     if (machine->refused_count > 0)
-        DIAG(txns_host_io(host), DIAG_WARN, "no memory for more transactional ids; ringmain.memory.bytes allows more",
+        DIAG(txns_host_io(host), DIAG_WARN, "not enough memory for more transactional ids; raise ringmain.memory.bytes",
              "used=%zu limit=%zu refused=%lld", machine->mem->used, machine->mem->limit,
              (long long)machine->refused_count);
     machine->refused_count = 0;

@@ -177,7 +177,7 @@ static void away_say(struct txns *txns, int32_t node_id, int16_t error)
 {
     if (error != KAFKA_ERROR_NONE && !kafka_error_retriable(error) && error != KAFKA_ERROR_INVALID_PRODUCER_EPOCH &&
         error != KAFKA_ERROR_TRANSACTION_COORDINATOR_FENCED)
-        DIAG(txns->io, DIAG_WARN, "a broker refuses the end of a transaction; it is asked again", "broker=%d error=%s",
+        DIAG(txns->io, DIAG_WARN, "a broker rejected a transaction marker; retrying", "broker=%d error=%s",
              (int)node_id, kafka_error_name(error) == NULL ? "unknown" : kafka_error_name(error));
 }
 

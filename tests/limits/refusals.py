@@ -88,7 +88,7 @@ def usual_refusals(broker: Watched) -> None:
            "group.min.session.timeout.ms", 'group_id="g"', 'client="x"')
     expect(broker, "a transaction of a day", call(22, 0, string("x") + struct.pack(">i", 86400000)),
            "INVALID_TRANSACTION_TIMEOUT", "transaction.max.timeout.ms", 'transactional_id="x"')
-    expect(broker, "a transaction that is left alone", late_transaction, "a transaction is aborted",
+    expect(broker, "a transaction that is left alone", late_transaction, "aborting a transaction",
            "transactional_id=\"late'one\"", "timeout_ms=300")
 
 

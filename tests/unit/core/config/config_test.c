@@ -139,7 +139,7 @@ static void every_error_of_a_file_is_reported_at_once_with_its_line(void **state
     assert_true(has_problem(&f, true, 4, "needs TLS or SASL"));
     assert_true(has_problem(&f, true, 4, "NAME://host:port"));
     assert_true(has_problem(&f, true, 5, "compression.type"));
-    assert_true(has_problem(&f, false, 0, "keys that do nothing here: num.io.threads; unknown: frobnicate"));
+    assert_true(has_problem(&f, false, 0, "keys that have no effect: num.io.threads; unknown: frobnicate"));
     assert_true(has_problem(&f, true, 8, "Expected value to be either true or false"));
     end(&f);
 }
@@ -232,35 +232,35 @@ static void what_cannot_be_honoured_does_not_start(void **state)
         const char *text, *problem; /* NULL: it starts */
         int line;
     } cases[] = {
-        {"authorizer.class.name=org.example.A", "authorizer.class.name=org.example.A: there is no authorization", 1},
+        {"authorizer.class.name=org.example.A", "authorizer.class.name=org.example.A: authorization is not supported", 1},
         {"authorizer.class.name=org.example.A\nringmain.without.authorizer=true", NULL, 0},
         {"authorizer.class.name= ", NULL, 0},
-        {"a=1\nremote.log.storage.system.enable=TRUE", "there is no remote storage", 2},
-        {"security.inter.broker.protocol=SASL_SSL", "only PLAINTEXT can be served", 1},
-        {"config.providers=env\nbroker.rack=${env:RACK}", "broker.rack=${env:RACK}: there are no config.providers", 2},
+        {"a=1\nremote.log.storage.system.enable=TRUE", "tiered storage is not supported", 2},
+        {"security.inter.broker.protocol=SASL_SSL", "TLS and SASL are not supported", 1},
+        {"config.providers=env\nbroker.rack=${env:RACK}", "broker.rack=${env:RACK}: config.providers are not supported", 2},
         {"max.connections.per.ip.overrides=127.0.0.1", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides=a:1,b:many", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides= a : 1 , ::1:2 , [::2]:3 ,", NULL, 0},
         {"config.providers=env\nssl.keystore.password=${env:SECRET}", NULL, 0},
         {"listeners=SASL_PLAINTEXT://:9092", "'SASL_PLAINTEXT' needs TLS or SASL", 1},
-        {"advertised.listeners=PLAINTEXT://${HOSTNAME}:9092", "'PLAINTEXT://${HOSTNAME}:9092' has a placeholder", 1},
-        {"advertised.listeners=PLAINTEXT://<host>:9092", "has a placeholder", 1},
-        {"advertised.listeners=PLAINTEXT://$(POD_IP):9092", "has a placeholder", 1},
-        {"advertised.listeners=PLAINTEXT://{{ x }}:9092", "has a placeholder", 1},
-        {"advertised.listeners=PLAINTEXT://%HOST%:9092", "has a placeholder", 1},
-        {"listeners=PLAINTEXT://${HOSTNAME}:9092", "has a placeholder", 1},
-        {"advertised.listeners=PLAINTEXT://kafka host:9092", "neither a name nor an address", 1},
-        {"advertised.listeners=PLAINTEXT://gr\xc3\xb6\xc3\x9f\x65:9092", "neither a name nor an address", 1},
-        {"advertised.listeners=PLAINTEXT://h:9092:9093", "neither a name nor an address", 1},
-        {"advertised.listeners=PLAINTEXT://http://h:9092", "neither a name nor an address", 1},
+        {"advertised.listeners=PLAINTEXT://${HOSTNAME}:9092", "'PLAINTEXT://${HOSTNAME}:9092' has an unresolved placeholder", 1},
+        {"advertised.listeners=PLAINTEXT://<host>:9092", "has an unresolved placeholder", 1},
+        {"advertised.listeners=PLAINTEXT://$(POD_IP):9092", "has an unresolved placeholder", 1},
+        {"advertised.listeners=PLAINTEXT://{{ x }}:9092", "has an unresolved placeholder", 1},
+        {"advertised.listeners=PLAINTEXT://%HOST%:9092", "has an unresolved placeholder", 1},
+        {"listeners=PLAINTEXT://${HOSTNAME}:9092", "has an unresolved placeholder", 1},
+        {"advertised.listeners=PLAINTEXT://kafka host:9092", "valid host name or IP address", 1},
+        {"advertised.listeners=PLAINTEXT://gr\xc3\xb6\xc3\x9f\x65:9092", "valid host name or IP address", 1},
+        {"advertised.listeners=PLAINTEXT://h:9092:9093", "valid host name or IP address", 1},
+        {"advertised.listeners=PLAINTEXT://http://h:9092", "valid host name or IP address", 1},
         {"advertised.listeners=PLAINTEXT://h:65536", "has no port between 0 and 65535", 1},
         {"advertised.listeners=PLAINTEXT://h:-1", "has no port between 0 and 65535", 1},
         {"advertised.listeners=PLAINTEXT://h:${PORT}", "has no port between 0 and 65535", 1},
         {"advertised.listeners=PLAINTEXT://h", "is not of the form NAME://host:port", 1},
         {"advertised.listeners=h:9092", "is not of the form NAME://host:port", 1},
-        {"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "is no address that a client can connect to", 1},
-        {"advertised.listeners=PLAINTEXT://[::]:9092", "is no address that a client can connect to", 1},
-        {"advertised.listeners=PLAINTEXT://[0:0:0:0:0:0:0:0]:9092", "is no address that a client can connect to", 1},
+        {"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "is not an address that clients can connect to", 1},
+        {"advertised.listeners=PLAINTEXT://[::]:9092", "is not an address that clients can connect to", 1},
+        {"advertised.listeners=PLAINTEXT://[0:0:0:0:0:0:0:0]:9092", "is not an address that clients can connect to", 1},
         {"advertised.listeners=PLAINTEXT://[2001:db8::1]:9092", NULL, 0},
         {"advertised.listeners=PLAINTEXT://[fe80::1%eth0]:9092", NULL, 0},
         {"advertised.listeners=PLAINTEXT://my_host-1.example.com:9092", NULL, 0},
@@ -480,7 +480,7 @@ static void a_listener_may_have_limits_of_its_own(void **state)
     assert_int_equal(f.config->listeners_parsed[1].max_connections, 7);
     assert_int_equal(f.config->listeners_parsed[1].max_connection_creation_rate, 20);
     assert_int_equal(f.problems.count, 2); /* a key without effect, a listener that is not there */
-    assert_true(has_problem(&f, false, 0, "do nothing here: listener.name.out.ssl.client.auth"));
+    assert_true(has_problem(&f, false, 0, "have no effect: listener.name.out.ssl.client.auth"));
     assert_true(has_problem(&f, false, 8, "there is no such listener"));
     end(&f);
     f = begin();
@@ -537,27 +537,27 @@ static void what_does_not_fit_together_in_a_cluster_is_named(void **state)
         int line;
         const char *part;
     } cases[] = {
-        {"process.roles=broker\nnode.id=4\ncontroller.listener.names=C", 0, "has to say where the controllers are"},
+        {"process.roles=broker\nnode.id=4\ncontroller.listener.names=C", 0, "is required to find the controllers"},
         {"process.roles=broker\nnode.id=4\ncontroller.listener.names=C\ncontroller.quorum.voters=4@a:1", 4,
-         "names this node (node.id), although"},
+         "includes this node (node.id), although"},
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1", 0, "controller.listener.names is not set"},
         {"process.roles=broker\ncontroller.quorum.voters=9@a:1\ncontroller.listener.names=C", 0, "node.id is not set"},
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
          "listeners=PLAINTEXT://:1,C://:2",
          4, "names one of this node's listeners"},
         {"node.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\nlisteners=PLAINTEXT://:1,C://:2", 2,
-         "does not name this node"},
+         "does not include this node"},
         {"node.id=1\ncontroller.quorum.voters=1@a:1,2@b:1\ncontroller.listener.names=C\nlisteners=PLAINTEXT://:1", 3,
-         "a controller has to open it"},
+         "a controller must listen on it"},
         {"process.roles=controller\nnode.id=1\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
          "listeners=PLAINTEXT://:1,C://:2",
-         5, "does not have broker"},
+         5, "does not include broker"},
         {"node.id=1\ncontroller.quorum.voters=1@a:1,2@b:1\ncontroller.listener.names=C\nlisteners=X://:1,C://:2\n"
          "listener.security.protocol.map=X:PLAINTEXT,C:PLAINTEXT",
-         0, "inter.broker.listener.name has to be one of the listeners"},
+         0, "inter.broker.listener.name must be one of the listeners"},
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
          "controller.quorum.auto.join.enable=true",
-         5, "is for controllers"},
+         5, "applies only to controllers"},
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
          "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,C:SSL",
          4, "needs TLS or SASL"},
@@ -567,9 +567,9 @@ static void what_does_not_fit_together_in_a_cluster_is_named(void **state)
         {"process.roles=", 1, "process.roles names no role"},
         {"controller.quorum.voters=a:1", 1, "'a:1' is not of the form id@host:port"},
         {"controller.quorum.voters=99999999999@a:1", 1, "is not of the form id@host:port"},
-        {"controller.quorum.voters=1@a:1,1@b:1", 1, "'1@b:1' has the id of another one"},
+        {"controller.quorum.voters=1@a:1,1@b:1", 1, "'1@b:1' has the same id as another voter"},
         {"controller.quorum.voters=1@a", 1, "has no port"},
-        {"controller.quorum.bootstrap.servers=a:0", 1, "is no address that another node"},
+        {"controller.quorum.bootstrap.servers=a:0", 1, "is not an address that other nodes"},
         {"controller.quorum.bootstrap.servers=a:1,,b:2", 1, "is not of the form host:port"},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {

@@ -37,14 +37,14 @@ static const struct {
      "controller.listener.names=CONTROLPLANE-9090\ninter.broker.listener.name=PLAIN-9092\n",
      NULL, true},
     {"Kafka 0.8", "broker.id=1\nport=9093\nhost.name=kafka1\nlog.dirs=/data/kafka\n",
-     "port: no key any more, set listeners instead", true},
+     "port: this key was removed, set listeners instead", true},
     {"Kafka 0.8, told addresses", "broker.id=1\nadvertised.host.name=kafka1\nlog.dirs=/data/kafka\n",
-     "advertised.host.name: no key any more, set advertised.listeners instead", true},
+     "advertised.host.name: this key was removed, set advertised.listeners instead", true},
     {"Kafka 0.8, brought up to date since",
      "broker.id=1\nport=9092\nlisteners=PLAINTEXT://:9092\nlog.dirs=/data/kafka\n", NULL, true},
     {"comments behind values", "node.id=1\nlog.dirs=/data/kafka\nlog.retention.hours=168  # 7 days\n",
      "A comment needs a line of its own", false},
-    {"quotation marks", "node.id=\"1\"\nlog.dirs=/data/kafka\n", "Leave the quotation marks away", false},
+    {"quotation marks", "node.id=\"1\"\nlog.dirs=/data/kafka\n", "Remove the quotation marks", false},
     {"an image's environment", "KAFKA_NODE_ID=1\nKAFKA_LOG_DIRS=/data/kafka\n", "did you mean log.dirs?", false},
     {"a template that nobody filled in", "broker.id={{ kafka_broker_id }}\nlog.dirs=/data/kafka\n",
      "Invalid value {{ kafka_broker_id }} for configuration broker.id", false},
@@ -83,7 +83,7 @@ static const struct {
 
 static bool is_about_idle_keys(const struct config_problem *problem)
 {
-    return !problem->is_error && strncmp(problem->text, "keys that do nothing here", 25) == 0;
+    return !problem->is_error && strncmp(problem->text, "keys that have no effect", 24) == 0;
 }
 
 static void files_load_or_say_what_to_do_however_they_were_saved(void **state)
