@@ -1,0 +1,210 @@
+"""The move from Apache Kafka and back, as a property: Apache Kafka fills a cluster with seeded random state, Ringmain runs on the same
+directories until it has written metadata snapshots and compacted the internal topics, and Apache Kafka then describes the same.
+
+What is changed under Ringmain has "ours" in its name, and is checked separately. RINGMAIN_SEED chooses another seed."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent, free_port, wait_for
+from tests.harness.scenario import Tier, scenario
+
+SEED = os.environ.get("RINGMAIN_SEED", "1")
+SETTINGS = {
+    "offsets.topic.num.partitions": "1",
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.num.partitions": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+    "group.share.heartbeat.interval.ms": "200",
+    "group.share.min.heartbeat.interval.ms": "200",
+    "group.streams.heartbeat.interval.ms": "200",
+    "group.streams.min.heartbeat.interval.ms": "200",
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "group.consumer.heartbeat.interval.ms": "200",
+    "group.consumer.min.heartbeat.interval.ms": "200",
+    "log.cleaner.dedupe.buffer.size": "4194304",
+}
+RINGMAIN_SETTINGS = {
+    "metadata.log.max.record.bytes.between.snapshots": "1",
+    "log.cleaner.backoff.ms": "50",
+    "log.cleaner.min.cleanable.ratio": "0.001",
+    "log.roll.ms": "1",
+    "log.flush.offset.checkpoint.interval.ms": "100",
+    "offsets.retention.check.interval.ms": "100",
+}
+COMPACTED = ("__consumer_offsets", "__transaction_state")
+ALWAYS_STORED = {"acl", "config", "feature", "group", "offset", "producer", "quota", "scram", "token", "topic", "transaction"}
+
+
+class Client:
+    """Migration.java, in one JVM for the whole scenario."""
+
+    def __init__(self, cluster: Cluster, sasl_address: str) -> None:
+        folder = str(cluster.folder / "client")
+        compiler = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", f"{KAFKA}/*", "-d", folder]
+        subprocess.run([*compiler, str(TOP / "tests/cluster/Migration.java")], check=True)
+        command = [*JAVA[:-1], f"{JAVA[-1]}:{folder}", "Migration", cluster.node(1).address, sasl_address, SEED, folder]
+        self.errors = cluster.folder / "client.log"
+        with self.errors.open("w") as log:
+            self.process = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, preexec_fn=end_with_parent
+            )
+        cluster.loads.append(self.process)
+
+    def run(self, command: str) -> list[str]:
+        assert self.process.stdin and self.process.stdout
+        print(command, file=self.process.stdin, flush=True)
+        lines: list[str] = []
+        for line in self.process.stdout:
+            if line == "done\n":
+                return lines
+            lines.append(line.rstrip("\n"))
+        raise RuntimeError(f"'{command}' failed: {self.errors.read_text()[-2000:]}")
+
+
+def apache_settings(node: Node, sasl_address: str) -> dict[str, str]:
+    """Delegation tokens can be used only by an authenticated client."""
+    listeners = f"PLAINTEXT://{node.address},CONTROLLER://{node.host}:{node.controller_port},SASL_PLAINTEXT://{sasl_address}"
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret";'
+    return {
+        "listeners": listeners,
+        "advertised.listeners": listeners,
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms": "PLAIN",
+        "listener.name.sasl_plaintext.plain.sasl.jaas.config": login,
+        "delegation.token.secret.key": "secret",
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+    }
+
+
+def switch(node: Node, kind: str, settings: dict[str, str]) -> None:
+    if not node.stop():
+        raise RuntimeError(f"node {node.id} does not stop by itself")
+    node.plan.kind, node.settings = kind, settings
+    node.start()
+
+
+def settled_description(client: Client, level: str) -> set[str]:
+    """Coordinators load, and a broker applies changes, some time after the request that caused them has returned."""
+    last: list[str] = []
+    for _ in range(20):
+        now = client.run(f"describe {level}")
+        if now == last:
+            return set(now)
+        last = now
+    raise RuntimeError("the description of the cluster keeps changing")
+
+
+def check_preflight(cluster: Cluster, expected: dict[str, list[str]]) -> list[str]:
+    """expected: for each check that must report a problem, words that its findings must contain."""
+    done = cluster.run("cluster", "preflight", "--json")
+    found = json.loads(done.stdout)["problems"]
+    problems = [f"preflight reports {one}" for one in found if one["check"] not in expected]
+    for check, words in expected.items():
+        text = " ".join(f"{one['subject']} {one['message']}" for one in found if one["check"] == check)
+        problems += [f"preflight does not report '{word}' under {check}: {text}" for word in words if word not in text]
+    for run in (done, cluster.run("cluster", "preflight")):
+        if run.returncode != int(bool(expected)):
+            problems.append(f"preflight exits with {run.returncode}: {run.stdout[-500:]} {run.stderr[-500:]}")
+    return problems
+
+
+def fill(client: Client, level: str) -> None:
+    for command in ("topics", "security", "transact writer data", "consume plain classic 7", "consume moved classic 11"):
+        client.run(command)
+    if level == "modern":  # "moved" changes its type without another commit; the others keep a static member
+        for command in ("moved consumer -1", "ours-early consumer 5 static", "ours-late consumer 5 static"):
+            client.run(f"consume {command}")
+        client.run("modern")
+
+
+def cleaned_offsets(directories: list[Path]) -> dict[str, int]:
+    paths = (directory / "cleaner-offset-checkpoint" for directory in directories)
+    lines = (line.split() for path in paths if path.exists() for line in path.read_text().splitlines()[2:])
+    return {topic: int(offset) for topic, _, offset in lines}
+
+
+def work_under_ringmain(cluster: Cluster, client: Client, level: str, directories: list[Path]) -> list[str]:
+    """Returns when a new snapshot is written, and compaction has passed everything that Apache Kafka wrote."""
+    node, problems = cluster.node(1), []
+    if client.run("consume ours-early classic 6") != [f"data-{i} {5 if level == 'modern' else -1}" for i in range(2)]:
+        problems.append("a classic consumer does not get the offsets of the consumer group that it takes over")
+    if (offsets := client.run("committed moved")) != ["data-0 11", "data-1 11"]:
+        problems.append(f"a group that changed its type has the offsets {offsets}")
+    snapshots = set(node.data.glob("__cluster_metadata-0/*.checkpoint"))
+    cluster.create("ours", partitions=2, replicas=1)
+    client.run("transact ours ours")
+    ends = {topic: int(client.run(f"end {topic}")[0]) for topic in COMPACTED}
+
+    def is_compacted() -> bool:
+        client.run("consume ours-busy classic 1")
+        client.run("transact ours ours")
+        return all(cleaned_offsets(directories).get(topic, 0) >= end for topic, end in ends.items())
+
+    if not wait_for(is_compacted, 60, 0.2):
+        problems.append(f"compaction has reached {cleaned_offsets(directories)}, not {ends}")
+    if not wait_for(lambda: bool(set(node.data.glob("__cluster_metadata-0/*.checkpoint")) - snapshots), 30):
+        problems.append("Ringmain has written no metadata snapshot")
+    return problems
+
+
+def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
+    node, sasl_address = cluster.node(1), f"{cluster.node(1).host}:{free_port(cluster.node(1).host)}"
+    directories = [node.data, node.folder / "second"] if level == "modern" else [node.data]
+    cluster.settings["log.dirs"] = ",".join(map(str, directories))
+    node.settings = apache = apache_settings(node, sasl_address)
+    node.format(*format_options)
+    node.launch()
+    client = Client(cluster, sasl_address)
+    node.wait_until_ready()
+    fill(client, level)
+    expected = {"acls": ["not enforced"], "quota": ["not enforced"], "scram-user": ["SASL"]}
+    expected["broker"] = ["authorizer.class.name", "SASL_PLAINTEXT", "delegation.token.secret.key"]
+    if level == "modern":
+        client.run(f"config BROKER 1 cordoned.log.dirs {directories[1]}")
+        expected |= {"group": ["moved", "shared", "streamed"], "client-metrics": ["subscription"]}
+    before = settled_description(client, level)
+    problems = check_preflight(cluster, expected)
+    problems += [f"nothing was stored of {kind}" for kind in ALWAYS_STORED - {line.split()[0] for line in before}]
+
+    switch(node, "R", RINGMAIN_SETTINGS)
+    problems += work_under_ringmain(cluster, client, level, directories)
+    if ("holds groups of protocols" in node.log()) != (level == "modern"):
+        problems.append("the warning about groups of newer protocols is missing or wrong")
+    switch(node, "R", {"metadata.log.max.record.bytes.between.snapshots": "1"})  # from its own snapshot, and without compaction
+    client.run("consume ours-late classic 6")
+
+    switch(node, "A", apache)
+    for group in ("ours-early", "ours-late"):
+        if client.run(f"consume {group} {'consumer' if level == 'modern' else 'classic'} -1") != ["data-0 6", "data-1 6"]:
+            problems.append(f"Apache Kafka does not have the offsets that {group} committed under Ringmain")
+    client.run("transact ours ours")
+    after = settled_description(client, level)
+    problems += [f"lost: {line}" for line in sorted(before - after) if "ours" not in line]
+    problems += [f"new: {line}" for line in sorted(after - before) if "ours" not in line]
+    return [*problems, f"the seed was {SEED}"] if problems else []
+
+
+@scenario(Tier.CI, nodes="Abc", settings=SETTINGS, start=False)
+def apache_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
+    return round_trip(cluster, "modern")
+
+
+@scenario(Tier.CI, nodes="Abc", settings=SETTINGS, start=False)
+def apache_describes_the_same_at_an_old_metadata_version(cluster: Cluster) -> list[str]:
+    return round_trip(cluster, "old", "--release-version", "3.6")
+
+
+@scenario(Tier.ALL, nodes="Abc,Rb")
+def preflight_accepts_a_plain_cluster(cluster: Cluster) -> list[str]:
+    cluster.create("plain", "--config", "retention.ms=1000000", replicas=2)
+    return check_preflight(cluster, {})
