@@ -85,7 +85,7 @@ static enum err load_directories(struct broker_config *config, struct arena *are
             twice = twice || strcmp(dirs[i], dir) == 0;
         if (dir == NULL || twice) {
             enum err err = config_problem_add(problems, arena, dir == NULL, config_line_of(node, key),
-                                              dir == NULL ? "%s: a directory name is empty%s" : "%s: '%s' is listed twice",
+                                              dir == NULL ? "%s: a directory name is empty%s" : "%s: '%s' is repeated",
                                               key, dir == NULL ? "" : dir);
             if (err != ERR_OK)
                 return err;

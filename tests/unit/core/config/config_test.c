@@ -564,7 +564,7 @@ static void what_does_not_fit_together_in_a_cluster_is_named(void **state)
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
          "replica.lag.time.max.ms=100",
          0, "is longer than replica.lag.time.max.ms"},
-        {"process.roles=", 1, "process.roles names no role"},
+        {"process.roles=", 1, "process.roles is empty"},
         {"controller.quorum.voters=a:1", 1, "'a:1' is not of the form id@host:port"},
         {"controller.quorum.voters=99999999999@a:1", 1, "is not of the form id@host:port"},
         {"controller.quorum.voters=1@a:1,1@b:1", 1, "'1@b:1' has the same id as another voter"},
