@@ -124,6 +124,12 @@ void sessions_miss(struct sessions *sessions, int32_t id)
     session->quick_count = 0;
 }
 
+bool sessions_is_confirmed(const struct sessions *sessions, int32_t id)
+{
+    const struct session *session = session_of(sessions, id);
+    return session != NULL && session->alive_ms >= 0;
+}
+
 void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms)
 {
     struct session *session = session_of(sessions, id);

@@ -69,6 +69,8 @@ void sessions_forget(struct sessions *sessions, int32_t id);
 void sessions_miss(struct sessions *sessions, int32_t id);
 /* The broker is alive now, although this is not a heartbeat. */
 void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms);
+/* The broker has sent a heartbeat or responded to a probe since this controller became active. */
+bool sessions_is_confirmed(const struct sessions *sessions, int32_t id);
 /* Whether a failed broker may leave its ISRs now; if not, sessions_doubt names the brokers to check. */
 bool sessions_may_remove(struct sessions *sessions, const struct image *image, int32_t id, int64_t now_ms);
 /* A broker to probe: its heartbeat is late, or another broker has failed. Each is named once. NULL: none. */

@@ -61,6 +61,12 @@ void active_controller_lost_connection(struct active_controller *active, int32_t
         broker_probes_suspect(&active->_probes, broker_id);
 }
 
+void active_controller_note_registration(struct active_controller *active,
+                                         const struct broker_registration_request *request)
+{
+    broker_probes_note_registration(&active->_probes, request);
+}
+
 static void active_probe_late(struct active_controller *active, const struct image *image, int64_t now_ms)
 {
     for (const struct image_broker *broker; (broker = sessions_doubt(&active->_sessions, image, now_ms)) != NULL;)

@@ -54,6 +54,9 @@ struct sessions *active_controller_sessions(struct active_controller *active);
 void active_controller_lost_connection(struct active_controller *active, int32_t broker_id);
 /* After each image, also on a standby controller: it learns which brokers it can reach. */
 void active_controller_track_brokers(struct active_controller *active);
+/* Before a registration is decided, with the sessions open: it may show that a broker's previous process has ended. */
+void active_controller_note_registration(struct active_controller *active,
+                                         const struct broker_registration_request *request);
 bool active_controller_is_idle(const struct active_controller *active);
 void active_controller_stop(struct active_controller *active); /* starts no further work */
 void active_controller_fini(

@@ -16,6 +16,7 @@ static enum err register_decide(struct controller_call *call, struct controller 
         return ERR_NO_MEMORY;
     if (call->is_own) /* the previous process with this id has ended: its directories were not locked */
         sessions_forget(sessions, controller->image->node_id);
+    active_controller_note_registration(call->active, body);
     return controller_register(controller, sessions, body, broker_apis_now_ms(call), out);
 }
 

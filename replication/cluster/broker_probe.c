@@ -287,6 +287,36 @@ void broker_probes_take_over(struct broker_probes *probes)
     probes->_previous_leader = -1;
 }
 
+static bool probe_has_successor(const struct probe *probe, const struct image_broker *broker,
+                                const struct broker_registration_request *request)
+{
+    if (uuid_equal(broker->incarnation, request->incarnation_id))
+        return false;
+    for (int32_t i = 0; i < request->listeners.count; i++)
+        if (request->listeners.items[i].port == probe->peer.endpoint.port &&
+            slice_equal_string(request->listeners.items[i].host, probe->peer.endpoint.host))
+            return true;
+    for (int32_t i = 0; i < request->log_dirs.count; i++)
+        for (int32_t k = 0; k < broker->log_dir_count; k++)
+            if (uuid_equal(request->log_dirs.items[i], broker->log_dirs[k]))
+                return true;
+    return false;
+}
+
+void broker_probes_note_registration(struct broker_probes *probes, const struct broker_registration_request *request)
+{
+    const struct image *image = metadata_latest(probes->_active->node->metadata);
+    const struct image_broker *broker = image_broker_by_id(image, request->broker_id);
+    struct probe *probe = broker_probes_find(probes, request->broker_id);
+    if (probe == NULL || broker == NULL || !slice_equal_string(request->cluster_id, image->cluster_id) ||
+        sessions_is_confirmed(&probes->_active->_sessions, broker->id) || !probe_has_successor(probe, broker, request))
+        return;
+    if (!probe->is_reachable)
+        probe->suspicion.is_open = false; /* it has the grace of the takeover */
+    probe->is_reachable = true;
+    probe_suspect(probe, 0);
+}
+
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
 void broker_probes_init(struct broker_probes *probes, struct active_controller *active)

@@ -21,6 +21,7 @@
 #include "io/reactor/io.h"
 
 struct active_controller;
+struct broker_registration_request;
 
 struct broker_probes {
     struct active_controller *_active;
@@ -34,6 +35,9 @@ void broker_probes_update(struct broker_probes *probes); /* the image or the quo
 /* On the active controller: checks one broker now, or all of them after an election. */
 void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id);
 void broker_probes_take_over(struct broker_probes *probes);
+/* After a restart of all nodes no broker has been reached. But if one has sent no heartbeat to this controller, and a
+ * new process registers with its endpoint or one of its log directories, a failed probe counts all the same. */
+void broker_probes_note_registration(struct broker_probes *probes, const struct broker_registration_request *request);
 void broker_probes_stop(struct broker_probes *probes);
 bool broker_probes_is_idle(const struct broker_probes *probes); /* after broker_probes_stop */
 void broker_probes_fini(struct broker_probes *probes);
