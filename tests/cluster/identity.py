@@ -204,13 +204,21 @@ def identity_dynamic_voters_survive_a_move_and_a_lost_majority(cluster: Cluster)
 
 @scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_static_survivor_continues_alone(cluster: Cluster) -> list[str]:
-    first = found(cluster)[0]
-    fill(cluster, [1], "notes")
-    kill(cluster.nodes)
-    require(recover_quorum(first, "--force-voter").returncode == 0, "the survivor becomes the only voter")
-    start([first], "--cluster", first.host)
+    first, survivor, third = found(cluster)
+    fill(cluster, [2], "notes")
+    for node in (third, first, survivor):
+        node.stop()
+    first.lose_disk()
+    third.lose_disk()
+    require(recover_quorum(survivor, "--force-voter").returncode == 0, "the survivor becomes the only voter")
+    survivor.settings = {"controller.quorum.voters": f"2@{survivor.host}:9093"}
+    start([survivor])
     cluster.wait_for_leader("notes")
     expect_records(cluster, 1, "notes")
+    survivor.stop()
+    survivor.settings = {}
+    start(cluster.nodes)
+    expect_records(cluster, 3)
     return []
 
 
