@@ -2,7 +2,7 @@
 _ringmain() {
     local word=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]}
     if [ "$COMP_CWORD" -eq 1 ]; then
-        mapfile -t COMPREPLY < <(compgen -W "start demo format topic config produce consume group txn cluster top dump bench recover version" -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W "start demo format topic config produce consume group txn cluster top dump bench recover recover-quorum version" -- "$word")
         return
     fi
     local common="--bootstrap --timeout --json --help" more=""
@@ -20,9 +20,10 @@ _ringmain() {
     top) more="--metrics --interval --count --partitions" ;;
     dump) more="--records --verify" common="--help" ;;
     recover) common="--help" ;;
+    recover-quorum) more="--force-voter --discard-log" common="--help" ;;
     bench) more="produce fetch tail ping idle --topic --partitions --config --delete --connections --in-flight --rate --acks --record-bytes --records --batch-bytes --compression --read-bytes --consumers --backfill --backfill-rate --seconds --warm-up --threads --spin --pid --raw" ;;
     esac
     mapfile -t COMPREPLY < <(compgen -W "$common $more" -- "$word")
-    case $command in start | format | produce | dump | recover) mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "$word") ;; esac
+    case $command in start | format | produce | dump | recover | recover-quorum) mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "$word") ;; esac
 }
 complete -F _ringmain ringmain
