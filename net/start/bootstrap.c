@@ -124,11 +124,25 @@ static bool bootstrap_finds_metadata(struct io *io, const char *directory)
     return err == ERR_OK ? info.size > 0 : err != ERR_NOT_FOUND;
 }
 
-bool bootstrap_has_metadata(const struct bootstrap_run *run)
+static const char *bootstrap_metadata_directory(const struct bootstrap_run *run)
 {
     const char *directory = config_setting(run->settings, "metadata.log.dir");
-    directory = directory != NULL ? directory : bootstrap_first_directory(run);
+    return directory != NULL ? directory : bootstrap_first_directory(run);
+}
+
+bool bootstrap_has_metadata(const struct bootstrap_run *run)
+{
+    const char *directory = bootstrap_metadata_directory(run);
     return directory == NULL || bootstrap_finds_metadata(run->io, directory);
+}
+
+bool bootstrap_has_epoch(const struct bootstrap_run *run)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    const char *directory = bootstrap_metadata_directory(run);
+    snprintf(path, sizeof path, "%.900s/__cluster_metadata-0/quorum-state", directory == NULL ? "." : directory);
+    return fs_info(io_fs(run->io), path, &info) == ERR_OK;
 }
 
 bool bootstrap_is_provisional(struct io *io, const char *directory)
@@ -210,7 +224,7 @@ static bool bootstrap_may_write(const struct bootstrap *bootstrap, struct io *io
     for (int i = 0; i < config->log_dir_count; i++)
         if (bootstrap_finds_partitions(io, config->log_dirs_parsed[i]))
             return false;
-    return bootstrap_is_provisional(io, config->log_dirs_parsed[0]) ||
+    return (bootstrap->join != NULL && bootstrap_is_provisional(io, config->log_dirs_parsed[0])) ||
            !bootstrap_finds_metadata(io, config->metadata_dir);
 }
 
@@ -240,6 +254,18 @@ static enum err bootstrap_replace_identity(struct io *io, const char *directory,
     return err;
 }
 
+static enum err bootstrap_mark_provisional(struct io *io, const char *directory, char why[512])
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof path, "%.900s/" BOOTSTRAP_PROVISIONAL, directory);
+    enum err err = fs_make_directories(io_fs(io), directory);
+    if (err == ERR_OK)
+        err = fs_write_file(io_fs(io), path, "", 0);
+    if (err != ERR_OK)
+        snprintf(why, 512, "%.400s cannot be formatted: %s", directory, err_text(err));
+    return err;
+}
+
 static enum err bootstrap_write(struct format_dirs *format, char why[512])
 {
     const struct broker_config *config = format->config;
@@ -253,6 +279,8 @@ static enum err bootstrap_write(struct format_dirs *format, char why[512])
         return err;
     }
     enum err err = format_dirs_look(format, why);
+    if (err == ERR_OK)
+        err = bootstrap_mark_provisional(format->io, config->log_dirs_parsed[0], why);
     if (err != ERR_OK)
         return err;
     if (!format_levels(0, NULL, 0, format->arena, &levels, why))
@@ -291,5 +319,5 @@ void bootstrap_confirm(struct io *io, const struct broker_config *config)
     char path[FS_PATH_MAX];
     snprintf(path, sizeof path, "%.900s/" BOOTSTRAP_PROVISIONAL, config->log_dirs_parsed[0]);
     enum err err = fs_unlink(io_fs(io), path);
-    MAYBE(err != ERR_OK); /* the next start then finds its id by its address, or keeps it because it has partitions */
+    MAYBE(err != ERR_OK); /* the next start keeps the identity because it has data, or finds it again */
 }

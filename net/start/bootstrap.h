@@ -34,7 +34,7 @@ enum err bootstrap_settle(struct bootstrap *bootstrap, struct io *io, struct are
  * configuration file names other nodes. */
 bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct arena *arena,
                       const struct broker_config *config) MUST_CHECK;
-/* The controller has registered the provisional node id. */
+/* The node is ready, so its identity is final. */
 void bootstrap_confirm(struct io *io, const struct broker_config *config);
 
 #endif

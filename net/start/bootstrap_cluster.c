@@ -251,6 +251,29 @@ static enum err hosts_discover(const struct bootstrap_run *run, const struct hos
     return probe_check_voters(run, &found, count);
 }
 
+/* A cluster id that `ringmain format` has written is never replaced. */
+static enum err hosts_choose_identity(const struct bootstrap_run *run, const struct host *hosts, int count, int self)
+{
+    struct bootstrap *bootstrap = run->bootstrap;
+    struct checkpoint_meta meta;
+    const char *directory = bootstrap_first_directory(run);
+    if (directory == NULL)
+        return ERR_NO_MEMORY;
+    if (bootstrap_has_metadata(run) || bootstrap_has_partitions(run))
+        return ERR_OK;
+    bool is_formatted = bootstrap_find_identity(run, &meta);
+    bootstrap->is_new = !is_formatted || bootstrap_is_provisional(run->io, directory);
+    if (is_formatted && bootstrap_has_epoch(run)) /* it has met its cluster, so the list no longer decides */
+        bootstrap->cluster_id = arena_string(run->arena, meta.cluster_id, strlen(meta.cluster_id));
+    if (bootstrap->cluster_id == NULL)
+        return ERR_NO_MEMORY;
+    /* An empty node waits for all the others, however long it takes to start them. */
+    enum err err = bootstrap_default(run, "initial.broker.registration.timeout.ms", "2147483647");
+    if (err == ERR_OK && bootstrap->is_new && bootstrap->machine != NULL)
+        err = hosts_discover(run, hosts, count, self);
+    return err;
+}
+
 enum err bootstrap_settle_cluster(const struct bootstrap_run *run)
 {
     struct bootstrap *bootstrap = run->bootstrap;
@@ -270,10 +293,5 @@ enum err bootstrap_settle_cluster(const struct bootstrap_run *run)
     if (self == 0)
         return BOOTSTRAP_REFUSE(run, "--cluster %s: %s", bootstrap->cluster, why);
     enum err err = hosts_configure(run, hosts, count, self);
-    bootstrap->is_new = !bootstrap_has_metadata(run) && !bootstrap_has_partitions(run);
-    if (err != ERR_OK || !bootstrap->is_new)
-        return err;
-    /* An empty node waits for all the others, however long it takes to start them. */
-    err = bootstrap_default(run, "initial.broker.registration.timeout.ms", "2147483647");
-    return err == ERR_OK && bootstrap->machine != NULL ? hosts_discover(run, hosts, count, self) : err;
+    return err == ERR_OK ? hosts_choose_identity(run, hosts, count, self) : err;
 }

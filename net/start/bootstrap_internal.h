@@ -6,7 +6,7 @@
 #include "net/client/client.h"
 #include "net/start/bootstrap.h"
 
-#define BOOTSTRAP_PROVISIONAL "node-id-provisional" /* an empty file in the first log directory */
+#define BOOTSTRAP_PROVISIONAL "identity-provisional" /* an empty file in the first log directory */
 
 enum { BOOTSTRAP_PORT = 9092, BOOTSTRAP_FILE_LIMIT = 1 << 20 };
 
@@ -33,6 +33,7 @@ const char *bootstrap_first_directory(const struct bootstrap_run *run);         
 bool bootstrap_find_identity(const struct bootstrap_run *run, struct checkpoint_meta *meta); /* in any log directory */
 bool bootstrap_has_partitions(const struct bootstrap_run *run); /* in any log directory; also if one cannot be read */
 bool bootstrap_has_metadata(const struct bootstrap_run *run);   /* a record or a snapshot */
+bool bootstrap_has_epoch(const struct bootstrap_run *run);      /* it has taken part in an election */
 bool bootstrap_is_provisional(struct io *io, const char *directory);
 const char *bootstrap_address(struct arena *arena, struct slice host, int port); /* host:port, [v6]:port */
 /* The client must be closed afterwards, also after an error. */

@@ -229,10 +229,8 @@ static enum err join_configure(const struct bootstrap_run *run, struct client *c
         err = bootstrap_default(run, "node.id", arena_printf(run->arena, "%d", id));
     if (err != ERR_OK || run->problems->error_count > errors)
         return err;
-    if (bootstrap->is_new)
-        err = join_save(run, directory, BOOTSTRAP_PROVISIONAL, "");
     text = arena_printf(run->arena, "node.id=%s\n%s", config_setting(run->settings, "node.id"), text);
-    return err == ERR_OK ? join_save(run, directory, "joined.properties", text) : err;
+    return join_save(run, directory, "joined.properties", text);
 }
 
 enum err bootstrap_settle_join(const struct bootstrap_run *run)

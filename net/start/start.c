@@ -178,7 +178,7 @@ static void on_ready(struct broker_events *events, struct broker *broker)
 {
     struct process *process = CONTAINER_OF(events, struct process, events);
     char at[300];
-    if (process->bootstrap.is_new && process->bootstrap.join != NULL)
+    if (process->bootstrap.is_new)
         bootstrap_confirm(broker_control(broker)->io, process->config);
     near_address(process, broker, at);
     serve_metrics(process, broker_control(broker));

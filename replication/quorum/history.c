@@ -69,6 +69,8 @@ bool quorum_history_check(struct quorum *quorum, struct quorum_fingerprint own, 
 {
     if (reply->has_snapshot || (!reply->is_diverging && history_contains(records, own)))
         return true;
+    if (reply->is_diverging && reply->point.offset > own.offset)
+        return false; /* the leader has not begun its epoch yet: retried */
     if (reply->high_watermark >= 0) {
         quorum->refusal = QUORUM_OTHER_HISTORY;
         snprintf(quorum->refusal_text, sizeof quorum->refusal_text,

@@ -474,7 +474,8 @@ static void make_fetch(struct question *question, const struct raft_message *mes
     question->fetch.replica_id = question->fetch.replica_state.replica_id = -1;
     question->fetch.max_wait_ms = 0;
     question->fetch_part.fetch_offset = question->history.offset;
-    question->fetch_part.last_fetched_epoch = question->history.epoch;
+    /* With an epoch older than its oldest snapshot the leader would return a snapshot, although it has the batch. */
+    question->fetch_part.last_fetched_epoch = message->epoch;
 }
 
 static void make_piece(struct question *question, const struct raft_message *message)

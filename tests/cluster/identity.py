@@ -144,6 +144,7 @@ def identity_log_with_another_history_is_refused(cluster: Cluster) -> list[str]:
     old = first.data.rename(first.folder / "old")
     for node in cluster.nodes[1:]:
         node.lose_disk()
+    cluster.settings["metadata.log.max.snapshot.interval.ms"] = "300"  # a snapshot must not hide the difference
     start(cluster.nodes)
     fill(cluster, [2, 3], "notes")
     first.stop()

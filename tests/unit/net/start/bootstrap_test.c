@@ -107,6 +107,10 @@ static void directories_of_a_new_node_are_formatted_once(void **state)
     assert_string_equal(first, second);
     mem_free(io_mem(f.io), first, length + 1);
     mem_free(io_mem(f.io), second, length_again + 1);
+    bootstrap_confirm(f.io, config);
+    f.bootstrap.is_new = false; /* as after `ringmain format`: empty, but the id is final */
+    assert_int_equal(bootstrap_settle(&f.bootstrap, f.io, &f.arena, &f.settings, &f.problems), ERR_OK);
+    assert_false(f.bootstrap.is_new);
     for (int i = 0; i < 2; i++) {
         static const char *const files[] = {"meta.properties", "bootstrap.checkpoint"};
         for (size_t k = 0; k < COUNT_OF(files); k++) {
