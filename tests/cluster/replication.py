@@ -345,6 +345,7 @@ def broker_is_drained_and_rebalanced(cluster: Cluster) -> list[str]:
             problems.append(f"{words}: {shown.stdout} {done.stdout} {done.stderr} {places} {counts}")
         if "throttled" in json.dumps(described):
             problems.append(f"{words}: a throttle was left: {described[0]['settings']}")
+        cluster.run("cluster", "uncordon", str(broker.id))  # a rebalance leaves a drained broker empty
     return problems + load.stop()
 
 
