@@ -499,7 +499,7 @@ void partition_append_queue(struct partition *partition)
             /* It comes again; what was sent behind it must not get in before it. */
             partition->producers.lost_beginning |=
                 append->header.producer_id != BATCH_NO_PRODUCER_ID && append->header.base_sequence == 0;
-            append->is_stranded |= !append->by_coordinator && partition_has_stepped_down(partition);
+            append->is_stranded |= !append->by_coordinator && partition_metadata_is_outdated(partition);
             if (error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS)
                 refuse(partition, append, error);
             else

@@ -3,6 +3,7 @@
 
 #include "core/partition/replicas.h"
 #include "core/partition/internal.h"
+#include "core/partition/stalled_disk.h"
 #include "core/wire/error.h"
 
 int partition_shard(struct uuid topic_id, int32_t index, int data_shards)
@@ -199,7 +200,9 @@ static int16_t check_read(const struct partition *partition, const struct partit
 {
     int16_t error = partition_check_access(partition, read->current_leader_epoch);
     bool follows = error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER && partition->state == PARTITION_ONLINE;
-    return follows && read->may_follow && read->replica_id < 0 ? KAFKA_ERROR_NONE : error;
+    return follows && read->may_follow && read->replica_id < 0 && !partition_has_stepped_down(partition)
+               ? KAFKA_ERROR_NONE
+               : error;
 }
 
 bool partition_read(struct partition *partition, struct partition_read *read)
@@ -213,6 +216,8 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     read->diverging_end_offset = -1;
     read->leader_epoch = partition == NULL ? -1 : partition->leader_epoch;
     read->error = check_read(partition, read);
+    read->is_stranded = read->error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER && read->replica_id < 0 &&
+                        partition_metadata_is_outdated(partition);
     if (read->error != KAFKA_ERROR_NONE)
         return true;
     read->seen = wait_queue_seen(partition_queue_of(partition, read));

@@ -246,6 +246,7 @@ struct partition_read {
     int32_t replica_id;           /* -1: a consumer */
     bool may_follow;              /* a consumer that may read here what another broker leads (KIP-392) */
     bool _was_noted;              /* the same fetch of a follower has read before; false at first */
+    bool is_stranded;             /* out, with an error: the consumer is to be disconnected (stalled_disk.h) */
     enum partition_isolation isolation;
     union {      /* small, or every fetch takes more memory */
         struct { /* a consumer with read_committed: room for what it has to leave out */

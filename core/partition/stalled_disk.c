@@ -88,11 +88,7 @@ void partition_step_down(struct partition *partition)
 {
     partition->leads = false;
     partition->_is_leaderless = true;
-    LIST_EACH(link, &partition->_waiting.appends)
-    {
-        struct partition_append *append = CONTAINER_OF(link, struct partition_append, link);
-        append->is_stranded = !append->by_coordinator;
-    }
+    partition->_context->handover.stepped_down_ns = io_now_ns(partition->_context->io);
     partition_take_role(partition);
     partition_moved(partition);
 }
@@ -101,4 +97,24 @@ bool partition_has_stepped_down(const struct partition *partition)
 {
     return partition->_is_leaderless && partition->image != NULL &&
            partition->image->leader == partition->_context->broker_id;
+}
+
+bool partition_metadata_is_outdated(const struct partition *partition)
+{
+    enum { IMAGE_DUE_NS = 100 * MS };
+    const struct partition_context *context = partition->_context;
+    return partition_has_stepped_down(partition) &&
+           io_now_ns(context->io) - context->handover.stepped_down_ns > IMAGE_DUE_NS;
+}
+
+void stalled_disk_delay_rejoin(struct partition_context *context)
+{
+    context->handover.rejoin_ns =
+        io_now_ns(context->io) + (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS / 4 * 3;
+}
+
+int64_t partition_rejoin_wait_ns(const struct partition *partition)
+{
+    int64_t wait_ns = partition->_context->handover.rejoin_ns - io_now_ns(partition->_context->io);
+    return wait_ns > 0 && !partition_may_be_elected(partition) ? wait_ns : 0;
 }

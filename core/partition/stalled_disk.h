@@ -30,5 +30,13 @@ bool partition_has_successors(const struct partition *partition);
  * the metadata log may be on the same disk; until then the partition refuses requests as a leaderless one does. */
 void partition_step_down(struct partition *partition);
 bool partition_has_stepped_down(const struct partition *partition);
+/* It has stepped down and the image is overdue, so this broker's Metadata responses still name it as the leader. Its
+ * clients are disconnected, which makes them ask another broker. */
+bool partition_metadata_is_outdated(const struct partition *partition);
+
+/* The shard is handing over. Its replicas would be back in the ISR at once, and the producers that are still looking
+ * for the new leader would wait for the same disk a second time. So they stay out for 3/4 T. */
+void stalled_disk_delay_rejoin(struct partition_context *context);
+int64_t partition_rejoin_wait_ns(const struct partition *partition); /* before its next fetch; 0: none */
 
 #endif

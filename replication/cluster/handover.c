@@ -82,6 +82,7 @@ static void handover_attempt(struct alter_partition_manager *manager, int dir)
         return;
     handover_log(manager, dir, count);
     handover->was_refused = false;
+    stalled_disk_delay_rejoin(shard_data_context(manager->options.data));
     if (backs_off)
         return;
     bool is_repeated = state->attempted_ns != 0 && now_ns < due_ns + HANDOVER_CALM_MS * MS && !is_proven;

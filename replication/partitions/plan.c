@@ -2,6 +2,8 @@
  * remembers, and those that it shall forget. Rules: Kafka's FetchSessionHandler. */
 #include "replication/partitions/internal.h"
 
+#include "core/partition/stalled_disk.h"
+
 static bool is_same(const struct partition_position *a, const struct partition_position *b)
 {
     return a->leader_epoch == b->leader_epoch && a->fetch_offset == b->fetch_offset &&
@@ -75,6 +77,8 @@ static void look_at(struct plan *plan, struct following *following)
             plan->pause_until_ns = following->pause_until_ns;
     }
     int64_t wait_ns = may ? partition_follow_wait_ns(following->partition) : 0;
+    if (may && wait_ns == 0)
+        wait_ns = partition_rejoin_wait_ns(following->partition);
     if (wait_ns > 0) {
         may = false;
         if (now_ns + wait_ns < plan->pause_until_ns)

@@ -181,6 +181,14 @@ static void count_parts(const struct fetch *fetch)
     io_measure_ns(fetch->request->io);
 }
 
+static bool fetch_is_stranded(const struct fetch *fetch)
+{
+    for (int32_t i = 0; i < fetch->count; i++)
+        if (fetch->parts[i].read.error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER && fetch->parts[i].read.is_stranded)
+            return true;
+    return false;
+}
+
 void fetch_answer(struct fetch *fetch)
 {
     struct request *request = fetch->request;
@@ -201,7 +209,7 @@ void fetch_answer(struct fetch *fetch)
     request->handler_state = fetch;
     request->abandoned = NULL;
     request->released = fetch_sent;
-    if (!filled)
+    if (!filled || fetch_is_stranded(fetch))
         request_close(request);
     else if (fetch_codec_encode(request->header.version, &response, &request->out))
         request_answer_written(request, response.error_code);

@@ -1,4 +1,5 @@
 /* Goal: a leader with followers shows and confirms what all of the ISR have, and no more. The test is the followers. */
+#include "core/partition/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
@@ -390,6 +391,61 @@ static void a_leader_that_hears_nobody_sends_producers_away(void **state)
     assert_int_equal(again.append.error, KAFKA_ERROR_NONE);
 }
 
+/* The event loop does not run, so the leader's fsync stays pending. */
+static bool is_stalled_after(struct stalled_disk *disk, struct sent *sent, int64_t waited_ms, int followers)
+{
+    for (int i = 1; i <= 2; i++)
+        first()->replicas->items[i].end_offset = i <= followers ? partition_log_end(first()) : 0;
+    sent->append.waits_ns = io_now_ns(io) - waited_ms * 1000000;
+    assert_true(stalled_disk_poll(&data->context, disk, 1));
+    return disk->waited_ns > 0;
+}
+
+static void a_disk_is_stalled_only_when_enough_followers_are_much_faster(void **state)
+{
+    struct stalled_disk disk = {0};
+    struct sent sent;
+    broker.ringmain_replica_stall_time_max_ms = 2000;
+    topic.config.min_insync_replicas = 2;
+    led_by(1, 5, 3, 3);
+    send_batch(&sent, -1, -1, -1, 2);
+    partition_append_queue(first());
+    assert_false(is_stalled_after(&disk, &sent, 1400, 2));
+    assert_true(is_stalled_after(&disk, &sent, 1600, 2));
+    assert_false(is_stalled_after(&disk, &sent, 1600, 1)); /* the other follower is as slow as the leader */
+    assert_false(is_stalled_after(&disk, &sent, 6000, 2));
+    assert_true(is_stalled_after(&disk, &sent, 6500, 2));
+    broker.ringmain_replica_stall_time_max_ms = 0;
+    led_by(2, 6, 3, 3);
+    assert_int_equal(sent.answers, 1);
+}
+
+static void a_leader_that_has_stepped_down_stays_down_until_the_next_leader_epoch(void **state)
+{
+    struct sent waiting, later;
+    struct partition_read read = {
+        .max_bytes = 4096, .current_leader_epoch = -1, .last_fetched_epoch = -1, .replica_id = -1, .may_follow = true};
+    led_by(1, 5, 3, 3);
+    send_batch(&waiting, -1, -1, -1, 2);
+    until_durable();
+    turns(5);
+    partition_step_down(first());
+    assert_int_equal(waiting.answers, 1);
+    assert_int_equal(waiting.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_false(waiting.append.is_stranded);
+    led_by(1, 5, 3, 3); /* an image from before the election */
+    data->context.handover.stepped_down_ns -= 1000000000;
+    send_batch(&later, 1, -1, -1, 1);
+    await(&later);
+    assert_int_equal(later.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_true(later.append.is_stranded);
+    read_partition(first(), &read);
+    assert_int_equal(read.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_true(read.is_stranded);
+    led_by(1, 7, 3, 3);
+    assert_int_equal(partition_check_access(first(), -1), KAFKA_ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -408,6 +464,8 @@ int main(void)
         ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),
         ON_DISK(only_the_true_leader_says_that_a_batch_is_missing),
         ON_DISK(a_leader_that_hears_nobody_sends_producers_away),
+        ON_DISK(a_disk_is_stalled_only_when_enough_followers_are_much_faster),
+        ON_DISK(a_leader_that_has_stepped_down_stays_down_until_the_next_leader_epoch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
