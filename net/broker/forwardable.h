@@ -32,7 +32,6 @@ struct forwardable {
     bool _is_away;
 };
 
-int forwardable_index(int16_t api_key); /* the key if its row is FORWARDABLE, else -1; in net/handlers/table.c */
 /* The active controller has answered over this connection; NULL: it is this node. */
 void forwardable_learn(struct forwardable *forwardable, const struct node_link *link);
 bool forwardable_is_idle(const struct forwardable *forwardable);

@@ -3,7 +3,8 @@
  *   a connection (net/conn/requests.c)  \
  *   an Envelope (cluster/envelope.c)     >  a request with a session (net/conn/session.h)
  *   this process (internal_request.c)   /
- *     -> pipeline_dispatch   the API's row in table.c; the version check; the move to the control shard, if it says so
+ *     -> pipeline_dispatch   the API's row in table.c; the version check; administration from a client that has
+ *                            gone is dropped; the move to the control shard, if the row says so
  *     -> authorize_request   the row's ACL rules, if there is an authorizer (authorize.c)
  *     -> the row's handler   request_answer, request_drop or request_close (net/conn/request.c)
  *     -> request_complete    the completion hook, if there is one: throttle time and muting (net/conn/throttle.c)

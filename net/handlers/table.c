@@ -4,7 +4,6 @@
 
 #include "core/wire/error.h"
 #include "net/broker/forward.h"
-#include "net/broker/forwardable.h"
 #include "replication/cluster/broker_apis.h"
 
 /* For what only the active controller knows: a broker forwards the request unless it is that controller. */
@@ -185,10 +184,4 @@ const struct controller_api *handler_controller_api(int16_t api_key)
 {
     const struct handler *handler = handler_find(api_key, AT_CONTROLLERS);
     return handler == NULL ? NULL : handler->controller_api;
-}
-
-int forwardable_index(int16_t api_key)
-{
-    const struct handler *handler = handler_find(api_key, AT_BROKERS);
-    return handler != NULL && (handler->flags & FORWARDABLE) != 0 ? api_key : -1;
 }
