@@ -126,6 +126,11 @@ bool peer_awaits_response(const struct peer *peer)
     return !list_empty(&peer->_calls);
 }
 
+int64_t peer_round_trip_ms(const struct peer *peer)
+{
+    return stream_round_trip_ms(&peer->_stream);
+}
+
 static int64_t peer_stall_check_ns(const struct peer *peer)
 {
     if (!peer->detects_stalls || !peer_awaits_response(peer))

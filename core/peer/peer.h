@@ -93,6 +93,7 @@ void peer_close(struct peer *peer);
 /* The same with a reason of the caller's, such as ERR_WRONG_NODE. The next peer_open prefers another address. */
 void peer_fail(struct peer *peer, enum err why);
 bool peer_awaits_response(const struct peer *peer);
+int64_t peer_round_trip_ms(const struct peer *peer); /* of the network, while it is up */
 /* The highest version of an API that both sides know, while it is up; -1: there is none. */
 int peer_version(const struct peer *peer, int16_t api_key);
 /* request: the API's struct. An error means that nothing was started: ERR_CLOSED: it is not up; ERR_NO_MEMORY;

@@ -27,6 +27,7 @@ struct probe {
     bool is_reachable;     /* a failure counts */
     bool is_ringmain;      /* it has confirmed its node id, which Apache Kafka 4.3 cannot */
     bool is_obsolete;      /* it is freed when its connection has closed */
+    int32_t round_trip_ms; /* of the network, at the last response */
     int failure_count;     /* in a row */
     struct probe_suspicion {
         bool is_open;
@@ -85,12 +86,12 @@ static bool probe_is_suspect(const struct probe *probe)
 }
 
 /* A fifth of the short session timeout. A node that has just lost the quorum's leadership because it did not respond
- * gets the minimum. */
+ * gets the minimum. Connecting and the request take one round trip each on top. */
 static int32_t probe_timeout_ms(const struct probe *probe)
 {
     int32_t ms = (int32_t)(probe->all->_active->_sessions.quick_timeout_ms / 5);
     bool was_missed = quorum_missed(metadata_quorum(probe_node(probe)->metadata)) == probe->broker_id;
-    return ms < PROBE_TIMEOUT_MIN_MS || was_missed ? PROBE_TIMEOUT_MIN_MS : ms;
+    return (ms < PROBE_TIMEOUT_MIN_MS || was_missed ? PROBE_TIMEOUT_MIN_MS : ms) + 2 * probe->round_trip_ms;
 }
 
 static void probe_suspect(struct probe *probe, int64_t grace_ms)
@@ -167,6 +168,7 @@ static void probe_responded(struct peer *peer)
     struct probe *probe = CONTAINER_OF(peer, struct probe, peer);
     probe->has_response = probe->is_reachable = true;
     probe->is_ringmain = peer->is_verified;
+    probe->round_trip_ms = (int32_t)peer_round_trip_ms(peer);
     probe->failure_count = 0;
     if (probe_is_suspect(probe)) {
         sessions_confirm(&probe->all->_active->_sessions, probe->broker_id, probe_now_ms(probe));
