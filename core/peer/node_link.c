@@ -1,6 +1,6 @@
 #include "core/peer/node_link.h"
 
-static const int64_t name_check_interval_ns = 2000000000;
+static const int64_t name_check_interval_ns = 2000000000, recheck_min_ns = 2000000000;
 
 static void node_link_advance(struct node_link *link);
 static void node_link_move(struct node_link *link);
@@ -116,9 +116,30 @@ static void node_link_advance(struct node_link *link)
         node_link_connect(link);
 }
 
+/* The user of a failing link may stop using it, as a follower does whose leader was replaced. The warning still gets
+ * its closing line. The pause grows with the outage, since the node may have been removed for good. */
+static void node_link_recheck_later(struct node_link *link)
+{
+    if (link->_log.warned_ns == 0 || link->_is_closing)
+        return;
+    int64_t now_ns = io_now_ns(link->_io), pause_ns = recheck_min_ns + (now_ns - link->_log.first_failure_ns) / 10;
+    enum err err = io_timer_start(link->_io, &link->_recheck, now_ns + pause_ns);
+    MAYBE(err != ERR_OK); /* the next request logs it */
+}
+
+static void node_link_recheck(struct io_timer *timer)
+{
+    struct node_link *link = CONTAINER_OF(timer, struct node_link, _recheck);
+    if (link->_log.warned_ns != 0 && link->_peer.state == PEER_OFF && link->_endpoint.host[0] != '\0')
+        node_link_connect(link);
+}
+
 static void node_link_is_connected(struct peer *peer)
 {
-    node_link_advance(CONTAINER_OF(peer, struct node_link, _peer));
+    struct node_link *link = CONTAINER_OF(peer, struct node_link, _peer);
+    if (list_empty(&link->_waiting))
+        link_log_success(&link->_log, peer, link->purpose);
+    node_link_advance(link);
 }
 
 static void node_link_is_down(struct peer *peer, enum err why)
@@ -128,6 +149,7 @@ static void node_link_is_down(struct peer *peer, enum err why)
     if (has_failed && why != ERR_CANCELED && !link->_was_moved && !link->_is_closing)
         link_log_failure(&link->_log, peer, link->purpose, why);
     link->_has_lost_call = false;
+    node_link_recheck_later(link);
     if (!link->_was_moved || link->_is_closing)
         node_link_fail_waiting(link, why); /* whoever asked does it again, after a pause of its own */
     link->_was_moved = false;
@@ -220,6 +242,7 @@ void node_link_init(struct node_link *link, struct io *io)
                                .detects_stalls = true,
                                ._io = io,
                                ._node_id = -1,
+                               ._recheck.fire = node_link_recheck,
                                ._hook.run = node_link_turn_end};
     peer_init(&link->_peer, io);
     link->_peer.up = node_link_is_connected;
@@ -233,6 +256,7 @@ void node_link_close(struct node_link *link, void (*closed)(struct node_link *li
     ASSERT(!link->_is_closing);
     link->_is_closing = true;
     link->_closed = closed;
+    io_timer_stop(link->_io, &link->_recheck);
     node_link_fail_waiting(link, ERR_CANCELED);
     peer_close(&link->_peer);
 }
@@ -240,5 +264,6 @@ void node_link_close(struct node_link *link, void (*closed)(struct node_link *li
 void node_link_fini(struct node_link *link)
 {
     io_hook_stop(&link->_hook);
+    io_timer_stop(link->_io, &link->_recheck);
     peer_fini(&link->_peer);
 }

@@ -62,6 +62,7 @@ struct node_link {
     struct list _failed;  /* their done() is due at the end of the turn */
     struct io_hook _hook;
     struct link_log _log;
+    struct io_timer _recheck; /* after a warning: connects without a request, to log the recovery */
     int64_t _name_checked_ns;
     bool _has_lost_call; /* with the connection that is ending */
     bool _is_closing, _was_moved;

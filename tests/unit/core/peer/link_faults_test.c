@@ -339,6 +339,19 @@ static void a_restart_is_no_warning_and_a_long_outage_is_one_a_minute(void **sta
     expect_in_line("is restored");
 }
 
+static void the_recovery_is_logged_although_the_link_is_no_longer_used(void **state)
+{
+    aim_at("10.0.0.3");
+    assert_int_equal(round_trip(), ERR_OK);
+    cut_link(true, true);
+    assert_int_equal(round_trip(), ERR_STALLED);
+    pass_ms(20000);
+    cut_link(false, false);
+    pass_ms(5000);
+    assert_int_equal(line_count, 2);
+    expect_in_line("is restored");
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -354,6 +367,7 @@ int main(void)
         TEST(a_request_that_has_failed_is_not_delivered_after_the_repair),
         TEST(a_paused_node_keeps_its_connection),
         TEST(a_path_with_long_round_trips_connects_and_stays_up),
+        TEST(the_recovery_is_logged_although_the_link_is_no_longer_used),
         TEST(a_restart_is_no_warning_and_a_long_outage_is_one_a_minute),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
