@@ -164,7 +164,8 @@ class KafkaPython(Suite):
 
     def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
         files = [f"test/integration/test_{area}_integration.py" for area in ("admin", "consumer", "producer")]
-        command = [str(self.python), "-m", "pytest", "-v", "--tb=short", "--show-capture=no", "-k", " or ".join(tests), *files]
+        main = str(TOP / "tests/suites/kafka_python_main.py")
+        command = [str(self.python), main, "-v", "--tb=short", "--show-capture=no", "-k", " or ".join(tests), *files]
         uri = f"kafka://{cluster.bootstrap}"
         return self.execute(command, self.folder, KAFKA_VERSION=KAFKA_VERSION, KAFKA_ROOT=str(cluster.folder), KAFKA_URI=uri)
 
