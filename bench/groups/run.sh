@@ -3,7 +3,7 @@
 set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1")
-command -v go >/dev/null || { echo "SKIP bench-groups: no go on this machine"; exit 0; }
+command -v go >/dev/null || { echo "bench-groups needs go, which is not installed" >&2; exit 1; }
 . tests/support/broker.sh
 mkdir -p build/bench
 (cd bench/groups && go build -o ../../build/bench/groups .) || exit 1

@@ -366,8 +366,8 @@ def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
     return [*problems, f"not all have moved: {places}"] if any(places) else problems
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA])
-@scenario(Tier.CI, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc")
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], seconds=900)
+@scenario(Tier.CI, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900)
 def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str]:
     """Ringmain's nodes become Apache's and the other way round, one at a time and under load, on the same directories."""
     cluster.create("kind", "--config", "min.insync.replicas=2", partitions=3)

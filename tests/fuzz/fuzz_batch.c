@@ -31,7 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     arena_init(&arena, &mem, (size_t)64 << 20);
     if (batch_check(slice_of(bytes, length), &rules, &arena, &header, &verdict) &&
         batch_convert(slice_of(bytes, header.size), &rules, (enum compress_codec)(data[0] % 5), INT32_MIN, &arena,
-                      &header, &converted, &verdict)) {
+                      &header, &converted, &verdict) &&
+        (header.attributes & BATCH_LOG_APPEND_TIME) == 0) { /* whether a client may set that depends on the header */
         /* What would be stored is a valid batch with the same records, and can be read again. */
         struct batch_header stored;
         struct slice same;

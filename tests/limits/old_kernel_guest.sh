@@ -149,7 +149,7 @@ done
 collect
 dmesg | grep -E 'WARNING|BUG:|Oops|hung' | head
 echo "## all parts after $SECONDS s"
-echo "old kernel: $passed passed, $failed failed"
+echo "old kernel: $passed passed, $failed failed, $skipped skipped"
 sync
 echo o >/proc/sysrq-trigger
 sleep 60

@@ -13,6 +13,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP))
 
+from tests.harness.requirements import Need, is_met
 from tests.harness.results import Results
 
 BUILD = Path(sys.argv[1]).resolve()
@@ -79,6 +80,12 @@ def shell_suites(tree: Path) -> None:
     suite("a skip is a failure in CI", f"{good}; {skipped}", (2, 1, 0), RINGMAIN_REQUIRE_ALL="1")
     expect("a filter that matches no unit test fails", ["tests/support/run_unit.sh", str(BUILD), "no-such-test"], tree, (0, 1, 0))
     expect("the crash test without kcat is skipped", ["tests/crash/run.sh", BINARY], tree, (0, 0, 1))
+    (tree / "bin/kcat").symlink_to(tree / "bin/true")
+    if is_met(Need.LIBRDKAFKA):
+        path = f"{tree}/bin:{os.environ['PATH']}"
+        suite("the crash test fails if its client does not compile", f"run crash 60 tests/crash/run.sh '{BINARY}'", (0, 1, 0), PATH=path)
+    else:
+        results.skip("a client that does not compile", "needs librdkafka-dev")
 
 
 def scenarios(tree: Path) -> None:
