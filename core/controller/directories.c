@@ -93,6 +93,10 @@ enum err controller_assign_directories(struct controller *controller,
     struct arena *arena = controller->arena;
     enum err err = ERR_OK;
     WIRE_DEFAULTS(assign_replicas_to_dirs_response_schema, response);
+    if (!image_supports(controller->image, METADATA_VERSION_DIRECTORIES)) {
+        response->error_code = KAFKA_ERROR_UNSUPPORTED_VERSION;
+        return ERR_OK;
+    }
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_ERROR_STALE_BROKER_EPOCH;
         return ERR_OK;

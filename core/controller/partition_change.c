@@ -235,6 +235,10 @@ static void write_leader(const struct choosing *choosing, struct partition_chang
     bool loses_replica = false;
     for (int32_t i = 0; i < now->replica_count; i++)
         loses_replica |= !id_list_has(&choosing->replicas, now->replicas[i]);
+    /* Brokers before Kafka 3.6 need a new leader epoch whenever the ISR shrinks (KAFKA-15021). */
+    bool is_old = !image_supports(choosing->image, METADATA_VERSION_ISR_SHRINK_KEEPS_EPOCH);
+    for (int32_t i = 0; is_old && i < now->isr_count; i++)
+        loses_replica |= !id_list_has(&choosing->isr, now->isr[i]);
     if (choosing->leader != now->leader || loses_replica)
         record->leader = choosing->leader; /* the same one again: an epoch in which who left is a stranger */
 }

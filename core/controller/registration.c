@@ -63,8 +63,9 @@ static int16_t check_registration(const struct image *image, const struct sessio
         return KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION;
     if (request->is_migrating_zk_broker)
         return KAFKA_ERROR_BROKER_ID_NOT_REGISTERED;
-    if (dir_count <= 0 || has_reserved_or_repeated(request->log_dirs.items, dir_count) ||
-        belongs_to_another(image, request->broker_id, request->log_dirs.items, dir_count))
+    if (image_supports(image, METADATA_VERSION_DIRECTORIES) &&
+        (dir_count <= 0 || has_reserved_or_repeated(request->log_dirs.items, dir_count) ||
+         belongs_to_another(image, request->broker_id, request->log_dirs.items, dir_count)))
         return KAFKA_ERROR_INVALID_REGISTRATION;
     return check_features(image, request);
 }
