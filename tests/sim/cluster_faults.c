@@ -178,6 +178,7 @@ static bool try_trouble(struct cluster *cluster, enum trouble what, int i)
 void cluster_make_trouble(struct cluster *cluster)
 {
     enum { TRIES = 3, SOON_MS = 100 };
+    cluster_commit_foreign(cluster);
     for (int tries = 0; tries < TRIES; tries++) {
         enum trouble what = (enum trouble)cluster_between(cluster, 0, TROUBLE_KINDS - 1);
         if (try_trouble(cluster, what, cluster_between(cluster, 0, cluster->count - 1)))

@@ -72,6 +72,7 @@ static void check_image(struct cluster *cluster, int i, const struct image *imag
     if (image == NULL || image->offset == cluster->inside.nodes[i].image_offset)
         return;
     cluster->inside.nodes[i].image_offset = image->offset;
+    cluster_check_foreign(cluster, i, image);
     arena_init(&scratch, cluster->hosts[i].mem, SCRATCH_BYTES);
     wire_writer_init(&bytes.out, cluster->hosts[i].mem);
     bool is_written = image_write(image, &bytes.writer);

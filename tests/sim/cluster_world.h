@@ -21,6 +21,7 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/client/client.h"
+#include "replication/quorum/metadata.h"
 #include "tests/sim/cluster_txns.h"
 #include "tests/sim/host.h"
 
@@ -171,6 +172,13 @@ struct cluster_inside {
     uint64_t events; /* of the simulation, at the last look */
 };
 
+enum { FOREIGN_CHANGES_MAX = 8 };
+struct foreign_change {
+    struct io_msg message;
+    struct metadata_change change;
+    struct metadata *metadata;
+};
+
 struct cluster {
     uint64_t seed;
     bool verbose, is_stormy, is_quiet, is_closing;
@@ -193,6 +201,8 @@ struct cluster {
     struct cluster_group group;
     struct cluster_gray *gray; /* NULL: this seed has no gray failure */
     struct cluster_inside inside;
+    struct foreign_change foreign[FOREIGN_CHANGES_MAX];
+    int foreign_count;
     bool has_txns; /* in their time the scenario's own road waits */
     struct client client;
     struct cluster_txns txns;
@@ -245,6 +255,8 @@ bool cluster_offer_other_history(struct cluster *cluster);
 
 /* ---- cluster_inside.c -------------------------------------------------------------------------------------------- */
 
+void cluster_commit_foreign(struct cluster *cluster); /* cluster_foreign.c */
+void cluster_check_foreign(struct cluster *cluster, int i, const struct image *image);
 void cluster_look_inside(struct cluster *cluster);
 const struct image *cluster_image_of(const struct cluster *cluster, int i); /* NULL: the node does not serve */
 bool cluster_is_in_sync(const struct cluster *cluster); /* every partition of every topic, as every node knows */
