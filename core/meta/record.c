@@ -45,6 +45,17 @@ struct meta_record *meta_records_add(struct meta_records *records, struct arena 
     return record;
 }
 
+enum err meta_records_append(struct meta_records *records, struct arena *arena, const struct meta_records *more)
+{
+    for (int i = 0; i < more->count; i++) {
+        struct meta_record *record = meta_records_add(records, arena, more->items[i].type);
+        if (record == NULL)
+            return ERR_NO_MEMORY;
+        *record = more->items[i];
+    }
+    return ERR_OK;
+}
+
 /* Kafka's MetadataVersion.registerBrokerRecordVersion and its siblings. */
 static int16_t newest_version(const struct meta_record *record, int16_t level)
 {

@@ -71,6 +71,9 @@ struct meta_records {
 void meta_record_init(struct meta_record *record, enum meta_record_type type);
 /* A new record at the end, initialised; NULL when the arena is full. */
 struct meta_record *meta_records_add(struct meta_records *records, struct arena *arena, enum meta_record_type type);
+/* Copies the records, but not what they point to. */
+enum err meta_records_append(struct meta_records *records, struct arena *arena,
+                             const struct meta_records *more) MUST_CHECK;
 
 /* Lowers the version to what `metadata_version` allows, and clears the fields that this version lacks. False: the kind
  * does not exist at that level. A level of 0 (none is finalized yet) allows everything. */

@@ -58,6 +58,8 @@ struct boot {
     struct arena arena;
     struct controller_feature levels[BOOT_LEVELS_MAX]; /* what this program can do, and those of a fresh cluster */
     int level_count;
+    struct meta_records credentials; /* SCRAM credentials that formatting left for a fresh cluster */
+    struct arena formatted;          /* holds them */
     struct metadata_change change;
     struct controller_places places;
     int32_t lost_count;        /* partitions of directories that are missing */

@@ -106,7 +106,8 @@ static enum err registration_records(struct boot *boot, struct controller *contr
     if (uuid_is_zero(boot->places.missing))
         boot->places.missing = CONTROLLER_DIRECTORY_LOST;
     registration.places = &boot->places;
-    return controller_register_broker(controller, &registration);
+    enum err err = controller_register_broker(controller, &registration);
+    return err == ERR_OK ? meta_records_append(&controller->records, controller->arena, &boot->credentials) : err;
 }
 
 static void register_broker(struct boot *boot)
@@ -339,9 +340,11 @@ static void read_levels(struct boot *boot, struct io *io)
     if (metadata_latest(boot->control.metadata)->feature_count > 0 || used < 0 || used >= (int)sizeof path ||
         fs_read_file(io_fs(io), io_mem(io), path, BOOTSTRAP_BYTES, &bytes, &length) != ERR_OK)
         return;
-    struct arena arena;
-    arena_init(&arena, io_mem(io), BOOTSTRAP_BYTES);
-    bool is_whole = formatted_read_bootstrap(slice_of(bytes, length), &arena, &records) == ERR_OK;
+    arena_init(&boot->formatted, io_mem(io), (size_t)BOOTSTRAP_BYTES * 16);
+    const void *kept = arena_copy(&boot->formatted, bytes, length + 1);
+    bool is_whole =
+        kept != NULL && formatted_read_bootstrap(slice_of(kept, length), &boot->formatted, &records) == ERR_OK;
+    boot->credentials.items = records.items;
     for (int i = 0; is_whole && i < boot->level_count; i++) {
         boot->levels[i].fresh = 0;
         for (int k = 0; k < records.count; k++)
@@ -349,10 +352,12 @@ static void read_levels(struct boot *boot, struct io *io)
                 slice_equal_string(records.items[k].feature_level.name, boot->levels[i].name))
                 boot->levels[i].fresh = records.items[k].feature_level.feature_level;
     }
+    for (int k = 0; is_whole && k < records.count; k++)
+        if (records.items[k].type == META_SCRAM_CREDENTIAL)
+            boot->credentials.items[boot->credentials.count++] = records.items[k];
     if (!is_whole)
         DIAG(io, DIAG_WARN, "bootstrap.checkpoint is corrupt; the cluster starts with the default feature levels",
              "path=%s", path);
-    arena_fini(&arena);
     mem_free(io_mem(io), bytes, length + 1);
 }
 
@@ -513,6 +518,7 @@ static void free_boot(struct boot *boot, struct mem *mem)
     if (boot->is_joining)
         arena_fini(&boot->join.arena);
     mem_free(mem, broker->shards, shards * sizeof *broker->shards);
+    arena_fini(&boot->formatted);
     MEM_DELETE(mem, boot);
 }
 

@@ -210,6 +210,7 @@ void join_listened(struct boot *boot)
     }
     boot->control.member.active.levels = boot->levels;
     boot->control.member.active.level_count = boot->level_count;
+    boot->control.member.active.credentials = boot->credentials;
     boot->join.watcher.changed = metadata_changed;
     metadata_watch(boot->control.metadata, &boot->join.watcher);
     quorum_start(metadata_quorum(boot->control.metadata));

@@ -107,8 +107,11 @@ static enum err active_decide(struct active_controller *active, struct controlle
     if (metadata_is_in_transaction(active->node->metadata))
         return meta_records_add(&controller->records, controller->arena, META_ABORT_TRANSACTION) == NULL ? ERR_NO_MEMORY
                                                                                                          : ERR_OK;
-    if (controller->image->feature_count == 0 && active->level_count > 0)
-        return controller_begin_cluster(controller, active->levels, active->level_count);
+    if (controller->image->feature_count == 0 && active->level_count > 0) {
+        enum err begun = controller_begin_cluster(controller, active->levels, active->level_count);
+        return begun == ERR_OK ? meta_records_append(&controller->records, controller->arena, &active->credentials)
+                               : begun;
+    }
     const struct image_broker *own = image_broker_by_id(controller->image, active->node->id);
     if (own != NULL && own->epoch == active->own_broker->epoch)
         sessions_confirm(&active->_sessions, own->id, now_ms);

@@ -10,12 +10,14 @@
 static void format(struct sim_broker *host, int16_t level)
 {
     struct fs *fs = sim_disk_fs(sim_node_disk(host->node));
-    struct meta_record record = {.type = META_FEATURE_LEVEL,
-                                 .feature_level = {.name = SLICE_LITERAL("metadata.version"), .feature_level = level}};
+    struct meta_record records[] = {
+        {.type = META_FEATURE_LEVEL,
+         .feature_level = {.name = SLICE_LITERAL("metadata.version"), .feature_level = level}},
+        {.type = META_SCRAM_CREDENTIAL, .scram_credential = {.name = SLICE_LITERAL("admin"), .mechanism = 1}}};
     struct wire_writer out;
     sim_tree_empty(fs, "/a");
     wire_writer_init(&out, host->mem);
-    assert_int_equal(formatted_put_bootstrap(&record, 1, 1, &out), ERR_OK);
+    assert_int_equal(formatted_put_bootstrap(records, COUNT_OF(records), 1, &out), ERR_OK);
     assert_int_equal(fs_write_file(fs, "/a/" FORMATTED_BOOTSTRAP, out.data, out.length), ERR_OK);
     wire_writer_fini(&out);
 }
@@ -44,6 +46,7 @@ static void a_cluster_does_not_begin_at_levels_that_are_not_known(void **state)
     while (!host.ready)
         assert_true(sim_step(host.sim));
     assert_int_equal(metadata_level(&host), 30);
+    assert_non_null(broker_control(host.broker)->image->tables[IMAGE_SCRAM_CREDENTIALS]); /* from --add-scram */
     sim_broker_close(&host);
 }
 
