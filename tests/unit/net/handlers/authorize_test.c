@@ -1,6 +1,7 @@
 /* Goal: one authorizer function decides for every API, and each denial is answered with Kafka's error code.
  * Method: authorizers are plugged into a simulated broker; generated requests walk over every row and version of the
  * table, and the special cases have their own tests. The expected codes are written down here, apart from the table. */
+#include "tests/support/wire_random.h"
 #include "tests/unit/net/handlers/pipeline_fixture.h"
 
 #include <stdio.h>
@@ -200,6 +201,33 @@ static void with_all_rights_no_api_is_denied(void **state)
     walk_all_apis(visit_with_all_rights, true);
 }
 
+static struct prng chance;
+
+static bool deny_by_chance(const struct request *request, const struct acl_action *action)
+{
+    return action->resource != ACL_CLUSTER && prng_chance(&chance, 600000);
+}
+
+/* Null and empty lists, null names and unknown ids, with any mixture of decisions. */
+static void visit_random_requests(const struct walk_step *step)
+{
+    enum { ROUNDS = 6 };
+    plug(deny_by_chance, 0);
+    for (int round = 0; round < ROUNDS; round++) {
+        void *request = arena_alloc(&handler.arena, step->api->request->root->size);
+        wire_random_fill(step->api->request, step->version, &chance, &handler.arena, request);
+        fixture_start(0, step->listener, step->api->key, step->version, request);
+        fixture_finish();
+        WALK_ASSERT(step, submission.internal.err == ERR_OK || submission.internal.err == ERR_CLOSED);
+    }
+}
+
+static void random_requests_and_decisions_give_valid_responses(void **state)
+{
+    prng_seed(&chance, 7);
+    walk_all_apis(visit_random_requests, true);
+}
+
 /* ---- special cases ----------------------------------------------------------------------------------------------- */
 
 static void listings_leave_out_what_the_caller_may_not_describe(void **state)
@@ -368,6 +396,7 @@ int main(void)
         PIPELINE_TEST(without_rights_every_api_is_denied_and_changes_nothing),
         PIPELINE_TEST(a_denied_element_fails_alone),
         PIPELINE_TEST(with_all_rights_no_api_is_denied),
+        PIPELINE_TEST(random_requests_and_decisions_give_valid_responses),
         PIPELINE_TEST(listings_leave_out_what_the_caller_may_not_describe),
         PIPELINE_TEST(metadata_hides_whether_a_topic_exists_and_creates_none),
         PIPELINE_TEST(delete_topics_reveals_a_topic_only_to_who_may_describe_it),
