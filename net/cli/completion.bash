@@ -16,7 +16,10 @@ _ringmain() {
     consume) more="--group --instance --partition --beginning --end --offset --timestamp --count --exit --format --isolation" ;;
     group) more="list describe reset-offsets delete delete-offsets --state --topic --partition --to-earliest --to-latest --to-offset --to-timestamp --by-duration --dry-run" ;;
     txn) more="list describe find-hanging abort-hanging --state --producer-id --running-longer-than --pattern --partition --start-offset --dry-run" ;;
-    cluster) more="describe rebalance add drain cordon uncordon cancel elect remove voters upgrade-voters add-voter remove-voter preflight --execute --throttle --at-once --preferred --unclean --partition" ;;
+    cluster)
+        more="describe rebalance add drain cordon uncordon cancel elect remove voters upgrade-voters add-voter remove-voter preflight --execute --throttle --at-once"
+        [ "${COMP_WORDS[2]}" != elect ] || more="--preferred --unclean --partition"
+        ;;
     top) more="--metrics --interval --count --partitions" ;;
     dump) more="--records --verify" common="--help" ;;
     recover) common="--help" ;;
