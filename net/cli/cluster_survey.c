@@ -270,11 +270,16 @@ static bool survey_take_quorum(struct survey *survey, const struct describe_quor
     return true;
 }
 
-static bool survey_broker_is_failing(const struct survey *survey, int32_t id)
+/* Whether the broker in the voter's process suggests that the process has failed. A fenced broker may also be starting,
+ * which shows when its controller fetches again; one late fetch may be the leader's parked one. */
+static bool survey_suspects_process(const struct survey *survey, const cluster_member *voter)
 {
-    const struct cluster_broker *broker = cluster_find_broker(survey->view, id);
-    return broker != NULL && broker->state == CLUSTER_UP &&
-           !survey_has_response(survey->brokers[broker - survey->view->brokers].configs);
+    const struct cluster_broker *broker = cluster_find_broker(survey->view, voter->replica_id);
+    if (broker == NULL)
+        return false;
+    if (broker->state == CLUSTER_UP)
+        return !survey_has_response(survey->brokers[broker - survey->view->brokers].configs);
+    return voter->last_fetch_timestamp - SURVEY_WIDEN_MS <= survey->first_quorum_ms;
 }
 
 /* A voter that failed a moment ago does not count as down yet, and just after an election a healthy one has
@@ -291,7 +296,7 @@ static bool survey_has_doubtful_voter(const struct survey *survey)
             return true;
         if (voter->replica_id == view->quorum_leader || cluster_member_is_down(view, voter))
             continue;
-        if (silence_ms > SURVEY_DOUBT_MS || survey_broker_is_failing(survey, voter->replica_id))
+        if (silence_ms > SURVEY_DOUBT_MS || survey_suspects_process(survey, voter))
             return true;
     }
     return false;
