@@ -1,4 +1,4 @@
-/* Faults that threaten the identity of the cluster. K13: one cluster id has one history.
+/* Faults that threaten the identity of the cluster. K14: one cluster id has one history.
  *
  *   two of three voters lose their disks and start before the third   they elect nobody, and nothing is lost
  *   a node's metadata log has the same offsets and epochs as the      it is refused by name and never serves
@@ -63,7 +63,7 @@ bool cluster_lose_two_voters(struct cluster *cluster)
         cluster_pass(cluster);
         for (int i = 0; i < NODES_MIN; i++)
             if (cluster->hosts[i].state != HOST_OFF && quorum_role(identity_quorum(cluster, i)) == QUORUM_LEADER)
-                cluster_broke(cluster, "K13: the empty node %d leads while node %d has the metadata", i + 1,
+                cluster_broke(cluster, "K14: the empty node %d leads while node %d has the metadata", i + 1,
                               survivor + 1);
     }
     cluster->down_until_ns[survivor] = 0;
@@ -126,7 +126,7 @@ bool cluster_offer_other_history(struct cluster *cluster)
     cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
     for (host->why[0] = '\0'; strstr(host->why, "different history") == NULL; cluster_pass(cluster))
         if (host->state == HOST_READY || cluster_is_late(cluster))
-            cluster_broke(cluster, "K13: node %d is not refused, although its metadata log has another history", i + 1);
+            cluster_broke(cluster, "K14: node %d is not refused, although its metadata log has another history", i + 1);
     identity_keep_down(cluster, i);
     cluster->sick = -1;
     identity_shift_time(cluster, i, -SHIFT_MS);
