@@ -510,7 +510,7 @@ static void trimmed(struct snapshot_trim *trim)
         replay_producers(follow);
         return;
     }
-    follow->_cut = (struct log_cut){.done = cut, .offset = follow->offset};
+    follow->_cut = (struct log_cut){.done = cut, .offset = follow->offset, .sets_aside = follow->_sets_aside};
     if (follow->_restarts)
         log_restart_at(log, &follow->_cut);
     else
@@ -551,12 +551,27 @@ static void epochs_cut(struct log_cut *cut)
     finish(follow, cut->err == ERR_OK ? KAFKA_ERROR_NONE : KAFKA_ERROR_KAFKA_STORAGE_ERROR);
 }
 
-static void say_unclean(const struct partition *partition, int64_t offset)
+/* Records below the high watermark were acknowledged. The watermark may be out of date after a crash, so whatever an
+ * unclean election removes is kept as well. A corrupt or stale log that is fetched again loses nothing. */
+static void judge_truncation(struct partition_follow *follow)
 {
-    if (offset < partition->high_watermark && log_start_offset(partition->log) < log_end_offset(partition->log))
-        DIAG(partition->_context->io, DIAG_WARN, "a log is cut below its high watermark: its leader has lost records",
-             "topic=%s partition=%d high_watermark=%lld offset=%lld", partition->topic, partition->index,
-             (long long)partition->high_watermark, (long long)offset);
+    const struct partition *partition = follow->_partition;
+    const struct log *log = partition->log;
+    bool is_unclean = partition->image != NULL && partition->image->leader_recovery_state != 0;
+    follow->_sets_aside = !follow->_refetches && follow->offset != log_mend_offset(log) &&
+                          log_start_offset(log) < log_end_offset(log) && follow->offset < log_end_offset(log) &&
+                          (follow->offset < partition->high_watermark || is_unclean);
+    if (!follow->_sets_aside)
+        return;
+    static const struct diag_site sites[] = {
+        {"truncating after an unclean election; the removed records are kept in *.truncated files", DIAG_WARN},
+        {"truncating below the high watermark: the leader lacks acknowledged records, which are kept in *.truncated "
+         "files",
+         DIAG_ERROR}};
+    diag_say(partition->_context->io, &sites[follow->offset < partition->high_watermark],
+             "topic=%s partition=%d high_watermark=%lld offset=%lld end_offset=%lld directory=%s", partition->topic,
+             partition->index, (long long)partition->high_watermark, (long long)follow->offset,
+             (long long)log_end_offset(log), log_directory(log));
 }
 
 static void truncate_step(struct partition_follow *follow)
@@ -585,8 +600,7 @@ static void truncate_step(struct partition_follow *follow)
         log_truncate(partition->log, &follow->_cut);
         return;
     }
-    if (!follow->_refetches && follow->offset != log_mend_offset(partition->log))
-        say_unclean(partition, follow->offset);
+    judge_truncation(follow);
     partition->_checkpoint.cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
     if (!follow->_restarts && follow->offset > log_start_offset(partition->log) &&
         partition->_checkpoint.recovery_point <= partition->_checkpoint.cut_floor) {

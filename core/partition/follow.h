@@ -89,12 +89,12 @@ struct partition_follow {
     struct list _link; /* waits for the checkpoints */
     int64_t _from;
     uint8_t _stage;
-    bool _restarts, _appends_then, _memory_failed;
+    bool _restarts, _appends_then, _sets_aside, _memory_failed;
     bool _refetches; /* the log is discarded on purpose, and nothing is lost (refetch.c) */
     bool _is_parked; /* has not begun: the partition is about to go on in another directory (log_dir_move.h) */
 };
 void partition_follow_append(struct partition *partition, struct partition_follow *follow);
-/* To `offset`, also below the high watermark: after an unclean election that is right, and it is said in the log. */
+/* To `offset`, also below the high watermark: that is logged as an error, and the records are set aside. */
 void partition_follow_truncate(struct partition *partition, struct partition_follow *follow);
 /* An empty log that begins at `offset`. */
 void partition_follow_restart(struct partition *partition, struct partition_follow *follow);
