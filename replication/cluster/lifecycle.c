@@ -1,6 +1,7 @@
 #include "replication/cluster/lifecycle.h"
 
 #include "core/controller/node_ids.h"
+#include "core/dirs/log_dirs_cordon.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/replica_dirs.h"
@@ -160,7 +161,7 @@ void lifecycle_stop(struct lifecycle *lifecycle)
 
 static void lifecycle_log_rejection(struct lifecycle *lifecycle, int16_t error)
 {
-    if (error == lifecycle->_last_error)
+    if (error == lifecycle->_last_error || error == KAFKA_ERROR_NOT_CONTROLLER) /* that one only defers it */
         return;
     lifecycle->_last_error = error;
     DIAG(lifecycle_io(lifecycle), DIAG_WARN, "the controller rejected the broker registration; retrying", "error=%s%s",
@@ -224,6 +225,14 @@ static void lifecycle_build_heartbeat(struct lifecycle *lifecycle)
         offline_count += log_dirs_is_offline(dirs, i);
         if (log_dirs_is_offline(dirs, i) && !uuid_is_zero(log_dirs_id(dirs, i)))
             lifecycle->_offline[beat->offline_log_dirs.count++] = log_dirs_id(dirs, i);
+    }
+    log_dirs_set_cordons(lifecycle->channel->node->dirs, lifecycle_config(lifecycle)->cordoned_log_dirs);
+    if (lifecycle->state != LIFECYCLE_CATCHING_UP) { /* until then the dynamic setting is not known */
+        beat->cordoned_log_dirs.items = lifecycle->_cordoned;
+        beat->cordoned_log_dirs.count = 0;
+        for (int i = 0; i < log_dirs_count(dirs); i++)
+            if (log_dirs_is_cordoned(dirs, i) && !uuid_is_zero(log_dirs_id(dirs, i)))
+                lifecycle->_cordoned[beat->cordoned_log_dirs.count++] = log_dirs_id(dirs, i);
     }
     /* The metadata cannot record the loss of the last directory, because an empty list means no change. So this broker
      * stays fenced until it is restarted. Kafka's broker exits instead. */

@@ -45,7 +45,7 @@ struct lifecycle {
 
     const struct broker_registration_request *_registration;
     struct broker_heartbeat_request _beat;
-    struct uuid _offline[LOG_DIRS_MAX];
+    struct uuid _offline[LOG_DIRS_MAX], _cordoned[LOG_DIRS_MAX];
     struct channel_call _call;
     struct arena _arena; /* for its response */
     struct io_timer _timer;
