@@ -76,7 +76,7 @@ static const char *problem(struct controller *controller, const asked_update *as
                    ? "Unsafe metadata downgrade is not supported in this version."
                    : "Refusing to perform the requested downgrade because it might delete metadata information.";
     if (is_kraft(asked->feature) && level < current)
-        return "The voters stay in the log.";
+        return "kraft.version cannot be downgraded: a dynamic quorum cannot become static again.";
     if (level > 0 && slice_equal_string(asked->feature, CONTROLLER_ELR_FEATURE) &&
         current_level(controller, SLICE_LITERAL("metadata.version")) < ELR_NEEDS_METADATA)
         return arena_printf(controller->arena,
