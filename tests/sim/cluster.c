@@ -3,6 +3,7 @@
 
 #include "net/broker/control.h"
 #include "tests/sim/cluster_compaction.h"
+#include "tests/sim/cluster_power.h"
 #include "tests/sim/cluster_stale.h"
 #include "tests/sim/cluster_world.h"
 
@@ -228,6 +229,23 @@ static void come_right(struct cluster *cluster)
     wait_until(cluster, cluster_topics_are_as_told, "topics are not made and deleted as it was acknowledged");
 }
 
+static void fail_power_and_a_disk(struct cluster *cluster)
+{
+    int i = cluster_between(cluster, 0, cluster->count - 1), kind = cluster_between(cluster, 0, 3);
+    struct sim_disk *snapshot = kind < 2 ? cluster_snapshot_disk(cluster, i) : NULL;
+    if (snapshot != NULL)
+        come_right(cluster);
+    cluster->is_quiet = false;
+    cluster_wait_ms(cluster, cluster_between(cluster, 0, 1000));
+    if (snapshot != NULL)
+        cluster_power_failure_with_restore(cluster, i, snapshot);
+    else if (kind == 2)
+        cluster_power_failure_with_empty_disk(cluster, i);
+    else
+        cluster_power_failure_without_node(cluster, i);
+    come_right(cluster);
+}
+
 static void delete_everywhere(struct cluster *cluster)
 {
     int32_t i = cluster_between(cluster, 0, PARTITIONS - 1);
@@ -347,6 +365,8 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
         cluster_miss_tombstone(cluster);
         come_right(cluster);
     }
+    if (cluster_one_in(cluster, 4))
+        fail_power_and_a_disk(cluster);
     if (cluster->deletes)
         delete_everywhere(cluster);
     if (cluster_one_in(cluster, 4))

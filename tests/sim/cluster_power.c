@@ -55,8 +55,11 @@ static void power_fail(struct cluster *cluster)
             cluster_broke(cluster, "K10: the voters never have the same metadata log");
         cluster_wait_ms(cluster, POWER_SETTLED_MS);
     }
+    /* A topic that does not fsync is promised nothing after a power failure; its brokers are only killed. */
+    const struct image_topic *topic = image_topic_by_id(cluster_image_of(cluster, 0), cluster->topic_id);
+    bool is_fsynced = topic->config.durability == CONFIG_DURABILITY_FLUSHED;
     for (int i = 0; i < cluster->count; i++) {
-        cluster_crash_node(cluster, i, true);
+        cluster_crash_node(cluster, i, is_fsynced);
         cluster->down_until_ns[i] = sim_now_ns(cluster->sim) + cluster_between(cluster, 0, 1000) * MS;
     }
 }
@@ -94,7 +97,9 @@ static bool power_all_are_led(const struct cluster *cluster, int absent)
     for (int32_t t = 0; image != NULL && t < image->topic_count; t++)
         for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
             const struct image_partition *partition = &image->topics[t]->partitions[p];
-            if (partition->replica_count >= REPLICAS && (partition->leader < 0 || partition->leader == absent + 1))
+            bool is_fsynced = image->topics[t]->config.durability == CONFIG_DURABILITY_FLUSHED;
+            if (is_fsynced && partition->replica_count >= REPLICAS &&
+                (partition->leader < 0 || partition->leader == absent + 1))
                 return false;
         }
     return image != NULL;
