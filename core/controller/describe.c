@@ -112,7 +112,7 @@ static void finish_entry(const struct describe *describe, const struct config_ke
         entry_->synonyms.count = chain->count;
     }
     if (describe->with_documentation)
-        entry_->documentation = slice_from_string(key->doc != NULL ? key->doc : "This setting is accepted but has no effect.");
+        entry_->documentation = slice_from_string(key->doc != NULL ? key->doc : "Accepted, but has no effect.");
 }
 
 /* ---- resources ----------------------------------------------------------------------------------------------------
