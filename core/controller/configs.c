@@ -129,7 +129,8 @@ static struct verdict set_one(struct alter *alter, struct slice name, const char
     const char *key = text_of(alter->controller->arena, name);
     if (key == NULL || memchr(name.data, '\0', name.length) != NULL)
         return key == NULL ? no_memory()
-                           : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_REQUEST, "A name contains a NUL byte.");
+                           : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_REQUEST,
+                                    "A name contains a NUL byte.");
     ASSERT(alter->after_count < alter->after_capacity);
     alter->after[alter->after_count++] = (struct config_setting){key, value, 0};
     return GOOD;

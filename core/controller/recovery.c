@@ -14,7 +14,7 @@ enum {
 struct recovery_tally {
     const struct recovery_replica *best; /* NULL: no report */
     bool best_is_member;
-    int32_t reported_members, durable_members, missing_members;
+    int32_t reported, reported_members, durable_members, missing_members;
     int32_t missing;   /* replicas without a report that may have a log */
     int32_t discarded; /* replicas whose log is known to be gone */
     int32_t online, pending, responded;
@@ -70,6 +70,7 @@ static struct recovery_tally recovery_count(const struct recovery_partition *par
             tally.pending += is_online;
             continue;
         }
+        tally.reported++;
         tally.reported_members += is_member;
         tally.durable_members +=
             is_member && replica->is_ringmain && topic->config.durability == CONFIG_DURABILITY_FLUSHED;
@@ -96,7 +97,8 @@ int32_t recovery_best_replica(const struct recovery *recovery, const struct imag
 static enum recovery_outcome recovery_judge(struct recovery_partition *partition, const struct recovery_tally *tally,
                                             int64_t wait_ms, int64_t now_ms)
 {
-    bool has_members = tally->durable_members > 0 || (tally->reported_members > 0 && tally->missing_members == 0);
+    bool has_members =
+        tally->missing_members == 0 ? tally->reported_members > 0 : tally->durable_members > 0 && tally->reported >= 2;
     if (!has_members || !tally->best_is_member)
         partition->_waiting_ms = -1;
     else if (partition->_waiting_ms < 0)

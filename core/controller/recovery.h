@@ -10,8 +10,8 @@
  *
  *   1. every replica has reported; or
  *   2. two members of the last known ISR have reported that fsync before they acknowledge; or
- *   3. one such member, or the whole last known ISR, has reported, no other replica is ahead of it, and the missing
- *      replicas have had ringmain.recovery.wait.ms to return.
+ *   3. all members have reported, or one that fsyncs and some other replica; no replica is ahead of the best member;
+ *      and the missing replicas have had ringmain.recovery.wait.ms to return.
  *
  * With unclean.leader.election.enable the reports of the live replicas are enough. The reasons are in
  * docs/decisions/leader-recovery.md.

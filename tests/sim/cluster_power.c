@@ -5,7 +5,7 @@
 #include "net/broker/control.h"
 
 enum {
-    POWER_LATE_MS = 5000, /* until the last node starts; with two replicas, more would outlast the recovery's wait */
+    POWER_LATE_MS = 5000,     /* until the last node starts */
     POWER_ELECTION_MS = 8000, /* less than ringmain.recovery.wait.ms: two replicas must be enough by themselves */
     POWER_SETTLED_MS = 60,
 };

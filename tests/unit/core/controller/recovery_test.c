@@ -158,7 +158,7 @@ static void a_restored_last_leader_loses_to_a_longer_log(void **state)
     cut_power(cluster);
     restart(cluster, 1, NO_MARKER, LOG(1000, 100));
     assert_string_equal(recover(cluster, 0), "-1 - 23 1");
-    assert_string_equal(recover(cluster, WAIT_MS - 1), "-1 - 23 1");
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 23 1");
     restart(cluster, 3, NO_MARKER, LOG(1000, 200));
     assert_string_equal(recover(cluster, 0), "3 3 - -");
 }
@@ -182,6 +182,20 @@ static void the_only_member_leads_after_the_wait(void **state)
     restart(cluster, 1, NO_MARKER, LOG(1000, 200));
     assert_string_equal(recover(cluster, 0), "-1 - - 1");
     assert_string_equal(recover(cluster, WAIT_MS), "1 1 - -");
+}
+
+static void one_of_two_members_leads_only_with_a_second_log_to_compare(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 200));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 2 1");
+    restart(cluster, 3, NO_MARKER, LOG(1000, 150));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, WAIT_MS - 1), "-1 - 2 1");
+    assert_string_equal(recover(cluster, 1), "1 1 - -");
 }
 
 static void a_member_that_is_behind_another_replica_waits_for_all(void **state)
@@ -317,6 +331,7 @@ int main(void)
         RECOVERY_TEST(a_restored_last_leader_loses_to_a_longer_log),
         RECOVERY_TEST(a_newer_epoch_beats_a_longer_log),
         RECOVERY_TEST(the_only_member_leads_after_the_wait),
+        RECOVERY_TEST(one_of_two_members_leads_only_with_a_second_log_to_compare),
         RECOVERY_TEST(a_member_that_is_behind_another_replica_waits_for_all),
         RECOVERY_TEST(replicas_outside_the_last_known_isr_never_lead_without_it),
         RECOVERY_TEST(an_unclean_election_on_request_takes_the_most_complete_log),
