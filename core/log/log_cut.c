@@ -68,11 +68,6 @@ void log_restart_at(struct log *log, struct log_cut *cut)
     cut_begin(log, cut, true);
 }
 
-bool log_is_being_cut(const struct log *log)
-{
-    return log->cut != NULL;
-}
-
 bool log_is_held(const struct log *log)
 {
     return log->cut != NULL && log->cut->_stage != CUT_QUIET;

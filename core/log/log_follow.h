@@ -78,7 +78,6 @@ struct log_cut {
 void log_truncate(struct log *log, struct log_cut *cut);
 /* An empty log that begins and ends at `offset`, above or below what it had; without leader epochs. */
 void log_restart_at(struct log *log, struct log_cut *cut);
-bool log_is_being_cut(const struct log *log);
 /* For promise 1, of recovery point and start offset: where the segment begins that a cut to `offset` ends in. */
 int64_t log_cut_floor(const struct log *log, int64_t offset, bool restarts);
 /* For damage found since the start; blocks, once for a log as a rule. True: log_mend_offset() has moved there. */
