@@ -3,360 +3,10 @@
 
 #include <stdio.h>
 
-static const char clean_name[] = ".kafka_cleanshutdown";
-
-enum { MARKER_BYTES = 4096 };
-enum { SMALL_FILE_MAX = 64 << 10, CHECKPOINT_FILE_MAX = 256 << 20 };
-
 bool log_dirs_path_of(const char *directory, const char *name, char path[FS_PATH_MAX])
 {
     int length = snprintf(path, FS_PATH_MAX, "%s/%s", directory, name);
     return length > 0 && length < FS_PATH_MAX;
-}
-
-/* ---- what was found ------------------------------------------------------------------------------------------------
- */
-
-struct found_key {
-    struct slice topic;
-    int32_t partition;
-};
-
-static uint64_t found_hash(struct slice topic, int32_t partition)
-{
-    return hash_bytes(topic.data, topic.length, (uint64_t)partition);
-}
-
-static bool found_equal(const void *value, const void *key)
-{
-    const struct log_dirs_found *found = value;
-    const struct found_key *wanted = key;
-    return found->partition == wanted->partition &&
-           slice_equal(slice_of(found->topic, found->topic_length), wanted->topic);
-}
-
-struct log_dirs_found *log_dirs_lookup(const struct log_dirs *dirs, struct slice topic, int32_t partition)
-{
-    const struct found_key key = {topic, partition};
-    return map_find(&dirs->found, found_hash(topic, partition), found_equal, &key);
-}
-
-static size_t found_size(size_t topic_length)
-{
-    return sizeof(struct log_dirs_found) + topic_length;
-}
-
-static enum err found_add(struct log_dirs *dirs, int dir, struct slice topic, int32_t partition, struct uuid topic_id,
-                          struct log_dirs_found **added)
-{
-    struct log_dirs_found *found = *added = mem_alloc_zero(dirs->mem, found_size(topic.length));
-    if (found == NULL)
-        return ERR_NO_MEMORY;
-    found->topic_id = topic_id;
-    found->dir = dir;
-    found->partition = partition;
-    found->topic_length = (uint16_t)topic.length;
-    memcpy(found->topic, topic.data, topic.length);
-    if (map_put(&dirs->found, found_hash(topic, partition), found))
-        return ERR_OK;
-    mem_free(dirs->mem, found, found_size(topic.length));
-    return ERR_NO_MEMORY;
-}
-
-/* ---- reading one directory ------------------------------------------------------------------------------------------
- */
-
-/* What a listing shows, kept until it is over: partitions and -delete directories. */
-struct has_records {
-    struct fs *fs;
-    const char *directory;
-    bool any;
-};
-
-struct listing {
-    struct log_dirs *dirs;
-    const char *path;
-    struct checkpoint_text names; /* NUL-terminated each */
-};
-
-static bool ends_with(const char *name, const char *end)
-{
-    size_t length = strlen(name), tail = strlen(end);
-    return length > tail && memcmp(name + length - tail, end, tail) == 0;
-}
-
-static bool visit(void *context, const char *name, bool is_directory)
-{
-    struct listing *listing = context;
-    struct slice topic;
-    int32_t partition;
-    if (!is_directory)
-        return true;
-    if (ends_with(name, "-delete")) {
-        char path[FS_PATH_MAX];
-        if (log_dirs_path_of(listing->path, name, path))
-            checkpoint_add(&listing->dirs->deleted, slice_of(path, strlen(path) + 1));
-    } else if (ends_with(name, LOG_DIRS_FUTURE)) {
-        char path[FS_PATH_MAX];
-        if (log_dirs_path_of(listing->path, name, path))
-            checkpoint_add(&listing->dirs->futures, slice_of(path, strlen(path) + 1));
-    } else if (checkpoint_split_name(name, &topic, &partition) && !slice_equal_string(topic, LOG_DIRS_METADATA_TOPIC)) {
-        checkpoint_add(&listing->names, slice_of(name, strlen(name) + 1));
-    }
-    return !listing->names.failed && !listing->dirs->deleted.failed && !listing->dirs->futures.failed;
-}
-
-/* The id in partition.metadata; zero when the directory was being made as the node died: it is then made again. */
-static enum err read_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id)
-{
-    char file[FS_PATH_MAX];
-    void *data;
-    size_t length;
-    *topic_id = UUID_ZERO;
-    if (!log_dirs_path_of(path, "partition.metadata", file))
-        return ERR_INVALID;
-    enum err err = fs_read_file(fs, dirs->mem, file, SMALL_FILE_MAX, &data, &length);
-    if (err == ERR_NOT_FOUND)
-        return ERR_OK;
-    if (err != ERR_OK)
-        return err;
-    if (length > 0) /* a power cut may leave the name without the bytes */
-        err = checkpoint_read_topic_id(slice_of(data, length), topic_id);
-    mem_free(dirs->mem, data, length + 1);
-    return err;
-}
-
-static bool note_records(void *context, const char *name, bool is_directory)
-{
-    struct fs_info info;
-    struct has_records *has = context;
-    char path[FS_PATH_MAX];
-    has->any = !is_directory && ends_with(name, ".log") && log_dirs_path_of(has->directory, name, path) &&
-               fs_info(has->fs, path, &info) == ERR_OK && info.size > 0;
-    return !has->any;
-}
-
-static enum err look_at_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id,
-                                 char why[512])
-{
-    enum err err = read_topic_id(dirs, fs, path, topic_id);
-    struct has_records has = {.fs = fs, .directory = path};
-    if (err == ERR_CORRUPT && fs_list(fs, path, note_records, &has) == ERR_OK && !has.any) {
-        *topic_id = UUID_ZERO; /* the power went while it was being made: nothing is in it */
-        return ERR_OK;
-    }
-    if (err == ERR_CORRUPT)
-        snprintf(why, 512, "%.400s/partition.metadata is not readable: put it right or move the directory away", path);
-    return err;
-}
-
-/* Without its topic's id a directory was being made when the node died, or has lost the file with it. Records tell. */
-static enum err look_for_records(struct fs *fs, const char *path, struct log_dirs_found *found)
-{
-    struct has_records has = {.fs = fs, .directory = path};
-    enum err err = uuid_is_zero(found->topic_id) ? fs_list(fs, path, note_records, &has) : ERR_OK;
-    found->is_nameless = has.any;
-    return err;
-}
-
-static void note_listed(struct log_dirs *dirs, struct log_dirs_found *found)
-{
-    found->listed = true;
-    log_dirs_note(dirs, found->dir, 1);
-}
-
-/* The manifest knows the directory: it is as it was, or is looked at as if there were no manifest. */
-static enum err confirm(struct log_dirs *dirs, struct fs *fs, const char *path, struct log_dirs_found *found,
-                        char why[512])
-{
-    struct fs_info info;
-    enum err err = fs_info(fs, path, &info);
-    if (err != ERR_OK)
-        return err;
-    if (info.modified_ms != found->modified_ms) {
-        found->description = slice_of(NULL, 0);
-        found->was_changed = true;
-        err = look_at_topic_id(dirs, fs, path, &found->topic_id, why);
-    }
-    if (err == ERR_OK)
-        err = look_for_records(fs, path, found);
-    if (err == ERR_OK)
-        note_listed(dirs, found);
-    return err;
-}
-
-static void forget_gone(struct log_dirs_found *found, int dir, struct uuid topic_id)
-{
-    found->dir = dir;
-    found->topic_id = topic_id;
-    found->description = slice_of(NULL, 0);
-    found->is_gone = false;
-    memset(found->offsets, 0, sizeof(found->offsets));
-}
-
-/* It lies in two directories: one of them is put aside. The one that was found first is gone if it is that one. */
-static enum err choose_newest(struct log_dirs *dirs, struct fs *fs, struct log_dirs_found *found, int dir,
-                              const char *path, char why[512])
-{
-    char first[FS_PATH_MAX];
-    if (!log_dirs_join(dirs, found->dir, slice_of(found->topic, found->topic_length), found->partition, first))
-        return ERR_INVALID;
-    int order = log_dirs_compare_newest(fs, first, path);
-    if (order == 0) {
-        snprintf(why, 512, "%.100s lies in %.150s and in %.150s: move one of them away", strrchr(path, '/') + 1,
-                 dirs->dirs[found->dir].path, dirs->dirs[dir].path);
-        return ERR_EXISTS;
-    }
-    const char *aside = order > 0 ? path : first;
-    DIAG(dirs->io, DIAG_WARN, "a partition lies in two log directories: the older one is put away as -stray",
-         "counts=\"%s\" older=\"%s\"", order > 0 ? first : path, aside);
-    checkpoint_add(&dirs->strays, slice_of(aside, strlen(aside) + 1));
-    if (order < 0) {
-        found->is_gone = true;
-        log_dirs_note(dirs, found->dir, -1);
-    }
-    return dirs->strays.failed ? ERR_NO_MEMORY : ERR_OK;
-}
-
-static enum err add_partition(struct log_dirs *dirs, struct fs *fs, int dir, const char *name, char why[512])
-{
-    struct slice topic;
-    int32_t partition;
-    struct uuid topic_id;
-    char path[FS_PATH_MAX];
-    bool is_partition = checkpoint_split_name(name, &topic, &partition);
-    ASSERT(is_partition);
-    struct log_dirs_found *other = log_dirs_lookup(dirs, topic, partition);
-    if (!log_dirs_path_of(dirs->dirs[dir].path, name, path))
-        return ERR_INVALID;
-    if (other != NULL && other->dir == dir && !other->listed)
-        return confirm(dirs, fs, path, other, why);
-    if (other != NULL && !other->is_gone) {
-        enum err err = choose_newest(dirs, fs, other, dir, path, why);
-        if (err != ERR_OK || !other->is_gone)
-            return err;
-    }
-    enum err err = look_at_topic_id(dirs, fs, path, &topic_id, why);
-    struct log_dirs_found *found = other;
-    if (err == ERR_OK && other == NULL)
-        err = found_add(dirs, dir, topic, partition, topic_id, &found);
-    if (err != ERR_OK)
-        return err;
-    if (other != NULL) /* it was moved here from another directory */
-        forget_gone(found, dir, topic_id);
-    found->was_changed = dirs->dirs[dir].manifest != NULL;
-    err = look_for_records(fs, path, found);
-    note_listed(dirs, found);
-    return err;
-}
-
-/* What the manifest describes, before the listing says what of it is there. */
-static enum err take_descriptions(struct log_dirs *dirs, int dir)
-{
-    struct slice rest = log_dirs_manifest(dirs, dir);
-    struct log_dirs_described described;
-    while (log_dirs_next_described(&rest, &described)) {
-        struct log_dirs_found *found;
-        if (log_dirs_lookup(dirs, described.topic, described.partition) != NULL)
-            continue; /* in another directory too: the listing will say so */
-        enum err err = found_add(dirs, dir, described.topic, described.partition, described.topic_id, &found);
-        if (err != ERR_OK)
-            return err;
-        found->description = described.description;
-        found->modified_ms = described.modified_ms;
-    }
-    return ERR_OK;
-}
-
-/* Directories that were taken away while the node was down: what was in them is not to begin anew. */
-static void mark_unlisted(struct log_dirs *dirs, int dir)
-{
-    MAP_EACH(i, &dirs->found)
-    {
-        struct log_dirs_found *found = dirs->found.entries[i].value;
-        if (found->dir == dir && !found->listed)
-            found->is_gone = true;
-    }
-}
-
-static enum err list_partitions(struct log_dirs *dirs, struct fs *fs, int dir, char why[512])
-{
-    struct listing listing = {.dirs = dirs, .path = dirs->dirs[dir].path};
-    checkpoint_text_init(&listing.names, dirs->mem);
-    enum err err = take_descriptions(dirs, dir);
-    if (err == ERR_OK)
-        err = fs_list(fs, listing.path, visit, &listing);
-    if (err == ERR_OK && (listing.names.failed || dirs->deleted.failed || dirs->futures.failed))
-        err = ERR_NO_MEMORY;
-    if (err == ERR_OK && dirs->dirs[dir].manifest == NULL)
-        log_dirs_warm(dirs, fs, dir, &listing.names);
-    for (size_t at = 0; err == ERR_OK && at < listing.names.length; at += strlen(listing.names.data + at) + 1)
-        err = add_partition(dirs, fs, dir, listing.names.data + at, why);
-    mark_unlisted(dirs, dir);
-    checkpoint_text_fini(&listing.names);
-    return err;
-}
-
-/* False: no memory. A partition that had records and has no directory now is kept in mind. */
-static bool take_offset(struct log_dirs *dirs, int dir, enum checkpoint_kind kind, const struct checkpoint_entry *entry)
-{
-    struct log_dirs_found *found = log_dirs_lookup(dirs, entry->topic, entry->partition);
-    if (found == NULL && entry->offset > 0 && kind == CHECKPOINT_RECOVERY_POINT) {
-        if (found_add(dirs, dir, entry->topic, entry->partition, UUID_ZERO, &found) != ERR_OK)
-            return false;
-        found->is_gone = true;
-    }
-    if (found != NULL && found->dir == dir)
-        found->offsets[kind] = entry->offset;
-    return true;
-}
-
-/* Checkpoints only save work or name what is no longer readable: one that is damaged counts as not there. For recovery
- * points that means looking at everything; a lost log start shows records that were deleted, as it does in Kafka. */
-static enum err read_checkpoint(struct log_dirs *dirs, struct fs *fs, int dir, enum checkpoint_kind kind)
-{
-    char path[FS_PATH_MAX];
-    void *data;
-    size_t length;
-    if (!log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name(kind), path))
-        return ERR_INVALID;
-    enum err err = fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &data, &length);
-    if (err != ERR_OK)
-        return err == ERR_NOT_FOUND || err == ERR_LIMIT ? ERR_OK : err;
-    struct checkpoint_reader reader;
-    struct checkpoint_entry entry;
-    for (int pass = 0; pass < 2; pass++) { /* first whether all of it is good, then to use it */
-        err = checkpoint_begin(&reader, slice_of(data, length));
-        while (err == ERR_OK && (err = checkpoint_next(&reader, &entry)) == ERR_OK) {
-            if (pass > 0 && !take_offset(dirs, dir, kind, &entry))
-                err = ERR_NO_MEMORY;
-        }
-        if (err != ERR_NOT_FOUND)
-            break;
-    }
-    mem_free(dirs->mem, data, length + 1);
-    return err == ERR_NO_MEMORY ? err : ERR_OK;
-}
-
-static enum err take_marker(struct log_dirs *dirs, struct fs *fs, int dir)
-{
-    char path[FS_PATH_MAX];
-    struct log_dir *of = &dirs->dirs[dir];
-    if (!log_dirs_path_of(of->path, clean_name, path))
-        return ERR_INVALID;
-    of->epoch = -1;
-    void *text;
-    size_t length;
-    if (fs_read_file(fs, dirs->mem, path, MARKER_BYTES, &text, &length) == ERR_OK) {
-        of->epoch = checkpoint_read_clean(slice_of(text, length));
-        mem_free(dirs->mem, text, length + 1);
-    }
-    enum err err = fs_unlink(fs, path);
-    of->clean = err == ERR_OK;
-    if (err == ERR_OK || err == ERR_NOT_FOUND)
-        err = log_dirs_remove_manifest(fs, of->path);
-    /* Without a marker too: the last start may have ended between naming meta.properties and flushing its name. */
-    return err == ERR_OK ? fs_sync_directory(fs, of->path) : err;
 }
 
 /* ---- open -----------------------------------------------------------------------------------------------------------
@@ -374,24 +24,6 @@ enum err log_dirs_settle(struct log_dirs *dirs, int dir, enum err err, const cha
     return ERR_OK;
 }
 
-static enum err load(struct log_dirs *dirs, struct fs *fs, int dir, char why[512])
-{
-    enum err err = ERR_OK;
-    if (uuid_is_zero(dirs->dirs[dir].id)) /* an older Kafka's */
-        err = log_dirs_write_meta(dirs, fs, &dirs->dirs[dir]);
-    struct fs_info info;
-    char marker[FS_PATH_MAX];
-    /* Without the marker nothing is as a stop has left it. */
-    if (err == ERR_OK && log_dirs_path_of(dirs->dirs[dir].path, clean_name, marker) &&
-        fs_info(fs, marker, &info) == ERR_OK)
-        err = log_dirs_read_manifest(dirs, fs, dir);
-    if (err == ERR_OK)
-        err = list_partitions(dirs, fs, dir, why);
-    for (int kind = 0; kind < CHECKPOINT_KINDS && err == ERR_OK; kind++)
-        err = read_checkpoint(dirs, fs, dir, (enum checkpoint_kind)kind);
-    return err == ERR_OK ? take_marker(dirs, fs, dir) : err;
-}
-
 static enum err open_all(struct log_dirs *dirs, struct fs *fs, char why[512])
 {
     char first[512] = "";
@@ -399,13 +31,13 @@ static enum err open_all(struct log_dirs *dirs, struct fs *fs, char why[512])
     int usable = 0;
     for (int i = 0; i < dirs->count && err == ERR_OK; i++) {
         if (!log_dirs_is_offline(dirs, i))
-            err = log_dirs_settle(dirs, i, load(dirs, fs, i, why), why, first);
+            err = log_dirs_settle(dirs, i, log_dirs_scan(dirs, fs, i, why), why, first);
         usable += !log_dirs_is_offline(dirs, i);
     }
     if (err == ERR_OK)
         log_dirs_settle_futures(dirs);
     if (err == ERR_OK && usable == 0) {
-        snprintf(why, 512, "no data directory can be used; %.440s", first);
+        snprintf(why, 512, "no log directory is usable: %.440s", first);
         err = ERR_IO;
     }
     return err;
@@ -535,7 +167,7 @@ static void write_marker(const struct log_dir *dir, struct fs *fs, int64_t epoch
     char path[FS_PATH_MAX], marker[64];
     int length = snprintf(marker, sizeof marker, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)epoch);
     enum err ignored = ERR_OK;
-    if (log_dirs_path_of(dir->path, clean_name, path))
+    if (log_dirs_path_of(dir->path, LOG_DIRS_CLEAN_MARKER, path))
         ignored = fs_write_file(fs, path, marker, (size_t)length);
     MAYBE(ignored == ERR_OK); /* without the marker the next start looks at more than it must */
 }
@@ -573,11 +205,7 @@ void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
     if (dirs->metadata.lock != IO_NONE)
         fs_close(fs, dirs->metadata.lock);
     mem_free_string(dirs->mem, dirs->metadata.path);
-    MAP_EACH(i, &dirs->found)
-    {
-        struct log_dirs_found *found = dirs->found.entries[i].value;
-        mem_free(dirs->mem, found, found_size(found->topic_length));
-    }
+    log_dirs_free_found(dirs);
     map_fini(&dirs->found);
     log_dirs_forget_ids(dirs);
     checkpoint_text_fini(&dirs->deleted);
@@ -648,7 +276,7 @@ void log_dirs_flush(struct log_dirs *dirs, struct fs *fs)
         dir->flushed = err == ERR_OK;
         if (err == ERR_OK)
             continue;
-        DIAG(dirs->io, DIAG_ERROR, "what the last run has left cannot be flushed: the log directory is offline",
+        DIAG(dirs->io, DIAG_ERROR, "a log directory is offline because it cannot be fsynced after an unclean shutdown",
              "directory=\"%s\" error=\"%s\"", dir->path, err_text(err));
         log_dirs_fail(dirs, i);
     }

@@ -105,6 +105,12 @@ struct log_dirs {
     struct log_dirs_watch watch;
 };
 
+#define LOG_DIRS_CLEAN_MARKER ".kafka_cleanshutdown"
+
+/* log_dirs_scan.c */
+enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[512]) MUST_CHECK; /* blocks */
+void log_dirs_free_found(struct log_dirs *dirs);
+
 /* log_dirs_manifest.c */
 struct log_dirs_described {
     struct slice topic, description;
