@@ -1,11 +1,12 @@
 /* core/log/log_internal.h -- inside of core/log: the struct behind log.h, and what its files call of each other.
  *
- *   opening     log_open.c, log_manifest.c (from a description), log_recover.c (what is in it), log_swap.c
- *   appending   log_append.c, log_dirty.c (written behind), log_flush.c (made durable), log_stop.c
- *   reading     log_read.c, log_find.c (by time), log_damage.c (what cannot be read), log_holes.c (what is not there),
- *               log_aborted.c
- *   following   log_take.c (a leader's batches), log_cut.c (giving up what it has not), log_replay.c
- *   keeping     log_retain.c (the start), log_epochs.c, log_index.c, log_files.c (descriptors, removal), log_clean*.c
+ *   opening     log_open.c, log_manifest.c (after a clean shutdown), log_recover.c
+ *   appending   log_append.c, log_dirty.c (writeback), log_flush.c (fsync), log_journal.c, log_stop.c
+ *   reading     log_read.c, log_find.c (by timestamp), log_aborted.c (the transaction index)
+ *   following   log_take.c (a leader's batches), log_truncate.c, log_replay.c
+ *   corruption  log_damage.c, log_holes.c (missing offsets), log_corruption.c (or a torn write?), log_repair.c
+ *   keeping     log_retain.c (retention), log_epochs.c, log_index.c, log_files.c (descriptors, deletion)
+ *   compaction  clean/
  *   moving      log_move.c
  *   checking    log_check.c
  */
@@ -87,7 +88,7 @@ struct log {
     int64_t cut_bytes; /* by recovery */
     int64_t epochs_offset;        /* at the open: where the checkpoint's first epoch began; 0: it has none */
     int64_t missing_front_offset; /* -1: nothing is, or it is among the damages */
-    int64_t mend_offset;          /* -1: not marked as damaged (log_mend.c) */
+    int64_t mend_offset;          /* -1: not marked as damaged (log_repair.c) */
     int64_t completed_offset;     /* below it are segments that are whole and flushed */
     bool described, met_deleted; /* at the open: from the manifest; retention had been at work */
     int64_t roll_jitter_ms; /* of the growing segment */
@@ -99,7 +100,7 @@ struct log {
     bool directory_dirty, epochs_dirty;
     bool epochs_written; /* at a stop: as leader-epoch-checkpoint.tmp */
     bool aborted_dirty;  /* some segment's may be */
-    bool has_traces;     /* some segment may have some of what was cut (log_cut.c) */
+    bool has_traces;     /* some segment may have some of what was cut (log_truncate.c) */
     int32_t saves;       /* jobs in flight that write them */
     struct log_epoch *epochs;
     int32_t epoch_count, epoch_capacity;
@@ -136,7 +137,7 @@ enum err log_roll(struct log *log) MUST_CHECK;                         /* a new 
 enum err log_add_segment(struct log *log, int64_t base_offset) MUST_CHECK; /* the same, at any offset behind it */
 enum err log_mend_tail(struct log *log) MUST_CHECK;                    /* before anything is written behind the end */
 void log_draw_jitter(struct log *log);
-/* log_mend.c */
+/* log_repair.c */
 #define LOG_DAMAGED ".damaged"
 enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset) MUST_CHECK;
 void log_unmark_behind(struct log *log, int64_t offset); /* nothing from there on is in the log any more */
@@ -220,7 +221,7 @@ enum err log_set_aside_tail(const char *directory, struct fs *fs, struct mem *me
                             int64_t from_pos, int64_t time_ms) MUST_CHECK;
 enum err log_set_aside_segment(struct log *log, const struct segment *segment, int64_t time_ms) MUST_CHECK;
 
-/* log_cut.c */
+/* log_truncate.c */
 bool log_is_held(const struct log *log); /* a cut is at work: files stay as they are but for it */
 void log_drop_tails(struct log *log);    /* behind segments that nobody reads any more */
 enum err log_stop_tails(struct log *log, struct fs *fs) MUST_CHECK; /* blocking: the stop */
@@ -237,7 +238,7 @@ uint8_t *log_epochs_text(const struct log *log, size_t *size, size_t *length);
 enum err log_read_epochs(struct log *log, struct fs *fs) MUST_CHECK;
 enum err log_write_epochs(struct log *log, struct fs *fs) MUST_CHECK; /* blocking: the stop */
 
-/* log_rot.c: the bytes at pos, where `offset` should begin, are no batch, and no crash has done that. Blocks. */
+/* log_corruption.c: the bytes at pos, where `offset` should begin, are no batch, and not through a crash. Blocks. */
 bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos, int64_t offset, bool if_followed);
 
 #endif

@@ -170,7 +170,7 @@ static enum err read_first_timestamp(struct log *log, struct fs *fs, struct segm
 }
 
 /* Below it a segment's batches were durable. What the journal knows does not speak of bytes behind them, which a cut
- * may have left (log_cut.c). */
+ * may have left (log_truncate.c). */
 static int64_t durable_end(const struct log_options *options, int64_t next_base)
 {
     int64_t flushed = options->flushed_offset < next_base ? options->flushed_offset : next_base;
@@ -268,7 +268,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
     if (scan.valid_pos == segment->size)
         return settle_end(log, fs, options, segment, next_base, cut);
     /* What was said to be durable is never cut: the scan has passed it as damage. What lies behind the beginning of the
-     * next segment was given up while somebody read it (log_cut.c): what follows is whole. */
+     * next segment was given up while somebody read it (log_truncate.c): what follows is whole. */
     ASSERT(scan.end_offset >= known && !options->clean);
     *cut = last || scan.end_offset < next_base;
     if (*cut && options->refuses_rot &&

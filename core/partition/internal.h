@@ -2,7 +2,7 @@
 #ifndef RINGMAIN_CORE_PARTITION_INTERNAL_H
 #define RINGMAIN_CORE_PARTITION_INTERNAL_H
 
-#include "core/log/log_clean.h"
+#include "core/log/clean/log_clean.h"
 #include "core/meta/image.h"
 #include "core/metrics/metrics.h"
 #include "core/partition/context.h"

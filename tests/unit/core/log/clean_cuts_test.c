@@ -1,7 +1,7 @@
 /* Goal: whenever the power goes while a log is compacted, the next start finds the newest record of every key, old
  * segments or new ones. Method: a log on the simulated disk, compacted twice, and before each of the disk's operations
  * several draws of what a power cut would leave, each opened as after a crash. */
-#include "core/log/log_clean.h"
+#include "core/log/clean/log_clean.h"
 #include "io/sim/sim.h"
 #include "tests/support/test.h"
 

@@ -1,8 +1,8 @@
 /* Compaction's small parts by hand: the map of keys, which transaction a batch is of, and which part of a log is dirty.
  */
-#include "core/log/clean_map.h"
-#include "core/log/clean_txns.h"
-#include "core/log/log_clean.h"
+#include "core/log/clean/clean_map.h"
+#include "core/log/clean/clean_txns.h"
+#include "core/log/clean/log_clean.h"
 #include "core/wire/marker.h"
 #include "tests/unit/core/log/fixture.h"
 

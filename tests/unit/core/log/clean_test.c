@@ -1,5 +1,5 @@
 /* Compaction of one log on the real machine, against a model that keeps the newest record of each key. */
-#include "core/log/log_clean.h"
+#include "core/log/clean/log_clean.h"
 #include "core/log/log_internal.h"
 #include "core/wire/compress.h"
 #include "core/wire/marker.h"

@@ -1,5 +1,6 @@
-/* Torn or rotten, behind the recovery point? Of an append that was not flushed a crash leaves a file that ends too
- * early, or sectors that are still zeros from where the append began. A bad batch with neither was whole once. */
+/* Tells corruption from a torn write, for a bad batch above the recovery point. A crash during an append that was not
+ * fsynced leaves a file that ends early, or sectors that are still zero from where the append began. A bad batch with
+ * neither sign was intact once and is corrupt. Identifiers call that "rot". */
 #include "core/log/log_internal.h"
 #include "core/log/walk.h"
 

@@ -1,8 +1,7 @@
-/* A log gives up its end, or all it has.
+/* Truncates a log, or empties it and restarts it at another offset. Identifiers call this a "cut".
  *
- *   QUIET    flushes, indexes, a compaction end. What the journal has of the log is flushed and then declared void, or
- *   a
- *            crash would bring the end back
+ *   QUIET    waits for fsyncs, index jobs and compaction. The log's part of the journal is flushed and then declared
+ *            void, or a crash would bring the truncated records back
  *   PLACE    a job finds the last batch that stays                                      until here nothing has changed
  *   ASIDE    only with sets_aside: a job copies what goes of the segment that stays; later ones are renamed
  *   CLEAR    when nothing stays: no leader epoch is known to the next start but those of the batches it reads
@@ -12,7 +11,7 @@
  * When somebody still reads the bytes behind the end (a fetch on its way to a slow client), the file keeps them as a
  * `tail` and a new segment follows it. The recovery point stays below until log_drop_tails has cut the file: a start
  * leaves out what lies behind the beginning of the next segment (log_recover.c). */
-#include "core/log/log_clean_internal.h"
+#include "core/log/clean/log_clean_internal.h"
 #include "core/log/log_follow.h"
 #include "core/log/walk.h"
 

@@ -1,12 +1,12 @@
-/* core/log/clean_map.h -- inside of core/log: for each key seen, the offset of its newest record; memory bounded.
+/* core/log/clean/clean_map.h -- for each key seen, the offset of its newest record; memory bounded.
  *
  * Keys are known by 128 bits of a keyed hash, as Kafka's SkimpyOffsetMap knows them by their MD5: 24 bytes a key
  * however long it is. The seeds are chance, so nobody can make two keys that fall together.
  *
  * Core: one thread at a time. Memory: taken at once in clean_map_init, from the shard's mem; nothing grows afterwards.
  */
-#ifndef RINGMAIN_CORE_LOG_CLEAN_MAP_H
-#define RINGMAIN_CORE_LOG_CLEAN_MAP_H
+#ifndef RINGMAIN_CORE_LOG_CLEAN_CLEAN_MAP_H
+#define RINGMAIN_CORE_LOG_CLEAN_CLEAN_MAP_H
 
 #include "io/base/bytes.h"
 #include "io/base/err.h"

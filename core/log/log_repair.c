@@ -1,5 +1,6 @@
-/* A replica's log in which damage was found stays marked until it was cut back to there. The mark is an empty
- * file, <offset>.damaged: a later start does not read those bytes again, and would take the log for whole. */
+/* Marks a replica's log for repair, which truncates it at the corruption and fetches the rest from the leader again.
+ * The mark is an empty file, <offset>.damaged, that stays until the truncation. It is needed because a later start does
+ * not read those bytes and would take the log for intact. Identifiers call the repair "mending". */
 #include "core/log/log_follow.h"
 #include "core/log/log_internal.h"
 

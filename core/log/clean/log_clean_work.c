@@ -1,5 +1,6 @@
-/* Compaction's jobs: reading keys, copying what stays, naming files. They touch the run's own struct and files only. */
-#include "core/log/log_clean_internal.h"
+/* The parts of a compaction that run as jobs: build the offset map, copy the retained records, rename the files. They
+ * touch only the run's own struct and files. */
+#include "core/log/clean/log_clean_internal.h"
 #include "core/wire/batch_convert.h"
 #include "core/wire/batch_retain.h"
 #include "core/wire/old_messages.h"

@@ -1,8 +1,8 @@
-/* Compaction of one log, the shard's half: which segment is next, when the result takes the place of what it was made
- * from. */
-#include "core/log/log_clean.h"
+/* The part of a compaction that runs on the event loop: finds the cleanable range, starts the job for each step, and
+ * swaps a cleaned segment into the log. */
+#include "core/log/clean/log_clean.h"
 
-#include "core/log/log_clean_internal.h"
+#include "core/log/clean/log_clean_internal.h"
 
 #include <stdlib.h>
 

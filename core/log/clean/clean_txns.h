@@ -1,4 +1,4 @@
-/* core/log/clean_txns.h -- inside of core/log: which transaction a batch is of, while the cleaner goes through a log.
+/* core/log/clean/clean_txns.h -- which transaction a batch is of, while the cleaner goes through a log.
  *
  * Records of aborted transactions go; a marker goes only when no batch of its transaction was met, that is, when all of
  * them are gone already. Source: Kafka's CleanedTransactionMetadata.
@@ -6,8 +6,8 @@
  * Core: one thread at a time. Memory: the table is grown by its owner between two steps (clean_txns_has_room); nothing
  * is allocated while batches are looked at.
  */
-#ifndef RINGMAIN_CORE_LOG_CLEAN_TXNS_H
-#define RINGMAIN_CORE_LOG_CLEAN_TXNS_H
+#ifndef RINGMAIN_CORE_LOG_CLEAN_CLEAN_TXNS_H
+#define RINGMAIN_CORE_LOG_CLEAN_CLEAN_TXNS_H
 
 #include "core/producers/aborted.h"
 #include "core/wire/batch.h"

@@ -1,4 +1,4 @@
-#include "core/log/clean_txns.h"
+#include "core/log/clean/clean_txns.h"
 
 #include "io/base/hash.h"
 

@@ -1,6 +1,6 @@
-/* What a compaction has left when the node died: a segment named .swap takes the place of those it was made from, one
- * named .cleaned was not finished and goes. */
-#include "core/log/log_clean_internal.h"
+/* Completes, when a log is opened, a compaction that a crash has interrupted: a .swap segment replaces the segments
+ * that it was built from, and a .cleaned segment is unfinished and is deleted. */
+#include "core/log/clean/log_clean_internal.h"
 #include "core/log/walk.h"
 
 enum { SWAPS_MAX = 64 }; /* one run makes one at a time; more are found by looking again */

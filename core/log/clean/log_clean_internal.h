@@ -1,9 +1,9 @@
-/* core/log/log_clean_internal.h -- inside of core/log: the two halves of a cleaning. log_clean.c decides on the shard
+/* core/log/clean/log_clean_internal.h -- the two halves of a cleaning. log_clean.c decides on the shard
  * what is next, log_clean_work.c does it in jobs, log_swap.c finishes at open what a crash has left. */
-#ifndef RINGMAIN_CORE_LOG_LOG_CLEAN_INTERNAL_H
-#define RINGMAIN_CORE_LOG_LOG_CLEAN_INTERNAL_H
+#ifndef RINGMAIN_CORE_LOG_CLEAN_LOG_CLEAN_INTERNAL_H
+#define RINGMAIN_CORE_LOG_CLEAN_LOG_CLEAN_INTERNAL_H
 
-#include "core/log/log_clean.h"
+#include "core/log/clean/log_clean.h"
 #include "core/log/log_internal.h"
 
 /* Jobs; each leaves what it found in clean->err. */

@@ -1,4 +1,4 @@
-#include "core/log/clean_map.h"
+#include "core/log/clean/clean_map.h"
 
 #include "io/base/hash.h"
 

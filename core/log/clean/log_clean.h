@@ -1,4 +1,4 @@
-/* core/log/log_clean.h -- compaction of one log: of each key only the newest record stays.
+/* core/log/clean/log_clean.h -- compaction of one log: of each key only the newest record stays.
  *
  *   [ clean ... | dirty: first_dirty_offset .. below_offset | not yet: active, young, unstable, not durable ]
  *
@@ -20,11 +20,11 @@
  * Errors:  in done(): ERR_CLOSED when it was told to stop, ERR_CORRUPT, ERR_LIMIT when not even one batch's keys fit
  *          the map, ERR_NO_MEMORY, ERR_NO_SPACE, the device's. The log is whole after each of them.
  */
-#ifndef RINGMAIN_CORE_LOG_LOG_CLEAN_H
-#define RINGMAIN_CORE_LOG_LOG_CLEAN_H
+#ifndef RINGMAIN_CORE_LOG_CLEAN_LOG_CLEAN_H
+#define RINGMAIN_CORE_LOG_CLEAN_LOG_CLEAN_H
 
-#include "core/log/clean_map.h"
-#include "core/log/clean_txns.h"
+#include "core/log/clean/clean_map.h"
+#include "core/log/clean/clean_txns.h"
 #include "core/log/log.h"
 
 /* The batches of a producer that may go on which tell what it repeats from what is new, by their last offsets: its
