@@ -7,7 +7,7 @@
  *   1. Only the shard that owns an `io` may call it, except io_post from another shard of the same node.
  *   2. An operation is a struct that its user embeds and owns. From the start call until its callback it belongs to io;
  *      the callback is the last use by io. A callback never runs inside the call that started the operation.
- *   3. Nothing here blocks, except what says "inline": those are calls measured to be short.
+ *   3. Nothing here blocks, except what says "inline": calls measured to be short. Exceptions: see the end.
  *   4. Calls that return enum err and fail start nothing and will not call back.
  *   5. Time: io_now_ns is monotonic, read once a loop turn. io_wall_ms is the wall clock; it may jump.
  */
@@ -47,7 +47,7 @@ int64_t io_measure_ns(struct io *io);
 int64_t io_wall_ms(struct io *io);
 uint64_t io_random(struct io *io);       /* unpredictable on the real machine, seeded in the simulation */
 struct mem *io_mem(struct io *io);       /* this shard's memory */
-struct fs *io_fs(struct io *io);         /* blocking file calls: only at start and stop, or in a job */
+struct fs *io_fs(struct io *io);         /* blocking file calls: at start and stop, and as listed at the end */
 int io_shard(const struct io *io);       /* 0 .. count - 1; the last one is the control shard */
 int io_shard_count(const struct io *io); /* control shard included */
 int io_control_shard(const struct io *io);
@@ -256,5 +256,29 @@ const struct io_stats *io_stats(const struct io *io);
 
 /* Ends the loop of this shard after the current turn. */
 void io_stop(struct io *io);
+
+/* ---- blocking calls on the event loop ---------------------------------------------------------------------------- */
+
+/* A call that may wait for a disk belongs in a job. Apart from startup and shutdown, these are the exceptions. A new
+ * one must be added here. A disk that hangs blocks the shard in any of them (replication/cluster/watchdog.h).
+ *
+ *   on the data path, served from the page cache (the inline calls)
+ *     append        pwritev2 within the shard's budget of dirty bytes; fallocate ahead of large writes
+ *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks
+ *     read          open of a segment whose descriptor was closed
+ *   on metadata of the file system, where a job would let the log and its files disagree in between
+ *     new replica   log_open of the empty directory that a job has just created (core/shard/lifecycle.c, also for a
+ *                   move between log directories)
+ *     retention     rename of a segment to .deleted (core/log/log_files.c); stat of one without timestamps
+ *     compaction    read of a segment's first header and transaction index; open of the cleaned segment
+ *     catch-up      stat of a compacted follower's newest segment (core/partition/refetch.c)
+ *   rare, after a failure or a change of leader
+ *     truncation    renames, a read of the producer snapshot and of the batches after the last index entry
+ *                   (core/log/log_truncate.c)
+ *     failed write  ftruncate of the partial batch
+ *     corruption    creation of the .damaged marker; a rebuild of an index that its job could not load
+ *     offset gap    one fsync when a leader's log skips more than 2^31 offsets (core/log/log_append.c)
+ *     late recovery log_open of an existing log that could not be opened at startup for lack of memory or descriptors
+ */
 
 #endif
