@@ -209,7 +209,7 @@ static void a_partition_in_two_directories_stops_the_start(void **state)
     add_partition(tree, "a/events-0");
     add_partition(tree, "b/events-0");
     assert_int_equal(open_dirs(tree, two, 2, 1, &dirs, why), ERR_EXISTS);
-    assert_non_null(strstr(why, "events-0 lies in"));
+    assert_non_null(strstr(why, "events-0 exists in both"));
 }
 
 static void new_partitions_spread_over_the_directories_that_are_online(void **state)
