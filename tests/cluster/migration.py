@@ -44,13 +44,19 @@ COMPACTED = ("__consumer_offsets", "__transaction_state")
 ALWAYS_STORED = {"acl", "config", "feature", "group", "offset", "producer", "quota", "scram", "token", "topic", "transaction"}
 
 
+def compile_java(cluster: Cluster, name: str) -> str:
+    """Returns the directory of the classes."""
+    folder = str(cluster.folder / name)
+    compiler = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", f"{KAFKA}/*", "-d", folder]
+    subprocess.run([*compiler, str(TOP / f"tests/cluster/{name}.java")], check=True)
+    return folder
+
+
 class Client:
     """Migration.java, in one JVM for the whole scenario."""
 
     def __init__(self, cluster: Cluster, sasl_address: str) -> None:
-        folder = str(cluster.folder / "client")
-        compiler = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", f"{KAFKA}/*", "-d", folder]
-        subprocess.run([*compiler, str(TOP / "tests/cluster/Migration.java")], check=True)
+        folder = compile_java(cluster, "Migration")
         command = [*JAVA[:-1], f"{JAVA[-1]}:{folder}", "Migration", cluster.node(1).address, sasl_address, SEED, folder]
         self.errors = cluster.folder / "client.log"
         with self.errors.open("w") as log:
@@ -208,3 +214,54 @@ def apache_describes_the_same_at_an_old_metadata_version(cluster: Cluster) -> li
 def preflight_accepts_a_plain_cluster(cluster: Cluster) -> list[str]:
     cluster.create("plain", "--config", "retention.ms=1000000", replicas=2)
     return check_preflight(cluster, {})
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Ab", start=False)
+def apache_broker_runs_under_our_controller_at_the_oldest_metadata_version(cluster: Cluster) -> list[str]:
+    for node in cluster.nodes:
+        node.format("--release-version", "3.3")
+        node.launch()
+    for node in cluster.nodes:
+        node.wait_until_ready()
+    cluster.assign("old", [2, 3])
+    for node in cluster.brokers:  # each leads while the other one leaves the ISR and returns
+        node.stop()
+        cluster.wait_for_isr("old", 1)
+        cluster.run("produce", "old", text="record\n")
+        node.start()
+        cluster.wait_for_isr("old", 2)
+    records = cluster.run("consume", "old", "--exit").stdout.split()
+    return [] if records == ["record"] * 2 else [f"the topic has {records}"]
+
+
+@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS, start=False)
+def apache_finds_its_remote_segments_after_ringmain(cluster: Cluster) -> list[str]:
+    node, remote = cluster.node(1), cluster.folder / "remote"
+    remote.mkdir()
+    node.settings = apache = {
+        "remote.log.storage.system.enable": "true",
+        "remote.log.storage.manager.class.name": "DirectoryStorage",
+        "remote.log.storage.manager.class.path": compile_java(cluster, "DirectoryStorage"),
+        "rsm.config.directory": str(remote),
+        "remote.log.metadata.manager.listener.name": "PLAINTEXT",
+        "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
+        "rlmm.config.remote.log.metadata.topic.min.isr": "1",
+        "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+        "remote.log.manager.task.interval.ms": "200",
+        "log.retention.check.interval.ms": "200",
+        "log.initial.task.delay.ms": "200",
+    }
+    cluster.start()
+    cluster.create("tiered", "--config", "remote.storage.enable=true", "--config", "local.retention.ms=1", replicas=1)
+    records = [str(i) for i in range(100)]
+    cluster.run("produce", "tiered", text="\n".join(records))
+    if not wait_for(lambda: not (node.data / f"tiered-0/{0:020}.log").exists(), 120):
+        return ["Apache Kafka has not moved the first segment to remote storage"]
+    problems = check_preflight(cluster, {"topic": ["tiered storage"], "broker": ["remote.log.storage.system.enable"]})
+    switch(node, "R", RINGMAIN_SETTINGS)
+    if "stays offline because its topic uses tiered storage" not in node.log():
+        problems.append("no log line says why the replica is offline")
+    switch(node, "A", apache)
+    if not wait_for(lambda: cluster.run("consume", "tiered", "--exit").stdout.split() == records, 90, 1):
+        problems.append(f"the records are not readable again; remote storage has {sorted(p.name for p in remote.iterdir())}")
+    return problems
