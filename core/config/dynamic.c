@@ -41,9 +41,10 @@ static enum err dynamic_pass(struct dynamic_search *search, int layer, struct ar
         enum err err = dynamic_try(search, &why);
         if (err == ERR_INVALID) {
             accepted->count--;
-            err = skipped == NULL
-                      ? ERR_OK
-                      : config_problem_add(skipped, arena, false, CONFIG_LINE_DYNAMIC, "%s: %s", setting->name, why);
+            bool names_key = strncmp(why, setting->name, strlen(setting->name)) == 0;
+            err = skipped == NULL ? ERR_OK
+                                  : config_problem_add(skipped, arena, false, CONFIG_LINE_DYNAMIC, "%s%s%s",
+                                                       names_key ? "" : setting->name, names_key ? "" : ": ", why);
         }
         if (err != ERR_OK)
             return err;

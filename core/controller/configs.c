@@ -311,7 +311,7 @@ static struct verdict check_broker_settings(const struct alter *alter)
                           setting->name);
         if (!config_check_value(key, slice_from_string(setting->value), why))
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "%s", why);
-        if (strcmp(key->name, "log.retention.ms") == 0 && (atoll(setting->value) == 0 || atoll(setting->value) < -1))
+        if (strcmp(key->name, "log.retention.ms") == 0 && atoll(setting->value) == 0) /* any negative is unlimited */
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST,
                           "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1");
     }
@@ -383,12 +383,30 @@ static struct verdict check_remote_storage(const struct alter *alter)
                         "remote.storage.enable=false together with remote.log.delete.on.disable=true.");
 }
 
+/* A setting that another version has committed and that is not valid here, such as message.format.version from Kafka 3,
+ * stays as it is and does not block changes of the others. */
+static struct verdict check_topic_change(const struct alter *alter)
+{
+    struct arena *arena = alter->controller->arena;
+    struct config_setting *checked = ARENA_ARRAY(arena, struct config_setting, (size_t)alter->after_count + 1);
+    char why[CONFIG_WHY_SIZE];
+    int count = 0;
+    if (checked == NULL)
+        return no_memory();
+    for (int i = 0; i < alter->after_count; i++) {
+        const struct config_setting *setting = &alter->after[i];
+        const struct config_key *key = config_topic_key(slice_from_string(setting->name));
+        if (is_changed(alter, setting) ||
+            (key != NULL && config_check_value(key, slice_from_string(setting->value), why)))
+            checked[count++] = *setting;
+    }
+    return check_topic_settings(arena, alter->controller->image->config, checked, count);
+}
+
 static struct verdict finish(const struct alter *alter)
 {
-    struct verdict verdict = alter->type == CONFIG_RESOURCE_TOPIC
-                                 ? check_topic_settings(alter->controller->arena, alter->controller->image->config,
-                                                        alter->after, alter->after_count)
-                                 : check_broker_settings(alter);
+    struct verdict verdict =
+        alter->type == CONFIG_RESOURCE_TOPIC ? check_topic_change(alter) : check_broker_settings(alter);
     if (!is_bad(verdict))
         verdict = check_remote_storage(alter);
     for (int i = 0; i < alter->before_count && !is_bad(verdict); i++) {

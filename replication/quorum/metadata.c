@@ -1,5 +1,6 @@
 #include "replication/quorum/metadata.h"
 
+#include "core/wire/text.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -233,9 +234,10 @@ static void warn_of_skipped_settings(const struct metadata *metadata, const stru
         bool is_new = true;
         for (int k = 0; before != NULL && k < before->count; k++)
             is_new &= strcmp(before->items[k].text, image->skipped.items[i].text) != 0;
+        char reason[CONFIG_WHY_SIZE];
         if (is_new)
-            DIAG(metadata->io, DIAG_WARN, "a dynamic setting is not valid on this node and is ignored", "reason=%s",
-                 image->skipped.items[i].text);
+            DIAG(metadata->io, DIAG_WARN, "a dynamic setting is not valid on this node and is ignored", "reason=\"%s\"",
+                 text_quotable(slice_from_string(image->skipped.items[i].text), reason, sizeof reason));
     }
 }
 
