@@ -107,7 +107,8 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
 /* ---- read
  * -------------------------------------------------------------------------------------------------------------- */
 
-/* The present epoch has begun, also where nothing was written in it. */
+/* The current epoch has begun, also where nothing was written in it. Apache Kafka's followers do not report it, which
+ * is how a controller tells the two apart (core/controller/recovery_queries.c). */
 static void epoch_end(const struct partition *partition, int32_t asked, int32_t *epoch, int64_t *end_offset)
 {
     log_epoch_end(partition->log, asked, epoch, end_offset);

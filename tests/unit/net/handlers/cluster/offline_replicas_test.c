@@ -58,6 +58,8 @@ static int open_all(void **state)
     far = (struct sim_far){.answer = far_answer};
     sim_far_open(&far, sim_broker_other_io(&handler.host), FAR_PORT);
     topic = handler_topic("t", 1, NULL);
+    /* These brokers send no heartbeats, so the controller would fence them. */
+    active_controller_stop(&broker_control(handler.host.broker)->control->member.active);
     for (int32_t id = SERVES; id <= LOST; id++)
         register_broker(id, "PLAINTEXT");
     change_partition(1);

@@ -1,0 +1,111 @@
+/* Where replicas go when brokers are cordoned, and when the internal topics get more of them. */
+#include "core/config/cordons.h"
+#include "core/wire/error.h"
+#include "tests/unit/core/controller/cluster.h"
+
+static int16_t create_topic(struct cluster *cluster, const char *name, int16_t factor)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct create_topics_request_creatable_topic topic = {
+        .name = slice_from_string(name), .num_partitions = 12, .replication_factor = factor};
+    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = 1000};
+    struct create_topics_response response;
+    assert_int_equal(controller_create_topics(&controller, &request, &response), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return response.topics.items[0].error_code;
+}
+
+static int replicas_on(const struct cluster *cluster, const char *name, int32_t id)
+{
+    const struct image_topic *topic = image_topic_by_name(cluster->image, slice_from_string(name));
+    int count = 0;
+    for (int32_t p = 0; p < topic->partition_count; p++)
+        for (int32_t i = 0; i < topic->partitions[p].replica_count; i++)
+            count += topic->partitions[p].replicas[i] == id;
+    return count;
+}
+
+/* The number of records that follow from a heartbeat with so many cordoned directories; -1: it reports none. */
+static int report_cordons(struct cluster *cluster, int32_t id, int32_t count)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct uuid directory = {{200, (uint8_t)id}};
+    struct broker_heartbeat_response response;
+    struct broker_heartbeat_request request = {.broker_id = id,
+                                               .broker_epoch = image_broker_by_id(cluster->image, id)->epoch,
+                                               .current_metadata_offset = cluster->image->offset,
+                                               .cordoned_log_dirs = {&directory, count}};
+    assert_int_equal(controller_heartbeat(&controller, &cluster->sessions, &request, cluster->now_ms, &response),
+                     ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return controller.records.count;
+}
+
+static void a_cordon_is_recorded_once_and_keeps_new_replicas_away(void **state)
+{
+    struct cluster *cluster = *state;
+    assert_int_equal(report_cordons(cluster, 2, 1), 1);
+    assert_int_equal(report_cordons(cluster, 2, 1), 0);
+    assert_int_equal(report_cordons(cluster, 2, -1), 0);
+    assert_int_equal(create_topic(cluster, "three", 3), 0);
+    assert_int_equal(replicas_on(cluster, "three", 2), 0);
+    assert_int_equal(create_topic(cluster, "four", 4), KAFKA_ERROR_INVALID_REPLICATION_FACTOR);
+    assert_int_equal(report_cordons(cluster, 2, 0), 1);
+    assert_int_equal(create_topic(cluster, "four", 4), 0);
+}
+
+static void cordons_must_name_log_directories(void **state)
+{
+    const struct broker_config config = {.log_dirs = "/a, /b/"};
+    assert_null(cordons_problem(NULL, &config));
+    assert_null(cordons_problem("*", &config));
+    assert_null(cordons_problem("/b,/a/", &config));
+    assert_non_null(cordons_problem("/a,/c", &config));
+    assert_non_null(cordons_problem("*,/a", &config));
+    assert_true(cordons_include("/a/, /b", SLICE_LITERAL("/b")));
+    assert_false(cordons_include("/a/b", SLICE_LITERAL("/a")));
+}
+
+static void a_replication_factor_that_was_chosen_does_not_grow(void **state)
+{
+    struct cluster *cluster = *state;
+    assert_int_equal(create_topic(cluster, CONTROLLER_GROUP_TOPIC, 1), 0);
+    assert_int_equal(cluster_register(cluster, 5, 1, -1), 0);
+    assert_int_equal(replicas_on(cluster, CONTROLLER_GROUP_TOPIC, 5), 0);
+}
+
+static void an_internal_topic_grows_up_to_its_configured_factor(void **state)
+{
+    struct cluster *cluster = *state;
+    for (int32_t id = 2; id <= 4; id++) {
+        struct controller controller = cluster_controller(cluster);
+        int16_t error;
+        assert_int_equal(controller_unregister(&controller, &cluster->sessions, id, &error), ERR_OK);
+        cluster_commit(cluster, &controller.records);
+    }
+    assert_int_equal(create_topic(cluster, CONTROLLER_GROUP_TOPIC, 1), 0);
+    for (int32_t id = 2; id <= 4; id++) {
+        assert_int_equal(cluster_register(cluster, id, 2, -1), 0);
+        assert_int_equal(replicas_on(cluster, CONTROLLER_GROUP_TOPIC, id), id <= 3 ? 12 : 0);
+    }
+    const struct image_topic *topic = image_topic_by_name(cluster->image, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC));
+    int preferred[4] = {0};
+    for (int32_t p = 0; p < topic->partition_count; p++) {
+        assert_int_equal(topic->partitions[p].leader, 1);
+        preferred[topic->partitions[p].replicas[0]]++;
+    }
+    for (int32_t id = 1; id <= 3; id++)
+        assert_int_equal(preferred[id], 4);
+}
+
+int main(void)
+{
+#define PLACEMENT_TEST(name) cmocka_unit_test_setup_teardown(name, cluster_set_up, cluster_tear_down)
+    const struct CMUnitTest tests[] = {
+        PLACEMENT_TEST(a_cordon_is_recorded_once_and_keeps_new_replicas_away),
+        cmocka_unit_test(cordons_must_name_log_directories),
+        PLACEMENT_TEST(a_replication_factor_that_was_chosen_does_not_grow),
+        PLACEMENT_TEST(an_internal_topic_grows_up_to_its_configured_factor),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
