@@ -69,7 +69,7 @@ static void compaction_create_topic(struct compaction *run)
     }
 }
 
-/* The timestamps are old by every node's clock, however it has jumped. */
+/* The timestamps are from 1970, so a restored log is old although its file is new. */
 static bool compaction_try_write(struct compaction *run, struct slice key, struct slice value)
 {
     const struct image_partition *partition = compaction_partition(run);
@@ -210,10 +210,22 @@ static void compaction_restored(struct compaction *run, int i)
     cluster->down_until_ns[i] = 0;
 }
 
+/* A fetched tombstone carries the time of its removal by the leader's clock, which may have jumped by hours. */
+static void compaction_set_clocks(struct cluster *cluster)
+{
+    int64_t now_ms = io_wall_ms(sim_node_io(cluster->client_node, 0));
+    for (int i = 0; i < REPLICAS; i++) {
+        struct sim_node *node = cluster->hosts[i].node;
+        if (sim_node_is_on(node))
+            sim_node_jump_clock(node, now_ms - io_wall_ms(sim_node_io(node, 0)));
+    }
+}
+
 void cluster_miss_tombstone(struct cluster *cluster)
 {
     struct compaction run = {.cluster = cluster, .until_ns = sim_now_ns(cluster->sim) + PATIENCE_MS * MS};
     int i = cluster_between(cluster, 0, REPLICAS - 1);
+    compaction_set_clocks(cluster);
     compaction_create_topic(&run);
     compaction_write(&run, SLICE_LITERAL("erased"), SLICE_LITERAL("value"));
     if (compaction_read(&run, i) != KEY_LIVE)
