@@ -7,7 +7,7 @@
  * and can be an Apache Kafka controller.
  *
  *   the batch is equal, or the leader has replaced it with a snapshot   replication starts
- *   it differs, and a majority follows that leader                      this node stops; its files are unchanged
+ *   it differs, and a majority follows that leader                      this node stops; its log is unchanged
  *   it differs, and the leader has no majority                          the leader is ignored and gets no vote
  */
 #include "replication/quorum/internal.h"
@@ -73,11 +73,12 @@ bool quorum_history_check(struct quorum *quorum, struct quorum_fingerprint own, 
         return false; /* the leader has not begun its epoch yet: retried */
     if (reply->high_watermark >= 0) {
         quorum->refusal = QUORUM_OTHER_HISTORY;
-        snprintf(quorum->refusal_text, sizeof quorum->refusal_text,
-                 "the metadata log in %.160s has a different history than that of the active controller %d: the "
-                 "cluster id is the same, but the committed record at offset %lld is not. No file was changed. To keep "
-                 "either history, see `ringmain recover-quorum --help`",
-                 quorum->directory, reply->leader, (long long)own.offset);
+        snprintf(
+            quorum->refusal_text, sizeof quorum->refusal_text,
+            "the metadata log in %.160s has a different history than that of the active controller %d: the "
+            "cluster id is the same, but the committed record at offset %lld is not. This log was not changed. To keep "
+            "either history, see `ringmain recover-quorum --help`",
+            quorum->directory, reply->leader, (long long)own.offset);
         quorum->failed = true;
         return false;
     }
