@@ -5,6 +5,7 @@ message    the recorded frames of tests/golden without their headers, as fuzz_me
 produce    those of Produce, as fuzz_produce.c wants them; fetch: the same of Fetch
 broker     the requests among them in rows of a few, as fuzz_broker.c wants them
 txn        an id in each state and events after it, as fuzz_txn.c wants them
+batch      the batches of tests/data/batches, for each codec of the topic
 recovery   a partition's directory put together from the batches of tests/data/batches
 """
 import glob
@@ -118,7 +119,14 @@ def transactions(out):
             write(f"{out}/txn", f"state-{state}-{start}", b"\x01" + record + events)
 
 
+def client_batches(out):
+    for path in sorted(glob.glob("tests/data/batches/*")):
+        for first in range(0x80, 0x85):
+            write(f"{out}/batch", f"{os.path.basename(path)}-{first}", bytes([first]) + open(path, "rb").read())
+
+
 messages(sys.argv[1])
+client_batches(sys.argv[1])
 transactions(sys.argv[1])
 recovery(sys.argv[1])
 group(sys.argv[1])
