@@ -14,9 +14,9 @@ import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from tests.harness.network import Network
+from tests.harness.network import Network, enter_private_loopback
 from tests.harness.nodes import Cluster, Plan
-from tests.harness.requirements import Need
+from tests.harness.requirements import Need, is_met
 from tests.harness.results import Skip
 from tests.harness.runner import Case, Tier, name_of
 
@@ -42,6 +42,8 @@ class Scenario:
         network = Network.open() if self.namespaces else None
         if self.namespaces and network is None:
             raise RuntimeError("cannot create a network namespace")
+        if not self.namespaces and is_met(Need.NAMESPACES):
+            enter_private_loopback()  # scenarios that run in parallel can use the same ports
         plans = Plan.read(DEFAULT_NODES if self.nodes is None else self.nodes)
         with Cluster(binary, plans, dict(self.settings), network) as cluster:
             if self.proxies:
