@@ -170,6 +170,11 @@ bool node_link_is_up(const struct node_link *link)
     return link->_peer.state == PEER_UP;
 }
 
+int64_t node_link_round_trip_ms(const struct node_link *link)
+{
+    return node_link_is_up(link) ? peer_round_trip_ms(&link->_peer) : 0;
+}
+
 bool node_link_is_off(const struct node_link *link)
 {
     return link->_peer.state == PEER_OFF;

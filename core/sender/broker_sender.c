@@ -82,6 +82,11 @@ static void broker_queue_aim(struct broker_queue *queue, const struct image *ima
     node_link_mean(&queue->_link, image_broker_by_id(image, queue->node_id)->epoch);
 }
 
+int64_t broker_queue_round_trip_ms(const struct broker_queue *queue)
+{
+    return node_link_round_trip_ms(&queue->_link);
+}
+
 static struct broker_queue *broker_queue_find(struct broker_sender *sender, int32_t node_id)
 {
     LIST_EACH(it, &sender->_list)

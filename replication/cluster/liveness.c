@@ -7,12 +7,13 @@ static struct io *liveness_io(const struct liveness *liveness)
     return liveness->node->io;
 }
 
-/* A little longer than from one heartbeat to the next. */
+/* A little longer than from one heartbeat to the next, plus the time that the network takes. */
 static int64_t liveness_round_ns(const struct liveness *liveness)
 {
     enum { ROUNDS_IN_A_SESSION = 8 };
-    return (int64_t)metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms * 1000000 /
-           ROUNDS_IN_A_SESSION;
+    int64_t session_ms = metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms;
+    int64_t network_ms = 2 * liveness->_round_trip_ms < session_ms ? 2 * liveness->_round_trip_ms : session_ms;
+    return session_ms * 1000000 / ROUNDS_IN_A_SESSION + network_ms * 1000000;
 }
 
 static void liveness_conclude(struct liveness *liveness, bool is_isolated)
@@ -74,6 +75,8 @@ static void liveness_responded(struct broker_queue *queue, enum err err)
         list_remove(queue->sent.next);
     if (err != ERR_OK || peer_decode(&queue->call.got, &response) != ERR_OK)
         return;
+    int64_t measured_ms = broker_queue_round_trip_ms(queue), decayed_ms = liveness->_round_trip_ms * 7 / 8;
+    liveness->_round_trip_ms = measured_ms > decayed_ms ? measured_ms : decayed_ms;
     for (int32_t i = 0; i < response.brokers.count; i++)
         liveness->_listing_count += response.brokers.items[i].node_id == liveness->node->id;
 }

@@ -25,6 +25,7 @@ struct liveness {
     struct metadata_request _request;
     struct io_timer _timer;
     int32_t _queried_count, _listing_count; /* of this round; none is queried while heartbeats succeed */
+    int64_t _round_trip_ms;                 /* of the network, to the more distant brokers */
     bool _is_stopped;
     _Atomic(bool) _is_isolated;
 };
