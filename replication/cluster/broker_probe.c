@@ -75,6 +75,12 @@ static void probe_wait(struct probe *probe, int64_t ms)
 
 /* ---- suspects ---------------------------------------------------------------------------------------------------- */
 
+/* A registration with this controller's id is that of its own previous process, which had the broker role. */
+static bool probe_is_of_own_node(const struct probe *probe)
+{
+    return probe->broker_id == probe_node(probe)->id;
+}
+
 /* This node is still the active controller, and the broker has sent no heartbeat since the suspicion began. */
 static bool probe_is_suspect(const struct probe *probe)
 {
@@ -136,7 +142,7 @@ static void probe_evaluate(struct probe *probe, enum err why)
         suspicion->is_open = ++suspicion->response_count < PROBE_RESPONSES_MAX;
         probe_wait(probe,
                    suspicion->is_open ? PROBE_PAUSE_MS << (suspicion->response_count - 1) : PROBE_ROUTINE_INTERVAL_MS);
-    } else if (!probe->is_reachable && why != ERR_CANCELED) {
+    } else if (!probe->is_reachable && !probe_is_of_own_node(probe) && why != ERR_CANCELED) {
         suspicion->is_open = false; /* the session decides */
         probe_wait(probe, PROBE_PAUSE_MS);
     } else if (probe_failure_counts(probe, why)) {
@@ -282,9 +288,10 @@ void broker_probes_take_over(struct broker_probes *probes)
         struct probe *probe = CONTAINER_OF(it, struct probe, link);
         int64_t grace_ms =
             probes->_active->_sessions.quick_timeout_ms / 2 + (probe->is_ringmain ? 0 : KAFKA_HEARTBEAT_INTERVAL_MS);
+        bool is_likely_dead = probe->broker_id == probes->_previous_leader || probe_is_of_own_node(probe);
         probe->suspicion.is_open = false;
         if (!probe->is_obsolete)
-            probe_suspect(probe, probe->broker_id == probes->_previous_leader ? 0 : grace_ms);
+            probe_suspect(probe, is_likely_dead ? 0 : grace_ms);
     }
     probes->_previous_leader = -1;
 }
