@@ -175,6 +175,11 @@ int64_t node_link_round_trip_ms(const struct node_link *link)
     return node_link_is_up(link) ? peer_round_trip_ms(&link->_peer) : 0;
 }
 
+bool node_link_is_verified(const struct node_link *link)
+{
+    return node_link_is_up(link) && link->_peer.is_verified;
+}
+
 bool node_link_is_off(const struct node_link *link)
 {
     return link->_peer.state == PEER_OFF;
@@ -204,6 +209,9 @@ void node_link_mean(struct node_link *link, int64_t life)
 
 void node_link_set_target(struct node_link *link, const struct node_target *target)
 {
+    bool is_unchecked = link->_peer.state != PEER_OFF && link->_peer.cluster_id == NULL && link->_peer.node_id >= 0;
+    if (is_unchecked && target->cluster_id != NULL)
+        node_link_move(link);
     link->_cluster_id = target->cluster_id;
     bool is_same_node = link->_node_id == target->node_id || target->host.length == 0;
     if (is_same_node && link->_endpoint.port == target->port && link->_endpoint.security == target->security &&

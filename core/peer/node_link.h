@@ -85,6 +85,7 @@ void node_link_mean(struct node_link *link, int64_t life);
 void node_link_ask(struct node_link *link, struct node_call *call);
 bool node_link_is_up(const struct node_link *link);
 int64_t node_link_round_trip_ms(const struct node_link *link); /* of the network; 0 while it is not up */
+bool node_link_is_verified(const struct node_link *link);      /* it is up, and the node has confirmed its id */
 bool node_link_is_off(const struct node_link *link); /* it has no connection, and is not opening or closing one */
 /* What that node has said of an API when it was connected to; highest -1: it does not serve it. */
 void node_link_range(const struct node_link *link, int16_t api_key, int16_t *lowest, int16_t *highest);

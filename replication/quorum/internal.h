@@ -41,6 +41,9 @@ struct quorum_node {
     char host[NODE_LINK_HOST_SIZE]; /* where the links lead, for log lines */
     uint16_t port;
     int route;                 /* which of its possible addresses is in use: routes.c */
+    /* The handshake does not say whether the node id or the cluster id is wrong. After the first such failure one
+     * connection is opened without the check, and the response to its request tells. */
+    enum { NODE_CHECKED, NODE_UNCHECKED, NODE_KNOWN_WRONG } identity;
     struct node_link links[2]; /* a fetch may be parked there: everything else goes beside it */
 };
 

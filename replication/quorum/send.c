@@ -137,8 +137,11 @@ struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_ad
         }
         list_push_back(&quorum->nodes, &node->link);
     }
-    /* Without the cluster id: each request carries it, and say_refusal acts on the error. */
-    const struct node_target target = {.node_id = address->id, .host = address->host, .port = address->port};
+    const struct node_target target = {.node_id = address->id,
+                                       .cluster_id =
+                                           node->identity == NODE_UNCHECKED ? NULL : quorum->options.cluster_id,
+                                       .host = address->host,
+                                       .port = address->port};
     snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(address->host));
     node->port = address->port;
     for (size_t i = 0; i < COUNT_OF(node->links); i++)
@@ -323,6 +326,26 @@ static void fetch_check_history(struct question *question, struct raft_reply *re
         quorum_history_accept(quorum, reply->epoch);
 }
 
+/* Another cluster is reported by say_refusal. Any other node of this cluster is left. */
+static void question_check_identity(struct question *question, const struct raft_reply *reply, int16_t error)
+{
+    struct quorum_node *node = question->node;
+    enum err err = question->call.err;
+    if (err == ERR_WRONG_NODE && node->identity == NODE_CHECKED && node->id >= 0) {
+        node->identity = NODE_UNCHECKED;
+    } else if (err == ERR_OK && node->identity == NODE_KNOWN_WRONG) {
+        node->identity = NODE_CHECKED;
+    } else if (err == ERR_OK && node->identity == NODE_UNCHECKED && question->api != RAFT_PING &&
+               error != KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
+        node->identity = NODE_KNOWN_WRONG;
+        for (size_t i = 0; i < COUNT_OF(node->links); i++)
+            if (!node_link_is_verified(&node->links[i]))
+                node_link_reject(&node->links[i]);
+    }
+    if (reply->error == KAFKA_ERROR_INVALID_VOTER_KEY && !node_link_is_verified(question->link))
+        node_link_rotate(question->link); /* Apache Kafka has no check in the handshake */
+}
+
 static void answered(struct node_call *call)
 {
     struct question *question = CONTAINER_OF(call, struct question, call);
@@ -330,7 +353,7 @@ static void answered(struct node_call *call)
     struct raft_reply reply = {.error = RAFT_LOST, .leader = RAFT_NONE};
     struct slice bytes = SLICE_NULL;
     int16_t error = NO_ANSWER;
-    quorum->refused_count = call->err == ERR_REFUSED ? quorum->refused_count + 1 : 0;
+    quorum->refused_count = call->err == ERR_REFUSED || call->err == ERR_UNREACHABLE ? quorum->refused_count + 1 : 0;
     reply.is_gone = call->err == ERR_REFUSED;
     if (call->err == ERR_OK && question->api == RAFT_PING) {
         reply.error = error = KAFKA_ERROR_NONE; /* whatever it says */
@@ -346,6 +369,7 @@ static void answered(struct node_call *call)
         say_refusal(question, error);
         reply = (struct raft_reply){.error = RAFT_LOST, .leader = RAFT_NONE};
     }
+    question_check_identity(question, &reply, error);
     if (question->api == RAFT_FETCH)
         fetch_check_history(question, &reply, &bytes);
     /* One name may stand for all controllers, this one included. */
