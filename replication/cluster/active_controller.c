@@ -58,7 +58,7 @@ struct sessions *active_controller_sessions(struct active_controller *active)
 void active_controller_lost_connection(struct active_controller *active, int32_t broker_id)
 {
     if (active->_has_sessions && !active->_is_stopping && metadata_is_active(active->node->metadata))
-        broker_probes_suspect(&active->_probes, broker_id);
+        broker_probes_note_disconnect(&active->_probes, broker_id);
 }
 
 void active_controller_note_registration(struct active_controller *active,

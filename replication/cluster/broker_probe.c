@@ -102,9 +102,11 @@ static int32_t probe_timeout_ms(const struct probe *probe)
 
 static void probe_suspect(struct probe *probe, int64_t grace_ms)
 {
-    if (probe_is_suspect(probe))
-        return;
     int64_t now_ms = probe_now_ms(probe);
+    if (probe_is_suspect(probe)) {
+        probe->suspicion.counts_from_ms = grace_ms == 0 ? now_ms : probe->suspicion.counts_from_ms;
+        return;
+    }
     probe->suspicion =
         (struct probe_suspicion){.is_open = true, .begun_ms = now_ms, .counts_from_ms = now_ms + grace_ms};
     if (probe->peer.state == PEER_OFF)
@@ -273,7 +275,20 @@ void broker_probes_update(struct broker_probes *probes)
     }
 }
 
+/* The time in which a live broker sends a heartbeat, beyond that of Ringmain's brokers. */
+static int64_t probe_heartbeat_allowance_ms(const struct probe *probe)
+{
+    return probe->is_ringmain ? 0 : KAFKA_HEARTBEAT_INTERVAL_MS;
+}
+
 void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id)
+{
+    struct probe *probe = broker_probes_find(probes, broker_id);
+    if (probe != NULL)
+        probe_suspect(probe, probe_timeout_ms(probe) + probe_heartbeat_allowance_ms(probe));
+}
+
+void broker_probes_note_disconnect(struct broker_probes *probes, int32_t broker_id)
 {
     struct probe *probe = broker_probes_find(probes, broker_id);
     if (probe != NULL)
@@ -286,8 +301,7 @@ void broker_probes_take_over(struct broker_probes *probes)
     LIST_EACH(it, &probes->_list)
     {
         struct probe *probe = CONTAINER_OF(it, struct probe, link);
-        int64_t grace_ms =
-            probes->_active->_sessions.quick_timeout_ms / 2 + (probe->is_ringmain ? 0 : KAFKA_HEARTBEAT_INTERVAL_MS);
+        int64_t grace_ms = probes->_active->_sessions.quick_timeout_ms / 2 + probe_heartbeat_allowance_ms(probe);
         bool is_likely_dead = probe->broker_id == probes->_previous_leader || probe_is_of_own_node(probe);
         probe->suspicion.is_open = false;
         if (!probe->is_obsolete)
@@ -320,8 +334,6 @@ void broker_probes_note_registration(struct broker_probes *probes, const struct 
     if (probe == NULL || broker == NULL || !slice_equal_string(request->cluster_id, image->cluster_id) ||
         sessions_is_confirmed(&probes->_active->_sessions, broker->id) || !probe_has_successor(probe, broker, request))
         return;
-    if (!probe->is_reachable)
-        probe->suspicion.is_open = false; /* it has the grace of the takeover */
     probe->is_reachable = true;
     probe_suspect(probe, 0);
 }

@@ -5,13 +5,12 @@
  * reached the same broker epoch before; otherwise the session decides. Every controller, standby or active, learns that
  * in advance: it probes each broker when it is unfenced, and every ten seconds after that.
  *
- *   the heartbeat is late, its connection has closed,       refused: at once         no heartbeat meanwhile,
- *   or this node has become the active controller  -------> no response or route:    ----------------------> fenced
- *                                                           after the probe timeout
- *
- * A broker that responds is probed again for about a second, because a process that is being killed closes its sockets
- * one after the other. A new active controller gives the brokers time to find it before a failure counts, except for
- * the one on its predecessor's node: a firewall may be newer than the last probe.
+ * A broker is suspect when the connection of its heartbeats closes, when its heartbeat is late or another broker has
+ * failed, and when this node becomes the active controller. It is fenced if a probe fails and no heartbeat arrives
+ * meanwhile. A refused connection counts at once only after a disconnect, and for the broker on the node of the previous
+ * active controller. Otherwise the broker first gets the time for a heartbeat: a firewall may be newer than the last
+ * probe. A suspect that responds is probed again for about a second, because a process that is being killed closes its
+ * sockets one after the other.
  *
  * Core: control shard. Memory: one entry per unfenced broker; without it the session decides.
  */
@@ -34,6 +33,7 @@ void broker_probes_init(struct broker_probes *probes, struct active_controller *
 void broker_probes_update(struct broker_probes *probes); /* the image or the quorum's leader has changed */
 /* On the active controller: checks one broker now, or all of them after an election. */
 void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id);
+void broker_probes_note_disconnect(struct broker_probes *probes, int32_t broker_id); /* of its heartbeats */
 void broker_probes_take_over(struct broker_probes *probes);
 /* After a restart of all nodes no broker has been reached. But if one has sent no heartbeat to this controller, and a
  * new process registers with its endpoint or one of its log directories, a failed probe counts all the same. */
