@@ -100,6 +100,7 @@ static void open_cluster(struct cluster *cluster)
     struct sim_node_options alone = {0};
     for (int i = 0; i < cluster->count; i++)
         cluster_open_node(cluster, i);
+    cluster_open_network(cluster);
     cluster->client_node = sim_node_open(cluster->sim, &alone);
     sim_node_start(cluster->client_node, 0);
     asker_open(&cluster->own, cluster, NULL, NULL);
@@ -345,6 +346,7 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
     cluster->sim = sim_open(&(struct sim_options){.seed = seed, .print = verbose ? cluster_print_line : NULL});
     prng_seed(&cluster->prng, seed);
     draw(cluster);
+    cluster_draw_network(cluster);
     sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
     open_cluster(cluster);
     if (cluster->clocks && cluster_one_in(cluster, 4))
@@ -353,6 +355,10 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
         cluster_fail_gray(cluster);
     storm(cluster, cluster_between(cluster, STORM_MIN_MS, STORM_MAX_MS));
     come_right(cluster);
+    if (cluster_one_in(cluster, 6)) {
+        cluster_try_firewall(cluster);
+        come_right(cluster);
+    }
     if (cluster->replaces_disk) {
         cluster_replace_disk(cluster, cluster_between(cluster, 0, cluster->count - 1));
         come_right(cluster);

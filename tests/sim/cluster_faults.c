@@ -14,6 +14,7 @@ enum trouble {
     TROUBLE_DISK_HANGS,
     TROUBLE_STOP,
     TROUBLE_CLOCK,
+    TROUBLE_NAMES,
     TROUBLE_KINDS
 };
 
@@ -170,7 +171,7 @@ static bool try_trouble(struct cluster *cluster, enum trouble what, int i)
     } else if (what == TROUBLE_CLOCK && cluster->clocks) {
         cluster_jump_clock(cluster, i);
     } else {
-        return false;
+        return what == TROUBLE_NAMES && cluster_disturb_names(cluster, i);
     }
     return true;
 }
@@ -193,6 +194,7 @@ void cluster_end_faults(struct cluster *cluster)
 {
     cluster_say(cluster, "calm");
     cluster->is_stormy = false;
+    cluster_repair_names(cluster);
     unblock_all(cluster);
     *sim_network(cluster->sim) = cluster->calm_network;
     for (int i = 0; i < cluster->count; i++) {

@@ -28,19 +28,23 @@ static void set(struct settings *settings, const char *format, ...)
 
 static void set_listeners(const struct cluster *cluster, struct settings *settings, int i)
 {
-    set(settings, "controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093%s",
-        cluster->voters == NODES_MAX ? ",4@10.0.0.4:9093,5@10.0.0.5:9093" : "");
+    char voters[SETTING_BYTES];
+    const char *host = cluster_host(cluster, i);
+    for (int k = 0, length = 0; k < cluster->voters; k++)
+        length += snprintf(voters + length, sizeof voters - (size_t)length, "%s%d@%s:9093", k > 0 ? "," : "", k + 1,
+                           cluster_host(cluster, k));
+    set(settings, "controller.quorum.voters=%s", voters);
     set(settings, "ringmain.quorum.wait.for.all.voters=%s", cluster->seed % 4 == 0 ? "false" : "true");
     set(settings, "controller.listener.names=CONTROLLER");
     set(settings, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
     if (i < cluster->voters) {
         set(settings, "process.roles=broker,controller");
         set(settings, "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093");
-        set(settings, "advertised.listeners=PLAINTEXT://10.0.0.%d:9092,CONTROLLER://10.0.0.%d:9093", i + 1, i + 1);
+        set(settings, "advertised.listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", host, host);
     } else {
         set(settings, "process.roles=broker");
         set(settings, "listeners=PLAINTEXT://0.0.0.0:9092");
-        set(settings, "advertised.listeners=PLAINTEXT://10.0.0.%d:9092", i + 1);
+        set(settings, "advertised.listeners=PLAINTEXT://%s:9092", host);
     }
 }
 

@@ -5,6 +5,7 @@
  *   cluster_nodes.c    settings; nodes that come and go
  *   cluster_faults.c   what goes wrong
  *   cluster_gray.c     one link or disk fails, and the time that this costs is limited
+ *   cluster_network.c  names, addresses that move, firewalls
  *   cluster_inside.c   what must hold between the nodes at any moment
  *   cluster_group.c    members of a group, and who watches its offsets
  *   cluster_clients.c  questions to nodes; writers and a reader
@@ -211,6 +212,10 @@ struct cluster {
     int trouble_every_ms;
     bool cuts, blocks, stalls, stops, clocks, moves, deletes, snapshots, compacts, makes_topics, replaces_disk;
     bool has_dirs; /* every node has two log directories, between which replicas move */
+    struct cluster_network {
+        bool has_names;
+        int floating[NODES_MAX]; /* the node has the address 10.0.1.N */
+    } network;
     struct uuid topic_id;
     struct part parts[PARTITIONS];
     /* What has happened, for the report. */
@@ -252,6 +257,15 @@ void cluster_close_gray(struct cluster *cluster);
 
 bool cluster_lose_two_voters(struct cluster *cluster);
 bool cluster_offer_other_history(struct cluster *cluster);
+
+/* ---- cluster_network.c ------------------------------------------------------------------------------------------- */
+
+void cluster_draw_network(struct cluster *cluster);
+void cluster_open_network(struct cluster *cluster);             /* when all nodes are opened, and none has started */
+const char *cluster_host(const struct cluster *cluster, int i); /* by which the other nodes know it */
+bool cluster_disturb_names(struct cluster *cluster, int i);     /* false: this seed has no names */
+void cluster_repair_names(struct cluster *cluster);
+void cluster_try_firewall(struct cluster *cluster); /* while the cluster is healthy; nodes may be off afterwards */
 
 /* ---- cluster_inside.c -------------------------------------------------------------------------------------------- */
 
