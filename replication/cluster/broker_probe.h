@@ -7,10 +7,10 @@
  *
  * A broker is suspect when the connection of its heartbeats closes, when its heartbeat is late or another broker has
  * failed, and when this node becomes the active controller. It is fenced if a probe fails and no heartbeat arrives
- * meanwhile. A refused connection counts at once only after a disconnect, and for the broker on the node of the previous
- * active controller. Otherwise the broker first gets the time for a heartbeat: a firewall may be newer than the last
- * probe. A suspect that responds is probed again for about a second, because a process that is being killed closes its
- * sockets one after the other.
+ * meanwhile. A refused connection counts at once only after a disconnect, and for the broker on the node of the
+ * previous active controller. Otherwise the broker first gets the time for a heartbeat: a firewall may be newer than
+ * the last probe. A suspect that responds is probed again for about a second, because a process that is being killed
+ * closes its sockets one after the other.
  *
  * Core: control shard. Memory: one entry per unfenced broker; without it the session decides.
  */
