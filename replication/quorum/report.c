@@ -82,7 +82,7 @@ void quorum_report(struct quorum *quorum)
     struct quorum_report *report = &quorum->report;
     int64_t now_ms = quorum_now_ms(quorum);
     if (report->was_leader && raft->state == RAFT_RESIGNED && !raft->is_stopping && raft_is_voter(raft))
-        DIAG(quorum->io, DIAG_WARN, "the active controller resigned because a majority of the voters stopped fetching",
+        DIAG(quorum->io, DIAG_INFO, "the active controller resigned because a majority of the voters stopped fetching",
              "controller=%d epoch=%d", quorum->node_id, raft->election.epoch);
     report->was_leader = raft->state == RAFT_LEADER;
     if (raft->state == RAFT_LEADER) {
