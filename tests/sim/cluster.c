@@ -373,6 +373,10 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
     }
     if (cluster_one_in(cluster, 4))
         fail_power_and_a_disk(cluster);
+    if (cluster_one_in(cluster, 6) && cluster_lose_two_voters(cluster))
+        come_right(cluster);
+    if (cluster_one_in(cluster, 4) && cluster_offer_other_history(cluster))
+        come_right(cluster);
     if (cluster->deletes)
         delete_everywhere(cluster);
     if (cluster_one_in(cluster, 4))
