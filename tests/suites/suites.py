@@ -223,7 +223,7 @@ class Librdkafka(Suite):
     def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
         write_script(cluster.folder / "bin/kafka-topics.sh", f'exec {java_command()} org.apache.kafka.tools.TopicCommand "$@"')
         conf = cluster.folder / "test.conf"
-        conf.write_text(f"bootstrap.servers={cluster.bootstrap}\nbroker.address.family=v4\ntest.timeout.multiplier=2\n")
+        conf.write_text(f"bootstrap.servers={cluster.bootstrap}\ntest.timeout.multiplier=2\n")
         variables = {"KAFKA_PATH": str(cluster.folder), "BROKERS": cluster.bootstrap, "RDKAFKA_TEST_CONF": str(conf)}
         variables |= {"LD_LIBRARY_PATH": f"{self.folder}/src:{self.folder}/src-cpp", "TEST_KAFKA_VERSION": "3.9.0"}
         for test in tests or self.tests.split():
