@@ -82,8 +82,24 @@ void cluster_power_failure_with_restore(struct cluster *cluster, int i, struct s
     power_delay_another(cluster, i);
 }
 
+static bool power_has_only_replica(const struct cluster *cluster, int i)
+{
+    const struct image *image = cluster_image_of(cluster, i);
+    for (int32_t t = 0; t < image->topic_count; t++)
+        for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
+            const struct image_partition *partition = &image->topics[t]->partitions[p];
+            if (partition->replica_count == 1 && partition->replicas[0] == i + 1)
+                return true;
+        }
+    return false;
+}
+
 void cluster_power_failure_with_empty_disk(struct cluster *cluster, int i)
 {
+    if (power_has_only_replica(cluster, i)) { /* that partition would stay offline until its directory is restored */
+        cluster_power_failure_without_node(cluster, i);
+        return;
+    }
     power_fail(cluster);
     cluster_say(cluster, "node %d gets an empty disk", i + 1);
     sim_node_empty_disk(cluster->hosts[i].node);
