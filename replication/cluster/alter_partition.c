@@ -235,7 +235,7 @@ static void isr_end_resignation(struct alter_partition_manager *manager, struct 
     if (error == KAFKA_ERROR_NEW_LEADER_ELECTED || error == KAFKA_ERROR_FENCED_LEADER_EPOCH)
         partition_step_down(partition);
     else if (error == KAFKA_ERROR_INELIGIBLE_REPLICA || error == KAFKA_ERROR_NONE)
-        manager->handover.was_refused = true;
+        handover_refused(manager);
 }
 
 static void isr_apply_result(struct alter_partition_manager *manager, const struct isr_result *result)

@@ -34,6 +34,15 @@ void handover_watch(struct alter_partition_manager *manager)
         handover_poll_in(manager, HANDOVER_POLL_MS);
 }
 
+void handover_refused(struct alter_partition_manager *manager)
+{
+    if (!manager->handover.was_refused)
+        DIAG_EVENT(manager->options.io, DIAG_WARN,
+                   "the controller refused to move leadership away from this broker; either too few other replicas are "
+                   "in sync, or it runs Apache Kafka or an earlier release");
+    manager->handover.was_refused = true;
+}
+
 /* Proposes to resign from the directory's partitions, or only from those that have never had another leader. Returns
  * how many. The coordinators may write into the reserve, so their partitions stay while some of it is left. */
 static int handover_resign(struct alter_partition_manager *manager, int dir, bool only_new)

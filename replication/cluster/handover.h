@@ -32,5 +32,7 @@ struct alter_partition_manager;
 
 /* The shard leads a partition with followers: starts the polling, which alter_partition_stop() ends. */
 void handover_watch(struct alter_partition_manager *manager);
+/* The controller has left this broker the leader of a partition that it wanted to hand over. */
+void handover_refused(struct alter_partition_manager *manager);
 
 #endif
