@@ -334,6 +334,8 @@ void broker_probes_note_registration(struct broker_probes *probes, const struct 
     if (probe == NULL || broker == NULL || !slice_equal_string(request->cluster_id, image->cluster_id) ||
         sessions_is_confirmed(&probes->_active->_sessions, broker->id) || !probe_has_successor(probe, broker, request))
         return;
+    if (sessions_heard_ms(&probes->_active->_sessions, broker->id) < 0)
+        return; /* its session has ended already, and the fencing waits for other brokers */
     probe->is_reachable = true;
     probe_suspect(probe, 0);
 }
