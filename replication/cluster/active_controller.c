@@ -93,7 +93,10 @@ static void active_log_fenced(const struct active_controller *active, const stru
     for (int i = 0; i < controller->records.count; i++) {
         const struct meta_record *record = &controller->records.items[i];
         partition_count += record->type == META_PARTITION_CHANGE; /* these come first */
-        if (record->type == META_BROKER_REGISTRATION_CHANGE)
+        if (record->type != META_BROKER_REGISTRATION_CHANGE)
+            continue;
+        const struct image_broker *broker = image_broker_by_id(controller->image, record->broker_change.broker_id);
+        if (broker == NULL || !broker->in_controlled_shutdown) /* the end of its process is expected */
             DIAG(active_io(active), DIAG_WARN, "fencing a broker whose session has expired", "broker=%d partitions=%d",
                  (int)record->broker_change.broker_id, partition_count);
     }

@@ -129,8 +129,10 @@ static bool probe_failure_counts(const struct probe *probe, enum err why)
 static void probe_end_session(struct probe *probe, enum err why)
 {
     struct active_controller *active = probe->all->_active;
-    DIAG(active->node->io, DIAG_WARN, "a broker does not respond on its listener", "broker=%d at=%s:%u error=\"%s\"",
-         (int)probe->broker_id, probe->peer.endpoint.host, (unsigned)probe->peer.endpoint.port, err_text(why));
+    if (!image_broker_by_id(metadata_latest(active->node->metadata), probe->broker_id)->in_controlled_shutdown)
+        DIAG(active->node->io, DIAG_WARN, "a broker does not respond on its listener",
+             "broker=%d at=%s:%u error=\"%s\"", (int)probe->broker_id, probe->peer.endpoint.host,
+             (unsigned)probe->peer.endpoint.port, err_text(why));
     probe->is_reachable = probe->suspicion.is_open = false; /* if a new firewall was the cause, it costs one fencing */
     sessions_miss(&active->_sessions, probe->broker_id);
     active_controller_check(active);
