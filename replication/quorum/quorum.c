@@ -167,7 +167,7 @@ static void init_raft(struct quorum *quorum, const struct raft_election *stored)
 }
 
 /* A quorum of one elects itself in the epoch after that of its log. No other node can learn of that election, so it
- * needs neither quorum-state nor a LeaderChange record, which saves a start three fsyncs. */
+ * needs neither quorum-state nor a LeaderChange record. */
 void quorum_elect_alone(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
