@@ -182,7 +182,7 @@ static void own_requests(struct out *out, const struct metrics_view *view)
 {
     char labels[96];
     family(out, name_of("ringmain_request_seconds"), "histogram",
-           "How long requests take, by API and stage of their road.");
+           "Request time, by API and processing stage.");
     for (int key = 0; key < METRICS_API_KEYS; key++) {
         const struct metrics_api *api = view->now->apis[key];
         if (api == NULL || view->api_names[key] == NULL)
@@ -392,7 +392,7 @@ static void kafka_requests(struct out *out, const struct metrics_view *view)
                 say(out, "%s{request=\"%s\",version=\"%d\"} %" PRIu64 "\n", requests, kafka_request_name(view, key),
                     version, view->now->apis[key]->versions[version]);
     family(out, name_of(errors), "counter",
-           "Error codes in answers: of the whole answer, of Produce and Fetch those of each partition.");
+           "Error codes in responses. For Produce and Fetch, those of each partition are counted.");
     for (int key = 0; key < METRICS_API_KEYS; key++)
         for (int i = 0; view->now->apis[key] != NULL && i < METRICS_ERRORS; i++)
             if (view->now->apis[key]->errors[i] > 0 && view->api_names[key] != NULL)
