@@ -131,7 +131,7 @@ enum { KEYS = 12 };
 /* Sets the key of a table to `value`, or removes it with 0. */
 static void kept_change(enum image_table_id id, int key, int value, bool is_reversed)
 {
-    char name[8];
+    char name[16];
     snprintf(name, sizeof name, "n%d", id == IMAGE_DELEGATION_TOKENS ? key : key / 2);
     struct client_quota_record_entity entity[2];
     struct meta_record record;
