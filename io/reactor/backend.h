@@ -19,6 +19,7 @@
 #ifndef RINGMAIN_IO_REACTOR_BACKEND_H
 #define RINGMAIN_IO_REACTOR_BACKEND_H
 
+#include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
 #include "io/reactor/fs.h"
 #include "io/reactor/io.h"
@@ -66,6 +67,11 @@ struct io_backend {
     void (*send)(struct io *io, struct io_send *send);
     void (*shutdown)(struct io *io, io_socket socket);
     void (*close_socket)(struct io *io, io_socket socket);
+
+    /* These three are NULL where a shard cannot block. */
+    enum err (*cutoff_add_listener)(struct io *io, const struct io_listener *listener, bool is_controller);
+    void (*cutoff_set_policy)(struct io *io, struct io_cutoff_policy policy);
+    int64_t (*cutoff_take_count)(struct io *io);
 };
 
 /* Messages in the order in which they were posted, linked by _next. */

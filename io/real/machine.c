@@ -172,6 +172,7 @@ static enum err open_shard(struct machine *machine, int index, size_t limit, cha
     io_init(&uring->io, &uring_backend, mem, &machine->fs, index, machine->shards);
     uring->features = &machine->features;
     uring->peers = machine->shard;
+    cutoff_open(&uring->io);
     uring->machine = machine;
     uring->mailbox = machine->mailbox;
     uring->spin_us = machine->options.spin_us;
@@ -294,12 +295,15 @@ void machine_close(struct machine *machine)
 {
     if (machine->slow_lane != NULL)
         slow_lane_close(machine->slow_lane);
+    if (machine->shard != NULL && machine->shard[machine->shards - 1] != NULL)
+        cutoff_stop(&machine->shard[machine->shards - 1]->io);
     for (int i = 0; i < machine->shards && machine->mems != NULL; i++) {
         struct uring *uring = machine->shard == NULL ? NULL : machine->shard[i];
         if (uring != NULL) {
             if (uring->running)
                 uring_drain(uring); /* this thread's, by machine_turn */
             uring_close(uring);
+            cutoff_close(&uring->io);
             io_fini(&uring->io);
             MEM_DELETE(machine->mems[i], uring);
         }

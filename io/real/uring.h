@@ -15,6 +15,7 @@
 #define RINGMAIN_IO_REAL_URING_H
 
 #include "io/reactor/backend.h"
+#include "io/real/cutoff_thread.h"
 #include "io/real/machine.h"
 #include "io/real/mailbox.h"
 #include "io/real/slow_lane.h"
@@ -122,6 +123,9 @@ struct uring {
 
     uint64_t random[32];
     uint32_t random_left;
+
+    struct cutoff_table cutoff_table;
+    struct cutoff_thread cutoff_thread; /* used on the control shard only */
 };
 
 static inline struct uring *uring_of(struct io *io)

@@ -36,7 +36,9 @@ enum err uring_write_now(struct io *io, io_file file, const struct slice *pieces
         if (piece == count)
             return ERR_OK;
         int n = gather(pieces, count, piece, skip, vectors);
+        cutoff_count_write(&uring_of(io)->cutoff_table);
         ssize_t result = pwritev2(file, vectors, n, pos + *written, 0);
+        cutoff_count_write(&uring_of(io)->cutoff_table);
         if (result < 0 && errno == EINTR)
             continue;
         if (result < 0)

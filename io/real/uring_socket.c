@@ -162,7 +162,7 @@ enum err uring_listen(struct io *io, struct io_listener *listener, const struct 
 
 static void listener_over(struct io_listener *listener)
 {
-    close(listener->socket);
+    uring_close_socket(listener->_io, listener->socket);
     listener->socket = IO_NONE;
     listener->stopped(listener);
 }
@@ -196,6 +196,10 @@ static void hand_over(struct io_listener *listener, int fd)
              "port=%u reason=\"the remaining file descriptors are reserved for log files\" "
              "raise=\"ulimit -n, LimitNOFILE=\"",
              (unsigned)listener->port);
+        close(fd);
+        return;
+    }
+    if (!cutoff_admit(listener->_io, listener->socket, fd)) {
         close(fd);
         return;
     }
@@ -450,5 +454,6 @@ void uring_shutdown(struct io *io, io_socket socket)
 
 void uring_close_socket(struct io *io, io_socket socket)
 {
+    cutoff_forget(io, socket);
     close(socket);
 }

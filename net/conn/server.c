@@ -1,5 +1,6 @@
 #include "net/conn/server.h"
 
+#include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
 #include "net/conn/conn.h"
 
@@ -255,6 +256,9 @@ enum err conn_server_listen(struct conn_server *server, uint16_t *ports)
             return err;
         listener->open = true;
         ports[i] = listener->listener.port;
+        err = io_cutoff_add_listener(server->io, &listener->listener, wanted->is_controller);
+        if (err != ERR_OK)
+            return err;
     }
     return ERR_OK;
 }

@@ -115,13 +115,14 @@ static void probe_suspect(struct probe *probe, int64_t grace_ms)
         peer_close(&probe->peer); /* that attempt has a longer timeout; probe_closed starts the next one */
 }
 
-/* A missing route says no more about the process than a lost packet, so it has to last as long. */
+/* A missing route says no more about the process than a lost packet, so it has to last as long. The same holds for a
+ * connection that is closed without a response, as a broker with a blocked control shard does (io/reactor/cutoff.h). */
 static bool probe_failure_counts(const struct probe *probe, enum err why)
 {
     int64_t now_ms = probe_now_ms(probe);
     if (now_ms < probe->suspicion.counts_from_ms)
         return false;
-    if (why == ERR_UNREACHABLE)
+    if (why == ERR_UNREACHABLE || (probe->is_ringmain && (why == ERR_CLOSED || why == ERR_RESET)))
         return now_ms - probe->suspicion.begun_ms >= probe_timeout_ms(probe);
     return why == ERR_REFUSED || why == ERR_TIMEOUT;
 }

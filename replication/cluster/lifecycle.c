@@ -272,8 +272,9 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
     if (response->error_code != KAFKA_ERROR_NONE)
         return usual_ms;
     lifecycle_note_fence(lifecycle, response->is_fenced);
-    if (lifecycle->state == LIFECYCLE_SERVING)
-        watchdog_sample(&lifecycle->_watchdog, lifecycle->channel->node, usual_ms);
+    if (lifecycle->state == LIFECYCLE_SERVING &&
+        watchdog_sample(&lifecycle->_watchdog, lifecycle->channel->node, usual_ms, response->is_fenced))
+        return 0;
     switch (lifecycle->state) {
     case LIFECYCLE_CATCHING_UP:
         if (!response->is_caught_up)

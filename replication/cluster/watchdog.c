@@ -2,6 +2,7 @@
 
 #include "core/partition/context.h"
 #include "core/shard/shard_data.h"
+#include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
 
 /* For how long the value has stood still while `is_due` held. */
@@ -44,8 +45,23 @@ static bool watchdog_most_remain(const struct image *image)
     return count * 2 >= image->broker_count && count > 0;
 }
 
-void watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node, int64_t heartbeat_interval_ms)
+/* Clients are disconnected only after the fencing, so that the metadata they fetch next names the new leaders. */
+static void watchdog_update_cutoff(const struct watchdog *watchdog, const struct cluster_node *node, bool is_fenced)
 {
+    const struct image *image = metadata_latest(node->metadata);
+    int64_t limit_ms = watchdog_most_remain(image) ? image->config->ringmain_replica_stall_time_max_ms : 0;
+    io_cutoff_set_policy(node->io, (struct io_cutoff_policy){.is_forced = watchdog->wants_fence && is_fenced,
+                                                             .blocked_write_ms = limit_ms});
+    int64_t count = io_cutoff_take_count(node->io);
+    if (count > 0)
+        DIAG(node->io, DIAG_WARN, "connections were closed because this broker was stalled; check its disks",
+             "connections=%lld", (long long)count);
+}
+
+bool watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node, int64_t heartbeat_interval_ms,
+                     bool is_fenced)
+{
+    bool wanted_fence = watchdog->wants_fence;
     const char *reason = watchdog_find_stall(watchdog, node, heartbeat_interval_ms);
     if (reason == NULL) {
         watchdog->wants_fence = false;
@@ -54,4 +70,6 @@ void watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node,
         DIAG(node->io, DIAG_ERROR, "this broker asks to be fenced so that other replicas take over; check its disks",
              "reason=\"%s\"", reason);
     }
+    watchdog_update_cutoff(watchdog, node, is_fenced);
+    return watchdog->wants_fence && !wanted_fence;
 }

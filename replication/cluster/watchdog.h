@@ -11,6 +11,9 @@
  * stall of all disks counts for nothing, and neither does a pause of this whole process. The broker does not ask unless
  * half of the brokers remain unfenced, and it stops asking as soon as the stall ends.
  *
+ * While it is fenced at its own request, its clients are disconnected (io/reactor/cutoff.h). The same happens if the
+ * control shard is blocked in a write too; then the heartbeats stop, and the controller fences the broker unasked.
+ *
  * Core: control shard; it reads two atomics of each data shard. Memory: none.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_WATCHDOG_H
@@ -30,7 +33,8 @@ struct watchdog { /* starts zeroed */
     struct watchdog_signal _writes[WATCHDOG_SHARDS_MAX], _timers[WATCHDOG_SHARDS_MAX], _metadata;
 };
 
-/* After each successful heartbeat of a broker that serves clients. */
-void watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node, int64_t heartbeat_interval_ms);
+/* After each successful heartbeat of a broker that serves clients. True: send the next heartbeat at once. */
+bool watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node, int64_t heartbeat_interval_ms,
+                     bool is_fenced);
 
 #endif

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-from tests.harness.nodes import Cluster, wait_for
+import socket
+import time
+
+from tests.cluster.gray_links import longest_stalls
+from tests.harness.load import Load
+from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.programs import compiled
 from tests.harness.scenario import Tier, scenario
-from tests.harness.topics import compare, produce, records
+from tests.harness.topics import compare, produce
 
 MIN_ISR = ("--config", "min.insync.replicas=2")
+WAIT_MAX_SECONDS = 20.0  # 2 to 4 s are expected; the request timeout of the producer is 60 s
 
 
 @scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
@@ -28,28 +34,62 @@ def a_full_leader_hands_over(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
-def a_leader_blocked_in_a_write_is_fenced(cluster: Cluster) -> list[str]:
+def closes_new_connections(node: Node) -> bool:
+    """Several connections, so that the listener of each shard is likely to get one."""
+    for _ in range(8):
+        try:
+            with socket.create_connection((node.host, node.port), 3) as connection:
+                connection.recv(1)
+        except ConnectionError:
+            continue
+        except TimeoutError:
+            return False
+    return True
+
+
+def block_writes(cluster: Cluster, path: str) -> list[str]:
+    """Node 1 leads a partition under load while its writes to the files that match `path` block."""
     blocked, switch = cluster.node(1), cluster.folder / "block"
+    blocked.settings["ringmain.shards"] = "2"
     blocked.environment = {
         "LD_PRELOAD": compiled("tests/cluster/blocked_write.c", "-shared", "-fPIC", "-D_GNU_SOURCE"),
         "ASAN_OPTIONS": "verify_asan_link_order=0",
-        "BLOCKED_WRITE_PATH": "/orders-0/",
+        "BLOCKED_WRITE_PATH": path,
         "BLOCKED_WRITE_SWITCH": str(switch),
     }
     cluster.start()
     cluster.assign("orders", [1, 2, 3], *MIN_ISR)
-    problems = [] if wait_for(lambda: produce(cluster, "orders", "first\n"), 20) else ["a healthy leader accepts no record"]
+    load = Load(cluster, "orders", default_timeouts=True)
+    if not load.makes_progress(20):
+        return ["a healthy leader accepts no record"]
+    time.sleep(2)  # a broker gets the short session timeout only after several frequent heartbeats
     cluster.excluded = [blocked]
     switch.touch()
-    produce(cluster, "orders", "second\n")  # blocks the leader's data shard
+    stall = longest_stalls([load], 4)[0]
+    resumed = time.monotonic()
+    if not load.makes_progress(WAIT_MAX_SECONDS - stall):
+        return [f"acks=all waited more than {WAIT_MAX_SECONDS} s"]
+    print(f"    acks=all waited at most {stall + time.monotonic() - resumed:.1f} s", flush=True)
     cluster.wait_for_leader("orders", other_than=blocked)
-    if not wait_for(lambda: produce(cluster, "orders", "third\n"), 20):
-        problems.append("the new leader accepts no record")
-    if "a write to a log directory does not return" not in blocked.log():
-        problems.append("the blocked write is not logged")
+    problems = [] if wait_for(lambda: closes_new_connections(blocked), 10) else ["new connections to the blocked broker hang"]
     switch.unlink()
     cluster.wait_for_isr("orders", 3)
-    if not {"first", "third"} <= set(records(cluster, "orders")):
-        problems.append("an acknowledged record is missing")
-    return problems + compare(cluster, "orders")
+    if not wait_for(lambda: all(blocked.responds() for _ in range(8)), 10):
+        problems.append("the broker serves no clients after its disk has recovered")
+    if "connections were closed because this broker was stalled" not in blocked.log():
+        problems.append("the closed connections are not logged")
+    return problems + load.stop() + compare(cluster, "orders")
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
+def a_leader_blocked_in_a_write_is_fenced(cluster: Cluster) -> list[str]:
+    problems = block_writes(cluster, "/orders-0/")
+    if not problems and "a write to a log directory does not return" not in cluster.node(1).log():
+        problems.append("the blocked write is not logged")
+    return problems
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
+def a_leader_on_a_frozen_file_system_disconnects_clients(cluster: Cluster) -> list[str]:
+    """The metadata log is on the same file system, so the control shard blocks too."""
+    return block_writes(cluster, f"{cluster.node(1).data}/")

@@ -48,8 +48,10 @@ int main(int argc, char **argv)
     set(conf, "enable.idempotence", "true");
     set(conf, "message.timeout.ms", "0"); /* never gives up */
     set(conf, "linger.ms", "2");
-    set(conf, "reconnect.backoff.max.ms", "200");
-    set(conf, "socket.timeout.ms", "5000");
+    if (getenv("PRODUCER_DEFAULT_TIMEOUTS") == NULL) {
+        set(conf, "reconnect.backoff.max.ms", "200");
+        set(conf, "socket.timeout.ms", "5000");
+    }
     set(conf, "log_level", "0");
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     char why[256];

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 from pathlib import Path
@@ -13,7 +14,7 @@ from tests.harness.programs import compiled
 class Load:
     """Numbered records to each partition, tried again until they are taken (tests/crash/producer.c)."""
 
-    def __init__(self, cluster: Cluster, topic: str, partitions: int = 1) -> None:
+    def __init__(self, cluster: Cluster, topic: str, partitions: int = 1, default_timeouts: bool = False) -> None:
         self.cluster, self.topic, self.partitions = cluster, topic, partitions
         self.acked = cluster.folder / f"{topic}.acked"
         self.acked.touch()
@@ -22,6 +23,7 @@ class Load:
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,
             text=True,
+            env=os.environ | ({"PRODUCER_DEFAULT_TIMEOUTS": "1"} if default_timeouts else {}),
             preexec_fn=end_with_parent,
         )
         cluster.loads.append(self.process)
