@@ -94,6 +94,7 @@ enum err uring_open_now(struct io *io, const char *path, int flags, io_file *fil
     if (err != ERR_OK || *file < uring_of(io)->last_descriptors)
         return err;
     close(*file);
+    *file = IO_NONE;
     return ERR_NO_DESCRIPTOR;
 }
 

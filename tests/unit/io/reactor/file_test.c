@@ -1,5 +1,6 @@
 /* Goal: the file calls of the real machine do what io.h and fs.h say: inline, through the ring and blocking; whole
  * writes, short reads at the end, right errors. Method: one shard turned by the test on a scratch directory. */
+#include "io/real/uring.h"
 #include "tests/unit/io/reactor/scratch.h"
 #include "tests/unit/io/reactor/turning.h"
 
@@ -223,6 +224,18 @@ static void more_operations_than_the_ring_holds_may_be_started_before_it_runs(vo
     io_close_now(env->io, file);
 }
 
+/* A segment that kept the number would later write to, and close, whichever file is given it next. */
+static void an_open_that_would_take_a_reserved_descriptor_returns_none(void **state)
+{
+    struct env *env = *state;
+    char path[FS_PATH_MAX];
+    io_file file;
+    uring_of(env->io)->last_descriptors = 0;
+    assert_int_equal(io_open_now(env->io, scratch_file(&env->scratch, "late", path), FS_WRITE | FS_CREATE, &file),
+                     ERR_NO_DESCRIPTOR);
+    assert_int_equal(file, IO_NONE);
+}
+
 static void errors_have_their_names(void **state)
 {
     struct env *env = *state;
@@ -339,6 +352,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(errors_have_their_names, setup, teardown),
         cmocka_unit_test_setup_teardown(a_lock_is_seen_by_other_programs_and_sees_theirs, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_open_that_would_take_a_reserved_descriptor_returns_none, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_says_so, setup, teardown),
         cmocka_unit_test_setup_teardown(whole_files_are_replaced_and_directories_made, setup, teardown),
     };
