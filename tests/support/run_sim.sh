@@ -1,6 +1,6 @@
 #!/bin/bash
 # What `make sim` runs: the deterministic simulations of one broker, of clusters and of Raft, and the walks that inject one fault
-# at each step. With CI set, the single broker gets every seed and step, and otherwise a quarter. usage: run_sim.sh BUILD-FOLDER
+# at each step. With CI set, it runs every seed and step, and otherwise a quarter of them. usage: run_sim.sh BUILD-FOLDER
 set -u
 cd "$(dirname "$0")/../.." || exit
 sim=$1/tests/sim/sim raft=$1/tests/raft/raft
@@ -12,7 +12,7 @@ run walk-quorum 600 "$sim" --walk quorum --every $((10 * part))
 run stalls 600 "$raft" --stalls
 run search 600 "$raft" --search
 run simulation 600 "$sim" --seeds "${SIM_SEEDS:-$((500 / part))}"
-run simulated-clusters 600 "$sim" --cluster --seeds "${CLUSTER_SEEDS:-500}"
+run simulated-clusters 600 "$sim" --cluster --seeds "${CLUSTER_SEEDS:-$((500 / part))}"
 for walk in cuts io allocations; do
     run "walk-$walk" 600 "$sim" --walk "$walk" --every "$part"
     run "walk-$walk-transactions" 600 "$sim" --walk "$walk" --workers 2 --every $((10 * part))
