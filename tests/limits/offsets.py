@@ -61,7 +61,7 @@ class Node(Broker):
         return time.monotonic() < end
 
     def metric(self, name):
-        text = urllib.request.urlopen(self.metrics_url(), timeout=10).read().decode()
+        text = urllib.request.urlopen(self.metrics_url(), timeout=60).read().decode()
         return float(re.search(r"^%s(?:\{[^}]*\})? (\S+)" % name, text, re.M).group(1))
 
 def commit(group, topic, first, count, offset):

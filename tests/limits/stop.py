@@ -32,7 +32,7 @@ def launch():
 
 def start():
     node = launch()
-    for _ in range(3000):
+    for _ in range(30000): # the start is not measured, and reads 10,000 directories that may not be cached
         try:
             with connect() as s:
                 call(s, 18, 0, b"")
