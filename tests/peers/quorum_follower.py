@@ -81,7 +81,13 @@ def load_snapshot_twice(stage: Stage, leader: Node, empty: Node) -> Exchange:
 
     snapshot = make_snapshot(leader)
     content = snapshots(leader)[snapshot]
+
+    def await_snapshot(exchange: Exchange) -> None:
+        """An earlier registration could make the leader write a newer snapshot."""
+        until(lambda: snapshots(empty).get(snapshot) == content)
+
     stage.control.before["FetchSnapshot"] = spoil_third
+    stage.control.before["BrokerRegistration"] = stage.control.before["ControllerRegistration"] = await_snapshot
     empty.settings["controller.quorum.fetch.snapshot.max.bytes"] = "1000"
     empty.start()
     until(lambda: snapshots(empty).get(snapshot) == content)
