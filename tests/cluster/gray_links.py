@@ -91,11 +91,17 @@ def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[st
 @scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=900)
 def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
     limits = ("min.insync.replicas=2", "segment.bytes=134217728", "retention.bytes=134217728", "file.delete.delay.ms=1000")
-    cluster.create("full", *(word for limit in limits for word in ("--config", limit)), partitions=12)
-    words = ["bench", "produce", "--topic", "full", "--partitions", "12", "--acks", "all", "--connections", "12", "--in-flight", "5"]
-    words += ["--record-bytes", "1024", "--batch-bytes", "262144", "--seconds", "600", "--bootstrap", cluster.nodes[0].address]
-    done = subprocess.run([cluster.binary, *words], capture_output=True, text=True, timeout=800, preexec_fn=end_with_parent)
-    print(done.stdout, flush=True)
-    problems = [] if done.returncode == 0 else [f"the load has failed: {done.stderr[-300:]}"]
+    loads = []
+    for node in cluster.nodes:  # the load generator talks to one broker, so each leads a topic
+        replicas = [node.id, *(other.id for other in cluster.nodes if other is not node)]
+        cluster.assign(f"full-{node.id}", replicas, *(word for limit in limits for word in ("--config", limit)), partitions=4)
+    for node in cluster.nodes:
+        words = ["bench", "produce", "--topic", f"full-{node.id}", "--partitions", "4", "--acks", "all", "--connections", "4"]
+        words += ["--in-flight", "5", "--record-bytes", "1024", "--batch-bytes", "262144", "--seconds", "600"]
+        command = [cluster.binary, *words, "--bootstrap", node.address]
+        loads.append(subprocess.Popen(command, stderr=subprocess.PIPE, text=True, preexec_fn=end_with_parent))
+    cluster.loads += loads
+    errors = [load.communicate(timeout=700)[1] for load in loads]
+    problems = [f"a load has failed: {error[-300:]}" for load, error in zip(loads, errors, strict=True) if load.returncode != 0]
     lines = [line for node in cluster.nodes for line in node.log().splitlines()]
     return problems + [line for line in lines if "level=warn" in line and "does not last" not in line or " the ISR" in line][:10]
