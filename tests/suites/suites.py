@@ -14,6 +14,7 @@ from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent
 from tests.suites import packages
 
 KAFKA_VERSION = "4.3.1"
+COLOR = re.compile(r"\x1b\[[0-9;]*m")
 Outcomes = Iterator[tuple[str, str]]  # the test's name, and "passed", "failed" or "skipped"
 
 
@@ -52,7 +53,7 @@ class Suite:
                 log.write(line)
                 if line.startswith("panic: "):  # Go has not run the remaining tests
                     yield line.strip(), "failed"
-                if match := re.search(self.pattern, line):
+                if match := re.search(self.pattern, COLOR.sub("", line)):
                     word = match["outcome"].lower()
                     outcome = "passed" if word in ("pass", "passed", "ok", "successful") else "failed"
                     outcome = "skipped" if word in ("skip", "skipped", "xfail", "ignored", "aborted") else outcome
@@ -95,6 +96,8 @@ class FranzGo(GoSuite):
 
 
 class FranzGoAdmin(FranzGo):
+    """The published module has only unit tests, which do not connect to a broker."""
+
     module, version, package = "github.com/twmb/franz-go/pkg/kadm", "v1.20.1", "."
 
 
@@ -107,15 +110,13 @@ class KafkaGo(GoSuite):
 class Sarama(GoSuite):
     """Its clients reach five brokers through Toxiproxy."""
 
-    tools = ("go", "java", "mvn")
     module, version, tags, nodes = "github.com/IBM/sarama", "v1.61.0", "functional", 5
     settings = {"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0", "default.replication.factor": "2"}
     selected = "TestFunc|VersionMatrix|ReadOnly|ConsumerHigh|ConsumerPartial|ConsumerGroupDeadlock|TestInterceptors|RemoteBroker|Java"
-    left_out = "TxnProduceWithBrokerFailure|ListConsumerGroupOffsets$|BufferedSequence"  # stop containers or read their logs
+    left_out = "TxnProduceWithBrokerFailure|ListConsumerGroupOffsets$|FollowerFailover|BufferedSequence"  # need Docker
 
     def prepare(self) -> None:
         super().prepare()
-        packages.run(TOP / "tests/support/kafka_jars.sh")
         packages.run("env", f"GOBIN={packages.FOLDER}/toxiproxy", "go", "install", "github.com/Shopify/toxiproxy/v2/cmd/server@v2.12.0")
 
     def configure(self, node: Node) -> None:
@@ -143,12 +144,7 @@ class Sarama(GoSuite):
 
         if not wait_for(populate, 30):
             raise RuntimeError("Toxiproxy did not start")
-        write_script(  # the suite runs `docker compose exec -T kafka-1 kafka-console-TOOL.sh ...`
-            cluster.folder / "bin/docker",
-            "case $5 in *producer.sh) tool=ConsoleProducer ;; *consumer.sh) tool=consumer.ConsoleConsumer ;; *) exit 1 ;; esac\n"
-            f'shift 5\nexec {java_command()} org.apache.kafka.tools.$tool "${{@//kafka-1:9091/127.0.0.1:9092}}"',
-        )
-        self.variables = {"TOXIPROXY_ADDR": api, "PATH": f"{cluster.folder}/bin:{os.environ['PATH']}"}
+        self.variables = {"TOXIPROXY_ADDR": api}
         return super().run(cluster, tests)
 
 
@@ -171,19 +167,21 @@ class KafkaPython(Suite):
 
 
 class RustSuite(Suite):
-    tools = ("cargo", "cmake")
+    tools = ("cargo", "g++", "make")
     pattern = r"^test (?P<name>\S+) \.\.\. (?P<outcome>ok|FAILED|ignored)"
     crate = version = ""
     options: tuple[str, ...] = ()
     variables: Mapping[str, str] = {}
 
     def prepare(self) -> None:
-        self.folder = packages.crate(self.crate, self.version)
-        packages.run("cargo", "test", "--no-run", *self.options, cwd=self.folder)
+        """Cargo runs outside the crate, where rustup does not demand the toolchain that the crate pins."""
+        manifest = packages.crate(self.crate, self.version) / "Cargo.toml"
+        quick_build = ("profile.dev.debug=false", "profile.dev.incremental=false", 'env.CFLAGS="-O0 -g0"', 'env.CXXFLAGS="-O0 -g0"')
+        self.command = ["cargo", "test", f"--manifest-path={manifest}", *(f"--config={c}" for c in quick_build), *self.options]
+        packages.run(*self.command, "--no-run")
 
     def run(self, cluster: Cluster, tests: Sequence[str]) -> Outcomes:
-        command = ["cargo", "test", "--offline", "--no-fail-fast", *self.options, "--", *tests]
-        return self.execute(command, self.folder, **self.variables)
+        return self.execute([*self.command, "--offline", "--no-fail-fast", "--", *tests], packages.FOLDER, **self.variables)
 
 
 class Rskafka(RustSuite):
