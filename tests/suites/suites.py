@@ -171,11 +171,14 @@ class RustSuite(Suite):
     pattern = r"^test (?P<name>\S+) \.\.\. (?P<outcome>ok|FAILED|ignored)"
     crate = version = ""
     options: tuple[str, ...] = ()
+    updates: Mapping[str, str] = {}  # versions of dependencies that replace those in the crate's lock file
     variables: Mapping[str, str] = {}
 
     def prepare(self) -> None:
         """Cargo runs outside the crate, where rustup does not demand the toolchain that the crate pins."""
         manifest = packages.crate(self.crate, self.version) / "Cargo.toml"
+        for dependency, version in self.updates.items():
+            packages.run("cargo", "update", f"--manifest-path={manifest}", dependency, f"--precise={version}")
         quick_build = ("profile.dev.debug=false", "profile.dev.incremental=false", 'env.CFLAGS="-O0 -g0"', 'env.CXXFLAGS="-O0 -g0"')
         self.command = ["cargo", "test", f"--manifest-path={manifest}", *(f"--config={c}" for c in quick_build), *self.options]
         packages.run(*self.command, "--no-run")
@@ -186,6 +189,7 @@ class RustSuite(Suite):
 
 class Rskafka(RustSuite):
     crate, version, options = "rskafka", "0.6.0", ("--features", "full", "--tests")
+    updates = {"rsasl": "2.3.1"}  # Rust 1.95 does not compile 2.2.0
     settings = {"num.partitions": "3", "auto.create.topics.enable": "false"}
     variables = {"TEST_INTEGRATION": "1", "TEST_BROKER_IMPL": "kafka", "KAFKA_CONNECT": "127.0.0.1:9092"}
 
