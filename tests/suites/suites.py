@@ -95,12 +95,6 @@ class FranzGo(GoSuite):
     variables = {"KGO_TEST_RF": "3", "KGO_SEEDS": "127.0.0.1:9092", "KGO_TEST_STABLE_FETCH": "true", "KGO_LOG_LEVEL": "none"}
 
 
-class FranzGoAdmin(FranzGo):
-    """The published module has only unit tests, which do not connect to a broker."""
-
-    module, version, package = "github.com/twmb/franz-go/pkg/kadm", "v1.20.1", "."
-
-
 class KafkaGo(GoSuite):
     module, version = "github.com/segmentio/kafka-go", "v0.4.50"
     settings = {"message.max.bytes": "200000000", "advertised.listeners": "PLAINTEXT://localhost:9092"}
@@ -251,7 +245,6 @@ class KafkaTools(Suite):
 
 SUITES: dict[str, type[Suite]] = {
     "franz-go": FranzGo,
-    "franz-go-admin": FranzGoAdmin,
     "kafka-go": KafkaGo,
     "sarama": Sarama,
     "kafka-python": KafkaPython,
