@@ -108,7 +108,7 @@ static int wait_on_eventfd(struct uring *uring, int64_t timeout_ns)
     struct pollfd signaled = {.fd = uring->idle_fd, .events = POLLIN};
     eventfd_t count;
     io_uring_cq_eventfd_toggle(ring, true);
-    atomic_thread_fence(memory_order_seq_cst);
+    __atomic_fetch_or(ring->cq.kflags, 0, __ATOMIC_SEQ_CST); /* a full barrier; ThreadSanitizer has no fences */
     int result = io_uring_submit_and_get_events(ring);
     bool sleeps = result >= 0 && !wait_has_work(ring);
     bool is_signaled = sleeps && ppoll(&signaled, 1, timeout_ns == INT64_MAX ? NULL : &limit, NULL) == 1;
