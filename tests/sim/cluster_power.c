@@ -3,6 +3,7 @@
 #include "tests/sim/cluster_power.h"
 
 #include "net/broker/control.h"
+#include "replication/quorum/internal.h"
 
 enum {
     POWER_LATE_MS = 5000,     /* until the last node starts */
@@ -30,15 +31,16 @@ struct sim_disk *cluster_snapshot_disk(struct cluster *cluster, int i)
     return snapshot;
 }
 
-/* The end offset of the metadata log if it is the same on every voter; else -1. */
+/* The end offset of the metadata log if every voter has fsynced the same log; else -1. */
 static int64_t power_common_end_offset(const struct cluster *cluster)
 {
     int64_t common = -1;
     for (int i = 0; i < cluster->voters; i++) {
         if (cluster->hosts[i].state != HOST_READY)
             return -1;
-        int64_t end = quorum_end_offset(metadata_quorum(broker_control(cluster->hosts[i].broker)->control->metadata));
-        if (i > 0 && end != common)
+        const struct quorum *quorum = metadata_quorum(broker_control(cluster->hosts[i].broker)->control->metadata);
+        int64_t end = quorum_end_offset(quorum);
+        if (quorum->raft.log->flushed(quorum->raft.log) != end || (i > 0 && end != common))
             return -1;
         common = end;
     }
