@@ -223,6 +223,18 @@ bool cluster_require_quorum(const struct cluster_view *view)
     return health_print_errors(&health);
 }
 
+void cluster_warn_without_quorum(struct cli *cli)
+{
+    struct cluster_view view;
+    struct cluster_health health;
+    fflush(stdout); /* the check takes seconds if it fails */
+    if (!cluster_look_at_quorum(&view, cli))
+        return;
+    health_begin(&health, &view);
+    if (health.first_error != NULL)
+        fprintf(stderr, "Warning: %s\n", health.first_error->message);
+}
+
 bool cluster_require_whole_view(const struct cluster_view *view)
 {
     struct cluster_health health;

@@ -1,6 +1,7 @@
 /* ringmain topic create|list|describe|alter|delete */
 #include "core/wire/error.h"
 #include "net/cli/cli.h"
+#include "net/cli/cluster_health.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -164,6 +165,7 @@ static int list(struct cli *cli)
         cli_print_json(names);
     else
         json_decref(names);
+    cluster_warn_without_quorum(cli);
     return CLI_OK;
 }
 
@@ -276,6 +278,7 @@ static int describe(struct cli *cli)
         cli_print_json(topics);
     else
         json_decref(topics);
+    cluster_warn_without_quorum(cli);
     return ok ? CLI_OK : CLI_FAILED;
 }
 

@@ -64,7 +64,8 @@ def start_with_metrics(cluster: Cluster) -> None:
 
 def expect_no_quorum(tools: Tools, survivor: Node, lost: list[Node]) -> None:
     lines = ["cluster describe", "cluster describe --json", "cluster voters", "cluster rebalance", "top --count 1"]
-    table, document, voters, plan, top = tools.quickly(lines, *lost, survivor)
+    table, document, voters, plan, top, topics = tools.quickly([*lines, "topic list"], *lost, survivor)
+    tools.check("topic list warns that it may be stale", topics.returncode == 0 and "quorum" in topics.stderr, topics)
     for done in (table, document, voters, plan):
         tools.check("the command fails and names the quorum", done.returncode == 1 and "quorum" in done.stderr, done)
     for node in lost:
