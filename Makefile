@@ -36,12 +36,12 @@ endif
 ifneq ($(SAN),)
 CPPFLAGS += -DRINGMAIN_SANITIZER -DRINGMAIN_SLOW_CHECKS
 # gcc's flow warnings see ghosts in instrumented code
-CFLAGS   += -fsanitize=$(SAN) -O1 -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
-LDFLAGS  += -fsanitize=$(SAN)
+CFLAGS   += -O1 -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
+# SAN=address includes UBSan, so that one build serves both.
+SANITIZE := -fsanitize=$(SAN) $(if $(filter address,$(SAN)),-fsanitize=undefined)
+CFLAGS   += $(SANITIZE) -fno-sanitize-recover=undefined
+LDFLAGS  += $(SANITIZE)
 LIBS     := $(filter-out -ljemalloc,$(LIBS))
-ifeq ($(SAN),undefined)
-CFLAGS   += -fno-sanitize-recover=undefined
-endif
 endif
 
 SOURCES  := $(sort $(shell find io core replication net -name '*.c' 2>/dev/null))

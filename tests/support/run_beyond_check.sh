@@ -10,10 +10,8 @@ ci="instrumented conformance clusters peers benchmark"
 rest="more_conformance more_clusters more_peers chaos fuzz suites mutations old_kernel"
 
 sanitizers() {
-    local san walk
-    for san in address undefined; do
-        run "unit tests, SAN=$san" 900 make -s -j"$(nproc)" SAN=$san unit
-    done
+    local walk
+    run "unit tests, SAN=address" 1500 make -s -j"$(nproc)" SAN=address unit # with UBSan
     run "reactor and mailbox, SAN=thread" 600 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit
     run "simulation, SAN=address" 300 build-address/tests/sim/sim --seeds 60
     for walk in cuts io allocations; do
