@@ -88,6 +88,7 @@ void table_key_add(struct wire_writer *key, struct slice part);
 /* The draft's entries in the order of their keys, in the builder's arena. */
 enum err table_draft(struct image_builder *builder, enum image_table_id id, struct image_entry ***entries,
                      size_t *count) MUST_CHECK;
+bool table_is_changed(const struct image_builder *builder, enum image_table_id id, struct slice key); /* or removed */
 bool table_may_have(const struct image_builder *builder, enum image_table_id id);
 
 #endif

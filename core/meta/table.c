@@ -20,6 +20,16 @@ static bool entry_has_key(const void *entry, const void *key)
     return slice_equal(((const struct image_entry *)entry)->key, *(const struct slice *)key);
 }
 
+static uint64_t table_key_hash(struct slice key)
+{
+    return hash_bytes(key.data, key.length, 0x7461626c65u);
+}
+
+bool table_is_changed(const struct image_builder *builder, enum image_table_id id, struct slice key)
+{
+    return map_find(&builder->_table_changes[id], table_key_hash(key), entry_has_key, &key) != NULL;
+}
+
 /* `bytes` holds the key and then the value. Without a value it is a removal. */
 static enum err table_note_change(struct image_builder *builder, struct map *changes, struct slice bytes,
                                   size_t key_length)
@@ -30,7 +40,7 @@ static enum err table_note_change(struct image_builder *builder, struct map *cha
         return ERR_NO_MEMORY;
     change->key = slice_of(copy, key_length);
     change->value = slice_of(copy + key_length, bytes.length - key_length);
-    uint64_t hash = hash_bytes(copy, key_length, 0x7461626c65u);
+    uint64_t hash = table_key_hash(change->key);
     map_remove(changes, hash, entry_has_key, &change->key);
     return map_put(changes, hash, change) ? ERR_OK : ERR_NO_MEMORY;
 }
@@ -150,7 +160,15 @@ void table_release(struct mem *mem, struct image_table *table)
     for (size_t i = 0; i < table->count && table->entries[i] != NULL; i++)
         if (--table->entries[i]->_references == 0)
             mem_free(mem, table->entries[i], entry_size(table->entries[i]));
+    mem_free(mem, table->index, table->index_bytes);
     mem_free(mem, table, table_size(table->count));
+}
+
+bool image_entry_decode_flat(const struct image_entry *entry, struct meta_record *record)
+{
+    struct arena empty;
+    arena_init(&empty, NULL, 0);
+    return meta_record_decode(entry->value, &empty, record) == ERR_OK;
 }
 
 /* ---- snapshot ---------------------------------------------------------------------------------------------------- */

@@ -20,8 +20,15 @@ struct image_entry {
 
 struct image_table {
     size_t count; /* at least 1 */
+    void *index;  /* an entity's own index of the entries: one block, which is freed with the table; may be NULL */
+    size_t index_bytes;
     int32_t _references;
     struct image_entry *entries[]; /* sorted by key */
 };
+
+struct meta_record;
+/* Decodes an entry whose record has no arrays, without allocating. False: one of its strings is not UTF-8, which
+ * neither Kafka nor Ringmain writes. */
+bool image_entry_decode_flat(const struct image_entry *entry, struct meta_record *record);
 
 #endif

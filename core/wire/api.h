@@ -45,6 +45,10 @@
     A(35, DescribeLogDirs, describe_log_dirs, 1, 1, 5)                         \
     A(36, SaslAuthenticate, sasl_authenticate, 0, 0, 2)                        \
     A(37, CreatePartitions, create_partitions, 0, 0, 3)                        \
+    A(38, CreateDelegationToken, create_delegation_token, 1, 1, 3)             \
+    A(39, RenewDelegationToken, renew_delegation_token, 1, 1, 2)               \
+    A(40, ExpireDelegationToken, expire_delegation_token, 1, 1, 2)             \
+    A(41, DescribeDelegationToken, describe_delegation_token, 1, 1, 3)         \
     A(42, DeleteGroups, delete_groups, 0, 0, 3)                                \
     A(43, ElectLeaders, elect_leaders, 0, 0, 2)                                \
     A(44, IncrementalAlterConfigs, incremental_alter_configs, 0, 0, 1)         \
@@ -52,7 +56,9 @@
     A(46, ListPartitionReassignments, list_partition_reassignments, 0, 0, 0)   \
     A(47, OffsetDelete, offset_delete, 0, 0, 0)                                \
     A(48, DescribeClientQuotas, describe_client_quotas, 0, 0, 1)               \
+    A(49, AlterClientQuotas, alter_client_quotas, 0, 0, 1)                     \
     A(50, DescribeUserScramCredentials, describe_user_scram_credentials, 0, 0, 0) \
+    A(51, AlterUserScramCredentials, alter_user_scram_credentials, 0, 0, 0)    \
     A(52, Vote, vote, 0, 0, 2)                                                 \
     A(53, BeginQuorumEpoch, begin_quorum_epoch, 0, 0, 1)                       \
     A(54, EndQuorumEpoch, end_quorum_epoch, 0, 0, 1)                           \
@@ -112,6 +118,10 @@ enum wire_api_key {
     API_DESCRIBE_LOG_DIRS = 35,
     API_SASL_AUTHENTICATE = 36,
     API_CREATE_PARTITIONS = 37,
+    API_CREATE_DELEGATION_TOKEN = 38,
+    API_RENEW_DELEGATION_TOKEN = 39,
+    API_EXPIRE_DELEGATION_TOKEN = 40,
+    API_DESCRIBE_DELEGATION_TOKEN = 41,
     API_DELETE_GROUPS = 42,
     API_ELECT_LEADERS = 43,
     API_INCREMENTAL_ALTER_CONFIGS = 44,
@@ -119,7 +129,9 @@ enum wire_api_key {
     API_LIST_PARTITION_REASSIGNMENTS = 46,
     API_OFFSET_DELETE = 47,
     API_DESCRIBE_CLIENT_QUOTAS = 48,
+    API_ALTER_CLIENT_QUOTAS = 49,
     API_DESCRIBE_USER_SCRAM_CREDENTIALS = 50,
+    API_ALTER_USER_SCRAM_CREDENTIALS = 51,
     API_VOTE = 52,
     API_BEGIN_QUORUM_EPOCH = 53,
     API_END_QUORUM_EPOCH = 54,

@@ -4,39 +4,14 @@
  * A broker has one struct request_hooks. A hook that is NULL costs a request one branch.
  *
  * Threads: both hooks are called on all shards at once; they reach their state through request->shard.
- * Kafka: Authorizer, AclOperation, ResourceType, ClientQuotaManager.
+ * Kafka: Authorizer, ClientQuotaManager.
  */
 #ifndef RINGMAIN_NET_CONN_REQUEST_HOOKS_H
 #define RINGMAIN_NET_CONN_REQUEST_HOOKS_H
 
-#include "io/base/bytes.h"
+#include "core/meta/acl.h"
 
 struct request;
-
-/* The values of both enums are Kafka's wire codes. */
-enum acl_resource { ACL_TOPIC = 2, ACL_GROUP = 3, ACL_CLUSTER = 4, ACL_TRANSACTIONAL_ID = 5 };
-
-enum acl_operation {
-    ACL_NO_OPERATION = 0,
-    ACL_READ = 3,
-    ACL_WRITE = 4,
-    ACL_CREATE = 5,
-    ACL_DELETE = 6,
-    ACL_ALTER = 7,
-    ACL_DESCRIBE = 8,
-    ACL_CLUSTER_ACTION = 9,
-    ACL_DESCRIBE_CONFIGS = 10,
-    ACL_ALTER_CONFIGS = 11,
-    ACL_IDEMPOTENT_WRITE = 12,
-};
-
-#define ACL_CLUSTER_NAME "kafka-cluster"
-
-struct acl_action {
-    enum acl_resource resource;
-    enum acl_operation operation;
-    struct slice name; /* null: at least one resource of this type */
-};
 
 struct request_usage {
     size_t request_bytes;  /* the request's body */

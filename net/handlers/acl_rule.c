@@ -16,8 +16,9 @@ int16_t acl_rule_error(const struct acl_rule *rule)
         return KAFKA_ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     case ACL_CLUSTER:
         return KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    default:
+        return KAFKA_ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED;
     }
-    UNREACHABLE();
 }
 
 static void acl_rule_narrow(const struct wire_schema *schema, const char *path, int16_t *lowest, int16_t *highest)

@@ -35,8 +35,21 @@ struct authorization {
 static bool authorize_allows(const struct request *request, enum acl_resource resource, enum acl_operation operation,
                              struct slice name)
 {
-    struct acl_action action = {resource, operation, resource == ACL_CLUSTER ? SLICE_LITERAL(ACL_CLUSTER_NAME) : name};
+    struct acl_action action = {.resource = resource, .operation = operation, .name = name};
+    if (resource == ACL_CLUSTER)
+        action.name = SLICE_LITERAL(ACL_CLUSTER_NAME);
     return request->hooks->authorize(request, &action);
+}
+
+bool authorize_session_allows(struct shard *shard, const struct request_session *session,
+                              const struct acl_action *action)
+{
+    struct request request = {.io = shard->io, .shard = shard, .session = session, .hooks = &shard->broker->hooks};
+    struct acl_action filter = *action;
+    filter.is_filter = true;
+    if (action->resource == ACL_CLUSTER)
+        filter.name = SLICE_LITERAL(ACL_CLUSTER_NAME);
+    return !authorize_is_on(&request) || request.hooks->authorize(&request, &filter);
 }
 
 static bool authorize_cluster_allows(const struct request *request, const struct acl_rule *rule)

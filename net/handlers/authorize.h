@@ -24,8 +24,13 @@ bool authorize_at_lookup(const struct request *request, const struct acl_action 
 static inline bool authorize_denies(const struct request *request, enum acl_resource resource,
                                     enum acl_operation operation, struct slice name)
 {
-    return authorize_is_on(request) && !authorize_at_lookup(request, &(struct acl_action){resource, operation, name});
+    return authorize_is_on(request) &&
+           !authorize_at_lookup(request, &(struct acl_action){resource, operation, name, .is_filter = false});
 }
+
+/* For code without a request that selects what a user may see, such as the console. Nothing is audited. */
+bool authorize_session_allows(struct shard *shard, const struct request_session *session,
+                              const struct acl_action *action);
 
 /* The value of an authorized_operations field (KIP-430): bit n is set when operation n is allowed. */
 int32_t authorize_operations(const struct request *request, enum acl_resource resource, struct slice name);
