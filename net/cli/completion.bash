@@ -1,32 +1,41 @@
-# bash completion for ringmain
-_ringmain() {
-    local word=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]}
-    if [ "$COMP_CWORD" -eq 1 ]; then
-        mapfile -t COMPREPLY < <(compgen -W "start demo format topic config produce consume group txn cluster top dump bench recover recover-quorum version" -- "$word")
-        return
-    fi
-    local common="--bootstrap --timeout --json --help" more=""
-    case $command in
-    start) more="--cluster --join --override" common="--help" ;;
-    demo) more="--port" common="--help" ;;
-    format) more="random-uuid --config --cluster-id --standalone --initial-controllers --no-initial-controllers --ignore-formatted --feature --release-version" common="--help" ;;
-    topic) more="create list describe alter delete --partitions --replication-factor --replica-assignment --config --validate" ;;
-    config) more="describe alter topic broker --all --set --delete" ;;
-    produce) more="--key-separator --null --header --compression --acks --no-idempotence --transactional-id --transaction-timeout-ms --partition" ;;
-    consume) more="--group --instance --partition --beginning --end --offset --timestamp --count --exit --format --isolation" ;;
-    group) more="list describe reset-offsets delete delete-offsets --state --topic --partition --to-earliest --to-latest --to-offset --to-timestamp --by-duration --dry-run" ;;
-    txn) more="list describe find-hanging abort-hanging --state --producer-id --running-longer-than --pattern --partition --start-offset --dry-run" ;;
-    cluster)
-        more="describe rebalance add drain cordon uncordon cancel elect remove voters upgrade-voters add-voter remove-voter preflight --execute --throttle --at-once"
-        [ "${COMP_WORDS[2]}" != elect ] || more="--preferred --unclean --partition"
-        ;;
-    top) more="--metrics --interval --count --partitions" ;;
-    dump) more="--records --verify" common="--help" ;;
-    recover) common="--help" ;;
-    recover-quorum) more="--force-voter --discard-log" common="--help" ;;
-    bench) more="produce fetch tail ping idle --topic --partitions --config --delete --connections --in-flight --rate --acks --record-bytes --records --batch-bytes --compression --read-bytes --consumers --backfill --backfill-rate --seconds --warm-up --threads --spin --pid --raw" ;;
-    esac
-    mapfile -t COMPREPLY < <(compgen -W "$common $more" -- "$word")
-    case $command in start | format | produce | dump | recover | recover-quorum) mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "$word") ;; esac
+# bash completion for ringmain. It reads the commands, subcommands and options from the program's --help, which is
+# printed from the same tables that parse the arguments.
+
+# The lower-case words of a help text that can be typed as they are: those in its usage lines that follow the command,
+# and the first word of each entry in a list of subcommands.
+_ringmain_words() {
+    awk '/^(options|examples):/ { exit }
+        sub(/^(usage:)? +ringmain [a-z-]+/, "") {
+            count = split($0, words, /[][ |]+/)
+            for (i = 1; i <= count; i++) if (words[i] ~ /^[a-z][a-z-]*$/) print words[i]
+            next
+        }
+        /^  [a-z][a-z-]* / { print $1 }'
 }
-complete -F _ringmain ringmain
+
+# The long options of a help text, each followed by the name of its value if it takes one.
+_ringmain_options() {
+    sed -nE '/^options:/,/^examples:/s/^  (-[[:alnum:]], )?(--[[:alnum:]-]+)( [^ ]+)?( .*)?$/\2\3/p'
+}
+
+_ringmain() {
+    local program=${COMP_WORDS[0]/#\~\//$HOME/} word=${COMP_WORDS[COMP_CWORD]} help candidates
+    local -a command=("${COMP_WORDS[@]:1:COMP_CWORD > 2 ? 2 : COMP_CWORD - 1}")
+    COMPREPLY=()
+    [[ ${command[1]-} == [a-z]* ]] || command=("${command[@]:0:1}")
+    help=$("$program" "${command[@]}" --help 2>/dev/null </dev/null) || return 0
+    local options value
+    options=$(_ringmain_options <<<"$help")
+    value=$(awk -v option="${COMP_WORDS[COMP_CWORD - 1]}" '$1 == option { print $2 }' <<<"$options")
+    if [ -n "$value" ]; then
+        [[ $value != *FILE* && $value != *DIR* ]] || mapfile -t COMPREPLY < <(compgen -f -- "$word")
+    elif [[ $word == -* ]]; then
+        mapfile -t COMPREPLY < <(compgen -W "$(cut -d' ' -f1 <<<"$options") --help" -- "$word")
+    else
+        candidates=$(_ringmain_words <<<"$help" | grep -vxFf <(printf '%s\n' "${COMP_WORDS[@]:1:COMP_CWORD - 1}"))
+        mapfile -t COMPREPLY < <(compgen -W "$candidates" -- "$word")
+        [[ ${help%%$'\n'*} != *FILE* && ${help%%$'\n'*} != *DIR* ]] ||
+            mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "$word")
+    fi
+}
+complete -o filenames -F _ringmain ringmain

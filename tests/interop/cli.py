@@ -123,18 +123,19 @@ def completion():
     """What the shell offers is what --help lists, of every command."""
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../net/cli/completion.bash")
     def offered(*words):
-        line = "COMP_WORDS=(ringmain %s); COMP_CWORD=%d; _ringmain; printf '%%s\\n' \"${COMPREPLY[@]}\"" % (" ".join(words), len(words))
+        line = "COMP_WORDS=(%s %s); COMP_CWORD=%d; _ringmain; printf '%%s\\n' \"${COMPREPLY[@]}\"" % (ringmain, " ".join(words), len(words))
         return set(sh("source %s; %s" % (script, line)).stdout.split())
     def told(*words):
         return subprocess.run([ringmain, *words, "--help"], capture_output=True, text=True).stdout
     commands = set(re.findall(r"^  (\w[\w-]*)  ", told(), re.M))
     check("completion: commands", len(commands) > 10 and offered("''") == commands, offered("''") ^ commands)
-    for command in sorted(commands - {"version"}):
+    for command in sorted(commands):
         options = set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", told(command), re.M)) | {"--help"}
-        if command == "start":
-            options |= {"--override", "--cluster", "--join"}
         check("completion: options of " + command, offered(command, "--") == options, offered(command, "--") ^ options)
     check("completion: of a word begun", offered("topic", "cr") == {"create"}, offered("topic", "cr"))
+    check("completion: listed subcommands", offered("cluster", "ad") == {"add", "add-voter"}, offered("cluster", "ad"))
+    check("completion: a subcommand's options", offered("cluster", "elect", "--un") == {"--unclean"}, offered("cluster", "elect", "--un"))
+    check("completion: a file as a value", offered("format", "--config", "tod") == {"today.txt"}, offered("format", "--config", "tod"))
     check("completion: files", "today.txt" in offered("produce", "to"), offered("produce", "to"))
 
 # ---- what the shell cannot show otherwise --------------------------------------------------------------------------------
