@@ -21,7 +21,7 @@ VERSION := 0.1.0
 CPPFLAGS += -I. -D_GNU_SOURCE -DRINGMAIN_VERSION='"$(VERSION)"'
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla -Wno-unused-parameter
 CFLAGS   += -std=gnu11 -O2 -g -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
-LDFLAGS  += -pthread
+LDFLAGS  += -pthread -Wl,--build-id
 LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lcrypto -ljansson -lpcre2-8 -lmicrohttpd -lm
 
 ifeq ($(METRICS),off)
@@ -74,6 +74,14 @@ $(BUILD)/%.o: %.c
 	@mkdir -p $(@D)
 	@echo "  CC   $<"
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+
+# The revision is compiled into main.o alone, and its file is rewritten only when it changes.
+$(BUILD)/revision: FORCE
+	@mkdir -p $(@D)
+	$(Q)revision=$$(tuning/revision.sh); [ "$$revision" = "$$(cat $@ 2>/dev/null)" ] || echo "$$revision" >$@
+$(BUILD)/net/cli/main.o: $(BUILD)/revision
+$(BUILD)/net/cli/main.o: CPPFLAGS += -DRINGMAIN_REVISION="\"$$(cut -d' ' -f1 $(BUILD)/revision)\""
+FORCE:
 
 $(BUILD)/libringmain.a: $(OBJECTS)
 	@echo "  AR   $@"

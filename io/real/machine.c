@@ -2,6 +2,7 @@
 #include "io/real/machine.h"
 
 #include "io/real/container.h"
+#include "io/real/crash.h"
 #include "io/real/fs_posix.h"
 #include "io/real/mem_real.h"
 #include "io/real/uring.h"
@@ -106,7 +107,7 @@ static bool mask_signals(struct machine *machine, char why[512])
     sigemptyset(&mask);
     sigaddset(&mask, SIGTERM);
     sigaddset(&mask, SIGINT);
-    if (!ignores_hangup())
+    if (machine->options.on_hangup != NULL || !ignores_hangup())
         sigaddset(&mask, SIGHUP);
     if (machine->options.on_signal != NULL) {
         machine->signal_fd = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -182,6 +183,7 @@ static enum err open_shard(struct machine *machine, int index, size_t limit, cha
                                                                            : INT64_MAX;
     uring->signal_fd = control ? machine->signal_fd : IO_NONE;
     uring->on_signal = machine->options.on_signal;
+    uring->on_hangup = machine->options.on_hangup;
     uring->signal_context = machine->options.context;
     return uring_open(uring, why);
 }
@@ -341,10 +343,13 @@ static void *run_shard(void *argument)
     bool control = uring->io.shard == uring->io.shard_count - 1;
     snprintf(name, sizeof(name), control ? "control" : "shard-%d", uring->io.shard);
     pthread_setname_np(pthread_self(), name);
+    char crash_stack[CRASH_STACK_BYTES];
+    crash_register_thread(crash_stack);
     uring_enable(uring);
     while (!uring->io.stopping)
         uring_turn(uring, true);
     uring_drain(uring);
+    crash_unregister_thread();
     return NULL;
 }
 

@@ -48,6 +48,8 @@ struct machine_options {
     void (*on_signal)(struct io *control, int count, void *context); /* SIGTERM, SIGINT or SIGHUP has come for the
                                                                         count-th time; runs on the control shard. NULL:
                                                                         not handled */
+    /* Optional, with on_signal: gets SIGHUP first, even under nohup(1). If it returns false, on_signal gets it too. */
+    bool (*on_hangup)(void *context);
     void *context;
 };
 

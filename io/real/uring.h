@@ -108,6 +108,7 @@ struct uring {
     int signal_count;
     struct io_op signal_op;
     void (*on_signal)(struct io *control, int count, void *context);
+    bool (*on_hangup)(void *context);
     void *signal_context;
 
     struct io_uring_buf_ring *buffer_ring;

@@ -2,6 +2,7 @@
 #include "io/real/fs_posix.h"
 #include "io/real/mem_real.h"
 #include "io/real/resolver.h"
+#include "io/real/systemd.h"
 #include "io/real/tcp_health.h"
 #include "io/real/uring.h"
 
@@ -39,8 +40,7 @@ static int64_t clock_ns(struct io *io)
 /* Lines of one write do not mix with those of other threads. */
 static void print(struct io *io, const char *line, size_t length)
 {
-    ssize_t written = write(STDERR_FILENO, line, length);
-    MAYBE(written == (ssize_t)length);
+    systemd_log(line, length);
 }
 
 static int64_t wall_ms(struct io *io)
@@ -76,14 +76,16 @@ static enum err explain(int error, const char *kernel, char why[512])
         snprintf(
             why, 512,
             "io_uring is not permitted (kernel %s): set sysctl kernel.io_uring_disabled=0, and in a container use "
-            "a seccomp profile that allows io_uring_setup, io_uring_enter and io_uring_register "
-            "(docker: --security-opt seccomp=unconfined)",
+            "a seccomp profile that allows io_uring_setup, io_uring_enter and io_uring_register. Ringmain's is "
+            "/usr/share/ringmain/seccomp.json: copy it to the host and add --security-opt seccomp=seccomp.json to "
+            "docker run, or security_opt: [seccomp=seccomp.json] to the Compose service",
             kernel);
         return ERR_UNSUPPORTED;
     case ENOSYS:
         snprintf(why, 512,
                  "this kernel (%s) has no io_uring, or a sandbox blocks it: Linux 6.1 or newer with CONFIG_IO_URING is "
-                 "needed",
+                 "needed, and a container needs --security-opt seccomp=FILE with a copy of "
+                 "/usr/share/ringmain/seccomp.json",
                  kernel);
         return ERR_UNSUPPORTED;
     case EINVAL:
@@ -493,8 +495,11 @@ static void drain_eventfd(struct uring *uring, bool more)
 static void take_signals(struct uring *uring, bool more)
 {
     struct signalfd_siginfo info;
-    while (read(uring->signal_fd, &info, sizeof(info)) == (ssize_t)sizeof(info))
+    while (read(uring->signal_fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
+        if (info.ssi_signo == SIGHUP && uring->on_hangup != NULL && uring->on_hangup(uring->signal_context))
+            continue;
         uring->on_signal(&uring->io, ++uring->signal_count, uring->signal_context);
+    }
     if (!more)
         uring_submit(uring, &uring->signal_op, URING_SIGNAL);
 }

@@ -1,10 +1,15 @@
 /* The one binary: `ringmain COMMAND`. */
+#include "io/real/build_info.h"
 #include "net/cli/cli.h"
 #include "net/start/start.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+
+#ifndef RINGMAIN_REVISION /* the Makefile defines it for this file alone */
+#define RINGMAIN_REVISION "unknown"
+#endif
 
 static const char usage[] =
     "usage: ringmain COMMAND [ARGUMENT]...\n"
@@ -24,7 +29,7 @@ static const char usage[] =
     "  dump            Print and verify the files of a log directory.\n"
     "  recover         Replay the journal into the log segments after a crash.\n"
     "  recover-quorum  Restore the metadata quorum after a majority of the controllers was lost.\n"
-    "  version         Print the version.\n"
+    "  version         Print the version, the source revision and the build id.\n"
     "\n"
     "Run `ringmain COMMAND --help` for the options of a command.\n";
 
@@ -39,6 +44,21 @@ static const struct {
     {"format", format_command},   {"demo", demo_command},       {"recover-quorum", recover_quorum_command},
 };
 
+static int version_command(int argc, char **argv)
+{
+    bool as_json = false;
+    const struct cli_option options[] = {{"--json", NULL, "Print the result as one JSON document.", .flag = &as_json}};
+    struct cli cli = {
+        .usage = "ringmain version [OPTION]...", .options = options, .option_count = COUNT_OF(options), .local = true};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    printf(as_json ? "{\"version\": \"%s\", \"revision\": \"%s\", \"build_id\": \"%s\"}\n"
+                   : "ringmain %s (revision %s, build id %s)\n",
+           RINGMAIN_VERSION, build_info_revision(), build_info_id());
+    return CLI_OK;
+}
+
 /* What a full disk has not taken is no success. */
 static int end(int code)
 {
@@ -47,15 +67,13 @@ static int end(int code)
 
 int main(int argc, char **argv)
 {
+    build_info_init(RINGMAIN_REVISION);
     cli_begin(NULL, NULL);
     for (size_t i = 0; argc >= 2 && i < COUNT_OF(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0)
             return end(commands[i].run(argc - 1, argv + 1));
-    if (argc >= 2 && strcmp(argv[1], "version") == 0) {
-        printf(argc >= 3 && strcmp(argv[2], "--json") == 0 ? "{\"version\": \"%s\"}\n" : "ringmain %s\n",
-               RINGMAIN_VERSION);
-        return end(CLI_OK);
-    }
+    if (argc >= 2 && (strcmp(argv[1], "version") == 0 || strcmp(argv[1], "--version") == 0))
+        return end(version_command(argc - 1, argv + 1));
     bool help = argc >= 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0);
     fputs(usage, help ? stdout : stderr);
     return help ? end(CLI_OK) : CLI_USAGE;

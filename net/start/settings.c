@@ -2,6 +2,7 @@
 
 #include "io/reactor/fs.h"
 #include "net/start/directory_check.h"
+#include "net/start/environment.h"
 #include "net/start/quorum_check.h"
 
 #include <stdio.h>
@@ -84,17 +85,17 @@ static bool has_broker_key(const struct config_settings *settings)
     return false;
 }
 
-static enum err read_file(struct io *io, const char *file, struct arena *arena, struct config_settings *settings,
+static enum err read_file(struct fs *fs, const char *file, struct arena *arena, struct config_settings *settings,
                           struct config_problems *problems)
 {
     void *text;
     size_t length;
-    enum err err = fs_read_file(io_fs(io), io_mem(io), file, FILE_LIMIT, &text, &length);
+    enum err err = fs_read_file(fs, arena->mem, file, FILE_LIMIT, &text, &length);
     if (err != ERR_OK)
         return config_problem_add(problems, arena, true, 0, "cannot read the configuration file %s: %s", file,
                                   err_text(err));
     err = config_parse_properties(slice_of(text, length), arena, settings, problems);
-    mem_free(io_mem(io), text, length + 1);
+    mem_free(arena->mem, text, length + 1);
     if (err == ERR_OK && settings->count == 0) /* as a full disk or a failed export leaves it */
         return config_problem_add(
             problems, arena, true, 0,
@@ -107,14 +108,38 @@ static enum err read_file(struct io *io, const char *file, struct arena *arena, 
 }
 
 /* What is not valid is among the problems, and the rest is looked at nevertheless. */
+enum err settings_read(struct fs *fs, const struct settings_source *source, struct arena *arena,
+                       struct config_settings *settings, struct config_problems *problems)
+{
+    enum err err = source->file == NULL ? ERR_OK : read_file(fs, source->file, arena, settings, problems);
+    if (source->environment != NULL && (err == ERR_OK || err == ERR_INVALID))
+        err = environment_read(source->environment, fs, arena, settings, problems);
+    for (int i = 0; i < source->override_count && (err == ERR_OK || err == ERR_INVALID); i++)
+        err = config_add_override(source->overrides[i], arena, settings, problems);
+    return err;
+}
+
+static enum err settings_copy(const struct config_settings *from, struct arena *arena, struct config_settings *to)
+{
+    if (from->count == 0)
+        return ERR_OK;
+    to->items = arena_copy(arena, from->items, (size_t)from->count * sizeof *from->items);
+    if (to->items == NULL)
+        return ERR_NO_MEMORY;
+    to->count = to->capacity = from->count;
+    return ERR_OK;
+}
+
 static enum err read_settings(struct io *io, const struct settings_source *source, struct arena *arena,
                               struct config_settings *settings, struct config_problems *problems)
 {
-    enum err err = source->file == NULL ? ERR_OK : read_file(io, source->file, arena, settings, problems);
-    for (int i = 0; i < source->override_count && (err == ERR_OK || err == ERR_INVALID); i++)
-        err = config_add_override(source->overrides[i], arena, settings, problems);
+    enum err err = settings_read(io_fs(io), source, arena, settings, problems);
+    if (source->as_written != NULL && err == ERR_OK)
+        err = settings_copy(settings, arena, source->as_written);
     if (source->bootstrap != NULL && (err == ERR_OK || err == ERR_INVALID))
         err = bootstrap_settle(source->bootstrap, io, arena, settings, problems);
+    if (source->environment != NULL && (err == ERR_OK || err == ERR_INVALID))
+        err = environment_default_listeners(arena, settings);
     if (err != ERR_OK && err != ERR_INVALID)
         return err;
     err = source->file == NULL ? add_missing(arena, settings, embedded, COUNT_OF(embedded)) : ERR_OK;

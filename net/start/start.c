@@ -1,38 +1,49 @@
 #include "net/start/start.h"
 
+#include "io/real/build_info.h"
+#include "io/real/console.h"
+#include "io/real/crash.h"
 #include "io/real/dirty_room.h"
 #include "io/reactor/diag.h"
 #include "io/reactor/fs.h"
 #include "io/real/machine.h"
 #include "io/real/mem_real.h"
 #include "io/real/own_name.h"
+#include "io/real/systemd.h"
 #include "net/http/server.h"
 #include "net/start/broker.h"
+#include "net/start/environment.h"
 #include "net/start/quorum_check.h"
+#include "net/start/reload.h"
 #include "net/start/settings.h"
+#include "net/start/supervisor.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 enum { CONFIGURATION_LIMIT = 64 << 20, EXIT_USAGE = 2, EXIT_HELP = -1, EXIT_AGAIN = -2 };
 
 static const char usage[] =
-    "usage: ringmain start [FILE] [--override key=value]...\n"
-    "       ringmain start --cluster HOST,HOST,HOST [--override key=value]...\n"
-    "       ringmain start --join HOST:PORT [--override key=value]...\n"
+    "usage: ringmain start [FILE] [OPTION]...\n"
     "\n"
     "Starts a broker. FILE has the format and the keys of Kafka's server.properties. Without it, the broker\n"
     "listens on 127.0.0.1:9092 and stores its data in ./ringmain-data.\n"
     "\n"
-    "--cluster starts one node of a cluster. Give every host the same list, preferably of three or five hosts.\n"
-    "          A new cluster forms once all of them are running.\n"
-    "--join    adds a broker to the cluster that HOST:PORT belongs to.\n"
+    "options:\n"
+    "  --override KEY=VALUE         Set a key, in preference to FILE and --env. May be repeated.\n"
+    "  --env                        Read KAFKA_* variables and CLUSTER_ID, as Kafka's container images do.\n"
+    "  --cluster HOST,HOST,HOST     Start one node of a cluster. Give every host the same list, preferably of three\n"
+    "                               or five hosts. A new cluster forms once all of them are running.\n"
+    "  --join HOST:PORT             Add a broker to the cluster that HOST:PORT belongs to.\n"
+    "  --check                      Validate the configuration and exit, with code 2 if it has errors.\n"
     "\n"
     "examples:\n"
     "  ringmain start\n"
     "  ringmain start /etc/ringmain/ringmain.properties\n"
+    "  ringmain start --check /etc/ringmain/ringmain.properties\n"
     "  ringmain start --cluster kafka1,kafka2,kafka3\n"
     "  ringmain start --override listeners=PLAINTEXT://0.0.0.0:9092 --override log.dirs=/nvme0,/nvme1\n";
 
@@ -47,6 +58,10 @@ struct process {
     char own_name[OWN_NAME_SIZE]; /* told to clients of listeners that have no host */
     bool own_name_is_private;     /* here it means loopback (/etc/hosts): whether others know it cannot be seen */
     struct bootstrap bootstrap;
+    struct settings_source source;
+    struct supervisor supervisor;
+    struct reload reload;
+    bool only_checks; /* --check */
     bool is_led_elsewhere;
     bool failed;
     bool is_rejected;    /* its provisional identity was; it starts again unless a signal has arrived */
@@ -54,8 +69,9 @@ struct process {
 };
 
 /* What the arguments say; EXIT_HELP: help was asked for. */
-static int read_arguments(int argc, char **argv, struct settings_source *source)
+static int read_arguments(struct process *process, int argc, char **argv)
 {
+    struct settings_source *source = &process->source;
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
             fputs(usage, stdout);
@@ -67,6 +83,10 @@ static int read_arguments(int argc, char **argv, struct settings_source *source)
             source->bootstrap->cluster = argv[++i];
         } else if (strcmp(argv[i], "--join") == 0 && i + 1 < argc && source->bootstrap->cluster == NULL) {
             source->bootstrap->join = argv[++i];
+        } else if (strcmp(argv[i], "--env") == 0) {
+            source->environment = environ;
+        } else if (strcmp(argv[i], "--check") == 0) {
+            process->only_checks = true;
         } else if (argv[i][0] == '-' || source->file != NULL) {
             fprintf(stderr, "ringmain start: unexpected argument '%s'\n%s", argv[i], usage);
             return EXIT_USAGE;
@@ -74,17 +94,28 @@ static int read_arguments(int argc, char **argv, struct settings_source *source)
             source->file = argv[i];
         }
     }
-    return 0;
+    if (!process->only_checks || source->bootstrap->join == NULL)
+        return 0;
+    fputs("ringmain start: --check contacts no other node, so it cannot be combined with --join\n", stderr);
+    return EXIT_USAGE;
 }
 
-static int configure(struct process *process, struct io *io, struct settings_source *source)
+static int configure(struct process *process, struct io *io)
 {
+    const struct settings_source *source = &process->source;
     int errors = settings_load(io, source, &process->arena, &process->settings, &process->config);
-    if (errors == 0)
-        return bootstrap_format(source->bootstrap, io, &process->arena, process->config) ? 0 : 1;
-    fprintf(stderr, "level=error msg=\"the configuration is not valid, so the broker does not start\" errors=%d\n",
-            errors);
-    return EXIT_USAGE;
+    if (errors > 0) {
+        fprintf(stderr, "level=error msg=\"the configuration is not valid%s\" errors=%d\n",
+                process->only_checks ? "" : ", so the broker does not start", errors);
+        return EXIT_USAGE;
+    }
+    if (process->only_checks)
+        return 0;
+    bool finds_own_id = process->bootstrap.cluster != NULL || process->bootstrap.join != NULL;
+    if (source->environment != NULL && !finds_own_id &&
+        !environment_format(source->environment, io, &process->arena, process->config))
+        return 1;
+    return bootstrap_format(&process->bootstrap, io, &process->arena, process->config) ? 0 : 1;
 }
 
 /* A broker without metrics is better than none: the port may be another broker's. */
@@ -185,7 +216,8 @@ static void on_ready(struct broker_events *events, struct broker *broker)
     say_told(process, broker);
     DIAG(broker_control(broker)->io, DIAG_INFO, "ready", "node=%d cluster=%s listen=%s shards=%d topics=%d",
          broker->node_id, broker->cluster_id, at, broker->data_shards, broker_control(broker)->image->topic_count);
-    if (process->config->is_broker)
+    supervisor_report_ready(&process->supervisor, at);
+    if (process->config->is_broker && !systemd_is_supervised())
         say_how_to_begin(at);
 }
 
@@ -222,7 +254,19 @@ static void on_signal(struct io *control, int count, void *context)
         DIAG_EVENT(control, DIAG_INFO, "stopping: finishing requests, flushing");
     else
         DIAG_EVENT(control, DIAG_WARN, "stopping at once");
+    supervisor_report_stopping(&process->supervisor);
     broker_stop(process->broker);
+}
+
+/* SIGHUP asks for a reload, unless it comes from the terminal that the broker logs to: then the broker stops. */
+static bool on_hangup(void *context)
+{
+    struct process *process = context;
+    if (console_terminal_has_closed())
+        return false;
+    if (!process->is_interrupted)
+        reload_start(&process->reload, broker_control(process->broker)->io);
+    return true;
 }
 
 static int run(struct process *process)
@@ -256,7 +300,9 @@ static int run(struct process *process)
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
         return 1;
     }
-    DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s %s", RINGMAIN_VERSION, machine_features(process->machine));
+    DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
+         build_info_revision(), build_info_id(), machine_features(process->machine));
+    supervisor_start(&process->supervisor, process->broker);
     if (machine_run(process->machine) != ERR_OK) {
         fprintf(stderr, "level=error msg=\"cannot create threads for %d shards: %s\"\n", shards, MACHINE_MORE_THREADS);
         return 1;
@@ -288,11 +334,11 @@ static int check_listeners(struct process *process, struct io *io)
         if (is_known && own_address(&address))
             continue;
         fprintf(stderr,
-                "level=error msg=\"cannot listen on %s:%u: %s; check listeners, or leave the host empty to listen "
+                "level=%s msg=\"cannot listen on %s:%u: %s; check listeners, or leave the host empty to listen "
                 "on all interfaces\"\n",
-                listener->host, (unsigned)listener->port,
+                process->only_checks ? "warn" : "error", listener->host, (unsigned)listener->port,
                 is_known ? "it is not an address of this machine" : "the name does not resolve");
-        code = 1;
+        code = !process->only_checks;
     }
     return code;
 }
@@ -301,11 +347,13 @@ static int check_listeners(struct process *process, struct io *io)
  * that one has stands in the configuration, and only its threads may exist when signals are told where to go. */
 static int read_configuration(struct process *process, int argc, char **argv)
 {
-    struct settings_source source = {.overrides = ARENA_ARRAY(&process->arena, const char *, (size_t)argc),
-                                     .bootstrap = &process->bootstrap};
-    if (source.overrides == NULL)
+    process->source = (struct settings_source){.overrides = ARENA_ARRAY(&process->arena, const char *, (size_t)argc),
+                                               .as_written = &process->reload.started_with,
+                                               .bootstrap = &process->bootstrap};
+    process->reload.source = &process->source;
+    if (process->source.overrides == NULL)
         return 1;
-    int usage_code = read_arguments(argc, argv, &source);
+    int usage_code = read_arguments(process, argc, argv);
     if (usage_code != 0)
         return usage_code;
     struct machine_options options = {.data_shards = 0};
@@ -315,8 +363,8 @@ static int read_configuration(struct process *process, int argc, char **argv)
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
         return 1;
     }
-    process->bootstrap.machine = reader;
-    int code = configure(process, machine_io(reader, 0), &source);
+    process->bootstrap.machine = process->only_checks ? NULL : reader;
+    int code = configure(process, machine_io(reader, 0));
     if (code == 0)
         code = check_listeners(process, machine_io(reader, 0));
     if (code == 0)
@@ -346,6 +394,7 @@ static int run_machine(struct process *process)
                                       .without = machine_features_named(process->config->ringmain_io_without),
                                       .memory_limit = (size_t)process->config->ringmain_memory_bytes,
                                       .on_signal = on_signal,
+                                      .on_hangup = on_hangup,
                                       .context = process};
     if (machine_open(&options, &process->machine, why) != ERR_OK) {
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
@@ -365,7 +414,9 @@ static int start_once(int argc, char **argv, int32_t *rejected_node_id)
         return 1;
     arena_init(&process.arena, mem, CONFIGURATION_LIMIT);
     int code = read_configuration(&process, argc, argv);
-    if (code == 0)
+    if (code == 0 && process.only_checks)
+        puts("The configuration is valid.");
+    else if (code == 0)
         code = run_machine(&process);
     *rejected_node_id = process.bootstrap.rejected_node_id;
     arena_fini(&process.arena);
@@ -377,6 +428,8 @@ int start_command(int argc, char **argv)
 {
     enum { CLUSTER_ID_ATTEMPTS = 5 }; /* node ids need no limit: each rejection means that another broker has joined */
     int32_t rejected_node_id = 0;
+    systemd_init();
+    crash_install();
     for (int attempt = 0; attempt < CLUSTER_ID_ATTEMPTS || rejected_node_id > 0; attempt++) {
         int code = start_once(argc, argv, &rejected_node_id);
         if (code != EXIT_AGAIN)

@@ -61,9 +61,7 @@ def belongs_to_others(checks: Results, binary: str, work: Path) -> None:
         fcntl.lockf(lock, fcntl.LOCK_EX)  # as Java's FileChannel.tryLock
         refused(checks, "the data of Apache Kafka", first, "Apache Kafka")
     checks.check("afterwards it starts again", first.try_start(), first.log_tail())
-    first.process.send_signal(signal.SIGHUP)  # the terminal is closed
-    first.process.wait(60)
-    checks.check("it stops cleanly on SIGHUP", first.logged("clean=true"), first.log_tail())
+    checks.check("it stops cleanly on SIGINT", first.stop(signal.SIGINT), first.log_tail())
 
 
 def files_of_others(checks: Results, binary: str, work: Path) -> None:

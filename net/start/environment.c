@@ -1,0 +1,278 @@
+#include "net/start/environment.h"
+
+#include "core/dirs/checkpoint.h"
+#include "net/start/format_dirs.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <strings.h>
+
+#define ENVIRONMENT_SECRETS "/etc/kafka/secrets"
+/* Apache Kafka's image uses this id without CLUSTER_ID, and its Compose examples rely on that. */
+#define ENVIRONMENT_DEFAULT_CLUSTER_ID "5L6g3nShT-eMCtK--X86sw"
+
+enum { ENVIRONMENT_PASSWORD_MAX_BYTES = 64 << 10 };
+
+/* Variables with the prefix that are not broker keys. */
+static const char *const environment_ignored[] = {
+    "KAFKA_OPTS",         "KAFKA_*_OPTS",        "KAFKA_LOG4J_*",        "KAFKA_TOOLS_LOG4J_*",
+    "KAFKA_JMX_*",        "KAFKA_VERSION",       "KAFKA_HOME",           "KAFKA_*CLUSTER_ID",
+    "KAFKA_SERVICE_HOST", "KAFKA_SERVICE_PORT*", "KAFKA_*_SERVICE_HOST", "KAFKA_*_SERVICE_PORT*",
+    "KAFKA_PORT",         "KAFKA_*PORT_*_TCP*",  "KAFKA_SSL_*_FILENAME", "KAFKA_SSL_*_CREDENTIALS",
+};
+
+/* Variables that name a file in ENVIRONMENT_SECRETS. The key gets the file's path, or the password in the file. */
+static const struct environment_secret {
+    const char *variable, *key;
+    bool is_password;
+} environment_secrets[] = {
+    {"KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location", false},
+    {"KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password", true},
+    {"KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password", true},
+    {"KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location", false},
+    {"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password", true},
+};
+
+struct environment_reader {
+    char *const *variables;
+    struct fs *fs;
+    struct arena *arena;
+    struct config_settings *settings;
+    struct config_problems *problems;
+};
+
+/* NULL if it is not set or is empty. */
+static const char *environment_get(char *const *variables, const char *name)
+{
+    size_t length = strlen(name);
+    for (; *variables != NULL; variables++)
+        if (strncmp(*variables, name, length) == 0 && (*variables)[length] == '=' && (*variables)[length + 1] != '\0')
+            return *variables + length + 1;
+    return NULL;
+}
+
+static bool environment_is_ignored(const char *name)
+{
+    for (size_t i = 0; i < COUNT_OF(environment_ignored); i++)
+        if (fnmatch(environment_ignored[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+/* In place. */
+static void environment_name_to_key(char *name)
+{
+    char *key = name;
+    while (*name != '\0') {
+        size_t underscores = size_min(strspn(name, "_"), 3);
+        *key++ = underscores == 0 ? (char)tolower((unsigned char)*name) : "._-"[underscores - 1];
+        name += underscores == 0 ? 1 : underscores;
+    }
+    *key = '\0';
+}
+
+static enum err environment_set(const struct environment_reader *reader, const char *key, struct slice value)
+{
+    while (value.length > 0 && value.data[value.length - 1] == '\n') /* from a YAML block or a text file */
+        value.length--;
+    const char *text = arena_printf(reader->arena, "%s=%.*s", key, SLICE_ARG(value));
+    return text == NULL ? ERR_NO_MEMORY : config_add_override(text, reader->arena, reader->settings, reader->problems);
+}
+
+/* The images write the value into a properties file, so a backslash escapes a character or continues the line. */
+static enum err environment_set_escaped(const struct environment_reader *reader, const char *key, const char *value)
+{
+    struct config_settings parsed = {0};
+    struct config_problems problems = {0};
+    const char *line = arena_printf(reader->arena, "value=%s", value);
+    if (line == NULL)
+        return ERR_NO_MEMORY;
+    enum err err = config_parse_properties(slice_from_string(line), reader->arena, &parsed, &problems);
+    if (err == ERR_INVALID || (err == ERR_OK && parsed.count != 1))
+        return config_problem_add(reader->problems, reader->arena, true, 0,
+                                  "%s: the variable has an invalid \\u escape, or a line break without a backslash",
+                                  key);
+    return err == ERR_OK ? environment_set(reader, key, slice_from_string(parsed.items[0].value)) : err;
+}
+
+static enum err environment_read_variable(const struct environment_reader *reader, const char *variable,
+                                          size_t prefix_length)
+{
+    const char *equals = strchr(variable, '=');
+    if (equals == NULL || equals == variable + prefix_length)
+        return ERR_OK;
+    char *name = arena_string(reader->arena, variable, (size_t)(equals - variable));
+    if (name == NULL)
+        return ERR_NO_MEMORY;
+    const char *value = equals + 1;
+    if (environment_is_ignored(name) || (value[0] == '\0' && fnmatch("*_LISTENERS", name, 0) == 0))
+        return ERR_OK;
+    char *key = name + prefix_length;
+    environment_name_to_key(key);
+    if (strchr(value, '\\') != NULL)
+        return environment_set_escaped(reader, key, value);
+    return environment_set(reader, key, slice_from_string(value));
+}
+
+static enum err environment_read_secret(const struct environment_reader *reader,
+                                        const struct environment_secret *secret)
+{
+    const char *file = environment_get(reader->variables, secret->variable);
+    if (file == NULL)
+        return ERR_OK;
+    const char *path = arena_printf(reader->arena, ENVIRONMENT_SECRETS "/%s", file);
+    if (path == NULL)
+        return ERR_NO_MEMORY;
+    if (!secret->is_password)
+        return environment_set(reader, secret->key, slice_from_string(path));
+    void *password;
+    size_t length;
+    struct mem *mem = reader->arena->mem;
+    enum err err = fs_read_file(reader->fs, mem, path, ENVIRONMENT_PASSWORD_MAX_BYTES, &password, &length);
+    if (err != ERR_OK)
+        return config_problem_add(reader->problems, reader->arena, true, 0, "%s: cannot read %s: %s", secret->variable,
+                                  path, err_text(err));
+    err = environment_set(reader, secret->key, slice_of(password, length));
+    mem_free(mem, password, length + 1);
+    return err;
+}
+
+static enum err environment_read_log_level(const struct environment_reader *reader)
+{
+    static const char *const levels[][2] = {{"TRACE", "debug"}, {"DEBUG", "debug"}, {"INFO", "info"}, {"WARN", "warn"},
+                                            {"ERROR", "error"}, {"FATAL", "error"}, {"OFF", "error"}};
+    const char *level = environment_get(reader->variables, "KAFKA_LOG4J_ROOT_LOGLEVEL");
+    for (size_t i = 0; level != NULL && i < COUNT_OF(levels); i++)
+        if (strcasecmp(level, levels[i][0]) == 0)
+            return environment_set(reader, "ringmain.log.level", slice_from_string(levels[i][1]));
+    return ERR_OK;
+}
+
+enum err environment_read(char *const *variables, struct fs *fs, struct arena *arena, struct config_settings *settings,
+                          struct config_problems *problems)
+{
+    static const char prefix[] = "KAFKA_", bitnami_prefix[] = "KAFKA_CFG_";
+    const struct environment_reader reader = {variables, fs, arena, settings, problems};
+    enum err err = environment_read_log_level(&reader);
+    for (size_t i = 0; i < COUNT_OF(environment_secrets) && err == ERR_OK; i++)
+        err = environment_read_secret(&reader, &environment_secrets[i]);
+    for (char *const *variable = variables; *variable != NULL && err == ERR_OK; variable++)
+        if (strncmp(*variable, prefix, strlen(prefix)) == 0 &&
+            strncmp(*variable, bitnami_prefix, strlen(bitnami_prefix)) != 0)
+            err = environment_read_variable(&reader, *variable, strlen(prefix));
+    for (char *const *variable = variables; *variable != NULL && err == ERR_OK; variable++)
+        if (strncmp(*variable, bitnami_prefix, strlen(bitnami_prefix)) == 0)
+            err = environment_read_variable(&reader, *variable, strlen(bitnami_prefix));
+    return err;
+}
+
+/* ---- listeners --------------------------------------------------------------------------------------------------- */
+
+/* The list with each host replaced by 0.0.0.0. A malformed entry stays as it is, for config_load to report. */
+static const char *environment_listen_everywhere(struct arena *arena, const char *advertised)
+{
+    const char *listeners = "";
+    for (const char *entry = advertised; entry != NULL && listeners != NULL;) {
+        size_t length = strcspn(entry, ",");
+        const char *scheme_end = memmem(entry, length, "://", 3), *port = memrchr(entry, ':', length);
+        const char *comma = entry == advertised ? "" : ",";
+        if (scheme_end == NULL || port == scheme_end)
+            listeners = arena_printf(arena, "%s%s%.*s", listeners, comma, (int)length, entry);
+        else
+            listeners = arena_printf(arena, "%s%s%.*s://0.0.0.0%.*s", listeners, comma, (int)(scheme_end - entry),
+                                     entry, (int)(entry + length - port), port);
+        entry = entry[length] == ',' ? entry + length + 1 : NULL;
+    }
+    return listeners;
+}
+
+enum err environment_default_listeners(struct arena *arena, struct config_settings *settings)
+{
+    if (config_setting(settings, "listeners") != NULL)
+        return ERR_OK;
+    const char *advertised = config_setting(settings, "advertised.listeners");
+    if (advertised == NULL) { /* for `docker run -p 9092:9092` */
+        advertised = "PLAINTEXT://localhost:9092";
+        enum err err = config_fill_in("advertised.listeners", advertised, arena, settings);
+        if (err != ERR_OK)
+            return err;
+    }
+    const char *listeners = environment_listen_everywhere(arena, advertised);
+    return listeners == NULL ? ERR_NO_MEMORY : config_fill_in("listeners", listeners, arena, settings);
+}
+
+/* ---- formatting -------------------------------------------------------------------------------------------------- */
+
+static const char *environment_cluster_id(char *const *variables)
+{
+    static const char *const names[] = {"CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"};
+    const char *id = NULL;
+    for (size_t i = 0; i < COUNT_OF(names) && id == NULL; i++)
+        id = environment_get(variables, names[i]);
+    return id;
+}
+
+/* meta.properties has no escapes, and the id appears in log lines. */
+static bool environment_is_cluster_id(const char *id)
+{
+    for (const char *c = id; *c != '\0'; c++)
+        if (!isalnum((unsigned char)*c) && strchr("-_.=+/", *c) == NULL)
+            return false;
+    return strlen(id) < CHECKPOINT_CLUSTER_ID_SIZE;
+}
+
+static bool environment_has_identity(struct fs *fs, const char *directory)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    snprintf(path, sizeof path, "%.900s/meta.properties", directory);
+    return fs_info(fs, path, &info) == ERR_OK;
+}
+
+static bool environment_is_formatted(struct fs *fs, const struct broker_config *config)
+{
+    bool is_formatted = environment_has_identity(fs, config->metadata_dir);
+    for (int i = 0; i < config->log_dir_count && !is_formatted; i++)
+        is_formatted = environment_has_identity(fs, config->log_dirs_parsed[i]);
+    return is_formatted;
+}
+
+static enum err environment_write_identity(struct format_dirs *format, char why[512])
+{
+    const struct broker_config *config = format->config;
+    struct meta_records levels = {0};
+    if (config->names_others && config->is_controller && config->voter_count == 0 &&
+        !config->controller_quorum_auto_join_enable) {
+        snprintf(why, 512,
+                 "a new controller does not know the first voters: set KAFKA_CONTROLLER_QUORUM_VOTERS, or run "
+                 "`ringmain format` with --standalone, --initial-controllers or --no-initial-controllers first");
+        return ERR_INVALID;
+    }
+    if (!format_levels(0, NULL, 0, format->arena, &levels, why))
+        return ERR_NO_MEMORY;
+    format->levels = levels.items;
+    format->level_count = levels.count;
+    enum err err = format_dirs_write(format, why);
+    if (err == ERR_OK)
+        fprintf(stderr, "level=info msg=\"formatted the directories of a new node\" node=%d cluster=%s\n", config->node,
+                format->cluster_id);
+    return err;
+}
+
+bool environment_format(char *const *variables, struct io *io, struct arena *arena, const struct broker_config *config)
+{
+    const char *id = environment_cluster_id(variables);
+    bool is_formatted = environment_is_formatted(io_fs(io), config);
+    if (id == NULL && (is_formatted || !config->names_others))
+        return true; /* a single node chooses a random id */
+    struct format_dirs format = {
+        .io = io, .arena = arena, .config = config, .cluster_id = id != NULL ? id : ENVIRONMENT_DEFAULT_CLUSTER_ID};
+    char why[512] = "CLUSTER_ID is too long or has invalid characters; `ringmain format random-uuid` prints a valid id";
+    enum err err = environment_is_cluster_id(format.cluster_id) ? format_dirs_look(&format, why) : ERR_INVALID;
+    if (err == ERR_OK && !is_formatted)
+        err = environment_write_identity(&format, why);
+    if (err != ERR_OK)
+        fprintf(stderr, "level=error msg=\"%s\"\n", why);
+    return err == ERR_OK;
+}

@@ -1,0 +1,108 @@
+#include "net/start/reload.h"
+
+#include <stdio.h>
+
+#define RELOAD_LEVEL_KEY "ringmain.log.level"
+
+enum { RELOAD_ARENA_BYTES = 16 << 20 };
+
+/* Only the table's names are logged, so a user's text cannot break the line. */
+static void reload_note_change(struct reload *reload, const char *name)
+{
+    const struct config_key *key = config_broker_key(slice_from_string(name));
+    if (key == NULL || strcmp(name, RELOAD_LEVEL_KEY) == 0)
+        return;
+    size_t used = strlen(reload->_changed_keys), room = sizeof reload->_changed_keys - used;
+    if (snprintf(reload->_changed_keys + used, room, "%s%s", used > 0 ? "," : "", key->name) >= (int)room)
+        memcpy(reload->_changed_keys + sizeof reload->_changed_keys - 4, "...", 4);
+}
+
+static void reload_compare(struct reload *reload, const struct config_settings *settings)
+{
+    for (int i = 0; i < settings->count; i++) {
+        const char *before = config_setting(&reload->started_with, settings->items[i].name);
+        if (before == NULL || strcmp(before, settings->items[i].value) != 0)
+            reload_note_change(reload, settings->items[i].name);
+    }
+    for (int i = 0; i < reload->started_with.count; i++)
+        if (config_setting(settings, reload->started_with.items[i].name) == NULL)
+            reload_note_change(reload, reload->started_with.items[i].name);
+}
+
+static bool reload_parse_level(const struct config_settings *settings, struct arena *arena, enum diag_level *level)
+{
+    const struct config_key *key = config_broker_key(slice_from_string(RELOAD_LEVEL_KEY));
+    const struct config_layers layers = {.node = settings};
+    enum config_source source;
+    const char *text = config_show_value(key, config_effective(&layers, key, &source), arena);
+    return text != NULL && diag_level_parse(text, level);
+}
+
+static void reload_read(struct io_job *job, struct fs *fs)
+{
+    struct reload *reload = CONTAINER_OF(job, struct reload, _job);
+    struct config_settings settings = {0};
+    struct config_problems problems = {0};
+    struct arena arena;
+    arena_init(&arena, io_job_mem(job), RELOAD_ARENA_BYTES);
+    reload->_error = NULL;
+    reload->_changed_keys[0] = '\0';
+    if (settings_read(fs, reload->source, &arena, &settings, &problems) != ERR_OK || problems.error_count > 0)
+        reload->_error = "it cannot be read; `ringmain start --check FILE` shows why";
+    else if (!reload_parse_level(&settings, &arena, &reload->_level))
+        reload->_error = RELOAD_LEVEL_KEY " must be debug, info, warn or error";
+    else
+        reload_compare(reload, &settings);
+    arena_fini(&arena);
+}
+
+static void reload_finish(struct reload *reload)
+{
+    reload->_is_running = false;
+    if (reload->_is_requested)
+        reload_start(reload, reload->_io);
+}
+
+static void reload_set_level(struct io_call *call)
+{
+    diag_set_level(call->io, CONTAINER_OF(call, struct reload_call, call)->level);
+    io_call_release(call);
+}
+
+static void reload_set_level_done(struct io_scatter *scatter)
+{
+    struct reload *reload = CONTAINER_OF(scatter, struct reload, _scatter);
+    DIAG_EVENT(reload->_io, DIAG_INFO, "reloaded the configuration");
+    if (reload->_changed_keys[0] != '\0')
+        DIAG(reload->_io, DIAG_WARN, "these changes of the configuration take effect at the next start", "keys=%s",
+             reload->_changed_keys);
+    reload_finish(reload);
+}
+
+static void reload_read_done(struct io_job *job)
+{
+    struct reload *reload = CONTAINER_OF(job, struct reload, _job);
+    if (reload->_error != NULL) {
+        DIAG(reload->_io, DIAG_ERROR, "the configuration was not reloaded", "reason=\"%s\"", reload->_error);
+        reload_finish(reload);
+        return;
+    }
+    io_scatter_begin(&reload->_scatter, reload_set_level_done);
+    for (int shard = 0; shard < io_shard_count(reload->_io); shard++) {
+        reload->_calls[shard] = (struct reload_call){.call.run = reload_set_level, .level = reload->_level};
+        io_scatter_call(&reload->_scatter, reload->_io, shard, &reload->_calls[shard].call);
+    }
+    io_scatter_end(&reload->_scatter, reload->_io);
+}
+
+void reload_start(struct reload *reload, struct io *control)
+{
+    ASSERT(io_shard_count(control) <= RELOAD_SHARDS_MAX);
+    reload->_is_requested = reload->_is_running;
+    if (reload->_is_running)
+        return;
+    reload->_is_running = true;
+    reload->_io = control;
+    reload->_job = (struct io_job){.work = reload_read, .done = reload_read_done};
+    io_job_start(control, &reload->_job);
+}

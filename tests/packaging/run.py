@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""Ringmain as a service, in a container's environment, and as a Debian package. Each test has a network namespace of its own."""
+
+from __future__ import annotations
+
+import functools
+import os
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.harness.network import enter_private_loopback
+from tests.harness.requirements import Need
+from tests.harness.results import Results
+from tests.harness.runner import Case, import_all, make_parser, name_of, run_cases
+from tests.packaging.support import TESTS, Test
+
+TIME_LIMIT_SECONDS = 600
+
+
+def run_test(test: Test, binary: str) -> list[str]:
+    enter_private_loopback()
+    checks = Results(name_of(test))
+    with tempfile.TemporaryDirectory(prefix="ringmain-packaging-") as work:
+        test(checks, binary, Path(work))
+    return [] if checks.passed > 0 and checks.failed == 0 else [f"{checks.passed} checks passed and {checks.failed} failed"]
+
+
+def main() -> int:
+    arguments = make_parser(__doc__).parse_args()
+    binary = os.path.abspath(arguments.binary)
+    import_all((path for path in Path(__file__).parent.glob("*.py") if path.stem != "run"), "tests.packaging.")
+    cases = [Case(name_of(test), tier, (Need.NAMESPACES, Need.KCAT), TIME_LIMIT_SECONDS, functools.partial(run_test, test, binary))
+             for test, tier in TESTS]
+    return run_cases("packaging", cases, arguments)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

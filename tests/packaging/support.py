@@ -1,0 +1,70 @@
+"""What the tests of this folder share: their decorator, and a broker that is started with any command line and environment."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+
+from tests.harness.broker import Broker
+from tests.harness.nodes import end_with_parent, wait_for
+from tests.harness.results import Results
+from tests.harness.runner import Tier
+
+WAIT_SECONDS = 60
+
+Test = Callable[[Results, str, Path], None]  # gets the binary and an empty directory
+TESTS: list[tuple[Test, Tier]] = []
+
+
+def test(tier: Tier) -> Callable[[Test], Test]:
+    def register(function: Test) -> Test:
+        TESTS.append((function, tier))
+        return function
+
+    return register
+
+
+class Process(Broker):
+    """`variables` are added to a nearly empty environment, and `prepare` runs in the child before the command."""
+
+    def __init__(self, command: Sequence[str], folder: Path, variables: Mapping[str, str] | None = None,
+                 prepare: Callable[[], object] = lambda: None) -> None:
+        super().__init__(command[0], folder)
+        self.command, self.variables, self.prepare = list(command), dict(variables or {}), prepare
+
+    def prepare_process(self) -> None:
+        end_with_parent()
+        self.prepare()
+
+    def launch(self) -> None:
+        with self.log_path.open("ab") as log:
+            self._run_begins_at = log.tell()
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder,
+                                            env={"PATH": os.environ["PATH"], **self.variables}, preexec_fn=self.prepare_process)
+
+    def wait_for_log(self, text: str, count: int = 1) -> bool:
+        return bool(wait_for(lambda: self.log().count(text) >= count, WAIT_SECONDS, 0.01))
+
+    def exit_code(self) -> int:
+        """Runs the command to its end."""
+        self.launch()
+        try:
+            return self.process.wait(WAIT_SECONDS)
+        finally:
+            self.kill()
+
+
+def run(*command: str | Path, text: str = "", seconds: float = 120) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([str(word) for word in command], input=text, capture_output=True, text=True, timeout=seconds)
+
+
+def kcat_round_trip(address: str, topic: str) -> bool:
+    """Whether kcat consumes the record that it has produced."""
+    run("kcat", "-P", "-b", address, "-t", topic, text="hello\n")
+    return kcat_consume(address, topic) == ["hello"]
+
+
+def kcat_consume(address: str, topic: str) -> list[str]:
+    return run("kcat", "-C", "-b", address, "-t", topic, "-e", "-q", "-X", "fetch.wait.max.ms=20").stdout.split()
