@@ -117,6 +117,7 @@ struct config_voter {
 /* Every node key with its own field (log_dirs, num_partitions, ...), and what is worked out from several of them. */
 struct broker_config {
 #define CONFIG(type, field, name, fallback, check, importance, scope, doc) config_c_##type field;
+#define CONFIG_LISTENER(type, name, fallback, check, importance, scope, doc)
 #define CONFIG_KNOWN(type, name, fallback, check, importance, scope)
 #include "core/config/broker.def"
     const struct config_listener *listeners_parsed;
@@ -155,6 +156,7 @@ struct config_key {
     uint8_t store;      /* how the field is kept; internal */
     bool any_case;
     bool or_minus_one;
+    bool is_per_listener; /* read by name, with or without a listener prefix: listener_keys.h */
     bool internal; /* DescribeConfigs shows it only where it was set, as Kafka does with its internal keys */
 };
 

@@ -53,7 +53,10 @@ enum err config_check_cluster(const struct broker_config *config, struct arena *
 /* Listeners of a configuration whose plain fields and roles are filled in. */
 enum err config_load_listeners(struct broker_config *config, struct arena *arena, struct config_problems *problems,
                                const struct config_layers *layers) MUST_CHECK;
-bool config_is_listener_limit(const struct config_key *key);                  /* listener.name.x.key is read too */
+/* The security settings of those listeners, and the keys with a listener prefix. */
+enum err config_check_listener_keys(const struct broker_config *config, struct arena *arena,
+                                    struct config_problems *problems, const struct config_layers *layers) MUST_CHECK;
+bool config_is_listener_key(const struct config_key *key);                    /* listener.name.x.key is read too */
 int config_line_of(const struct config_settings *settings, const char *name); /* 0: not in the file */
 
 #endif

@@ -1,4 +1,5 @@
 #include "core/config/internal.h"
+#include "core/config/listener_keys.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -142,25 +143,44 @@ static bool security_named(struct slice name, enum config_security *security)
     return false;
 }
 
-/* The protocol of a listener from the map. A controller listener is PLAINTEXT when the map was not touched. */
-static bool security_of(struct load *load, const char *blamed, const char *name, bool is_controller,
-                        enum config_security *security)
+/* The entry NAME:PROTOCOL of listener.security.protocol.map for a name, and its protocol; null if there is none. */
+static struct slice security_entry(const char *map, const char *name, struct slice *protocol)
 {
-    static const char key[] = "listener.security.protocol.map";
-    const char *rest = load->config->listener_security_protocol_map;
     struct slice item;
-    while (config_next_item(&rest, &item)) {
+    while (config_next_item(&map, &item)) {
         const uint8_t *colon = memchr(item.data, ':', item.length);
         size_t length = colon == NULL ? 0 : (size_t)(colon - item.data);
         struct slice who = config_trim(slice_of(item.data, length));
         if (colon == NULL || who.length != strlen(name) || strncasecmp((const char *)who.data, name, who.length) != 0)
             continue;
-        if (security_named(config_trim(slice_of(colon + 1, item.length - length - 1)), security))
+        *protocol = config_trim(slice_of(colon + 1, item.length - length - 1));
+        return item;
+    }
+    return SLICE_NULL;
+}
+
+bool config_security_of(const struct broker_config *config, const char *listener, enum config_security *security)
+{
+    struct slice protocol;
+    *security = CONFIG_PLAINTEXT;
+    if (slice_is_null(security_entry(config->listener_security_protocol_map, listener, &protocol)))
+        return list_has(config->controller_listener_names, listener);
+    return security_named(protocol, security);
+}
+
+/* The protocol of a listener from the map. A controller listener is PLAINTEXT when the map was not touched. */
+static bool security_of(struct load *load, const char *blamed, const char *name, bool is_controller,
+                        enum config_security *security)
+{
+    static const char key[] = "listener.security.protocol.map";
+    struct slice protocol, entry = security_entry(load->config->listener_security_protocol_map, name, &protocol);
+    *security = CONFIG_PLAINTEXT;
+    if (!slice_is_null(entry)) {
+        if (security_named(protocol, security))
             return true;
-        complain(load, key, "does not map to PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", item);
+        complain(load, key, "does not map to PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", entry);
         return false;
     }
-    *security = CONFIG_PLAINTEXT;
     if (is_controller && config_setting(load->node, key) == NULL)
         return true;
     complain(load, blamed, "has no security protocol in listener.security.protocol.map", slice_from_string(name));
@@ -189,13 +209,12 @@ static void make_listener(struct load *load, struct config_listener *listener, c
     *listener = (struct config_listener){.name = endpoint->name, .host = endpoint->host, .port = endpoint->port};
     listener->is_controller = list_has(load->config->controller_listener_names, endpoint->name);
     advertise(load, listener, advertised, advertised_count);
-    if (!security_of(load, "listeners", endpoint->name, listener->is_controller, &listener->security) ||
-        listener->security == CONFIG_PLAINTEXT)
+    if (!security_of(load, "listeners", endpoint->name, listener->is_controller, &listener->security))
         return;
-    complain(load, "listeners",
-             "needs TLS or SASL, which this version does not support; only PLAINTEXT listeners can be opened: map it "
-             "to PLAINTEXT in listener.security.protocol.map, or remove it",
-             slice_from_string(endpoint->name));
+    if (listener->security == CONFIG_SSL)
+        complain(load, "listeners", "needs TLS, which is not supported", slice_from_string(endpoint->name));
+    if (config_security_uses_sasl(listener->security))
+        complain(load, "listeners", "needs SASL, which is not supported", slice_from_string(endpoint->name));
 }
 
 /* ---- limits of single listeners ---------------------------------------------------------------------------------- */
@@ -247,6 +266,19 @@ static int find_inter_broker(const struct broker_config *config, struct config_l
     return found >= 0 || config->names_others ? found : first;
 }
 
+/* The key selects the listener that is named after the protocol; without one, brokers must not fall back to less. */
+static void check_inter_broker_protocol(struct load *load)
+{
+    static const char key[] = "security.inter.broker.protocol";
+    const struct broker_config *config = load->config;
+    struct slice name = slice_from_string(config->security_inter_broker_protocol);
+    enum config_security wanted;
+    if (config->is_broker && security_named(name, &wanted) && wanted != CONFIG_PLAINTEXT &&
+        (config->inter_broker_listener < 0 ||
+         config->listeners_parsed[config->inter_broker_listener].security != wanted))
+        complain(load, key, "is not the protocol of the listener between brokers; check listeners", name);
+}
+
 static int find_controller_listener(const struct broker_config *config)
 {
     const char *rest = config->controller_listener_names;
@@ -271,8 +303,8 @@ static void check_controller_names(struct load *load)
         char *name = upper_case(load->arena, item);
         if (name == NULL)
             load->err = ERR_NO_MEMORY;
-        else if (security_of(load, key, name, true, &security) && security != CONFIG_PLAINTEXT)
-            complain(load, key, "needs TLS or SASL, which this version does not support", item);
+        else
+            security_of(load, key, name, true, &security);
     }
 }
 
@@ -281,37 +313,6 @@ static void set_limits(struct load *load, struct config_listener *listener)
     listener->max_connections = listener_limit(load, listener->name, "max.connections", load->config->max_connections);
     listener->max_connection_creation_rate = listener_limit(load, listener->name, "max.connection.creation.rate",
                                                             load->config->max_connection_creation_rate);
-}
-
-bool config_is_listener_limit(const struct config_key *key)
-{
-    return strcmp(key->name, "max.connections") == 0 || strcmp(key->name, "max.connection.creation.rate") == 0;
-}
-
-static bool has_listener(const struct broker_config *config, const char *name_and_key)
-{
-    for (int i = 0; i < config->listener_count; i++) {
-        const char *name = config->listeners_parsed[i].name;
-        size_t length = strlen(name);
-        if (strncasecmp(name_and_key, name, length) == 0 && name_and_key[length] == '.')
-            return true;
-    }
-    return false;
-}
-
-/* Limits of a listener that is not there do nothing: said once each. */
-static void name_strangers(struct load *load)
-{
-    static const char prefix[] = "listener.name.";
-    for (int i = 0; i < load->node->count && load->err == ERR_OK; i++) {
-        const struct config_setting *setting = &load->node->items[i];
-        const struct config_key *key = config_broker_key(slice_from_string(setting->name));
-        if (key == NULL || strcmp(key->name, setting->name) == 0 || !config_is_listener_limit(key) ||
-            has_listener(load->config, setting->name + sizeof prefix - 1))
-            continue;
-        load->err = config_problem_add(load->problems, load->arena, false, setting->line,
-                                       "%s: there is no such listener, so the key has no effect", setting->name);
-    }
 }
 
 enum err config_load_listeners(struct broker_config *config, struct arena *arena, struct config_problems *problems,
@@ -357,9 +358,9 @@ enum err config_load_listeners(struct broker_config *config, struct arena *arena
     config->listeners_parsed = listeners;
     config->listener_count = count;
     config->inter_broker_listener = find_inter_broker(config, listeners, count);
+    check_inter_broker_protocol(&load);
     config->controller_listener = find_controller_listener(config);
     if (!config->is_controller)
         check_controller_names(&load);
-    name_strangers(&load);
-    return load.err;
+    return load.err == ERR_OK ? config_check_listener_keys(config, arena, problems, layers) : load.err;
 }

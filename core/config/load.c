@@ -126,8 +126,6 @@ static enum err check_promises(const struct broker_config *config, struct arena 
         {is_true(node, "remote.log.storage.system.enable"), "remote.log.storage.system.enable",
          "tiered storage is not supported; remove the key to start with the replicas of tiered topics offline "
          "(ringmain cluster preflight lists them)"},
-        {strcmp(config->security_inter_broker_protocol, "PLAINTEXT") != 0, "security.inter.broker.protocol",
-         "TLS and SASL are not supported; use PLAINTEXT"},
     };
     for (size_t i = 0; i < COUNT_OF(promises); i++)
         if (promises[i].bad) {

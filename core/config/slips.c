@@ -15,6 +15,9 @@ static const char *const vital[] = {"log.dirs",
                                     "broker.id",
                                     "process.roles",
                                     "authorizer.class.name",
+                                    "ssl.client.auth",
+                                    "ssl.truststore.location",
+                                    "ssl.truststore.certificates",
                                     "controller.quorum.voters",
                                     "controller.quorum.bootstrap.servers"};
 
@@ -91,8 +94,19 @@ const char *config_meant_key(const char *name)
     return found;
 }
 
+/* The same for listener.name.<listener>.<key>: the name with the key corrected. */
+static const char *meant_listener_key(const char *name, struct arena *arena)
+{
+    static const char prefix[] = "listener.name.";
+    const char *dot = strncmp(name, prefix, sizeof prefix - 1) == 0 ? strchr(name + sizeof prefix - 1, '.') : NULL;
+    const char *meant = dot == NULL ? NULL : config_meant_key(dot + 1);
+    return meant == NULL ? NULL : arena_printf(arena, "%.*s.%s", (int)(dot - name), name, meant);
+}
+
 static bool is_vital(const char *name)
 {
+    const struct config_key *key = config_broker_key(slice_from_string(name));
+    name = key != NULL && key->is_per_listener ? key->name : name;
     for (size_t i = 0; i < COUNT_OF(vital); i++)
         if (strcmp(vital[i], name) == 0)
             return true;
@@ -150,9 +164,23 @@ static void add_name(struct names *names, const char *name)
     names->length += length;
 }
 
+/* PEM text whose lines were not continued. The following lines have become keys, and printing them would reveal it. */
+static const struct config_setting *find_cut_pem(const struct config_settings *node)
+{
+    for (int i = 0; i < node->count; i++)
+        if (strstr(node->items[i].value, "-----BEGIN ") != NULL && strstr(node->items[i].value, "-----END ") == NULL)
+            return &node->items[i];
+    return NULL;
+}
+
 enum err config_name_idle_keys(const struct config_settings *node, struct arena *arena,
                                struct config_problems *problems)
 {
+    const struct config_setting *pem = find_cut_pem(node);
+    if (pem != NULL)
+        return config_problem_add(problems, arena, true, pem->line,
+                                  "%s: the PEM text is incomplete; end each of its lines but the last with a backslash",
+                                  pem->name);
     size_t room = 1;
     for (int i = 0; i < node->count; i++)
         room += strlen(node->items[i].name) + 2;
@@ -165,6 +193,8 @@ enum err config_name_idle_keys(const struct config_settings *node, struct arena 
         const struct config_key *key = config_broker_key(slice_from_string(setting->name));
         const char *successor = key != NULL ? NULL : successor_of(node, setting->name);
         const char *meant = key != NULL || successor != NULL ? NULL : config_meant_key(setting->name);
+        if (key == NULL && successor == NULL && meant == NULL)
+            meant = meant_listener_key(setting->name, arena);
         if (successor != NULL || meant != NULL) {
             enum err err = successor != NULL ? name_successor(setting, successor, arena, problems)
                                              : name_slip(node, setting, meant, arena, problems);
@@ -172,7 +202,7 @@ enum err config_name_idle_keys(const struct config_settings *node, struct arena 
                 return err;
         } else if (key == NULL) {
             add_name(&unknown, setting->name);
-        } else if (key->doc == NULL || (strcmp(key->name, setting->name) != 0 && !config_is_listener_limit(key))) {
+        } else if (key->doc == NULL || (strcmp(key->name, setting->name) != 0 && !config_is_listener_key(key))) {
             add_name(&idle, setting->name);
         }
     }

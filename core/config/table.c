@@ -42,6 +42,15 @@ const struct config_key config_broker_keys[] = {
      .importance = IMPORTANCE_##importance_,                                                                           \
      .scope = SCOPE_##scope_,                                                                                          \
      check_},
+#define CONFIG_LISTENER(type_, name_, fallback_, check_, importance_, scope_, doc_)                                    \
+    {.name = name_,                                                                                                    \
+     .fallback = fallback_,                                                                                            \
+     .doc = doc_,                                                                                                      \
+     .type = CONFIG_##type_,                                                                                           \
+     .importance = IMPORTANCE_##importance_,                                                                           \
+     .scope = SCOPE_##scope_,                                                                                          \
+     .is_per_listener = true,                                                                                          \
+     check_},
 #define CONFIG_KNOWN(type_, name_, fallback_, check_, importance_, scope_)                                             \
     {.name = name_,                                                                                                    \
      .fallback = fallback_,                                                                                            \

@@ -18,6 +18,7 @@ struct alter {
     int before_count;
     struct config_setting *after;
     int after_count, after_capacity;
+    const char *repeated; /* a listener's key that the request sets again, perhaps to the value that it has */
 };
 
 static struct verdict no_memory(void)
@@ -123,6 +124,8 @@ static struct verdict set_one(struct alter *alter, struct slice name, const char
         return GOOD;
     }
     if (at >= 0) {
+        if (alter->type == CONFIG_RESOURCE_BROKER && strncmp(alter->after[at].name, "listener.name.", 14) == 0)
+            alter->repeated = alter->after[at].name;
         alter->after[at].value = value;
         return GOOD;
     }
@@ -306,7 +309,8 @@ static struct verdict check_broker_settings(const struct alter *alter)
         if (is_cordon && is_this_broker(alter) && cordons_problem(setting->value, alter->controller->image->config))
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "%s",
                           cordons_problem(setting->value, alter->controller->image->config));
-        if (key->scope == CONFIG_PER_BROKER && key->doc != NULL && !is_cordon) /* sockets are opened at start only */
+        bool needs_restart = key->doc != NULL && !is_cordon && !key->is_per_listener; /* sockets are opened at start */
+        if (key->scope == CONFIG_PER_BROKER && needs_restart)
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "Cannot update these configs dynamically: [%s]",
                           setting->name);
         if (!config_check_value(key, slice_from_string(setting->value), why))
@@ -420,8 +424,9 @@ static struct verdict finish(const struct alter *alter)
         if (find_setting(alter->after, alter->after_count, slice_from_string(alter->before[i].name)) < 0 &&
             add_record(alter, alter->before[i].name, NULL) != ERR_OK)
             return no_memory();
+    /* Setting a key store's location again is how a broker is told to read the file again (KAFKA-14136). */
     for (int i = 0; i < alter->after_count; i++)
-        if (is_changed(alter, &alter->after[i]) &&
+        if ((is_changed(alter, &alter->after[i]) || alter->after[i].name == alter->repeated) &&
             add_record(alter, alter->after[i].name, alter->after[i].value) != ERR_OK)
             return no_memory();
     return GOOD;

@@ -34,7 +34,9 @@
     E(STALLED, "the peer does not acknowledge packets")                                                                \
     E(UNKNOWN_HOST, "the host name does not resolve")                                                                  \
     E(DNS_FAILED, "the name server does not respond")                                                                  \
-    E(WRONG_NODE, "the address belongs to another node or cluster")
+    E(WRONG_NODE, "the address belongs to another node or cluster")                                                    \
+    E(TLS, "TLS failed")                                                                                               \
+    E(AUTHENTICATION, "authentication failed")
 
 enum err {
 #define E(name, text) ERR_##name,

@@ -1,5 +1,6 @@
 """Finds keys of core/config/broker.def and topic.def that no code reads. A key that is accepted but has no effect belongs in
-known.def. A key is read if its field is accessed through a configuration, or if it is the default of a topic key that is."""
+known.def. A key is read if its field is accessed through a configuration, or if it is the default of a topic key that is.
+A CONFIG_LISTENER key has no field; it is read if the code contains its name."""
 
 from __future__ import annotations
 
@@ -43,6 +44,9 @@ def main() -> int:
     paths = [path for layer in ("io", "core", "replication", "net") for path in (TOP / layer).rglob("*.[ch]")]
     read = set().union(*(fields_read(path.read_text()) for path in paths))
     unread = unread_keys((TOP / "core/config/broker.def").read_text(), (TOP / "core/config/topic.def").read_text(), read)
+    tables = "".join(path.read_text() for path in (TOP / "core/config").glob("*.def"))
+    code = "".join(path.read_text() for path in paths)
+    unread += [name for name in re.findall(r'^CONFIG_LISTENER\(\w+,\s+"([^"]+)"', tables, re.MULTILINE) if f'"{name}"' not in code]
     for name in unread:
         print(f"{name} is documented, but no code reads it: use it, or move it to core/config/known.def")
     return int(bool(unread))

@@ -136,7 +136,6 @@ static void every_error_of_a_file_is_reported_at_once_with_its_line(void **state
     assert_true(has_problem(&f, true, 1, "Invalid value x for configuration node.id: Not a number of type INT"));
     assert_true(has_problem(&f, true, 2, "Invalid value 0 for configuration num.partitions: Value must be at least 1"));
     assert_true(has_problem(&f, true, 3, "String must be one of: compact, delete"));
-    assert_true(has_problem(&f, true, 4, "needs TLS or SASL"));
     assert_true(has_problem(&f, true, 4, "NAME://host:port"));
     assert_true(has_problem(&f, true, 5, "compression.type"));
     assert_true(has_problem(&f, false, 0, "keys that have no effect: num.io.threads; unknown: frobnicate"));
@@ -236,13 +235,12 @@ static void what_cannot_be_honoured_does_not_start(void **state)
         {"authorizer.class.name=org.example.A\nringmain.without.authorizer=true", NULL, 0},
         {"authorizer.class.name= ", NULL, 0},
         {"a=1\nremote.log.storage.system.enable=TRUE", "tiered storage is not supported", 2},
-        {"security.inter.broker.protocol=SASL_SSL", "TLS and SASL are not supported", 1},
+        {"security.inter.broker.protocol=SASL_SSL", "is not the protocol of the listener between brokers", 1},
         {"config.providers=env\nbroker.rack=${env:RACK}", "broker.rack=${env:RACK}: config.providers are not supported", 2},
         {"max.connections.per.ip.overrides=127.0.0.1", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides=a:1,b:many", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides= a : 1 , ::1:2 , [::2]:3 ,", NULL, 0},
-        {"config.providers=env\nssl.keystore.password=${env:SECRET}", NULL, 0},
-        {"listeners=SASL_PLAINTEXT://:9092", "'SASL_PLAINTEXT' needs TLS or SASL", 1},
+        {"listeners=SASL_PLAINTEXT://:9092", "'SASL_PLAINTEXT' needs SASL", 1},
         {"advertised.listeners=PLAINTEXT://${HOSTNAME}:9092", "'PLAINTEXT://${HOSTNAME}:9092' has an unresolved placeholder", 1},
         {"advertised.listeners=PLAINTEXT://<host>:9092", "has an unresolved placeholder", 1},
         {"advertised.listeners=PLAINTEXT://$(POD_IP):9092", "has an unresolved placeholder", 1},
@@ -480,7 +478,7 @@ static void a_listener_may_have_limits_of_its_own(void **state)
     assert_int_equal(f.config->listeners_parsed[1].max_connections, 7);
     assert_int_equal(f.config->listeners_parsed[1].max_connection_creation_rate, 20);
     assert_int_equal(f.problems.count, 2); /* a key without effect, a listener that is not there */
-    assert_true(has_problem(&f, false, 0, "have no effect: listener.name.out.ssl.client.auth"));
+    assert_true(has_problem(&f, false, 7, "listener.name.out.ssl.client.auth: the listener does not use TLS"));
     assert_true(has_problem(&f, false, 8, "there is no such listener"));
     end(&f);
     f = begin();
@@ -559,8 +557,8 @@ static void what_does_not_fit_together_in_a_cluster_is_named(void **state)
          "controller.quorum.auto.join.enable=true",
          5, "applies only to controllers"},
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
-         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,C:SSL",
-         4, "needs TLS or SASL"},
+         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,C:TLS",
+         5, "does not map to PLAINTEXT, SSL"},
         {"process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@a:1\ncontroller.listener.names=C\n"
          "replica.lag.time.max.ms=100",
          0, "is longer than replica.lag.time.max.ms"},

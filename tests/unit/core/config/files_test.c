@@ -48,8 +48,8 @@ static const struct {
     {"an image's environment", "KAFKA_NODE_ID=1\nKAFKA_LOG_DIRS=/data/kafka\n", "did you mean log.dirs?", false},
     {"a template that nobody filled in", "broker.id={{ kafka_broker_id }}\nlog.dirs=/data/kafka\n",
      "Invalid value {{ kafka_broker_id }} for configuration broker.id", false},
-    {"TLS", "node.id=1\nlisteners=PLAINTEXT://:9092,SSL://:9093\nlog.dirs=/data/kafka\nssl.client.auth=required\n",
-     "only PLAINTEXT listeners can be opened", false},
+    {"TLS", "node.id=1\nlisteners=PLAINTEXT://:9092,SSL://:9093\nlog.dirs=/data/kafka\nssl.client.auht=required\n",
+     "did you mean ssl.client.auth?", false},
 };
 
 /* ---- ways to save a file ----------------------------------------------------------------------------------------- */

@@ -1,0 +1,181 @@
+#include "core/config/listener_keys.h"
+
+#include "core/config/internal.h"
+
+#include <strings.h>
+
+/* ---- look-up ----------------------------------------------------------------------------------------------------- */
+
+/* What follows "part." at the beginning of the name; NULL if it is not there. */
+static const char *listener_key_after(const char *name, const char *part)
+{
+    size_t length = strlen(part);
+    return name != NULL && strncasecmp(name, part, length) == 0 && name[length] == '.' ? name + length + 1 : NULL;
+}
+
+static const char *listener_key_unprefixed(const char *name, const char *listener)
+{
+    return listener_key_after(listener_key_after(name, "listener.name"), listener);
+}
+
+static const struct config_setting *listener_key_find(const struct config_layers *layers, const char *listener,
+                                                      const char *mechanism, const char *key)
+{
+    const struct config_key *row = config_broker_key(slice_from_string(key));
+    enum config_scope scope = row == NULL ? CONFIG_READ_ONLY : (enum config_scope)row->scope;
+    const struct config_settings *order[] = {scope != CONFIG_READ_ONLY ? layers->broker : NULL,
+                                             scope == CONFIG_CLUSTER_WIDE ? layers->cluster : NULL, layers->node};
+    for (size_t layer = 0; layer < COUNT_OF(order); layer++)
+        for (int i = 0; order[layer] != NULL && i < order[layer]->count; i++) {
+            const char *name = order[layer]->items[i].name;
+            if (listener != NULL)
+                name = listener_key_unprefixed(name, listener);
+            if (mechanism != NULL)
+                name = listener_key_after(name, mechanism);
+            if (name != NULL && strcmp(name, key) == 0)
+                return &order[layer]->items[i];
+        }
+    return NULL;
+}
+
+const struct config_setting *config_listener_override(const struct config_layers *layers, const char *listener,
+                                                      const char *mechanism, const char *key)
+{
+    if (listener == NULL)
+        return NULL;
+    const struct config_setting *found = listener_key_find(layers, listener, mechanism, key);
+    return found != NULL || mechanism == NULL ? found : listener_key_find(layers, listener, NULL, key);
+}
+
+const struct config_setting *config_listener_setting(const struct config_layers *layers, const char *listener,
+                                                     const char *mechanism, const char *key)
+{
+    const struct config_setting *found = config_listener_override(layers, listener, mechanism, key);
+    return found != NULL ? found : listener_key_find(layers, NULL, NULL, key);
+}
+
+const char *config_listener_value(const struct config_layers *layers, const char *listener, const char *mechanism,
+                                  const char *key)
+{
+    const struct config_setting *found = config_listener_setting(layers, listener, mechanism, key);
+    return found != NULL ? found->value : config_broker_key(slice_from_string(key))->fallback;
+}
+
+static struct tls_setting listener_key_copy(const struct config_layers *layers, const char *listener, const char *key,
+                                            struct arena *arena)
+{
+    const struct config_setting *found = config_listener_setting(layers, listener, NULL, key);
+    if (found == NULL)
+        return (struct tls_setting){key, config_broker_key(slice_from_string(key))->fallback};
+    struct slice value = config_trim(slice_from_string(found->value));
+    return (struct tls_setting){arena_string(arena, found->name, strlen(found->name)),
+                                arena_string(arena, value.data, value.length)};
+}
+
+enum err config_tls_settings(const struct config_layers *layers, const char *listener, struct arena *arena,
+                             struct tls_settings *settings)
+{
+#define S(field, key) settings->field = listener_key_copy(layers, listener, key, arena);
+    TLS_SETTING_TABLE(S)
+#undef S
+    return arena->failed ? ERR_NO_MEMORY : ERR_OK;
+}
+
+/* ---- checks ------------------------------------------------------------------------------------------------------ */
+
+struct listener_check {
+    const struct broker_config *config;
+    const struct config_layers *layers;
+    struct arena *arena;
+    struct config_problems *problems;
+    enum err err;
+};
+
+static void listener_check_report(struct listener_check *check, bool is_error, const struct config_setting *setting,
+                                  const char *text)
+{
+    enum err err =
+        config_problem_add(check->problems, check->arena, is_error, setting->line, "%s: %s", setting->name, text);
+    if (err != ERR_OK)
+        check->err = err;
+}
+
+/* Each of these would decide who is let in, or as whom. */
+static void listener_check_plugins(struct listener_check *check, const char *listener, enum config_security security)
+{
+    static const struct {
+        const char *key, *built_in;
+        bool is_of_tls;
+    } plugins[] = {
+        {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
+         false},
+        {"ssl.engine.factory.class", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory", true},
+        {"ssl.provider", "SunJSSE", true},
+    };
+    for (size_t i = 0; i < COUNT_OF(plugins); i++) {
+        const struct config_setting *setting = config_listener_setting(check->layers, listener, NULL, plugins[i].key);
+        if (setting == NULL || (plugins[i].is_of_tls && !config_security_uses_tls(security)))
+            continue;
+        struct slice value = config_trim(slice_from_string(setting->value));
+        if (value.length > 0 && !slice_equal_string(value, plugins[i].built_in))
+            listener_check_report(check, true, setting,
+                                  "Java plugins cannot be loaded, and a secured listener does not start without the "
+                                  "one that this key asks for; remove the key");
+    }
+}
+
+static void listener_check_security(struct listener_check *check, const char *listener, enum config_security security)
+{
+    if (security != CONFIG_PLAINTEXT)
+        listener_check_plugins(check, listener, security);
+    const struct config_setting *own = config_listener_override(check->layers, listener, NULL, "ssl.client.auth");
+    const struct config_setting *common = config_listener_setting(check->layers, NULL, NULL, "ssl.client.auth");
+    if (own != NULL && !config_security_uses_tls(security))
+        listener_check_report(check, false, own, "the listener does not use TLS, so the key has no effect");
+    if (own == NULL && common != NULL && security == CONFIG_SASL_SSL && strstr(common->value, "none") == NULL)
+        listener_check_report(check, false, common,
+                              "as in Kafka, a SASL_SSL listener asks for client certificates only if "
+                              "listener.name.<listener>.ssl.client.auth says so");
+}
+
+static bool listener_check_is_known(const struct broker_config *config, const char *name)
+{
+    const char *rest = config->controller_listener_names, *after = listener_key_after(name, "listener.name");
+    struct slice item;
+    for (int i = 0; i < config->listener_count; i++)
+        if (listener_key_after(after, config->listeners_parsed[i].name) != NULL)
+            return true;
+    while (config_next_item(&rest, &item))
+        if (strncasecmp(after, (const char *)item.data, item.length) == 0 && after[item.length] == '.')
+            return true;
+    return false;
+}
+
+static void listener_check_prefixed(struct listener_check *check, const struct config_setting *setting)
+{
+    char why[CONFIG_WHY_SIZE];
+    const struct config_key *key = config_broker_key(slice_from_string(setting->name));
+    if (key == NULL || strcmp(key->name, setting->name) == 0 || !config_is_listener_key(key))
+        return;
+    if (!listener_check_is_known(check->config, setting->name))
+        listener_check_report(check, false, setting, "there is no such listener, so the key has no effect");
+    else if (key->is_per_listener && !config_store_value(key, setting->value, NULL, why))
+        listener_check_report(check, true, setting, why);
+}
+
+enum err config_check_listener_keys(const struct broker_config *config, struct arena *arena,
+                                    struct config_problems *problems, const struct config_layers *layers)
+{
+    struct listener_check check = {config, layers, arena, problems, ERR_OK};
+    for (int i = 0; i < config->listener_count; i++)
+        listener_check_security(&check, config->listeners_parsed[i].name, config->listeners_parsed[i].security);
+    for (int i = 0; i < layers->node->count; i++)
+        listener_check_prefixed(&check, &layers->node->items[i]);
+    return check.err;
+}
+
+bool config_is_listener_key(const struct config_key *key)
+{
+    return key->is_per_listener || strcmp(key->name, "max.connections") == 0 ||
+           strcmp(key->name, "max.connection.creation.rate") == 0;
+}

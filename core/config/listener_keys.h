@@ -1,0 +1,46 @@
+/* core/config/listener_keys.h -- settings that each listener may have for itself. They are looked up in this order:
+ *
+ *   listener.name.<listener>.<mechanism>.<key>     for a SASL mechanism
+ *   listener.name.<listener>.<key>
+ *   <key>
+ *
+ * For each of these names a dynamic setting wins over the file. Case is ignored in the listener and the mechanism.
+ * The keys are the CONFIG_LISTENER rows of the tables. `listener` and `mechanism` may be NULL.
+ *
+ * Core: pure; any thread. Memory: results point into the layers. Kafka: ListenerName, AbstractConfig.
+ */
+#ifndef RINGMAIN_CORE_CONFIG_LISTENER_KEYS_H
+#define RINGMAIN_CORE_CONFIG_LISTENER_KEYS_H
+
+#include "core/config/config.h"
+#include "io/certs/tls_settings.h"
+
+/* Only the names with a prefix. NULL: neither is set. */
+const struct config_setting *config_listener_override(const struct config_layers *layers, const char *listener,
+                                                      const char *mechanism, const char *key);
+/* All three names. NULL: none is set. */
+const struct config_setting *config_listener_setting(const struct config_layers *layers, const char *listener,
+                                                     const char *mechanism, const char *key);
+/* The value as it was typed, or the default of the key, which must be in the tables. */
+const char *config_listener_value(const struct config_layers *layers, const char *listener, const char *mechanism,
+                                  const char *key);
+
+/* The protocol of a listener by its name, also of a controller listener that this node only connects to. False: the
+ * name is not in listener.security.protocol.map. */
+bool config_security_of(const struct broker_config *config, const char *listener, enum config_security *security);
+
+static inline bool config_security_uses_tls(enum config_security security)
+{
+    return security == CONFIG_SSL || security == CONFIG_SASL_SSL;
+}
+
+static inline bool config_security_uses_sasl(enum config_security security)
+{
+    return security == CONFIG_SASL_PLAINTEXT || security == CONFIG_SASL_SSL;
+}
+
+/* Copies the TLS settings of a listener into the arena; without a listener, those of a client's properties. */
+enum err config_tls_settings(const struct config_layers *layers, const char *listener, struct arena *arena,
+                             struct tls_settings *settings) MUST_CHECK;
+
+#endif

@@ -1,0 +1,98 @@
+/* Goal: a listener gets its own value of a key, and a setting that would be misread keeps the node from starting. */
+#include "core/config/listener_keys.h"
+#include "tests/support/test.h"
+
+static struct arena arena;
+static struct config_problems problems;
+
+static struct config_settings *parse(const char *text)
+{
+    struct config_settings *settings = ARENA_NEW(&arena, struct config_settings);
+    assert_int_equal(config_parse_properties(slice_from_string(text), &arena, settings, &problems), ERR_OK);
+    return settings;
+}
+
+/* All problems of a file, one per line, each starting with "error" or "warning". */
+static const char *problems_of(const char *text)
+{
+    const struct broker_config *config;
+    const char *all = "";
+    problems = (struct config_problems){0};
+    enum err err = config_load(&(struct config_layers){.node = parse(text)}, &arena, &problems, &config);
+    assert_int_equal(err, problems.error_count > 0 ? ERR_INVALID : ERR_OK);
+    for (int i = 0; i < problems.count; i++)
+        all = arena_printf(&arena, "%s%s %s\n", all, problems.items[i].is_error ? "error" : "warning",
+                           problems.items[i].text);
+    return all;
+}
+
+static void the_most_specific_name_wins(void **state)
+{
+    struct config_layers layers = {.node = parse("ssl.keystore.type=PEM\n"
+                                                 "listener.name.out.ssl.keystore.type=PKCS12\n"
+                                                 "listener.name.OUT.plain.sasl.jaas.config=own\n"
+                                                 "listener.name.out.sasl.jaas.config=common\n")};
+    assert_string_equal(config_listener_value(&layers, "OUT", NULL, "ssl.keystore.type"), "PKCS12");
+    assert_string_equal(config_listener_value(&layers, "OU", NULL, "ssl.keystore.type"), "PEM");
+    assert_string_equal(config_listener_value(&layers, NULL, NULL, "ssl.keystore.type"), "PEM");
+    assert_string_equal(config_listener_value(&layers, "OUT", NULL, "ssl.truststore.type"), "JKS");
+    assert_string_equal(config_listener_value(&layers, "OUT", "PLAIN", "sasl.jaas.config"), "own");
+    assert_string_equal(config_listener_value(&layers, "OUT", "GSSAPI", "sasl.jaas.config"), "common");
+    assert_null(config_listener_override(&layers, "IN", NULL, "ssl.keystore.type"));
+}
+
+static void a_dynamic_setting_wins_only_if_its_key_may_change(void **state)
+{
+    struct tls_settings tls;
+    struct config_layers layers = {.node = parse("ssl.keystore.location=/old\nssl.key.password= secret  \n"),
+                                   .cluster = parse("listener.name.out.ssl.truststore.location=/all\n"),
+                                   .broker = parse("listener.name.out.ssl.keystore.location=/new\n"
+                                                   "listener.name.out.ssl.principal.mapping.rules=RULE:.*/a/\n")};
+    assert_int_equal(config_tls_settings(&layers, "OUT", &arena, &tls), ERR_OK);
+    assert_string_equal(tls.keystore_location.key, "listener.name.out.ssl.keystore.location");
+    assert_string_equal(tls.keystore_location.value, "/new");
+    assert_string_equal(tls.key_password.value, "secret");
+    assert_string_equal(tls.mapping_rules.value, "DEFAULT");
+    assert_null(tls.truststore_location.value);
+}
+
+static void a_setting_that_would_be_misread_is_an_error_that_names_its_key(void **state)
+{
+    static const char *const cases[][2] = {
+        {"listener.name.ssl.ssl.client.auth=REQUIRED", "error listener.name.ssl.ssl.client.auth: Invalid value"},
+        {"listener.name.ssl.ssl.client.auht=required", "error listener.name.ssl.ssl.client.auht: unknown broker key"},
+        {"ssl.trustore.location=/ca", "error ssl.trustore.location: unknown broker key"},
+        {"ssl.engine.factory.class=org.example.Engine", "error ssl.engine.factory.class: Java plugins"},
+        {"listener.name.ssl.principal.builder.class=a.B", "error listener.name.ssl.principal.builder.class: Java"},
+        {"listener.name.tls.ssl.client.auth=required", "warning listener.name.tls.ssl.client.auth: there is no such"},
+    };
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        const char *all = problems_of(arena_printf(&arena, "listeners=SSL://:9093\n%s", cases[i][0]));
+        if (strstr(all, cases[i][1]) == NULL)
+            fail_msg("%s: %s", cases[i][0], all);
+    }
+}
+
+static void secrets_are_not_repeated_in_problems(void **state)
+{
+    const char *all = problems_of("listener.name.plaintext.ssl.keystore.pasword=hunter2\n");
+    assert_non_null(strstr(all, "did you mean listener.name.plaintext.ssl.keystore.password?"));
+    assert_null(strstr(all, "hunter2"));
+    all = problems_of("ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----\n");
+    assert_non_null(strstr(all, "error ssl.keystore.key: the PEM text is incomplete"));
+    assert_null(strstr(all, "c2VjcmV0"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_most_specific_name_wins),
+        cmocka_unit_test(a_dynamic_setting_wins_only_if_its_key_may_change),
+        cmocka_unit_test(a_setting_that_would_be_misread_is_an_error_that_names_its_key),
+        cmocka_unit_test(secrets_are_not_repeated_in_problems),
+    };
+    arena_init(&arena, test_mem(), 64 << 20);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    arena_fini(&arena);
+    return failed;
+}
