@@ -211,8 +211,6 @@ static void make_listener(struct load *load, struct config_listener *listener, c
     advertise(load, listener, advertised, advertised_count);
     if (!security_of(load, "listeners", endpoint->name, listener->is_controller, &listener->security))
         return;
-    if (listener->security == CONFIG_SSL)
-        complain(load, "listeners", "needs TLS, which is not supported", slice_from_string(endpoint->name));
     if (config_security_uses_sasl(listener->security))
         complain(load, "listeners", "needs SASL, which is not supported", slice_from_string(endpoint->name));
 }

@@ -1,6 +1,7 @@
 #include "io/stream/dialer.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 enum {
     DIALER_ATTEMPT_DELAY_NS = 300000000,
@@ -47,6 +48,30 @@ static void dialer_end(struct dialer *dialer, enum err err)
     io_at_turn_end(dialer->_io, &dialer->_hook);
 }
 
+static void dialer_handshake_done(struct io_op *op)
+{
+    struct dialer *dialer = CONTAINER_OF(op, struct dialer, _handshake);
+    enum err err = dialer->_is_stopped ? ERR_CANCELED : op->err;
+    if (err != ERR_OK) {
+        snprintf(dialer->tls_failure, sizeof dialer->tls_failure, "%s", stream_failure(dialer->_stream));
+        stream_close(dialer->_stream);
+        dialer_skip_address(dialer);
+    }
+    dialer->_state = DIALER_IDLE;
+    dialer->done(dialer, err);
+}
+
+static void dialer_start_handshake(struct dialer *dialer)
+{
+    struct stream_tls_options options = {.context = dialer->_endpoint->tls, .host = dialer->_endpoint->host};
+    struct io_op *op = &dialer->_handshake;
+    dialer->_state = DIALER_HANDSHAKE;
+    op->done = dialer_handshake_done;
+    op->err = dialer->_is_stopped ? ERR_CANCELED : stream_start_tls(dialer->_stream, op, &options);
+    if (op->err != ERR_OK)
+        dialer_handshake_done(op);
+}
+
 static void dialer_report(struct io_hook *hook)
 {
     struct dialer *dialer = CONTAINER_OF(hook, struct dialer, _hook);
@@ -54,6 +79,10 @@ static void dialer_report(struct io_hook *hook)
     for (int i = 0; i < DIALER_ATTEMPTS_MAX; i++)
         if (dialer->_attempts[i].number != 0)
             return; /* its completion arms the hook again */
+    if (dialer->_err == ERR_OK && stream_uses_tls(dialer->_endpoint->security)) {
+        dialer_start_handshake(dialer);
+        return;
+    }
     dialer->_state = DIALER_IDLE;
     dialer->done(dialer, dialer->_err);
 }
@@ -144,7 +173,7 @@ static void dialer_attempt_done(struct io_op *op)
             io_close_socket(dialer->_io, (io_socket)op->result);
         io_at_turn_end(dialer->_io, &dialer->_hook);
     } else if (op->err == ERR_OK) {
-        stream_open(dialer->_stream, dialer->_io, (io_socket)op->result, dialer->_endpoint->security);
+        stream_open(dialer->_stream, dialer->_io, (io_socket)op->result);
         dialer->address = dialer->_cursor = attempt->address;
         dialer->_repeats_cursor = true;
         dialer_end(dialer, ERR_OK);
@@ -216,9 +245,11 @@ void dialer_start(struct dialer *dialer, const struct stream_endpoint *endpoint,
     dialer->_stream = stream;
     dialer->_err = dialer->lookup_err = ERR_OK;
     dialer->_attempt_count = dialer->_failed_bits = 0;
+    dialer->_is_stopped = false;
+    dialer->tls_failure[0] = '\0';
     dialer->addresses.count = 0;
     dialer->address = (struct io_address){.port = 0};
-    if (endpoint->host[0] == '\0' || !stream_supports(endpoint->security)) {
+    if (endpoint->host[0] == '\0' || (stream_uses_tls(endpoint->security) && endpoint->tls == NULL)) {
         dialer_end(dialer, endpoint->host[0] == '\0' ? ERR_UNKNOWN_HOST : ERR_UNSUPPORTED);
         return;
     }
@@ -229,6 +260,9 @@ void dialer_start(struct dialer *dialer, const struct stream_endpoint *endpoint,
 
 void dialer_stop(struct dialer *dialer)
 {
+    dialer->_is_stopped = true;
+    if (dialer->_state == DIALER_HANDSHAKE)
+        stream_shutdown(dialer->_stream);
     dialer_end(dialer, ERR_CANCELED);
 }
 

@@ -10,9 +10,11 @@
  * The name is resolved again for each dialing, and once a second during it. If that fails or takes longer than a
  * moment, the addresses of the last successful look-up are used. Dialing begins with the address that worked last.
  *
+ * If the endpoint uses TLS, the handshake follows on the connection that has won, and done() comes after it.
+ *
  * Core: the shard that owns the io. Memory: the dialer, the endpoint and the stream stay until done().
- * Errors: those of io/reactor/lookup.h if the name has never resolved; ERR_UNSUPPORTED for the security protocol;
- * ERR_REFUSED only if every address that has a route refused; else those of io_connect.
+ * Errors: those of io/reactor/lookup.h if the name has never resolved; ERR_UNSUPPORTED for TLS without a context;
+ * ERR_TLS; ERR_REFUSED only if every address that has a route refused; else those of io_connect.
  */
 #ifndef RINGMAIN_IO_STREAM_DIALER_H
 #define RINGMAIN_IO_STREAM_DIALER_H
@@ -26,6 +28,7 @@ struct stream_endpoint {
     char host[IO_HOST_SIZE]; /* a name or a numeric address; empty: none */
     uint16_t port;
     enum stream_security security;
+    struct tls_context *tls; /* a client; needed if the security protocol uses TLS */
 };
 
 struct dialer_attempt {
@@ -42,11 +45,14 @@ struct dialer {
     struct io_addresses addresses;
     struct io_address address; /* the one that was connected to, or that the error is about; port 0: none */
     enum err lookup_err;
+    char tls_failure[STREAM_FAILURE_SIZE]; /* the cause of ERR_TLS */
 
     struct io *_io;
     const struct stream_endpoint *_endpoint;
     struct stream *_stream;
-    enum dialer_state { DIALER_IDLE, DIALER_DIALING, DIALER_ENDING } _state;
+    enum dialer_state { DIALER_IDLE, DIALER_DIALING, DIALER_ENDING, DIALER_HANDSHAKE } _state;
+    bool _is_stopped;
+    struct io_op _handshake;
     enum err _err;
     uint32_t _attempt_count;
     uint32_t _failed_bits; /* by index in addresses */

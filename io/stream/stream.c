@@ -1,22 +1,20 @@
 #include "io/stream/stream.h"
 
 #include "io/reactor/socket_health.h"
+#include "io/stream/tls_stream.h"
 
 enum { STREAM_STALL_MS = 1000, NS_PER_MS = 1000000 };
 
-bool stream_supports(enum stream_security security)
+void stream_open(struct stream *stream, struct io *io, io_socket socket)
 {
-    return security == STREAM_PLAINTEXT;
-}
-
-void stream_open(struct stream *stream, struct io *io, io_socket socket, enum stream_security security)
-{
-    ASSERT(!stream_is_open(stream) && socket >= 0 && stream_supports(security));
+    ASSERT(!stream_is_open(stream) && socket >= 0);
     *stream = (struct stream){._io = io, ._socket = socket};
 }
 
 void stream_close(struct stream *stream)
 {
+    if (stream->_tls != NULL)
+        tls_stream_free(stream->_tls);
     if (stream_is_open(stream))
         io_close_socket(stream->_io, stream->_socket);
     *stream = (struct stream){._io = NULL};
@@ -24,7 +22,10 @@ void stream_close(struct stream *stream)
 
 void stream_shutdown(struct stream *stream)
 {
-    io_shutdown(stream->_io, stream->_socket);
+    if (stream->_tls != NULL)
+        tls_stream_shutdown(stream->_tls);
+    else
+        io_shutdown(stream->_io, stream->_socket);
 }
 
 void stream_discard_on_close(struct stream *stream)

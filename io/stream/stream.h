@@ -1,11 +1,14 @@
 /* io/stream/stream.h -- the byte stream of one connection: what client connections (net/conn) and connections to other
  * nodes (core/peer) read from and write to. Neither of them touches a socket.
  *
- * A stream is a connected socket and the security protocol of its listener. This build has PLAINTEXT only, for which
- * each call is the call of io/reactor/io.h with the same name and rules: sends carry file ranges without a copy, and
- * receives go straight into the caller's frame. Encryption belongs behind these calls and into stream_supports.
+ * A stream is a connected socket, with TLS on it after stream_start_tls. Each call has the rules of the call in
+ * io/reactor/io.h with the same name, and without TLS it is that call: sends carry file ranges without a copy, and
+ * receives go straight into the caller's frame. TLS adds two rules: a receiver must be stopped even after it has been
+ * shown the end, and a receive may overwrite all of its buffer, not only the bytes that it reports.
  *
- * Core: the shard that owns the io. Memory: none of its own; operations are embedded by the caller.
+ * Core: the shard that owns the io. Memory: operations are embedded by the caller. TLS takes buffers from the shard
+ * only while bytes are on their way: at most 20 KiB to receive and 256 KiB to send, 16 KiB in all during the handshake.
+ * Errors: ERR_TLS if the peer was rejected, has rejected us, or has violated the protocol; see stream_failure.
  */
 #ifndef RINGMAIN_IO_STREAM_STREAM_H
 #define RINGMAIN_IO_STREAM_STREAM_H
@@ -15,15 +18,30 @@
 /* The ids of Kafka's SecurityProtocol, as in broker registrations. */
 enum stream_security { STREAM_PLAINTEXT, STREAM_SSL, STREAM_SASL_PLAINTEXT, STREAM_SASL_SSL };
 
+enum { STREAM_FAILURE_SIZE = 256 };
+
+struct tls_context; /* io/stream/tls_context.h */
+struct tls_stream;
+
 struct stream {
     struct io *_io; /* NULL: not open. Zero-initialise */
     io_socket _socket;
+    struct tls_stream *_tls;    /* NULL: plaintext */
     int64_t _unacknowledged_ns; /* since when stream_is_stalled has seen no acknowledgment; 0: it has seen one */
 };
 
-bool stream_supports(enum stream_security security);
-/* Takes over a connected socket. The security protocol must be supported. */
-void stream_open(struct stream *stream, struct io *io, io_socket socket, enum stream_security security);
+static inline bool stream_uses_tls(enum stream_security security)
+{
+    return security == STREAM_SSL || security == STREAM_SASL_SSL;
+}
+
+static inline bool stream_supports(enum stream_security security)
+{
+    return security == STREAM_PLAINTEXT;
+}
+
+/* Takes over a connected socket. */
+void stream_open(struct stream *stream, struct io *io, io_socket socket);
 /* Only when no operation is in flight. Harmless when it is not open. */
 void stream_close(struct stream *stream);
 /* Both directions end now; operations in flight complete with an error. */
@@ -41,6 +59,41 @@ void stream_watch(struct stream *stream);
 bool stream_is_stalled(struct stream *stream);
 int64_t stream_round_trip_ms(const struct stream *stream); /* the kernel's estimate, on the high side */
 
+/* ---- TLS ---- */
+
+/* Lets the handshakes of a shard take turns, so that thousands of them cannot crowd out the other jobs. */
+struct stream_tls_queue {
+    struct list _waiting;
+    bool _is_busy;
+};
+void stream_tls_queue_init(struct stream_tls_queue *queue);
+
+struct stream_tls_options {
+    struct tls_context *context;    /* its role decides which side this is */
+    const char *host;               /* for a client: the name or address that it has connected to */
+    struct stream_tls_queue *queue; /* may be NULL */
+};
+/* Runs the handshake; no other operation may start before op->done. It has no timeout; stream_shutdown ends it. */
+enum err stream_start_tls(struct stream *stream, struct io_op *op, const struct stream_tls_options *options) MUST_CHECK;
+const char *stream_failure(const struct stream *stream); /* the cause of ERR_TLS, fit for a log line; else empty */
+bool stream_is_resumed(const struct stream *stream);
+
+/* Who the client of a server is. The name stays valid until the stream is closed. */
+enum stream_peer {
+    STREAM_PEER_ANONYMOUS, /* it has presented no certificate */
+    STREAM_PEER_NAMED,     /* the name is the result of ssl.principal.mapping.rules */
+    STREAM_PEER_UNMAPPED,  /* no rule applies; the name is the subject */
+};
+enum stream_peer stream_peer_name(const struct stream *stream, struct slice *name);
+
+/* For the functions below. */
+void tls_receive_start(struct tls_stream *tls, struct io_receiver *receiver);
+void tls_receive_stop(struct tls_stream *tls);
+void tls_receive_into(struct tls_stream *tls, struct io_op *op, void *buffer, size_t length);
+void tls_send(struct tls_stream *tls, struct io_send *user);
+
+/* ---- bytes ---- */
+
 static inline bool stream_is_open(const struct stream *stream)
 {
     return stream->_io != NULL;
@@ -48,22 +101,34 @@ static inline bool stream_is_open(const struct stream *stream)
 
 static inline void stream_receive_start(struct stream *stream, struct io_receiver *receiver)
 {
-    io_receive_start(stream->_io, receiver, stream->_socket);
+    if (stream->_tls != NULL)
+        tls_receive_start(stream->_tls, receiver);
+    else
+        io_receive_start(stream->_io, receiver, stream->_socket);
 }
 
 static inline void stream_receive_stop(struct stream *stream, struct io_receiver *receiver)
 {
-    io_receive_stop(stream->_io, receiver);
+    if (stream->_tls != NULL)
+        tls_receive_stop(stream->_tls);
+    else
+        io_receive_stop(stream->_io, receiver);
 }
 
 static inline void stream_receive_into(struct stream *stream, struct io_op *op, void *buffer, size_t length)
 {
-    io_receive_into(stream->_io, op, stream->_socket, buffer, length);
+    if (stream->_tls != NULL)
+        tls_receive_into(stream->_tls, op, buffer, length);
+    else
+        io_receive_into(stream->_io, op, stream->_socket, buffer, length);
 }
 
 static inline void stream_send(struct stream *stream, struct io_send *send)
 {
-    io_send(stream->_io, send, stream->_socket);
+    if (stream->_tls != NULL)
+        tls_send(stream->_tls, send);
+    else
+        io_send(stream->_io, send, stream->_socket);
 }
 
 #endif

@@ -3,6 +3,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "io/reactor/diag.h"
+#include "net/broker/node_tls.h"
 
 #include <stdio.h>
 
@@ -126,6 +127,7 @@ static void control_published(struct io_scatter *scatter)
     txns_apply(control->txns, image);
     broker_sender_apply(&control->txn_asks.away, image);
     conn_gate_configure(&control->gate, image->config);
+    node_tls_apply(control->shard->broker->tls);
     cluster_member_apply(&control->member, image);
     metadata_published(control->metadata, image);
 }
@@ -185,7 +187,8 @@ void control_stop(struct control *control)
 
 bool control_is_stopped(const struct control *control)
 {
-    return cluster_member_is_stopped(&control->member) && forwardable_is_idle(&control->forwardable);
+    return cluster_member_is_stopped(&control->member) && forwardable_is_idle(&control->forwardable) &&
+           node_tls_is_idle(control->shard->broker->tls);
 }
 
 void control_fini(struct control *control)

@@ -23,8 +23,7 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     if (conn == NULL)
         return false;
     conn->server = server;
-    stream_open(&conn->stream, server->io, socket,
-                (enum stream_security)server->config->listeners_parsed[listener].security);
+    stream_open(&conn->stream, server->io, socket);
     conn->session = (struct request_session){
         .principal = PRINCIPAL_ANONYMOUS, .peer = *peer, .listener = listener, .origin = SESSION_SOCKET};
     conn->visitor = visitor;
@@ -35,8 +34,15 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     list_init(&conn->requests);
     list_init(&conn->starved);
     list_init(&conn->link);
+    bool uses_tls = stream_uses_tls((enum stream_security)server->config->listeners_parsed[listener].security);
+    if (uses_tls && conn_start_handshake(conn) != ERR_OK) {
+        MEM_DELETE(io_mem(server->io), conn);
+        return false;
+    }
     list_push_back(&server->_conns, &conn->link);
     server->conn_count++;
+    if (uses_tls)
+        return true;
     conn->reading = CONN_SMALL;
     stream_receive_start(&conn->stream, &conn->receiver);
     return true;
@@ -288,7 +294,7 @@ bool conn_must_pause(const struct conn *conn)
 }
 
 /* Chooses how to go on reading when nothing is being received. */
-static void conn_read_on(struct conn *conn)
+void conn_read_on(struct conn *conn)
 {
     ASSERT(conn->reading == CONN_PAUSED);
     if (conn->closing) {
@@ -320,6 +326,14 @@ static void conn_read_on(struct conn *conn)
     stream_receive_start(&conn->stream, &conn->receiver);
 }
 
+/* The peer has finished, or the connection is broken. */
+static void conn_end(struct conn *conn, enum err err)
+{
+    if (err == ERR_TLS && !conn->closing)
+        conn_complain(conn, CONN_BROKEN_TLS, "TLS failed: %s", stream_failure(&conn->stream));
+    conn_close(conn);
+}
+
 static void on_bytes(struct io_receiver *receiver, const uint8_t *data, size_t length, enum err err)
 {
     struct conn *conn = CONTAINER_OF(receiver, struct conn, receiver);
@@ -327,7 +341,7 @@ static void on_bytes(struct io_receiver *receiver, const uint8_t *data, size_t l
     if (conn->closing)
         return;
     if (err != ERR_OK || length == 0) { /* an ending: stopped() is asked for, so that there is one way out */
-        conn_close(conn);
+        conn_end(conn, err);
         return;
     }
     bool ok = conn->stash_size > 0 ? conn_starve(conn, data, length) : conn_consume(conn, data, length);
@@ -355,7 +369,7 @@ static struct conn *bulk_came(struct io_op *op)
     conn->active_ns = io_now_ns(conn->server->io);
     if (!conn->closing && op->err == ERR_OK && op->result > 0)
         return conn;
-    conn_close(conn);
+    conn_end(conn, op->err);
     return NULL;
 }
 

@@ -10,6 +10,7 @@
  *                                     large frames         v                        |
  *                                                 BULK_HEAD or BULK ---bulk.done----+
  *
+ *   HANDSHAKE  on a TLS listener, before anything else (handshake.c); it ends like a large receive
  *   SMALL      the receiver is started: on_bytes takes what comes, and nothing is in the way of it
  *   STOPPING   the receiver is being stopped; on_bytes may still come, and what there is no memory for is stashed
  *   PAUSED     nothing is being received. Something will go on with it: an answer that leaves, or memory (starved)
@@ -54,7 +55,7 @@ struct conn_block {
     uint8_t data[];
 };
 
-enum conn_reading { CONN_SMALL, CONN_STOPPING, CONN_PAUSED, CONN_BULK, CONN_BULK_HEAD };
+enum conn_reading { CONN_SMALL, CONN_STOPPING, CONN_PAUSED, CONN_BULK, CONN_BULK_HEAD, CONN_HANDSHAKE };
 
 /* request->_state */
 enum request_state { REQUEST_WAITING, REQUEST_RUNNING, REQUEST_ANSWERED, REQUEST_SENDING };
@@ -104,8 +105,9 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
 void conn_close(struct conn *conn);                      /* starts closing; the struct may be gone when it returns */
 void conn_retry_memory(struct conn *conn);               /* frame budget may be free again */
 /* Logs why the connection is being closed; each kind has its own rate limit. */
-enum conn_complaint { CONN_NO_MEMORY, CONN_NO_HEADER, CONN_WRONG_SIZE, CONN_GIVEN_UP };
+enum conn_complaint { CONN_NO_MEMORY, CONN_NO_HEADER, CONN_WRONG_SIZE, CONN_GIVEN_UP, CONN_BROKEN_TLS };
 void conn_complain(const struct conn *conn, enum conn_complaint complaint, const char *format, ...) PRINTF_LIKE(3, 4);
+void conn_read_on(struct conn *conn); /* when it is PAUSED; the struct may be gone when it returns */
 void conn_stop_reading(struct conn *conn);
 bool conn_must_pause(const struct conn *conn); /* too much is unanswered, or there is no memory */
 void conn_check(const struct conn *conn);      /* conn_check.c; at the end of a turn */
@@ -117,6 +119,10 @@ void conn_run_requests(struct conn *conn);
 void conn_send_answers(struct conn *conn);
 void conn_answer_hook(struct io_hook *hook);
 void conn_free_requests(struct conn *conn); /* those that are not with a handler */
+
+/* handshake.c */
+enum err conn_start_handshake(struct conn *conn) MUST_CHECK;
+void conn_report_handshake(const struct conn *conn, const char *reason, struct slice subject); /* it has failed */
 
 /* throttle.c */
 bool conn_mute(struct conn *conn, int32_t throttle_ms) MUST_CHECK; /* false: out of memory */

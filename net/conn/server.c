@@ -57,6 +57,7 @@ void conn_server_init(struct conn_server *server, struct io *io, struct shard *s
     server->frame_limit = frame_limit(io, config);
     list_init(&server->_conns);
     list_init(&server->_starved);
+    stream_tls_queue_init(&server->_handshakes);
     list_init(&server->_spares.requests);
     server->_sweep.fire = on_sweep;
     server->_check.run = check_conns;
@@ -290,6 +291,9 @@ static void sweep_conn(struct conn_server *server, struct conn *conn, int64_t no
     bool busy = conn->running_count > 0 || conn_is_muted(conn); /* a fetch may wait longer than the idle limit */
     if (half_a_frame && !list_empty(&server->_starved) && (quiet_ms > CONN_STALL_MS || is_dripping(conn, now))) {
         conn_complain(conn, CONN_GIVEN_UP, "the request is arriving too slowly, and other connections need its memory");
+        conn_close(conn);
+    } else if (conn->reading == CONN_HANDSHAKE && quiet_ms > CONN_STALL_MS && !conn->closing) {
+        conn_report_handshake(conn, "the client did not complete it within 30 s", SLICE_LITERAL(""));
         conn_close(conn);
     } else if (idle_ms >= 0 && quiet_ms > idle_ms && !busy) {
         conn_close(conn);

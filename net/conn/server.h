@@ -18,6 +18,7 @@
 
 #include "core/config/config.h"
 #include "core/metrics/metrics.h"
+#include "io/stream/stream.h"
 #include "net/conn/gate.h"
 #include "net/conn/request.h"
 
@@ -42,6 +43,7 @@ struct conn_server {
     const struct request_hooks *hooks;  /* none at first. Set before listening */
     struct metrics *metrics;            /* NULL: nobody counts. Set before listening */
     const struct broker_config *config; /* changed by conn_server_configure */
+    struct tls_context *const *tls;     /* by listener, if any uses TLS. Set before listening */
     size_t frame_limit, frame_used;     /* bytes */
     int conn_count;
     uint64_t accepted_count, refused_count, closed_count, request_count;
@@ -50,6 +52,7 @@ struct conn_server {
     struct list _starved;    /* wait for frame budget */
     struct conn_gate *_gate; /* the control shard's */
     struct conn_spares _spares;
+    struct stream_tls_queue _handshakes;
     bool _let_in;       /* the gate has granted a pass: the broker is ready */
     int _visitor_count; /* sockets that the gate knows of */
     struct io_timer _sweep;

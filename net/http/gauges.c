@@ -2,6 +2,7 @@
 
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
+#include "net/broker/node_tls.h"
 #include "core/dirs/log_dirs.h"
 #include "core/wire/error.h"
 
@@ -251,6 +252,7 @@ void gauges_of_node(struct control *control)
     uint64_t *values = shard->metrics.values;
     const struct log_dirs *dirs = shard->broker->dirs;
     values[METRIC_BROKER_STATE] = gauges_broker_state(control);
+    values[METRIC_TLS_EXPIRY] = (uint64_t)node_tls_expiry_ms(shard->broker->tls);
     values[METRIC_LOG_DIRS_OFFLINE] = 0;
     for (int i = 0; i < log_dirs_count(dirs); i++)
         values[METRIC_LOG_DIRS_OFFLINE] += log_dirs_is_offline(dirs, i);

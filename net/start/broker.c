@@ -7,6 +7,7 @@
 #include "net/handlers/api.h"
 #include "net/handlers/pipeline.h"
 #include "net/broker/features.h"
+#include "net/broker/node_tls.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
 
@@ -480,6 +481,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         conn_server_init(&shard->server, shard->io, shard, pipeline_dispatch, boot->config, &boot->control.gate);
         shard->server.hooks = &broker->hooks;
         shard->server.metrics = &shard->metrics;
+        shard->server.tls = node_tls_servers(broker->tls);
         shard->image = metadata_latest(boot->control.metadata);
         boot->errands[i] = (struct errand){.boot = boot, .shard = shard};
     }
@@ -515,11 +517,54 @@ static void free_boot(struct boot *boot, struct mem *mem)
     mem_free(mem, boot->datas, (size_t)broker->data_shards * sizeof *boot->datas);
     if (boot->control.publications != NULL)
         control_fini(&boot->control);
+    node_tls_close(broker->tls);
     if (boot->is_joining)
         arena_fini(&boot->join.arena);
     mem_free(mem, broker->shards, shards * sizeof *broker->shards);
     arena_fini(&boot->formatted);
     MEM_DELETE(mem, boot);
+}
+
+static enum err open_all(struct boot *boot, const struct broker_options *options, char why[512])
+{
+    struct broker *broker = &boot->broker;
+    struct io *io = boot_io(boot);
+    enum err err = node_tls_open(broker_control(broker), boot->config, &broker->tls);
+    if (err == ERR_OK)
+        err = open_dirs(boot, io, why);
+    if (err == ERR_OK)
+        err = shard_data_replay_journals(io, io_fs(io), broker->dirs, options->config->ringmain_journal_bytes > 0);
+    if (err == ERR_OK)
+        log_dirs_flush(broker->dirs, io_fs(io));
+    if (err == ERR_OK)
+        err = open_metadata(boot, options, io, why);
+    if (err == ERR_OK) /* only now, because dynamic settings may have replaced the stores of the file */
+        err = node_tls_load(broker->tls, &metadata_latest(boot->control.metadata)->layers, why);
+    if (err == ERR_OK)
+        err = admit_dirs(boot, io, why);
+    return err == ERR_OK ? open_shards(boot, options) : err;
+}
+
+static void close_after_failure(struct boot *boot, struct io *io, enum err err)
+{
+    struct broker *broker = &boot->broker;
+    if (boot->control.txns != NULL)
+        txns_close(boot->control.txns);
+    if (boot->control.groups != NULL)
+        groups_close(boot->control.groups);
+    if (boot->control.metadata != NULL)
+        metadata_close(boot->control.metadata);
+    if (broker->dirs != NULL && err == ERR_TLS) /* a wrong password must not cost a recovery of all logs */
+        log_dirs_close_untouched(broker->dirs, io_fs(io));
+    else if (broker->dirs != NULL)
+        log_dirs_close(broker->dirs, io_fs(io), false);
+    for (int i = 0; broker->shards != NULL && i < broker->data_shards; i++)
+        if (broker->shards[i].data != NULL) {
+            if (broker->shards[i].fetchers != NULL)
+                fetchers_close(broker->shards[i].fetchers);
+            alter_partition_fini(&broker->shards[i].isr);
+            shard_data_close(broker->shards[i].data);
+        }
 }
 
 enum err broker_boot(const struct broker_options *options, struct broker **out, char why[512])
@@ -554,35 +599,11 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
         err = control_init(&boot->control, broker_control(broker));
     }
     if (err == ERR_OK)
-        err = open_dirs(boot, io, why);
-    if (err == ERR_OK)
-        err = shard_data_replay_journals(io, io_fs(io), broker->dirs, options->config->ringmain_journal_bytes > 0);
-    if (err == ERR_OK)
-        log_dirs_flush(broker->dirs, io_fs(io));
-    if (err == ERR_OK)
-        err = open_metadata(boot, options, io, why);
-    if (err == ERR_OK)
-        err = admit_dirs(boot, io, why);
-    if (err == ERR_OK)
-        err = open_shards(boot, options);
+        err = open_all(boot, options, why);
     if (err != ERR_OK) {
         if (why[0] == '\0')
             snprintf(why, 512, "%s", err_text(err));
-        if (boot->control.txns != NULL)
-            txns_close(boot->control.txns);
-        if (boot->control.groups != NULL)
-            groups_close(boot->control.groups);
-        if (boot->control.metadata != NULL)
-            metadata_close(boot->control.metadata);
-        if (broker->dirs != NULL)
-            log_dirs_close(broker->dirs, io_fs(io), false);
-        for (int i = 0; broker->shards != NULL && i < broker->data_shards; i++)
-            if (broker->shards[i].data != NULL) {
-                if (broker->shards[i].fetchers != NULL)
-                    fetchers_close(broker->shards[i].fetchers);
-                alter_partition_fini(&broker->shards[i].isr);
-                shard_data_close(broker->shards[i].data);
-            }
+        close_after_failure(boot, io, err);
         free_boot(boot, mem);
         return err;
     }

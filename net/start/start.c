@@ -10,6 +10,7 @@
 #include "io/real/mem_real.h"
 #include "io/real/own_name.h"
 #include "io/real/systemd.h"
+#include "net/broker/node_tls.h"
 #include "net/http/server.h"
 #include "net/start/broker.h"
 #include "net/start/environment.h"
@@ -100,6 +101,15 @@ static int read_arguments(struct process *process, int argc, char **argv)
     return EXIT_USAGE;
 }
 
+static int check_certificates(const struct process *process, struct io *io)
+{
+    char why[TLS_WHY_SIZE];
+    enum err err = node_tls_check(io, process->config, &(struct config_layers){.node = &process->settings}, why);
+    if (err != ERR_OK)
+        fprintf(stderr, "level=error msg=\"%s\"\n", why);
+    return err == ERR_OK ? 0 : err == ERR_TLS ? EXIT_USAGE : 1;
+}
+
 static int configure(struct process *process, struct io *io)
 {
     const struct settings_source *source = &process->source;
@@ -110,7 +120,7 @@ static int configure(struct process *process, struct io *io)
         return EXIT_USAGE;
     }
     if (process->only_checks)
-        return 0;
+        return check_certificates(process, io);
     bool finds_own_id = process->bootstrap.cluster != NULL || process->bootstrap.join != NULL;
     if (source->environment != NULL && !finds_own_id &&
         !environment_format(source->environment, io, &process->arena, process->config))
@@ -264,8 +274,10 @@ static bool on_hangup(void *context)
     struct process *process = context;
     if (console_terminal_has_closed())
         return false;
-    if (!process->is_interrupted)
+    if (!process->is_interrupted) {
         reload_start(&process->reload, broker_control(process->broker)->io);
+        node_tls_reload(process->broker->tls);
+    }
     return true;
 }
 
@@ -296,9 +308,10 @@ static int run(struct process *process)
                                      .is_led_elsewhere = process->is_led_elsewhere,
                                      .dirty_room = dirty_room(),
                                      .events = &process->events};
-    if (broker_boot(&options, &process->broker, why) != ERR_OK) {
+    enum err err = broker_boot(&options, &process->broker, why);
+    if (err != ERR_OK) {
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
-        return 1;
+        return err == ERR_TLS ? EXIT_USAGE : 1;
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
          build_info_revision(), build_info_id(), machine_features(process->machine));

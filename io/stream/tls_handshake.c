@@ -1,0 +1,251 @@
+/* The handshake of a stream. A signature takes up to several milliseconds, so each step of OpenSSL is a job.
+ *
+ *   server --> receive --> queue --> job --> send, if there is output --+--> established
+ *   client ------------------^                                          +--> failed: linger, if this is the server
+ *                 ^--------------------- OpenSSL needs more ------------+
+ *
+ * One of these is in flight at a time. A connection that has sent nothing costs one small buffer and no SSL object. */
+#include "io/certs/subject_name.h"
+#include "io/stream/tls_stores.h"
+#include "io/stream/tls_stream.h"
+
+#include <openssl/err.h>
+
+enum {
+    TLS_HANDSHAKE_INPUT_BYTES = 4096,
+    TLS_HANDSHAKE_OUTPUT_BYTES = 12 * 1024,
+    TLS_HANDSHAKE_MAX_BYTES = 3 * TLS_HANDSHAKE_MESSAGE_MAX, /* from the peer, in all */
+    TLS_LINGER_NS = 1000000000,
+};
+
+static void tls_handshake_receive(struct tls_stream *tls);
+static void tls_handshake_enqueue(struct tls_stream *tls);
+static void tls_handshake_run(struct tls_stream *tls);
+static void tls_handshake_continue(struct tls_stream *tls);
+
+static void tls_handshake_finish(struct tls_stream *tls)
+{
+    struct io_op *op = tls->handshake.user;
+    tls->handshake.user = NULL;
+    io_timer_stop(tls->io, &tls->handshake.linger);
+    if (tls->input.length == 0)
+        tls_buffer_free(tls, &tls->staging);
+    tls->is_established = tls->err == ERR_OK;
+    if (tls->is_established) {
+        tls_receive_init(tls);
+        tls_send_init(tls);
+    }
+    op->err = tls->err;
+    op->result = 0;
+    op->done(op);
+}
+
+static void tls_handshake_finish_later(struct io_hook *hook)
+{
+    tls_handshake_finish(CONTAINER_OF(hook, struct tls_stream, handshake.canceled));
+}
+
+static void tls_handshake_abort(struct tls_stream *tls, enum err err)
+{
+    tls_stream_fail(tls, err);
+    io_at_turn_end(tls->io, &tls->handshake.canceled);
+}
+
+void tls_handshake_start(struct tls_stream *tls)
+{
+    list_init(&tls->handshake.link);
+    tls->handshake.canceled.run = tls_handshake_finish_later;
+    if (tls->profile->role == TLS_SERVER)
+        tls_handshake_receive(tls);
+    else
+        tls_handshake_enqueue(tls);
+}
+
+/* Everything but the wait in the queue ends by itself. */
+void tls_handshake_cancel(struct tls_stream *tls)
+{
+    if (list_empty(&tls->handshake.link))
+        return;
+    list_remove(&tls->handshake.link);
+    tls_handshake_abort(tls, ERR_CLOSED);
+}
+
+/* ---- receiving --------------------------------------------------------------------------------------------------- */
+
+/* What is wrong with the first bytes of a peer, or NULL. OpenSSL would allocate a hello of up to 128 KiB at once. */
+static const char *tls_handshake_check_first(const struct tls_stream *tls, struct slice bytes)
+{
+    enum { HELLO_LENGTH_END = SSL3_RT_HEADER_LENGTH + SSL3_HM_HEADER_LENGTH, LENGTH_MASK = 0xffffff };
+    if (bytes.data[0] == SSL3_RT_HANDSHAKE)
+        return bytes.length >= HELLO_LENGTH_END && get_u16(bytes.data + 3) >= SSL3_HM_HEADER_LENGTH &&
+                       (get_u32(bytes.data + SSL3_RT_HEADER_LENGTH) & LENGTH_MASK) > TLS_HANDSHAKE_MESSAGE_MAX
+                   ? "the peer's hello is larger than 32 KiB"
+                   : NULL;
+    if (bytes.data[0] == SSL3_RT_ALERT)
+        return NULL;
+    if (tls->profile->role == TLS_CLIENT)
+        return "the server does not use TLS on this port";
+    if (bytes.data[0] >= 'A' && bytes.data[0] <= 'Z')
+        return "the client seems to be using plain HTTP on a TLS listener";
+    return "the client seems to be using plaintext on a TLS listener; check its security.protocol";
+}
+
+static void tls_handshake_receive_done(struct io_op *op)
+{
+    struct tls_stream *tls = CONTAINER_OF(op, struct tls_stream, receive.socket_op);
+    struct tls_handshake *handshake = &tls->handshake;
+    if (op->err != ERR_OK || op->result == 0 || tls->is_shut_down) {
+        tls_stream_fail(tls, op->err != ERR_OK ? op->err : ERR_CLOSED);
+        tls_handshake_finish(tls);
+        return;
+    }
+    tls->input = slice_of(tls->staging.data, (size_t)op->result);
+    const char *problem = handshake->received_bytes == 0 ? tls_handshake_check_first(tls, tls->input) : NULL;
+    handshake->received_bytes += tls->input.length;
+    if (handshake->received_bytes > TLS_HANDSHAKE_MAX_BYTES)
+        problem = "the peer's handshake is too large";
+    if (problem != NULL && tls->err == ERR_OK)
+        tls->err = tls_explain(tls->failure, sizeof tls->failure, "%s", problem);
+    if (problem != NULL)
+        tls_handshake_finish(tls);
+    else if (tls->err != ERR_OK) /* it lingers */
+        tls_handshake_receive(tls);
+    else
+        tls_handshake_enqueue(tls);
+}
+
+static void tls_handshake_receive(struct tls_stream *tls)
+{
+    if (!tls_buffer_allocate(tls, &tls->staging, TLS_HANDSHAKE_INPUT_BYTES)) {
+        tls_handshake_abort(tls, ERR_NO_MEMORY);
+        return;
+    }
+    tls->receive.socket_op.done = tls_handshake_receive_done;
+    io_receive_into(tls->io, &tls->receive.socket_op, tls->socket, tls->staging.data, tls->staging.capacity);
+}
+
+/* ---- the queue --------------------------------------------------------------------------------------------------- */
+
+void stream_tls_queue_init(struct stream_tls_queue *queue)
+{
+    list_init(&queue->_waiting);
+    queue->_is_busy = false;
+}
+
+static void tls_handshake_serve(struct stream_tls_queue *queue)
+{
+    while (!queue->_is_busy && !list_empty(&queue->_waiting))
+        tls_handshake_run(CONTAINER_OF(list_pop_front(&queue->_waiting), struct tls_stream, handshake.link));
+}
+
+static void tls_handshake_enqueue(struct tls_stream *tls)
+{
+    struct stream_tls_queue *queue = tls->handshake.queue;
+    if (queue == NULL) {
+        tls_handshake_run(tls);
+        return;
+    }
+    list_push_back(&queue->_waiting, &tls->handshake.link);
+    tls_handshake_serve(queue);
+}
+
+/* ---- one step ---------------------------------------------------------------------------------------------------- */
+
+/* False: out of memory. */
+static bool tls_handshake_name_peer(struct tls_stream *tls)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    if (certificate == NULL || tls->profile->role != TLS_SERVER)
+        return true;
+    char *subject = subject_name_text(X509_get_subject_name(certificate));
+    if (subject == NULL)
+        return false;
+    char *mapped = principal_rules_apply(tls->profile->rules, subject);
+    tls->peer = mapped != NULL ? STREAM_PEER_NAMED : STREAM_PEER_UNMAPPED;
+    tls->peer_name = mapped != NULL ? mapped : subject;
+    if (mapped != NULL)
+        OPENSSL_free(subject);
+    return true;
+}
+
+static void tls_handshake_step(struct io_job *job, struct fs *fs)
+{
+    struct tls_stream *tls = CONTAINER_OF(job, struct tls_stream, handshake.job);
+    int outcome = SSL_ERROR_SSL;
+    ERR_clear_error();
+    if (tls->ssl != NULL || tls_stream_create_ssl(tls))
+        outcome = SSL_get_error(tls->ssl, SSL_do_handshake(tls->ssl));
+    if (outcome == SSL_ERROR_NONE && !tls_handshake_name_peer(tls))
+        outcome = SSL_ERROR_SSL;
+    if (outcome != SSL_ERROR_NONE && outcome != SSL_ERROR_WANT_READ && outcome != SSL_ERROR_WANT_WRITE) {
+        outcome = SSL_ERROR_SSL;
+        tls_take_error(tls->failure, sizeof tls->failure);
+    }
+    tls->handshake.outcome = outcome;
+}
+
+static void tls_handshake_send_done(struct io_send *send)
+{
+    struct tls_stream *tls = CONTAINER_OF(send, struct tls_stream, send.socket_send);
+    if (send->err != ERR_OK)
+        tls_stream_fail(tls, send->err);
+    tls_handshake_continue(tls);
+}
+
+static void tls_handshake_step_done(struct io_job *job)
+{
+    struct tls_stream *tls = CONTAINER_OF(job, struct tls_stream, handshake.job);
+    tls->output = NULL;
+    if (tls->handshake.queue != NULL) {
+        tls->handshake.queue->_is_busy = false;
+        tls_handshake_serve(tls->handshake.queue);
+    }
+    if (tls->handshake.outcome == SSL_ERROR_SSL)
+        tls_stream_fail(tls, ERR_TLS);
+    if (tls->send.chunk.length > 0 && !tls->is_shut_down)
+        tls_send_output(tls, tls_handshake_send_done);
+    else
+        tls_handshake_continue(tls);
+}
+
+static void tls_handshake_run(struct tls_stream *tls)
+{
+    if (!tls_buffer_allocate(tls, &tls->send.chunk, TLS_HANDSHAKE_OUTPUT_BYTES)) {
+        tls_handshake_abort(tls, ERR_NO_MEMORY);
+        return;
+    }
+    if (tls->handshake.queue != NULL)
+        tls->handshake.queue->_is_busy = true;
+    tls->output = &tls->send.chunk;
+    tls->handshake.job = (struct io_job){.work = tls_handshake_step, .done = tls_handshake_step_done};
+    io_job_start(tls->io, &tls->handshake.job);
+}
+
+/* ---- what follows a step ----------------------------------------------------------------------------------------- */
+
+static void tls_handshake_linger_done(struct io_timer *timer)
+{
+    tls_stream_shutdown(CONTAINER_OF(timer, struct tls_stream, handshake.linger));
+}
+
+/* Closing a socket with unread bytes sends a reset, which can overtake our alert. A client that sees only the reset
+ * retries forever instead of reporting the cause. So what it still sends is discarded until it closes, or for a second.
+ * */
+static bool tls_handshake_lingers(struct tls_stream *tls)
+{
+    tls->handshake.linger.fire = tls_handshake_linger_done;
+    return tls->err == ERR_TLS && tls->profile->role == TLS_SERVER && !tls->is_shut_down &&
+           io_timer_start(tls->io, &tls->handshake.linger, io_now_ns(tls->io) + TLS_LINGER_NS) == ERR_OK;
+}
+
+static void tls_handshake_continue(struct tls_stream *tls)
+{
+    int outcome = tls->handshake.outcome;
+    tls_buffer_free(tls, &tls->send.chunk);
+    if (tls->err == ERR_OK && outcome == SSL_ERROR_WANT_WRITE)
+        tls_handshake_enqueue(tls);
+    else if (tls->err == ERR_OK ? outcome == SSL_ERROR_WANT_READ : tls_handshake_lingers(tls))
+        tls_handshake_receive(tls);
+    else
+        tls_handshake_finish(tls);
+}

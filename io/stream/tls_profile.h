@@ -1,0 +1,45 @@
+/* io/stream/tls_profile.h -- the content of a tls_context: an SSL_CTX and what belongs to it. Inside of io/stream.
+ *
+ * Core: immutable and reference-counted, so any thread may use it. Memory: OpenSSL's.
+ */
+#ifndef RINGMAIN_IO_STREAM_TLS_PROFILE_H
+#define RINGMAIN_IO_STREAM_TLS_PROFILE_H
+
+#include "io/certs/key_store.h"
+#include "io/certs/principal_rules.h"
+#include "io/stream/tls_context.h"
+
+#include <openssl/ssl.h>
+#include <stdatomic.h>
+
+enum { TLS_HANDSHAKE_MESSAGE_MAX = 32768 }; /* as Java's jdk.tls.maxHandshakeMessageSize */
+
+struct tls_profile {
+    atomic_int references;
+    enum tls_role role;
+    SSL_CTX *ssl_ctx;
+    struct principal_rules *rules;          /* of a server */
+    bool checks_host;                       /* of a client */
+    X509 *certificates[KEY_STORE_KEYS_MAX]; /* its own, one for each type of key */
+    int certificate_count;
+    int64_t expiry_ms;
+    char date_problem[TLS_WHY_SIZE];      /* empty: none */
+    uint8_t digest[SHA256_DIGEST_LENGTH]; /* of the settings and all certificates */
+};
+
+enum err tls_profile_open(enum tls_role role, const struct tls_settings *settings, struct fs *fs, struct mem *mem,
+                          struct tls_profile **profile, char why[TLS_WHY_SIZE]) MUST_CHECK;
+struct tls_profile *tls_context_acquire(struct tls_context *context);          /* a new reference */
+void tls_profile_release(struct tls_profile *profile);                         /* may be NULL */
+SSL *tls_profile_new_ssl(const struct tls_profile *profile, const char *host); /* host NULL: it is not checked */
+
+/* tls_algorithms.c: ssl.enabled.protocols and ssl.cipher.suites. */
+enum err tls_algorithms_set(SSL_CTX *ssl_ctx, const struct tls_settings *settings, char why[TLS_WHY_SIZE]) MUST_CHECK;
+
+/* tls_trust.c: which peers are accepted. An empty store stands for the authorities of the operating system. */
+enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_settings *settings,
+                       const struct key_store *store, char why[TLS_WHY_SIZE]) MUST_CHECK;
+/* Why the last OpenSSL call of this thread has failed. Empties OpenSSL's error queue. */
+void tls_take_error(char *text, size_t size);
+
+#endif

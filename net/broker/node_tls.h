@@ -1,0 +1,48 @@
+/* net/broker/node_tls.h -- the TLS contexts of a node: a server for each TLS listener, and a client each for the
+ * connections to brokers and to controllers.
+ *
+ *   a change of the broker's dynamic settings, or SIGHUP -> copy the settings -> job: read the stores, check them
+ *      -> replace the contexts of each listener whose settings or certificates have changed, or log why not
+ *
+ * A node without TLS has no struct node_tls; every function accepts NULL for it.
+ * Core: the control shard. Any shard may get a context and use it; its address does not change.
+ * Kafka: SslFactory, DynamicBrokerConfig.reloadUpdatedFilesWithoutConfigChange.
+ */
+#ifndef RINGMAIN_NET_BROKER_NODE_TLS_H
+#define RINGMAIN_NET_BROKER_NODE_TLS_H
+
+#include "core/config/config.h"
+#include "io/stream/tls_context.h"
+
+struct node_tls;
+struct shard;
+
+/* The contexts exist from here on, but may be used only after node_tls_load. `config` outlives them. */
+enum err node_tls_open(struct shard *control, const struct broker_config *config, struct node_tls **tls) MUST_CHECK;
+/* Blocks. ERR_TLS: the node must not start. Dynamic settings that do not work are logged, and the file's are used. */
+enum err node_tls_load(struct node_tls *tls, const struct config_layers *layers, char why[TLS_WHY_SIZE]) MUST_CHECK;
+/* The same checks without a node. */
+enum err node_tls_check(struct io *io, const struct broker_config *config, const struct config_layers *layers,
+                        char why[TLS_WHY_SIZE]) MUST_CHECK;
+bool node_tls_is_idle(const struct node_tls *tls);
+void node_tls_close(struct node_tls *tls);
+
+/* NULL where TLS is not used. */
+struct tls_context *node_tls_server(const struct node_tls *tls, int listener);
+struct tls_context *const *node_tls_servers(const struct node_tls *tls); /* by listener */
+struct tls_context *node_tls_inter_broker(const struct node_tls *tls);
+struct tls_context *node_tls_controller(const struct node_tls *tls);
+int64_t node_tls_expiry_ms(const struct node_tls *tls); /* of the certificate that expires first; 0: none */
+
+void node_tls_reload(struct node_tls *tls); /* logs the outcome */
+void node_tls_apply(struct node_tls *tls);  /* a new image: reloads if it changes any broker's settings */
+
+/* Whether a reload with other settings would succeed. The layers are copied, and done() runs later. */
+struct node_tls_trial {
+    void (*done)(struct node_tls_trial *trial);
+    char why[TLS_WHY_SIZE]; /* empty: it would */
+};
+enum err node_tls_try(struct node_tls *tls, const struct config_layers *layers,
+                      struct node_tls_trial *trial) MUST_CHECK;
+
+#endif
