@@ -1,5 +1,6 @@
 #include "core/metrics/metrics.h"
 
+#include "core/metrics/slow_log.h"
 #include "io/base/check.h"
 
 #define METRIC(id, type_, scope_, unit_, name_, kafka_, help_)                                                         \
@@ -39,6 +40,8 @@ void metrics_fini(struct metrics *metrics)
     for (int key = 0; key < METRICS_API_KEYS; key++)
         if (metrics->apis[key] != NULL)
             MEM_DELETE(metrics->mem, metrics->apis[key]);
+    if (metrics->slow != NULL)
+        MEM_DELETE(metrics->mem, metrics->slow);
     metrics->mem = NULL;
 }
 
@@ -125,6 +128,7 @@ static void api_add(struct metrics_api *to, const struct metrics_api *from)
         histogram_merge(&to->stages[i], &from->stages[i]);
         to->stages[i].count += none;
         to->stages[i].buckets[0] += none;
+        to->slow[i] += from->slow[i];
     }
 }
 

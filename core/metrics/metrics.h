@@ -69,6 +69,7 @@ struct metrics_api {
     uint64_t versions[METRICS_VERSIONS];
     uint64_t errors[METRICS_ERRORS];             /* by code + METRICS_ERROR_BASE */
     struct histogram stages[METRIC_STAGE_COUNT]; /* of a shard: without the zeros, but TOTAL */
+    uint64_t slow[METRIC_STAGE_COUNT];           /* slow requests, by their longest stage */
 };
 
 struct metrics {
@@ -76,6 +77,7 @@ struct metrics {
     uint64_t values[METRIC_COUNT];
     struct histogram times[METRIC_TIME_COUNT];
     struct metrics_api *apis[METRICS_API_KEYS]; /* NULL: nobody has asked for it yet */
+    struct slow_log *slow;                      /* slow_log.h; NULL: no request has been slow yet */
 };
 
 void metrics_init(struct metrics *metrics, struct mem *mem);
@@ -132,6 +134,9 @@ struct metrics_partition {
     int32_t topic; /* the exporter's: place in its list of names; -1: not known */
     uint64_t bytes_in, records_in, bytes_out;
     int64_t high_watermark, durable_offset, start_offset, end_offset, size_bytes, segments;
+    uint32_t produce_count, fetch_count;
+    int32_t replica_count, isr_count, min_isr;
+    bool leads, is_preferred_leader;
 };
 
 /* Of one listener and shard. */

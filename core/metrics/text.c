@@ -1,5 +1,6 @@
 #include "core/metrics/text.h"
 
+#include "core/metrics/aliases.h"
 #include "io/base/check.h"
 
 #include <inttypes.h>
@@ -195,6 +196,42 @@ static void own_requests(struct out *out, const struct metrics_view *view)
     }
 }
 
+static void own_slow_requests(struct out *out, const struct metrics_view *view)
+{
+    static const char name[] = "ringmain_slow_requests_total";
+    family(out, name_of(name), "counter", "Slow requests, by API and by the stage that took the longest.");
+    for (int key = 0; key < METRICS_API_KEYS; key++)
+        for (int stage = 0; view->now->apis[key] != NULL && stage < METRIC_STAGE_TOTAL; stage++)
+            if (view->api_names[key] != NULL)
+                say(out, "%s{api=\"%s\",stage=\"%s\"} %" PRIu64 "\n", name, view->api_names[key],
+                    metric_stage_rows[stage].name, view->now->apis[key]->slow[stage]);
+}
+
+static void own_directories(struct out *out, const struct metrics_view *view)
+{
+    static const struct {
+        const char *name, *help;
+        size_t offset;
+    } rows[] = {
+        {"ringmain_directory_total_bytes", "Size of the file system.", offsetof(struct metrics_directory, total_bytes)},
+        {"ringmain_directory_free_bytes", "Free space.", offsetof(struct metrics_directory, free_bytes)},
+        {"ringmain_directory_reserve_bytes", "Free space below which producers are refused.",
+         offsetof(struct metrics_directory, reserve_bytes)},
+        {"ringmain_directory_full_seconds", "Time until only the reserve is left, at the rate of the last hour.",
+         offsetof(struct metrics_directory, full_seconds)},
+    };
+    for (size_t row = 0; row < COUNT_OF(rows); row++)
+        for (int i = 0; i < view->directory_count; i++) {
+            int64_t number = *(const int64_t *)((const uint8_t *)&view->directories[i] + rows[row].offset);
+            if (number < 0)
+                continue;
+            family(out, name_of(rows[row].name), "gauge", rows[row].help);
+            say(out, "%s{directory=\"", rows[row].name);
+            say_label(out, slice_from_string(view->directories[i].path));
+            say(out, "\"} %" PRId64 "\n", number);
+        }
+}
+
 /* ---- partitions -------------------------------------------------------------------------------------------------- */
 
 static uint64_t partition_value(const struct metrics_partition *partition, enum metric_partition which)
@@ -234,10 +271,55 @@ static void partitions(struct out *out, const struct metrics_view *view)
             partition_family(out, view, i, metric_partition_rows[i].kafka);
 }
 
+/* Only the leader exports these, so that a sum over all nodes counts each partition once. */
+static void leader_lines(struct out *out, const struct metrics_view *view)
+{
+    static const char *const rows[][2] = {
+        {"kafka_topic_partition_current_offset", "High watermark."},
+        {"kafka_topic_partition_oldest_offset", "Log start offset."},
+        {"kafka_topic_partition_replicas", "Number of replicas."},
+        {"kafka_topic_partition_in_sync_replica", "Number of in-sync replicas."},
+        {"kafka_topic_partition_leader", "Node id of the leader."},
+        {"kafka_topic_partition_leader_is_preferred", "1 if the leader is the preferred replica."},
+        {"kafka_topic_partition_under_replicated_partition", "1 if the ISR is smaller than the replica set."},
+        {"kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replica set."},
+        {"kafka_cluster_partition_underminisr", "1 if the ISR is smaller than min.insync.replicas."},
+        {"kafka_cluster_partition_atminisr", "1 if the ISR has exactly min.insync.replicas members."},
+    };
+    for (size_t row = 0; row < COUNT_OF(rows); row++)
+        for (int32_t i = 0; i < view->now->partition_count; i++) {
+            const struct metrics_partition *of = &view->now->partitions[i];
+            if (of->topic < 0 || !of->leads)
+                continue;
+            bool lacks_replicas = of->isr_count < of->replica_count;
+            const int64_t numbers[COUNT_OF(rows)] = {
+                of->high_watermark,      of->start_offset, of->replica_count, of->isr_count, view->node_id,
+                of->is_preferred_leader, lacks_replicas,   lacks_replicas,    of->isr_count < of->min_isr,
+                of->isr_count == of->min_isr};
+            family(out, name_of(rows[row][0]), "gauge", rows[row][1]);
+            say(out, "%s{topic=\"%s\",partition=\"%d\"} %" PRId64 "\n", rows[row][0], view->topics[of->topic].name,
+                (int)of->index, numbers[row]);
+        }
+}
+
+static void cluster_lines(struct out *out, const struct metrics_view *view)
+{
+    if (!view->speaks_for_cluster)
+        return;
+    family(out, name_of("kafka_brokers"), "gauge", "Brokers that are registered and not fenced.");
+    say(out, "kafka_brokers %" PRIu64 "\n", metrics_reading_sum(view->now, METRIC_ACTIVE_BROKERS));
+    for (int32_t i = 0; i < view->topic_count; i++) {
+        family(out, name_of("kafka_topic_partitions"), "gauge", "Number of partitions.");
+        say(out, "kafka_topic_partitions{topic=\"%s\"} %d\n", view->topics[i].name,
+            (int)view->topics[i].partition_count);
+    }
+}
+
 static void sum_topics(struct metrics_view *view)
 {
     for (int32_t i = 0; i < view->topic_count; i++)
-        view->topics[i].bytes_in = view->topics[i].records_in = view->topics[i].bytes_out = 0;
+        view->topics[i] =
+            (struct metrics_topic){.name = view->topics[i].name, .partition_count = view->topics[i].partition_count};
     for (int32_t i = 0; i < view->now->partition_count; i++) {
         const struct metrics_partition *partition = &view->now->partitions[i];
         if (partition->topic < 0)
@@ -247,6 +329,8 @@ static void sum_topics(struct metrics_view *view)
         topic->bytes_in += partition->bytes_in;
         topic->records_in += partition->records_in;
         topic->bytes_out += partition->bytes_out;
+        topic->produce_count += partition->produce_count;
+        topic->fetch_count += partition->fetch_count;
     }
 }
 
@@ -254,13 +338,16 @@ static void sum_topics(struct metrics_view *view)
 
 static void kafka_topics(struct out *out, const struct metrics_view *view, enum metric metric)
 {
-    if (metric != METRIC_BYTES_IN && metric != METRIC_RECORDS_IN && metric != METRIC_BYTES_OUT)
+    if (metric != METRIC_BYTES_IN && metric != METRIC_RECORDS_IN && metric != METRIC_BYTES_OUT &&
+        metric != METRIC_PRODUCE_PARTS && metric != METRIC_FETCH_PARTS)
         return;
     for (int32_t i = 0; i < view->topic_count; i++) {
         const struct metrics_topic *topic = &view->topics[i];
-        uint64_t number = metric == METRIC_BYTES_IN     ? topic->bytes_in
-                          : metric == METRIC_RECORDS_IN ? topic->records_in
-                                                        : topic->bytes_out;
+        uint64_t number = metric == METRIC_BYTES_IN        ? topic->bytes_in
+                          : metric == METRIC_RECORDS_IN    ? topic->records_in
+                          : metric == METRIC_PRODUCE_PARTS ? topic->produce_count
+                          : metric == METRIC_FETCH_PARTS   ? topic->fetch_count
+                                                           : topic->bytes_out;
         say(out, "%s{topic=\"%s\"} %" PRIu64 "\n", metric_rows[metric].kafka, topic->name, number);
     }
 }
@@ -324,6 +411,41 @@ static void lag_lines(struct out *out, const struct metrics_view *view, const ch
     }
 }
 
+static void lag_seconds_lines(struct out *out, const struct metrics_view *view)
+{
+    static const char name[] = "ringmain_group_lag_seconds";
+    for (int32_t i = 0; i < view->lag_count; i++) {
+        const struct metrics_lag *of = &view->lags[i];
+        if (of->topic < 0 || of->lag_ms < 0)
+            continue;
+        family(out, name_of(name), "gauge", "Age of the oldest record that the group has not committed.");
+        say(out, "%s{group=\"", name);
+        say_label(out, of->group);
+        say(out, "\",topic=\"%s\",partition=\"%d\"}", view->topics[of->topic].name, (int)of->partition);
+        value(out, METRIC_UNIT_MS, (uint64_t)of->lag_ms);
+    }
+}
+
+/* field: offsetof the number in struct metrics_lag. */
+static void lag_sum_lines(struct out *out, const struct metrics_view *view, const char *name, size_t field)
+{
+    uint64_t sum = 0;
+    for (int32_t i = 0; i < view->lag_count; i++) {
+        const struct metrics_lag *of = &view->lags[i];
+        int64_t number = *(const int64_t *)((const uint8_t *)of + field);
+        sum += number > 0 ? (uint64_t)number : 0;
+        if (i + 1 < view->lag_count && of[1].topic == of->topic && slice_equal(of[1].group, of->group))
+            continue;
+        if (of->topic >= 0) {
+            family(out, name_of(name), "gauge", "The sum over the partitions of a topic.");
+            say(out, "%s{consumergroup=\"", name);
+            say_label(out, of->group);
+            say(out, "\",topic=\"%s\"} %" PRIu64 "\n", view->topics[of->topic].name, sum);
+        }
+        sum = 0;
+    }
+}
+
 static void group_lines(struct out *out, const struct metrics_view *view)
 {
     static const char at[] = "The next record that the group will read.";
@@ -332,6 +454,9 @@ static void group_lines(struct out *out, const struct metrics_view *view)
     lag_lines(out, view, "ringmain_group_lag_records", "group", behind, true);
     lag_lines(out, view, "kafka_consumergroup_current_offset", "consumergroup", at, false);
     lag_lines(out, view, "kafka_consumergroup_lag", "consumergroup", behind, true);
+    lag_seconds_lines(out, view);
+    lag_sum_lines(out, view, "kafka_consumergroup_current_offset_sum", offsetof(struct metrics_lag, offset));
+    lag_sum_lines(out, view, "kafka_consumergroup_lag_sum", offsetof(struct metrics_lag, lag));
     if (view->group_count > 0)
         family(out, name_of("kafka_consumergroup_members"), "gauge", "Members of the group.");
     for (int32_t i = 0; i < view->group_count; i++) {
@@ -377,6 +502,8 @@ static void kafka_stages(struct out *out, struct metrics_view *view)
             histogram_between(before == NULL ? &nothing : &before->stages[stage], &api->stages[stage], &view->scratch);
             snprintf(labels, sizeof labels, "request=\"%s\"", kafka_request_name(view, key));
             summary_lines(out, row->kafka, labels, &view->scratch, &api->stages[stage]);
+            if (key == API_KEY_FETCH && view->has_confluent_names)
+                summary_lines(out, row->kafka, "request=\"Fetch\"", &view->scratch, &api->stages[stage]);
         }
     }
 }
@@ -391,6 +518,11 @@ static void kafka_requests(struct out *out, const struct metrics_view *view)
             if (view->now->apis[key]->versions[version] > 0 && view->api_names[key] != NULL)
                 say(out, "%s{request=\"%s\",version=\"%d\"} %" PRIu64 "\n", requests, kafka_request_name(view, key),
                     version, view->now->apis[key]->versions[version]);
+    const struct metrics_api *fetches = view->has_confluent_names ? view->now->apis[API_KEY_FETCH] : NULL;
+    for (int version = 0; fetches != NULL && version < METRICS_VERSIONS; version++)
+        if (fetches->versions[version] > 0)
+            say(out, "%s{request=\"Fetch\",version=\"%d\"} %" PRIu64 "\n", requests, version,
+                fetches->versions[version]);
     family(out, name_of(errors), "counter",
            "Error codes in responses. For Produce and Fetch, those of each partition are counted.");
     for (int key = 0; key < METRICS_API_KEYS; key++)
@@ -425,23 +557,75 @@ static void kafka_times(struct out *out, struct metrics_view *view)
     say(out, "%s %.6f\n", commits, recent->count == 0 ? 0.0 : (double)recent->sum_ns / 1e6 / (double)recent->count);
 }
 
+/* Repeats the samples of a family under another name. They are among the first `length` bytes of the text. */
+static void alias_lines(struct out *out, size_t length, const struct metric_alias *alias)
+{
+    char header[sizeof out->family + 16];
+    int header_length = snprintf(header, sizeof header, "# TYPE %s ", alias->family);
+    const char *end = out->text + length, *line = memmem(out->text, length, header, (size_t)header_length);
+    if (line == NULL)
+        return;
+    family(out, name_of(alias->alias), "gauge", "Another name for dashboards; see docs/metrics.md.");
+    for (line = (const char *)memchr(line, '\n', (size_t)(end - line)) + 1; line < end && line[0] != '#';) {
+        const char *rest = line + strlen(alias->family);
+        line = (const char *)memchr(line, '\n', (size_t)(end - line)) + 1;
+        say(out, "%s%.*s", alias->alias, (int)(line - rest), rest);
+    }
+}
+
+static void all_alias_lines(struct out *out, const struct metrics_view *view)
+{
+    size_t length = out->length;
+    if (length > out->capacity) { /* there is nothing to copy from; the copies are shorter than this */
+        out->length += length;
+        return;
+    }
+    for (int i = 0; i < metric_alias_count; i++)
+        if (view->has_confluent_names || !metric_aliases[i].is_confluent)
+            alias_lines(out, length, &metric_aliases[i]);
+}
+
+static void build_info_lines(struct out *out, const struct metrics_view *view)
+{
+    family(out, name_of("ringmain_build_info"), "gauge", "1, with what runs here as labels.");
+    say(out, "ringmain_build_info{version=\"%s\",cluster=\"", view->version);
+    say_label(out, slice_from_string(view->cluster_id));
+    say(out, "\",node=\"%d\"} 1\n", (int)view->node_id);
+}
+
+size_t metrics_text_starting(const struct metrics_view *view, int broker_state, char *text, size_t capacity)
+{
+    struct out out = {.text = text, .capacity = capacity};
+    const struct metric_row *state = &metric_rows[METRIC_BROKER_STATE], *ready = &metric_rows[METRIC_READY];
+    build_info_lines(&out, view);
+    family(&out, name_of(ready->name), "gauge", ready->help);
+    say(&out, "%s 0\n", ready->name);
+    family(&out, name_of(state->name), "gauge", state->help);
+    say(&out, "%s %d\n", state->name, broker_state);
+    family(&out, name_of(state->kafka), "gauge", state->help);
+    say(&out, "%s %d\n", state->kafka, broker_state);
+    return out.length;
+}
+
 size_t metrics_text(struct metrics_view *view, char *text, size_t capacity)
 {
     struct out out = {.text = text, .capacity = capacity};
-    family(&out, name_of("ringmain_build_info"), "gauge", "1, with what runs here as labels.");
-    say(&out, "ringmain_build_info{version=\"%s\",cluster=\"", view->version);
-    say_label(&out, slice_from_string(view->cluster_id));
-    say(&out, "\",node=\"%d\"} 1\n", (int)view->node_id);
+    build_info_lines(&out, view);
     sum_topics(view);
     own_values(&out, view->now);
     own_times(&out, view->now);
     own_requests(&out, view);
+    own_slow_requests(&out, view);
+    own_directories(&out, view);
     kafka_values(&out, view);
     kafka_requests(&out, view);
     kafka_stages(&out, view);
     kafka_times(&out, view);
     kafka_listeners(&out, view);
+    all_alias_lines(&out, view);
+    cluster_lines(&out, view);
     group_lines(&out, view);
     partitions(&out, view);
+    leader_lines(&out, view);
     return out.length;
 }

@@ -17,7 +17,7 @@ struct metrics_lag {
     struct slice group;
     int32_t topic, partition; /* topic: as in metrics_partition */
     int64_t offset;
-    int64_t lag; /* -1: not known */
+    int64_t lag, lag_ms; /* -1: not known */
 };
 
 struct metrics_group {
@@ -27,7 +27,15 @@ struct metrics_group {
 
 struct metrics_topic {
     const char *name;
-    uint64_t bytes_in, records_in, bytes_out; /* metrics_text's */
+    int32_t partition_count;
+    uint64_t bytes_in, records_in, bytes_out, produce_count, fetch_count; /* metrics_text's */
+};
+
+/* A log directory that is online, and whose space has been measured. */
+struct metrics_directory {
+    const char *path;
+    int64_t total_bytes, free_bytes, reserve_bytes;
+    int64_t full_seconds; /* -1: it is not filling up */
 };
 
 /* Histograms of an earlier moment. */
@@ -46,14 +54,20 @@ struct metrics_view {
     const char *const *listener_names; /* of the reading's listeners; NULL: not shown */
     const struct metrics_group *groups;
     int32_t group_count;
-    const struct metrics_lag *lags;
+    const struct metrics_lag *lags; /* those of one group and topic are adjacent */
     int32_t lag_count;
+    const struct metrics_directory *directories;
+    int directory_count;
+    bool has_confluent_names;
+    bool speaks_for_cluster; /* one node exports what kafka_exporter exports once per cluster */
     const char *version, *cluster_id;
     int32_t node_id;
     struct histogram scratch;
 };
 
-/* Writes at most `capacity` bytes, without a NUL. The length that it has or would have had. */
+/* Writes at most `capacity` bytes, without a NUL. Returns the length; above `capacity`, one that suffices. */
 size_t metrics_text(struct metrics_view *view, char *text, size_t capacity);
+/* What a node exports until it is ready: its identity and its broker state. Returns the length likewise. */
+size_t metrics_text_starting(const struct metrics_view *view, int broker_state, char *text, size_t capacity);
 
 #endif

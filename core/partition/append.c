@@ -145,12 +145,26 @@ void partition_resign(struct partition *partition)
     partition_fail_leadership_checks(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
+/* Appends that are durable here and still wait do so for a follower. Those that were noted before come first. */
+static void partition_note_durable_appends(struct partition *partition)
+{
+    struct list *waiting = &partition->_waiting.appends;
+    for (struct list *it = waiting->prev; it != waiting; it = it->prev) {
+        struct partition_append *append = CONTAINER_OF(it, struct partition_append, link);
+        if (append->waited_for_replicas)
+            return;
+        append->waited_for_replicas = append->last_offset < log_durable_offset(partition->log);
+    }
+}
+
 void partition_log_moved(struct log_listener *listener)
 {
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
     partition_flushed(partition);
     partition_update_high_watermark(partition);
     partition_answer_confirmed(partition);
+    if (partition->replicas != NULL)
+        partition_note_durable_appends(partition);
     if (log_is_sealed(partition->log))
         partition_offline(partition);
     follow_log_moved(partition);
@@ -265,6 +279,8 @@ static void begin_wait(struct partition *partition, struct partition_append *app
 {
     count_wait(partition, append);
     append->waits_ns = io_recent_ns(partition->_context->io);
+    append->waited_for_replicas =
+        partition->replicas != NULL && partition->config->durability != CONFIG_DURABILITY_FLUSHED;
     wait_for_flush(partition, append);
     if (partition->replicas != NULL)
         stalled_followers_watch(partition);
@@ -351,6 +367,7 @@ static void count_appended(struct partition *partition, uint64_t bytes, uint64_t
     struct metrics *metrics = partition->_context->metrics;
     partition->bytes_in += bytes;
     partition->records_in += records;
+    partition->produce_count += (uint32_t)batches;
     metrics_add(metrics, METRIC_BYTES_IN, bytes);
     metrics_add(metrics, METRIC_RECORDS_IN, records);
     metrics_add(metrics, METRIC_BATCHES_IN, batches);

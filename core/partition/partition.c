@@ -101,7 +101,8 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
             partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
         throttle_count(&partition->_context->leader_throttle, bytes, replica == NULL || !replica->in_isr);
     }
-    partition->bytes_out += bytes;
+    if (replica_id < 0)
+        partition->bytes_out += bytes;
 }
 
 /* ---- read
@@ -221,6 +222,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
                         partition_metadata_is_outdated(partition);
     if (read->error != KAFKA_ERROR_NONE)
         return true;
+    partition->fetch_count++;
     read->seen = wait_queue_seen(partition_queue_of(partition, read));
     int64_t start = partition_log_start(partition), end = partition_log_end(partition);
     if (read->replica_id >= 0)

@@ -83,6 +83,7 @@ struct partition {
     const char *topic;                 /* name, NUL-terminated, the partition's own copy */
 
     uint64_t bytes_in, records_in, bytes_out; /* since the log was opened here, for metrics */
+    uint32_t produce_count, fetch_count;      /* likewise; they wrap around, which Prometheus reads as a reset */
 
     struct producer_state producers;
     struct partition_context *_context;
@@ -168,6 +169,7 @@ struct partition_append {
 
     /* The answer. error: a Kafka code. */
     int16_t error;
+    bool waited_for_replicas;                 /* with waits_ns: a follower came last, not the leader's disk */
     bool is_stranded;                         /* its client had better ask another node (lead.h) */
     int64_t base_offset;                      /* -1 on error */
     int64_t log_append_time_ms;               /* -1 with CreateTime */

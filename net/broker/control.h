@@ -19,6 +19,13 @@ struct groups;
 struct txns;
 struct publication;
 
+/* The monitoring of net/http, which sends requests of its own and therefore takes part in the shutdown. */
+struct control_monitor {
+    void (*report)(struct control_monitor *monitor, struct request *request); /* handles a DescribeCluster */
+    void (*stop)(struct control_monitor *monitor);
+    bool (*is_idle)(const struct control_monitor *monitor);
+};
+
 struct control {
     struct shard *shard;
     struct metadata *metadata;
@@ -32,6 +39,7 @@ struct control {
     struct cluster_member member;
     struct forwardable forwardable;
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
+    struct control_monitor *monitor; /* NULL: there is none */
 };
 
 enum err control_init(struct control *control, struct shard *shard) MUST_CHECK;
@@ -41,6 +49,11 @@ enum err control_open_gate(struct control *control, const struct broker_config *
 void control_stop(struct control *control); /* asks nobody any more, and decides nothing by itself */
 bool control_is_stopped(const struct control *control);
 void control_fini(struct control *control);
+
+static inline bool control_monitor_is_idle(const struct control *control)
+{
+    return control->monitor == NULL || control->monitor->is_idle(control->monitor);
+}
 
 /* Another node decides about the cluster, or none does now. */
 static inline bool control_is_elsewhere(const struct control *control)

@@ -48,6 +48,7 @@ struct request {
     struct wire_writer out;
     int64_t received_ns, begun_ns;
     int64_t waits_ns;               /* since when a handler waits for something; 0: it does not. For metrics */
+    const char *waited_for;         /* what that was, in the arena; set after a slow wait only, and may be NULL */
     struct response_filter *filter; /* set by authorization; NULL: the response stays as the handler wrote it */
     /* Set by a handler whose response refers to files: runs on this shard when it has been sent or discarded. */
     void (*released)(struct request *request);

@@ -1,5 +1,6 @@
 /* The request queue of one connection: requests start in order, and responses are sent in order. */
 #include "net/conn/conn.h"
+#include "net/conn/slow_requests.h"
 
 /* Takes a request out of its connection and gives everything back. */
 static void conn_remove_request(struct conn *conn, struct request *request)
@@ -255,7 +256,7 @@ void conn_send_answers(struct conn *conn)
     }
 }
 
-static void count_sent(const struct conn *conn, const struct request *request)
+static void count_sent(const struct conn *conn, struct request *request)
 {
     struct metrics_road road = {.received_ns = request->received_ns,
                                 .begun_ns = request->begun_ns,
@@ -264,6 +265,8 @@ static void count_sent(const struct conn *conn, const struct request *request)
                                 .sending_ns = conn->sending_ns,
                                 .sent_ns = io_recent_ns(conn->server->io)};
     metrics_request(conn->server->metrics, request->header.api_key, request->header.version, &road);
+    if (slow_requests_exceeds(conn->server->config, road.sent_ns - road.received_ns))
+        slow_requests_note(conn->server, request, &road);
 }
 
 /* Several answers of one connection often come in one turn (a group of appends): one call sends them. */

@@ -21,6 +21,7 @@ static enum err internal_request_encode(struct internal_request *internal)
 
 enum err internal_request_submit(struct internal_request *internal, struct shard *shard)
 {
+    static const struct request_hooks no_hooks;
     struct local_request *local = &internal->_local;
     struct broker *broker = shard->broker;
     *local = (struct local_request){.done = internal_request_handled, .session = internal->session};
@@ -28,7 +29,7 @@ enum err internal_request_submit(struct internal_request *internal, struct shard
     wire_writer_init(&internal->_frame, io_mem(shard->io));
     enum err err = internal_request_encode(internal);
     if (err == ERR_OK)
-        err = local_request_open(local, shard->io, shard, &broker->hooks,
+        err = local_request_open(local, shard->io, shard, internal->is_brokers_own ? &no_hooks : &broker->hooks,
                                  slice_of(internal->_frame.data, internal->_frame.length));
     if (err != ERR_OK) {
         wire_writer_fini(&internal->_frame);

@@ -21,6 +21,7 @@ struct internal_request {
     struct request_session session;
     struct wire_request_header header;
     const void *message; /* the API's request struct */
+    bool is_brokers_own; /* optional: it is neither authorized nor throttled */
 
     /* From done() on: */
     enum err err;   /* ERR_CLOSED: a client's connection would have been closed; or that of reading the records */

@@ -125,12 +125,13 @@ static void look_for_image(struct io_timer *timer)
     stop_logs(CONTAINER_OF(timer, struct boot, patience));
 }
 
-/* Images come from other nodes at any time: the shards finish with the last one first. */
+/* Images come from other nodes at any time: the shards finish with the last one first. The monitor may
+ * still be reading a log. */
 static void stop_logs(struct boot *boot)
 {
     struct io *io = boot_io(boot);
     boot->patience.fire = look_for_image;
-    if (metadata_stop(boot->control.metadata) ||
+    if ((metadata_stop(boot->control.metadata) && control_monitor_is_idle(&boot->control)) ||
         io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) != ERR_OK)
         stop_on_all(boot, stop_logs_here, logs_are_stopped);
 }

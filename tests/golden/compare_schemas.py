@@ -49,7 +49,7 @@ def of_table(structs, struct, version):
     fields = []
     for kind, args in structs[struct]:
         kind_of, name, since, until, null, tag = args[0], args[1], *map(number, args[2:6])
-        if not since <= version <= until:
+        if not since <= version <= until or name.startswith("ringmain_"):  # our own tagged fields
             continue
         inner = of_table(structs, kind_of, version) if kind in ("MANY", "PART") else kind_of
         default = number(args[6]) if kind == "ONE" else 0

@@ -77,12 +77,26 @@ static bool is_refused(struct request *request, int8_t wanted, struct describe_c
     return true;
 }
 
+/* Another node's web console asks. False: this node has no monitor, and responds as Kafka would. */
+static bool describe_cluster_report(struct request *request)
+{
+    struct control *control = request->shard->control;
+    if (control == NULL)
+        request_move(request, broker_control(request->shard->broker), io_control_shard(request->io),
+                     handle_describe_cluster);
+    else if (control->monitor != NULL)
+        control->monitor->report(control->monitor, request);
+    return control == NULL || control->monitor != NULL;
+}
+
 /* On a listener for controllers it runs on the control shard, which knows who leads them. */
 void handle_describe_cluster(struct request *request)
 {
     struct describe_cluster_request asked;
     struct describe_cluster_response response;
     if (!request_decode(request, &asked))
+        return;
+    if (!slice_is_null(asked.ringmain_view) && describe_cluster_report(request))
         return;
     const struct broker *broker = request->shard->broker;
     bool is_for_controllers = request_is_for_controller(request);

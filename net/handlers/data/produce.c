@@ -20,6 +20,7 @@
 #include "core/wire/produce_codec.h"
 #include "io/reactor/scatter.h"
 #include "net/conn/refusals.h"
+#include "net/conn/slow_requests.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
 #include "net/broker/endpoints.h"
@@ -451,6 +452,22 @@ static void produce_note_refusal(struct produce *produce, struct refusals *refus
     refusal->is_transient = part->unverified && refusal->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
 }
 
+/* For the log of slow requests. A slow follower is the likelier cause, so its partition is preferred. */
+static void produce_explain_wait(struct produce *produce)
+{
+    struct request *request = produce->request;
+    const struct produce_part *blamed = NULL;
+    for (int32_t i = 0; i < produce->part_count; i++)
+        if (produce->parts[i].append.waits_ns > 0 && (blamed == NULL || !blamed->append.waited_for_replicas))
+            blamed = &produce->parts[i];
+    const struct image_topic *topic =
+        blamed == NULL ? NULL : image_topic_by_id(request->shard->image, blamed->topic_id);
+    if (topic != NULL)
+        request->waited_for = arena_printf(&request->arena, "%s of %s-%d",
+                                           blamed->append.waited_for_replicas ? "the followers" : "the fsync",
+                                           topic->name, (int)blamed->index);
+}
+
 static void produce_count(struct produce *produce)
 {
     struct request *request = produce->request;
@@ -466,6 +483,9 @@ static void produce_count(struct produce *produce)
         if (append->waits_ns > request->waits_ns)
             request->waits_ns = append->waits_ns;
     }
+    if (request->waits_ns > 0 &&
+        slow_requests_exceeds(request->shard->image->config, io_now_ns(request->io) - request->received_ns))
+        produce_explain_wait(produce);
     refusals_say(request, &refusals);
 }
 

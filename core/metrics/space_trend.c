@@ -1,0 +1,36 @@
+#include "core/metrics/space_trend.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void space_trend_add(struct space_trend *trend, int64_t free_bytes)
+{
+    if (trend->count == SPACE_TREND_CAPACITY)
+        memmove(trend->free_bytes, trend->free_bytes + 1, (size_t)--trend->count * sizeof *trend->free_bytes);
+    trend->free_bytes[trend->count++] = free_bytes;
+}
+
+static int space_trend_compare(const void *one, const void *other)
+{
+    int64_t a = *(const int64_t *)one, b = *(const int64_t *)other;
+    return (a > b) - (a < b);
+}
+
+int64_t space_trend_full_seconds(const struct space_trend *trend, int64_t usable_bytes)
+{
+    if (usable_bytes <= 0)
+        return 0;
+    if (trend->count < SPACE_TREND_LEAST)
+        return -1;
+    /* A step is inside at most `span` of the differences, which must be fewer than half of them. */
+    int span = (trend->count - 1) / 3, count = trend->count - span;
+    int64_t used[SPACE_TREND_CAPACITY];
+    for (int i = 0; i < count; i++)
+        used[i] = trend->free_bytes[i] - trend->free_bytes[i + span];
+    qsort(used, (size_t)count, sizeof *used, space_trend_compare);
+    int64_t median = used[(count - 1) / 2];
+    if (median <= 0)
+        return -1;
+    double seconds = (double)usable_bytes / (double)median * span * SPACE_TREND_INTERVAL_S;
+    return seconds < (double)INT32_MAX ? (int64_t)seconds : INT32_MAX;
+}
