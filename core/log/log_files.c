@@ -203,8 +203,8 @@ void log_tick(struct log *log, int64_t now_ms)
         struct removal *removal = MEM_NEW(log->mem, struct removal);
         if (removal == NULL)
             return; /* at the next tick */
-        *removal =
-            (struct removal){.job = {.work = removal_work, .done = removal_done}, .log = log, .segment = segment};
+        *removal = (struct removal){
+            .job = {.kind = IO_JOB_DELETE, .work = removal_work, .done = removal_done}, .log = log, .segment = segment};
         list_remove(&segment->link);
         log->removals++;
         io_job_start(log->io, &removal->job);

@@ -595,7 +595,7 @@ void shard_sweep_deleted(struct shard_data *data)
             shard_free_partition(data, partition);
             continue;
         }
-        task->job = (struct io_job){.work = remove_work, .done = remove_done};
+        task->job = (struct io_job){.kind = IO_JOB_DELETE, .work = remove_work, .done = remove_done};
         data->context.jobs++;
         io_job_start(data->io, &task->job);
     }

@@ -15,14 +15,18 @@ struct shard_jobs {
  * codec's working memory. */
 enum { LANE_MEMORY_BYTES = 256 << 20 };
 
+/* The general threads serve all but the last queue, in this order. Each other queue has one thread of its own. */
+enum lane_queue_kind { LANE_CONTROL, LANE_FSYNC, LANE_GENERAL, LANE_DELETE, LANE_QUEUES };
+
 struct lane_queue {
     struct list jobs;
     pthread_cond_t wake;
+    int busy_count; /* of its own threads */
 };
 
 struct lane_thread {
     struct slow_lane *lane;
-    bool is_for_control;
+    enum lane_queue_kind kind;
     struct mem *mem;
     pthread_t thread;
     bool started;
@@ -31,9 +35,9 @@ struct lane_thread {
 struct slow_lane {
     struct slow_lane_options options;
     pthread_mutex_t mutex;
-    struct lane_queue usual, control;
+    struct lane_queue queues[LANE_QUEUES];
     int thread_count;
-    bool closing, control_is_busy; /* the control shard's thread is at a job */
+    bool closing;
     struct shard_jobs *shards;
     struct lane_thread *threads;
 };
@@ -59,13 +63,15 @@ static void rest(struct slow_lane *lane, struct lane_thread *self, bool *used)
         pthread_mutex_lock(&lane->mutex);
         return; /* look again: jobs may have come */
     }
-    pthread_cond_wait(self->is_for_control ? &lane->control.wake : &lane->usual.wake, &lane->mutex);
+    pthread_cond_wait(&lane->queues[self->kind].wake, &lane->mutex);
 }
 
 static struct list *next_job(struct slow_lane *lane, const struct lane_thread *self)
 {
-    struct list *link = list_pop_front(&lane->control.jobs);
-    return link != NULL || self->is_for_control ? link : list_pop_front(&lane->usual.jobs);
+    for (int kind = 0; self->kind == LANE_GENERAL && kind < LANE_GENERAL; kind++)
+        if (!list_empty(&lane->queues[kind].jobs))
+            return list_pop_front(&lane->queues[kind].jobs);
+    return list_pop_front(&lane->queues[self->kind].jobs);
 }
 
 static void *run(void *argument)
@@ -82,7 +88,7 @@ static void *run(void *argument)
             continue;
         }
         struct io_job *job = CONTAINER_OF(link, struct io_job, _link);
-        lane->control_is_busy |= self->is_for_control;
+        lane->queues[self->kind].busy_count++;
         pthread_mutex_unlock(&lane->mutex);
         job->_mem = self->mem;
         job->work(job, lane->options.fs);
@@ -90,7 +96,7 @@ static void *run(void *argument)
         used = true;
         finish(lane, job);
         pthread_mutex_lock(&lane->mutex);
-        lane->control_is_busy &= !self->is_for_control;
+        lane->queues[self->kind].busy_count--;
     }
     pthread_mutex_unlock(&lane->mutex);
     return NULL;
@@ -98,8 +104,10 @@ static void *run(void *argument)
 
 static bool start_thread(struct slow_lane *lane, struct lane_thread *thread)
 {
+    static const enum lane_queue_kind reserved[] = {LANE_FSYNC, LANE_DELETE, LANE_CONTROL};
+    ptrdiff_t extra = thread - lane->threads - lane->options.threads;
     thread->lane = lane;
-    thread->is_for_control = thread - lane->threads == lane->options.threads;
+    thread->kind = extra < 0 ? LANE_GENERAL : reserved[extra];
     thread->mem = mem_real_open(size_min(lane->options.thread_memory, LANE_MEMORY_BYTES));
     if (thread->mem == NULL)
         return false;
@@ -124,12 +132,12 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    lane->thread_count = options->threads + (options->shards > 1);
-    list_init(&lane->usual.jobs);
-    list_init(&lane->control.jobs);
+    lane->thread_count = options->threads + 2 + (options->shards > 1);
     pthread_mutex_init(&lane->mutex, NULL);
-    pthread_cond_init(&lane->usual.wake, NULL);
-    pthread_cond_init(&lane->control.wake, NULL);
+    for (int kind = 0; kind < LANE_QUEUES; kind++) {
+        list_init(&lane->queues[kind].jobs);
+        pthread_cond_init(&lane->queues[kind].wake, NULL);
+    }
     lane->shards = mem_alloc_zero(options->mem, (size_t)options->shards * sizeof(*lane->shards));
     lane->threads = mem_alloc_zero(options->mem, (size_t)lane->thread_count * sizeof(*lane->threads));
     bool ok = lane->shards != NULL && lane->threads != NULL;
@@ -150,8 +158,8 @@ void slow_lane_close(struct slow_lane *lane)
     struct mem *mem = lane->options.mem;
     pthread_mutex_lock(&lane->mutex);
     lane->closing = true;
-    pthread_cond_broadcast(&lane->usual.wake);
-    pthread_cond_broadcast(&lane->control.wake);
+    for (int kind = 0; kind < LANE_QUEUES; kind++)
+        pthread_cond_broadcast(&lane->queues[kind].wake);
     pthread_mutex_unlock(&lane->mutex);
     for (int i = 0; lane->threads != NULL && i < lane->thread_count; i++) {
         struct lane_thread *thread = &lane->threads[i];
@@ -160,21 +168,31 @@ void slow_lane_close(struct slow_lane *lane)
         if (thread->mem != NULL)
             mem_real_close(thread->mem);
     }
-    pthread_cond_destroy(&lane->usual.wake);
-    pthread_cond_destroy(&lane->control.wake);
+    for (int kind = 0; kind < LANE_QUEUES; kind++)
+        pthread_cond_destroy(&lane->queues[kind].wake);
     pthread_mutex_destroy(&lane->mutex);
     mem_free(mem, lane->shards, (size_t)lane->options.shards * sizeof(*lane->shards));
     mem_free(mem, lane->threads, (size_t)lane->thread_count * sizeof(*lane->threads));
     MEM_DELETE(mem, lane);
 }
 
+static enum lane_queue_kind queue_of(const struct slow_lane *lane, const struct io_job *job)
+{
+    if (job->kind == IO_JOB_DELETE)
+        return LANE_DELETE;
+    if (lane->options.shards > 1 && job->_io->shard == lane->options.shards - 1)
+        return LANE_CONTROL;
+    return job->kind == IO_JOB_FSYNC ? LANE_FSYNC : LANE_GENERAL;
+}
+
 void slow_lane_submit(struct slow_lane *lane, struct io_job *job)
 {
-    bool is_of_control = lane->options.shards > 1 && job->_io->shard == lane->options.shards - 1;
+    enum lane_queue_kind kind = queue_of(lane, job);
+    struct lane_queue *queue = &lane->queues[kind];
     pthread_mutex_lock(&lane->mutex);
-    bool needs_help = !is_of_control || lane->control_is_busy || !list_empty(&lane->control.jobs);
-    list_push_back(is_of_control ? &lane->control.jobs : &lane->usual.jobs, &job->_link);
-    pthread_cond_signal(needs_help ? &lane->usual.wake : &lane->control.wake);
+    bool needs_help = kind < LANE_GENERAL && (queue->busy_count > 0 || !list_empty(&queue->jobs));
+    list_push_back(&queue->jobs, &job->_link);
+    pthread_cond_signal(needs_help ? &lane->queues[LANE_GENERAL].wake : &queue->wake);
     pthread_mutex_unlock(&lane->mutex);
 }
 

@@ -236,8 +236,12 @@ static void jobs_of_all_shards_come_back_to_their_shard(void **state)
     machine_close(test.machine);
 }
 
-/* The data shard's jobs end only when that of the control shard, which came behind them, has run. */
+/* The data shard's jobs end only when the overtaker, which came behind them, has run. */
 enum { BLOCKERS = 4 };
+static struct overtaking {
+    enum io_job_kind blockers, overtaker;
+    int overtaker_shard;
+} overtaking;
 static struct io_job blockers[BLOCKERS], overtaker;
 static _Atomic(bool) has_overtaken;
 static _Atomic(int) overtaken_count;
@@ -270,22 +274,25 @@ static void overtaken(struct io_job *job)
 
 static void start_overtaker(struct io_msg *msg, struct io *io)
 {
-    overtaker = (struct io_job){.work = overtake, .done = overtaken};
+    overtaker = (struct io_job){.kind = overtaking.overtaker, .work = overtake, .done = overtaken};
     io_job_start(io, &overtaker);
 }
 
 static void start_blockers(struct io_msg *msg, struct io *io)
 {
     for (int i = 0; i < BLOCKERS; i++) {
-        blockers[i] = (struct io_job){.work = block, .done = blocked};
+        blockers[i] = (struct io_job){.kind = overtaking.blockers, .work = block, .done = blocked};
         io_job_start(io, &blockers[i]);
     }
     msg->run = start_overtaker;
-    io_post(io, io_control_shard(io), msg);
+    io_post(io, overtaking.overtaker_shard, msg);
 }
 
-static void a_job_of_the_control_shard_waits_for_none_of_a_data_shard(void **state)
+static void assert_overtakes(struct overtaking how)
 {
+    overtaking = how;
+    atomic_store(&has_overtaken, false);
+    atomic_store(&overtaken_count, 0);
     char why[512];
     const struct machine_options options = {.data_shards = 1, .memory_limit = (size_t)64 << 20};
     memset(&test, 0, sizeof(test));
@@ -297,6 +304,22 @@ static void a_job_of_the_control_shard_waits_for_none_of_a_data_shard(void **sta
     assert_int_equal(atomic_load(&overtaken_count), BLOCKERS);
 }
 
+static void a_job_of_the_control_shard_waits_for_none_of_a_data_shard(void **state)
+{
+    assert_overtakes((struct overtaking){.overtaker_shard = 1});
+}
+
+static void an_fsync_waits_for_no_other_kind_of_job(void **state)
+{
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_GENERAL, .overtaker = IO_JOB_FSYNC});
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_DELETE, .overtaker = IO_JOB_FSYNC});
+}
+
+static void slow_deletions_hold_up_no_other_job(void **state)
+{
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_DELETE, .overtaker = IO_JOB_GENERAL});
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -306,6 +329,8 @@ int main(void)
         cmocka_unit_test(a_sleeping_shard_is_woken_for_every_single_message),
         cmocka_unit_test(jobs_of_all_shards_come_back_to_their_shard),
         cmocka_unit_test(a_job_of_the_control_shard_waits_for_none_of_a_data_shard),
+        cmocka_unit_test(an_fsync_waits_for_no_other_kind_of_job),
+        cmocka_unit_test(slow_deletions_hold_up_no_other_job),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
