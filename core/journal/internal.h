@@ -60,6 +60,7 @@ struct journal {
     int going;                                   /* writes that the device has not answered */
     int64_t next_pos;
     struct journal_place tail; /* the oldest block that the device says is needed */
+    int64_t overflow_ns;       /* when an entry was last refused */
     bool hurries;
     struct io_hook hook;
     struct io_timer begin, lazy, tend;

@@ -45,7 +45,9 @@ void journal_forgo(struct journal *journal); /* for a stop: one whose file is no
 /* It has ended for want of something, every log was flushed since, and it is declared empty: no start replays it. */
 bool journal_is_void(const struct journal *journal);
 bool journal_is_pressed(
-    const struct journal *journal);                  /* the device is behind: who flushes anyway had better stay out */
+    const struct journal *journal); /* the device is behind: who flushes anyway had better stay out */
+/* From this size on, an fsync of the log costs less than writing the bytes to the journal as well. */
+int64_t journal_bypass_bytes(const struct journal *journal);
 bool journal_is_busy(const struct journal *journal); /* something is on its way to the device, or is to be sent */
 
 /* ---- logs -------------------------------------------------------------------------------------------------------- */
@@ -58,6 +60,7 @@ struct journal_source {
     bool (*wanted)(struct journal_source *source);
     struct uuid topic_id;
     int32_t partition;
+    int64_t pending_bytes; /* added, and written() has not come for them */
     /* Private: */
     struct list _link;            /* by the oldest block that holds something of it */
     uint64_t _since, _flushed_to; /* numbers of blocks: that one; the one that was gathered when a flush began */

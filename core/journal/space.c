@@ -142,6 +142,7 @@ void journal_leave(struct journal *journal, struct journal_source *source)
             if (journal->writes[i].marks[k].source == source)
                 journal->writes[i].marks[k].source = NULL;
     source->_mark_number = 0;
+    source->pending_bytes = 0;
 }
 
 /* ---- having them flushed ----------------------------------------------------------------------------------------- */

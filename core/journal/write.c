@@ -77,6 +77,7 @@ static void mark(struct journal_write *write, struct journal_source *source, con
     }
     struct journal_mark *of = &write->marks[source->_mark];
     of->bytes += length;
+    source->pending_bytes += (int64_t)length;
     if (entry->end_offset > of->end_offset)
         of->end_offset = entry->end_offset;
     if (entry->flushed_offset > of->flushed_offset)
@@ -116,6 +117,16 @@ bool journal_is_pressed(const struct journal *journal)
     return journal->going >= GOING_MAX;
 }
 
+/* Less than 128 KiB, because a producer's batches never quite fill batch.size. It is lower for a second after an
+ * overflow, which shows that the drive's bandwidth is the limit, but stays above the Java producer's 16 KiB. */
+int64_t journal_bypass_bytes(const struct journal *journal)
+{
+    enum { BYPASS_BYTES = 96 << 10, OVERFLOW_NS = 1000000000 };
+    int64_t bytes = (int64_t)size_min(BYPASS_BYTES, journal->block_bytes / 4);
+    bool has_overflowed = journal->stats.bypassed > 0 && io_recent_ns(journal->io) - journal->overflow_ns < OVERFLOW_NS;
+    return has_overflowed ? bytes / 5 * 2 : bytes;
+}
+
 bool journal_add(struct journal *journal, struct journal_source *source, const struct journal_entry *entry,
                  const struct slice *pieces, int count)
 {
@@ -127,6 +138,7 @@ bool journal_add(struct journal *journal, struct journal_source *source, const s
     struct journal_write *write = add(journal, source, entry, length);
     if (write == NULL) {
         journal->stats.bypassed++;
+        journal->overflow_ns = io_recent_ns(journal->io);
         return false;
     }
     for (int i = 0; i < count; i++) {
@@ -153,8 +165,10 @@ static void end_marks(struct journal_write *write, enum err err)
 {
     for (int i = 0; i < write->mark_count; i++) {
         const struct journal_mark of = write->marks[i];
-        if (of.source != NULL)
-            of.source->written(of.source, of.end_offset, of.flushed_offset, err);
+        if (of.source == NULL)
+            continue;
+        of.source->pending_bytes -= (int64_t)of.bytes;
+        of.source->written(of.source, of.end_offset, of.flushed_offset, err);
     }
     write->mark_count = 0;
 }

@@ -137,7 +137,6 @@ static void take_in(struct log *log, const struct log_piece *pieces, int count)
             log_note_aborted(log, segment, &pieces[i].aborted);
         segment->size += (int64_t)header->size;
         log->size_bytes += (int64_t)header->size;
-        log->unflushed_bytes += (int64_t)header->size;
         log->grown_bytes += (int64_t)header->size;
         if (log->budget != NULL)
             log->budget->dirty_bytes += (int64_t)header->size;

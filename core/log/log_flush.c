@@ -50,8 +50,6 @@ static void flush_finish(struct log *log)
         log->sealed = true;
         flush->wanted = false;
     } else if (flush->target > log->flushed_offset) {
-        if (flush->whole)
-            log->unflushed_bytes -= flush->bytes < log->unflushed_bytes ? flush->bytes : log->unflushed_bytes;
         log->flushed_offset = flush->target;
         if (flush->target > log->durable_offset)
             log->durable_offset = flush->target;
@@ -147,7 +145,6 @@ static void flush_start(struct io_hook *hook)
         flush->segments[i]->dirty = false;
     }
     flush->running = true;
-    flush->bytes = log->unflushed_bytes;
     flush->err = err;
     log->directory_dirty = false;
     bool has_names = flush->directory || flush->epochs != NULL;
@@ -160,7 +157,7 @@ static void flush_start(struct io_hook *hook)
         io_sync(log->io, &flush->op, flush->segments[0]->file);
         return;
     }
-    flush->job = (struct io_job){.work = flush_work, .done = flush_work_done};
+    flush->job = (struct io_job){.kind = IO_JOB_FSYNC, .work = flush_work, .done = flush_work_done};
     io_job_start(log->io, &flush->job);
 }
 

@@ -42,7 +42,6 @@ struct log_flush_job {
     };
     struct io_hook hook;
     struct io_timer again; /* something was short */
-    int64_t bytes; /* appended since the one before */
     bool running, wanted;
     bool whole; /* it takes all that is not flushed */
     int64_t target; /* durable when done */
@@ -83,7 +82,11 @@ struct log {
     struct list removed;  /* out of the log, files still there */
     int32_t segment_count, index_jobs;
     int64_t start_offset, end_offset, durable_offset;
-    int64_t unflushed_bytes, awaited_ns; /* whether the journal is worth writing: log_journal.c */
+    /* Whether the journal is worth writing: log_journal.c */
+    int64_t awaited_ns;
+    int64_t window_bytes, window_ns; /* appended since that time, which is at most a second ago */
+    int64_t bypassed_bytes; /* that only the next fsync makes durable */
+    bool has_large_fsyncs;  /* the last one that had such bytes had many */
     int64_t size_bytes, grown_bytes;
     int64_t cut_bytes; /* by recovery */
     int64_t epochs_offset;        /* at the open: where the checkpoint's first epoch began; 0: it has none */

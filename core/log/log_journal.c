@@ -12,6 +12,8 @@
  */
 #include "core/log/log_internal.h"
 
+enum { WINDOW_NS = 1000000000 };
+
 void log_journal_join(struct log *log)
 {
     if (log->journal_offset <= log->durable_offset && log->written_offset > log->durable_offset)
@@ -82,22 +84,26 @@ static bool may_enter(const struct log *log, int64_t offset)
 
 void log_await(struct log *log)
 {
-    log->awaited_ns = io_now_ns(log->io);
+    log->awaited_ns = io_recent_ns(log->io);
 }
 
-/* Many bytes that nobody waits for are flushed once a second, which costs less than writing them twice. */
-static bool is_worth_it(const struct log *log)
+/* The journal saves an fsync at the price of writing the bytes twice, which pays only if that fsync would be small. It
+ * is large if the append is, if appends have queued up behind a busy drive, or if nobody waits and the log is fsynced
+ * once a second. */
+static bool log_journal_is_worth_it(const struct log *log, int64_t bytes, int64_t now_ns)
 {
-    enum { MANY_BYTES = 1 << 20, AWAITED_NS = 1000000000 };
-    return log->unflushed_bytes < MANY_BYTES || io_now_ns(log->io) - log->awaited_ns < AWAITED_NS;
+    int64_t large_bytes = journal_bypass_bytes(log->journal);
+    if (log->has_large_fsyncs || bytes + log->journal_source.pending_bytes >= large_bytes)
+        return false;
+    return log->window_bytes < 2 * large_bytes || now_ns - log->awaited_ns < WINDOW_NS;
 }
 
-void log_journal_add(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos)
+static bool log_journal_enter(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos)
 {
     struct slice slices[LOG_RUN];
     bool is_in = log->journaled_offset == from;
-    if (log->journal == NULL || !is_worth_it(log) || (!is_in && !may_enter(log, from)))
-        return;
+    if (!is_in && !may_enter(log, from))
+        return false;
     for (int i = 0; i < count; i++)
         slices[i] = slice_of(pieces[i].data, pieces[i].header->size);
     const struct journal_entry entry = {.segment_offset = log_active(log)->base_offset,
@@ -105,12 +111,28 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
                                         .end_offset = log->end_offset,
                                         .flushed_offset = log->flushed_offset};
     if (!journal_add(log->journal, &log->journal_source, &entry, slices, count))
-        return;
+        return false;
     if (!is_in)
         log->journal_offset = log->written_offset = from;
     log->journaled_offset = log->end_offset;
     if (log->replay_offset == INT64_MAX)
         log->replay_offset = from;
+    return true;
+}
+
+void log_journal_add(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos)
+{
+    if (log->journal == NULL)
+        return;
+    int64_t bytes = log_active(log)->size - pos, now_ns = io_recent_ns(log->io);
+    if (now_ns - log->window_ns >= WINDOW_NS) {
+        log->window_ns = now_ns;
+        log->window_bytes = 0;
+    }
+    log->window_bytes += bytes;
+    if (log_journal_is_worth_it(log, bytes, now_ns) && log_journal_enter(log, pieces, count, from, pos))
+        return;
+    log->bypassed_bytes += bytes + (log->journaled_offset == from ? log->journal_source.pending_bytes : 0);
 }
 
 bool log_is_journaled(const struct log *log)
@@ -149,8 +171,12 @@ void log_commit_soon(struct log *log)
 
 void log_journal_flush_begins(struct log *log)
 {
-    if (log->journal != NULL)
-        journal_flush_begins(log->journal, &log->journal_source);
+    if (log->journal == NULL)
+        return;
+    journal_flush_begins(log->journal, &log->journal_source);
+    if (log->bypassed_bytes > 0)
+        log->has_large_fsyncs = log->bypassed_bytes >= journal_bypass_bytes(log->journal) / 2;
+    log->bypassed_bytes = 0;
 }
 
 void log_journal_flush_ended(struct log *log, bool whole)
