@@ -29,7 +29,8 @@ bool cluster_health_check(struct cluster_health *health, const struct cluster_vi
 bool cluster_require_quorum(const struct cluster_view *view);
 /* Prints a warning if there is no quorum, because the metadata that a command has shown may then be out of date. */
 void cluster_warn_without_quorum(struct cli *cli);
-/* Like cluster_require_quorum, and every live broker has reported its sizes. A plan without them would fill the wrong disks. */
+/* Like cluster_require_quorum, and every live broker has reported its sizes. A plan without them would fill the wrong
+ * disks. */
 bool cluster_require_whole_view(const struct cluster_view *view);
 
 #endif
