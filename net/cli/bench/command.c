@@ -1,10 +1,9 @@
 /* `ringmain bench`: options into groups, the run, the report. */
+#include "net/cli/bench/leaders.h"
 #include "net/cli/bench/report.h"
 #include "net/cli/bench/topics.h"
 #include "core/wire/compress.h"
 
-#include <arpa/inet.h>
-#include <netdb.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -12,10 +11,10 @@
 struct settings {
     const char *topic, *backfill, *acks, *codec;
     const char *partitions, *connections, *in_flight, *rate, *record_bytes, *batch_bytes, *records, *read_bytes;
-    const char *seconds, *warm_up, *threads, *pid, *consumers, *backfill_rate;
+    const char *seconds, *warm_up, *threads, *pid, *consumers, *backfill_rate, *replicas;
     const char *configs[CLI_REPEAT_MAX];
     int config_count;
-    bool raw, remove, spin;
+    bool raw, remove, spin, keyed;
 };
 
 static int64_t number(const char *option, const char *text, int64_t otherwise, int64_t least, int64_t most)
@@ -99,8 +98,12 @@ static void add_tail(struct load *load, const struct settings *settings, const c
 static void make_groups(struct load *load, const char *workload, const struct settings *settings)
 {
     const char *topic = settings->topic != NULL ? settings->topic : "ringmain-bench";
+    if (settings->keyed && (settings->raw || strcmp(workload, "produce") != 0)) {
+        fprintf(stderr, "ringmain bench: --keyed applies only to the produce workload against a broker.\n");
+        exit(CLI_USAGE);
+    }
     if (strcmp(workload, "produce") == 0) {
-        add_group(load, "produce", ROLE_PRODUCE, topic, settings);
+        add_group(load, "produce", ROLE_PRODUCE, topic, settings)->keyed = settings->keyed;
     } else if (strcmp(workload, "fetch") == 0) {
         add_group(load, "fetch", ROLE_FETCH, topic, settings);
     } else if (strcmp(workload, "ping") == 0) {
@@ -119,21 +122,6 @@ static void make_groups(struct load *load, const char *workload, const struct se
                 workload);
         exit(CLI_USAGE);
     }
-}
-
-static void resolve(struct load *load, const char *bootstrap)
-{
-    char host[256];
-    const char *colon = strrchr(bootstrap, ':');
-    struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM}, *found;
-    if (colon == NULL || (size_t)(colon - bootstrap) >= sizeof(host))
-        load_fail("The address '%s' is not of the form HOST:PORT", bootstrap);
-    memcpy(host, bootstrap, (size_t)(colon - bootstrap));
-    host[colon - bootstrap] = '\0';
-    if (getaddrinfo(host, colon + 1, &hints, &found) != 0)
-        load_fail("The host of '%s' has no IPv4 address", bootstrap);
-    memcpy(&load->broker, found->ai_addr, sizeof(load->broker));
-    freeaddrinfo(found);
 }
 
 /* ---- the run --------------------------------------------------------------------------------------------------------
@@ -178,6 +166,7 @@ static void measure(struct load *load, struct report *report)
             sum->requests += part->requests;
             sum->records += part->records;
             sum->bytes += part->bytes;
+            sum->all_bytes += part->all_bytes;
             hdr_merge(&sum->latency, &part->latency);
         }
     }
@@ -203,7 +192,7 @@ static void check_ends(struct cli *cli, struct load *load, int64_t before)
     for (int64_t grown_ns = load_now_ns(); grown < acknowledged && load_now_ns() < grown_ns + PATIENCE_NS;) {
         if (grown >= 0)
             pause_s(0.02);
-        topics_ends(cli, group->topic, group->partitions, ends);
+        topics_ends(cli, group, ends);
         int64_t now = sum_of(ends, group->partitions) - before;
         grown_ns = now > grown ? load_now_ns() : grown_ns;
         grown = now;
@@ -230,10 +219,18 @@ static void run(struct cli *cli, struct load *load, struct report *report, const
     const struct load_group *first = &load->groups[0];
     bool writes = first->role == ROLE_PRODUCE && !load->raw;
     int64_t before = 0;
+    if (writes)
+        topics_create(cli, first, (int16_t)number("--replication-factor", settings->replicas, 1, 1, INT16_MAX),
+                      settings->configs, settings->config_count);
+    for (struct load_group *group = load->groups; group < load->groups + load->group_count; group++)
+        if (load->raw || group->role == ROLE_PING || group->role == ROLE_IDLE)
+            leaders_use_bootstrap(cli, group);
+        else
+            leaders_find(cli, group);
+    load_make_templates(load);
     if (writes) {
         int64_t *ends = load_alloc(sizeof(*ends) * (size_t)first->partitions);
-        topics_create(cli, first->topic, first->partitions, settings->configs, settings->config_count);
-        topics_ends(cli, first->topic, first->partitions, ends);
+        topics_ends(cli, first, ends);
         before = sum_of(ends, first->partitions);
         if (load->group_count > 1)
             load->starts[1] = ends;
@@ -249,6 +246,26 @@ static void run(struct cli *cli, struct load *load, struct report *report, const
         topics_delete(cli, first->topic);
 }
 
+static int bench_run(struct cli *cli, const struct settings *settings)
+{
+    struct load *load = load_alloc(sizeof(*load));
+    struct report *report = load_alloc(sizeof(*report));
+    load->raw = settings->raw;
+    load->spin = settings->spin;
+    make_groups(load, cli->words[0], settings);
+    load->thread_count = (int)number("--threads", settings->threads, 1, 1, LOAD_THREADS_MAX);
+    load->broker_pid = (int)number("--pid", settings->pid, 0, 0, INT32_MAX);
+    load->run_s = seconds_of("--seconds", settings->seconds, 5);
+    load->warm_up_s = seconds_of("--warm-up", settings->warm_up, 1);
+    report->workload = cli->words[0];
+    if (!cli_connect(cli))
+        return CLI_FAILED;
+    run(cli, load, report, settings);
+    report_print(load, report, cli->json);
+    cli_disconnect(cli);
+    return CLI_OK;
+}
+
 int bench_command(int argc, char **argv)
 {
     struct settings settings = {0};
@@ -256,10 +273,12 @@ int bench_command(int argc, char **argv)
         {"--topic", "NAME", "Use this topic, and create it if needed (default ringmain-bench).",
          .texts = &settings.topic},
         {"--partitions", "N", "Use N partitions (default 1).", .texts = &settings.partitions},
+        {"--replication-factor", "N", "Create the topic with N replicas (default 1).", .texts = &settings.replicas},
         {"--config", "KEY=VALUE", "Create the topic with this configuration. May be repeated.",
          .texts = settings.configs, .count = &settings.config_count},
         {"--delete", NULL, "Delete the topic after the run.", .flag = &settings.remove},
-        {"--connections", "N", "Open N connections (default 1).", .texts = &settings.connections},
+        {"--connections", "N", "Open N connections, and at least one to each leader (default 1).",
+         .texts = &settings.connections},
         {"--in-flight", "N", "Keep N produce requests in flight per connection (default 1).",
          .texts = &settings.in_flight},
         {"--rate", "N", "Send N requests per second regardless of responses (default: closed loop).",
@@ -269,6 +288,8 @@ int bench_command(int argc, char **argv)
         {"--records", "N", "Put N records into each batch (default 1000).", .texts = &settings.records},
         {"--batch-bytes", "N", "Fill each batch to N uncompressed bytes instead of using --records.",
          .texts = &settings.batch_bytes},
+        {"--keyed", NULL, "Put a batch for each partition of the broker into every request, as keyed producers do.",
+         .flag = &settings.keyed},
         {"--compression", "CODEC", "Compress batches with none (default), gzip, snappy, lz4 or zstd.",
          .texts = &settings.codec},
         {"--read-bytes", "N", "Fetch at most N bytes per request (default 1048576).", .texts = &settings.read_bytes},
@@ -296,24 +317,5 @@ int bench_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count != 1)
-        return cli_misused(&cli);
-    struct load *load = load_alloc(sizeof(*load));
-    struct report *report = load_alloc(sizeof(*report));
-    load->raw = settings.raw;
-    load->spin = settings.spin;
-    make_groups(load, cli.words[0], &settings);
-    load->thread_count = (int)number("--threads", settings.threads, 1, 1, LOAD_THREADS_MAX);
-    load->broker_pid = (int)number("--pid", settings.pid, 0, 0, INT32_MAX);
-    load->run_s = seconds_of("--seconds", settings.seconds, 5);
-    load->warm_up_s = seconds_of("--warm-up", settings.warm_up, 1);
-    resolve(load, cli.bootstrap);
-    load_make_templates(load);
-    report->workload = cli.words[0];
-    if (!cli_connect(&cli))
-        return CLI_FAILED;
-    run(&cli, load, report, &settings);
-    report_print(load, report, cli.json);
-    cli_disconnect(&cli);
-    return CLI_OK;
+    return cli.word_count == 1 ? bench_run(&cli, &settings) : cli_misused(&cli);
 }

@@ -10,12 +10,11 @@
 void link_open(struct load_link *link)
 {
     int one = 1;
-    struct load *load = link->worker->load;
     link->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (link->fd < 0)
         load_fail("Cannot create a socket: %s (see ulimit -n)", strerror(errno));
-    if (connect(link->fd, (struct sockaddr *)&load->broker, sizeof(load->broker)) != 0)
-        load_fail("Cannot connect to the broker: %s", strerror(errno));
+    if (connect(link->fd, (const struct sockaddr *)&link->leader->address, sizeof(link->leader->address)) != 0)
+        load_fail("Cannot connect to the broker at %s:%u: %s", link->leader->host, link->leader->port, strerror(errno));
     setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = link};
     if (epoll_ctl(link->worker->poller, EPOLL_CTL_ADD, link->fd, &event) != 0)

@@ -1,7 +1,8 @@
 /* net/cli/bench/load.h -- the load generator: many connections per thread, requests encoded once and patched in place.
  *
  * A run is a few groups; all connections of a group do the same (a role: produce, fetch, tail, ping, idle). Each thread
- * owns its share of every group's connections, an epoll and its counters; nothing is shared but the phase. Answers that
+ * owns its share of every group's connections, an epoll and its counters; nothing is shared but the phase. A group's
+ * connections are dealt out to the leaders of its partitions, and a leader change ends the run. Answers that
  * arrive while the phase is PHASE_MEASURE are counted. What a broker answers is checked: error codes, offsets without
  * gaps, the CRC of every batch; anything wrong ends the process at once (load_fail).
  *
@@ -23,6 +24,29 @@ enum { LOAD_FLIGHT_MAX = 64, LOAD_GROUPS_MAX = 4, LOAD_THREADS_MAX = 64, LOAD_NA
 enum load_role { ROLE_PRODUCE, ROLE_FETCH, ROLE_TAIL, ROLE_PING, ROLE_IDLE };
 enum load_phase { PHASE_WARM_UP, PHASE_MEASURE, PHASE_DRAIN, PHASE_OVER };
 
+/* What a group sends to one broker, encoded once: head, batch (shared by all connections unless stamped), tail. */
+struct load_template {
+    uint8_t head[256];
+    size_t head_length;
+    struct slice batch; /* keyed: from the first batch to the end of the last */
+    uint8_t tail[16];
+    size_t tail_length;
+    int correlation_at, partition_at, offset_at; /* in head */
+    int32_t records;                             /* in one batch */
+    size_t batch_bytes;                          /* of one batch */
+};
+
+/* A broker, and the partitions of a group's topic that it leads, in ascending order. */
+struct load_leader {
+    int32_t id;
+    char host[256];
+    uint16_t port;
+    struct sockaddr_in address;
+    int32_t *partitions;
+    int32_t partition_count;
+    struct load_template template;
+};
+
 struct load_group {
     const char *name; /* in the report */
     enum load_role role;
@@ -39,28 +63,21 @@ struct load_group {
     int read_bytes; /* of a fetch */
     char topic[LOAD_NAME_MAX];
     int partitions;
+    bool keyed; /* each Produce request has a batch for every partition that its broker leads */
+    struct load_leader *leaders;
+    int leader_count;
 };
 
 struct load_counts {
     uint64_t requests, records, bytes;
+    uint64_t all_bytes; /* also of the warm-up, and of the requests that were in flight at the end */
     struct hdr latency;
-};
-
-/* What a group sends, encoded once: head, batch (shared by all connections unless stamped), tail. */
-struct load_template {
-    uint8_t head[256];
-    size_t head_length;
-    struct slice batch;
-    uint8_t tail[16];
-    size_t tail_length;
-    int correlation_at, partition_at, offset_at; /* in head */
-    int32_t records;                             /* in the batch */
 };
 
 struct load_flight {
     int64_t intended_ns;
     int32_t correlation_id;
-    int32_t partition;
+    int32_t slot;
 };
 
 struct load_link {
@@ -68,6 +85,7 @@ struct load_link {
     uint8_t group;
     bool writable_wanted;
     struct load_worker *worker;
+    const struct load_leader *leader;
     /* sending */
     uint8_t head[256];
     uint8_t *own_batch; /* of a stamped group */
@@ -80,17 +98,15 @@ struct load_link {
     /* receiving */
     uint8_t *frame;
     size_t frame_capacity, received;
-    /* positions in partitions: this connection's are first, first + step, ... */
-    int32_t first, step, partition;
-    int64_t *offsets; /* next offset to read; produce: last base offset seen; one per partition */
+    /* Slots are indexes into the leader's partitions. This connection has first, first + step, ... */
+    int32_t first, step, slot;
+    int64_t *offsets; /* next offset to read; produce: last base offset seen; one for each of its slots */
 };
 
 struct load {
-    struct sockaddr_in broker;
     bool spin; /* threads look for answers all the time: a sleeping peer's wake-up is paid by who sends to it */
     bool raw;  /* the limit server: answers are the correlation id and what was asked for, no schema */
     struct load_group groups[LOAD_GROUPS_MAX];
-    struct load_template templates[LOAD_GROUPS_MAX];
     int group_count;
     const int64_t *starts[LOAD_GROUPS_MAX]; /* per partition: where reading begins; NULL: 0 */
     int thread_count;
@@ -140,7 +156,7 @@ static inline struct load_group *link_group(const struct load_link *link)
 }
 static inline const struct load_template *link_template(const struct load_link *link)
 {
-    return &link->worker->load->templates[link->group];
+    return &link->leader->template;
 }
 
 #endif

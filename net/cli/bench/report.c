@@ -20,6 +20,7 @@ static json_t *group_json(const struct load_group *group, const struct load_coun
         (json_int_t)counts->requests, "records", (json_int_t)counts->records, "bytes", (json_int_t)counts->bytes,
         "requests_per_s", per((double)counts->requests, seconds), "records_per_s",
         per((double)counts->records, seconds), "bytes_per_s", per((double)counts->bytes, seconds), "latency", latency);
+    json_object_set_new(object, "all_bytes", json_integer((json_int_t)counts->all_bytes));
     if (cpu_s > 0)
         json_object_update_new(object,
                                json_pack("{s:f,s:f,s:f}", "requests_per_cpu_s", (double)counts->requests / cpu_s,

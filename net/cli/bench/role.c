@@ -13,17 +13,17 @@ void role_prepare(struct load_link *link, int64_t intended_ns)
     struct load_flight *flight = &link->flights[(link->flight_first + link->flight_count++) % LOAD_FLIGHT_MAX];
     flight->intended_ns = intended_ns;
     flight->correlation_id = link->correlation_id++;
-    flight->partition = link->partition;
+    flight->slot = link->slot;
     put_i32(link->head + template->correlation_at, flight->correlation_id);
     if (template->partition_at >= 0)
-        put_i32(link->head + template->partition_at, link->partition);
+        put_i32(link->head + template->partition_at, link->leader->partitions[link->slot]);
     if (template->offset_at >= 0)
-        put_i64(link->head + template->offset_at, link->offsets[link->partition / link->step]);
+        put_i64(link->head + template->offset_at, link->offsets[link->slot / link->step]);
     if (link->own_batch != NULL)
         load_stamp(link->own_batch, template->batch.length, intended_ns);
-    link->partition += link->step;
-    if (link->partition >= group->partitions)
-        link->partition = link->first;
+    link->slot += link->step;
+    if (group->keyed || link->slot >= link->leader->partition_count)
+        link->slot = link->first;
 }
 
 static void count(struct load_link *link, const struct load_flight *flight, int64_t now_ns, int64_t records,
@@ -35,9 +35,10 @@ static void count(struct load_link *link, const struct load_flight *flight, int6
         atomic_fetch_add_explicit(&load->acknowledged, records, memory_order_relaxed);
     if (group->bytes_rate > 0)
         link->next_ns += (int64_t)((double)bytes * (double)group->connections * 1e9 / group->bytes_rate);
+    struct load_counts *counts = &link->worker->counts[link->group];
+    counts->all_bytes += bytes;
     if (atomic_load_explicit(&load->phase, memory_order_relaxed) != PHASE_MEASURE)
         return;
-    struct load_counts *counts = &link->worker->counts[link->group];
     counts->requests++;
     counts->records += (uint64_t)records;
     counts->bytes += bytes;
@@ -54,32 +55,54 @@ static void refused(const char *what, int16_t error)
 /* ---- produce --------------------------------------------------------------------------------------------------------
  */
 
-static int64_t produced_offset(struct load_link *link, struct slice body, int32_t partition)
+static void take_offset(struct load_link *link, int32_t slot, int64_t offset)
+{
+    int64_t *next = &link->offsets[slot / link->step];
+    if (offset < *next)
+        load_fail("Offset %lld was assigned after %lld", (long long)offset, (long long)*next - 1);
+    *next = offset + link_template(link)->records;
+}
+
+/* A response may list the partitions in any order. */
+static int32_t slot_of(const struct load_link *link, int32_t partition, int32_t first, int32_t count)
+{
+    const int32_t *partitions = link->leader->partitions;
+    for (int32_t low = first, high = first + count; low < high;) {
+        int32_t middle = low + (high - low) / 2;
+        if (partitions[middle] == partition)
+            return middle;
+        if (partitions[middle] < partition)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    load_fail("A Produce response is for partition %d, which its request did not name", partition);
+}
+
+static void take_offsets(struct load_link *link, struct slice body, int32_t first, int32_t count)
 {
     struct produce_response response;
     size_t consumed;
     if (wire_decode(&produce_response_schema, 12, body, &link->worker->arena, &response, &consumed) != ERR_OK ||
-        response.responses.count != 1 || response.responses.items[0].partition_responses.count != 1)
+        response.responses.count != 1 || response.responses.items[0].partition_responses.count != count)
         load_fail("A Produce response does not match its request");
-    const struct produce_response_partition_produce_response *answer =
-        &response.responses.items[0].partition_responses.items[0];
-    refused("produce", answer->error_code);
-    if (answer->index != partition)
-        load_fail("A Produce response is for partition %d instead of %d", answer->index, partition);
-    return answer->base_offset;
+    for (int32_t i = 0; i < count; i++) {
+        const struct produce_response_partition_produce_response *answer =
+            &response.responses.items[0].partition_responses.items[i];
+        refused("produce", answer->error_code);
+        take_offset(link, slot_of(link, answer->index, first, count), answer->base_offset);
+    }
 }
 
 static void take_produced(struct load_link *link, struct slice body, const struct load_flight *flight, int64_t now_ns)
 {
     const struct load_template *template = link_template(link);
-    if (link_group(link)->acks != 0) {
-        int64_t offset = link->worker->load->raw ? get_i64(body.data) : produced_offset(link, body, flight->partition);
-        int64_t *next = &link->offsets[flight->partition / link->step];
-        if (offset < *next)
-            load_fail("Offset %lld was assigned after %lld", (long long)offset, (long long)*next - 1);
-        *next = offset + template->records;
-    }
-    count(link, flight, now_ns, template->records, template->batch.length);
+    int32_t batches = link_group(link)->keyed ? link->leader->partition_count : 1;
+    if (link_group(link)->acks != 0 && link->worker->load->raw)
+        take_offset(link, flight->slot, get_i64(body.data));
+    else if (link_group(link)->acks != 0)
+        take_offsets(link, body, flight->slot, batches);
+    count(link, flight, now_ns, (int64_t)template->records * batches, template->batch_bytes * (size_t)batches);
 }
 
 /* ---- fetch ----------------------------------------------------------------------------------------------------------
@@ -140,8 +163,8 @@ static void take_fetched(struct load_link *link, struct slice body, const struct
         count(link, flight, now_ns, 0, body.length);
         return;
     }
-    struct slice records = fetched_records(link, body, flight->partition);
-    int64_t *next = &link->offsets[flight->partition / link->step];
+    struct slice records = fetched_records(link, body, link->leader->partitions[flight->slot]);
+    int64_t *next = &link->offsets[flight->slot / link->step];
     int64_t taken = check_batches(link, records, next, now_ns);
     if (taken == 0 && link_group(link)->role == ROLE_FETCH)
         *next = 0; /* the end: from the beginning again */

@@ -80,25 +80,30 @@ static struct slice make_batch(const struct load_group *group, struct mem *mem, 
     return batch;
 }
 
-static void encode_produce(const struct load_group *group, struct slice batch, struct wire_writer *writer)
+static void encode_produce(const struct load_group *group, const struct load_leader *leader, struct slice batch,
+                           struct wire_writer *writer)
 {
-    struct produce_request_partition_produce_data partition;
+    int32_t count = group->keyed ? leader->partition_count : 1;
+    struct produce_request_partition_produce_data *partitions = load_alloc(sizeof(*partitions) * (size_t)count);
     struct produce_request_topic_produce_data topic;
     struct produce_request request;
-    wire_set_defaults(&produce_request_partition_produce_data_struct, &partition);
     wire_set_defaults(&produce_request_topic_produce_data_struct, &topic);
     WIRE_DEFAULTS(produce_request_schema, &request);
-    partition.index = partition_mark;
-    partition.records.data = batch;
+    for (int32_t i = 0; i < count; i++) {
+        wire_set_defaults(&produce_request_partition_produce_data_struct, &partitions[i]);
+        partitions[i].index = i == 0 ? partition_mark : leader->partitions[i];
+        partitions[i].records.data = batch;
+    }
     topic.name = slice_from_string(group->topic);
-    topic.partition_data.items = &partition;
-    topic.partition_data.count = 1;
+    topic.partition_data.items = partitions;
+    topic.partition_data.count = count;
     request.acks = group->acks;
     request.timeout_ms = 30000;
     request.topic_data.items = &topic;
     request.topic_data.count = 1;
     if (wire_encode(&produce_request_schema, PRODUCE_VERSION, &request, writer) != ERR_OK)
         load_fail("The Produce request cannot be encoded");
+    free(partitions);
 }
 
 static void encode_fetch(const struct load_group *group, struct wire_writer *writer)
@@ -140,8 +145,22 @@ static int find(const uint8_t *data, size_t length, const void *mark, size_t wid
     return at == NULL ? -1 : (int)(at - data);
 }
 
-static void make_template(struct load_template *template, const struct load_group *group, struct mem *mem)
+/* Splits an encoded Produce request into head, batches and tail. Returns the length of the head. */
+static size_t split_produce(struct load_template *template, const struct wire_writer *writer)
 {
+    enum { TAIL_BYTES = 3 }; /* the empty tagged fields of partition, topic and request */
+    size_t head = (size_t)find(writer->data, writer->length, template->batch.data, template->batch.length);
+    size_t length = writer->length - head - TAIL_BYTES;
+    template->batch_bytes = template->batch.length;
+    template->batch = slice_of(memcpy(load_alloc(length), writer->data + head, length), length);
+    template->tail_length = TAIL_BYTES;
+    memcpy(template->tail, writer->data + head + length, TAIL_BYTES);
+    return head;
+}
+
+static void make_template(struct load_leader *leader, const struct load_group *group, struct mem *mem)
+{
+    struct load_template *template = &leader->template;
     struct wire_writer writer;
     bool produce = group->role == ROLE_PRODUCE, fetch = group->role == ROLE_FETCH || group->role == ROLE_TAIL;
     struct wire_request_header header = {.client_id = SLICE_LITERAL("bench")};
@@ -153,7 +172,7 @@ static void make_template(struct load_template *template, const struct load_grou
     wire_put_i32(&writer, 0);
     wire_put_request_header(&writer, &header);
     if (produce)
-        encode_produce(group, template->batch, &writer);
+        encode_produce(group, leader, template->batch, &writer);
     else if (fetch)
         encode_fetch(group, &writer);
     else
@@ -161,12 +180,7 @@ static void make_template(struct load_template *template, const struct load_grou
     if (writer.failed)
         load_fail("Out of memory");
     put_i32(writer.data, (int32_t)(writer.length - 4));
-    size_t head = writer.length;
-    if (produce) {
-        head = (size_t)find(writer.data, writer.length, template->batch.data, template->batch.length);
-        template->tail_length = writer.length - head - template->batch.length;
-        memcpy(template->tail, writer.data + writer.length - template->tail_length, template->tail_length);
-    }
+    size_t head = produce ? split_produce(template, &writer) : writer.length;
     if (head > sizeof(template->head))
         load_fail("The topic name is too long");
     uint8_t partition[4], offset[8];
@@ -186,7 +200,8 @@ void load_make_templates(struct load *load)
     if (mem == NULL)
         load_fail("Out of memory");
     for (int i = 0; i < load->group_count; i++)
-        make_template(&load->templates[i], &load->groups[i], mem);
+        for (int k = 0; k < load->groups[i].leader_count; k++)
+            make_template(&load->groups[i].leaders[k], &load->groups[i], mem);
     mem_real_close(mem);
 }
 

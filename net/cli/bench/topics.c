@@ -1,15 +1,14 @@
 #include "net/cli/bench/topics.h"
 
-#include "net/cli/bench/load.h"
 #include "core/wire/error.h"
 
 #include <stdlib.h>
 
 enum { LEADER_TRIES = 600, LEADER_PAUSE_MS = 50, TOPIC_WAIT_MS = 60000 };
 
-static void call(struct cli *cli, int16_t api_key, const void *request, void *response)
+static void call(struct cli *cli, int32_t broker, int16_t api_key, const void *request, void *response)
 {
-    if (client_call(&cli->client, CLIENT_ANY_BROKER, api_key, request, response, &cli->arena) != ERR_OK)
+    if (client_call(&cli->client, broker, api_key, request, response, &cli->arena) != ERR_OK)
         load_fail("%s", cli->client.why);
 }
 
@@ -30,8 +29,11 @@ static bool is_led(struct cli *cli, const char *name, int partitions)
     return true;
 }
 
-void topics_create(struct cli *cli, const char *name, int partitions, const char *const *configs, int config_count)
+void topics_create(struct cli *cli, const struct load_group *group, int16_t replication_factor,
+                   const char *const *configs, int config_count)
 {
+    const char *name = group->topic;
+    int partitions = group->partitions;
     struct create_topics_request_creatable_topic_config items[CLI_REPEAT_MAX];
     struct create_topics_request_creatable_topic topic;
     struct create_topics_request request;
@@ -48,13 +50,13 @@ void topics_create(struct cli *cli, const char *name, int partitions, const char
     }
     topic.name = slice_from_string(name);
     topic.num_partitions = partitions;
-    topic.replication_factor = 1;
+    topic.replication_factor = replication_factor;
     topic.configs.items = items;
     topic.configs.count = config_count;
     request.topics.items = &topic;
     request.topics.count = 1;
     request.timeout_ms = TOPIC_WAIT_MS;
-    call(cli, API_CREATE_TOPICS, &request, &response);
+    call(cli, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &request, &response);
     int16_t error = response.topics.count == 1 ? response.topics.items[0].error_code : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     if (error != KAFKA_ERROR_NONE && error != KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
         load_fail("Cannot create topic %s: %s", name, kafka_error_name(error));
@@ -80,19 +82,20 @@ void topics_delete(struct cli *cli, const char *name)
     request.topic_names.items = names;
     request.topic_names.count = 1;
     request.timeout_ms = TOPIC_WAIT_MS;
-    call(cli, API_DELETE_TOPICS, &request, &response);
+    call(cli, CLIENT_ANY_BROKER, API_DELETE_TOPICS, &request, &response);
 }
 
 /* False: a partition's leader is not ready yet, although the metadata names it. */
-static bool take_ends(const struct list_offsets_response *response, int partitions, int64_t *ends)
+static bool take_ends(const struct list_offsets_response *response, int asked, int partitions, int64_t *ends)
 {
-    if (response->topics.count != 1 || response->topics.items[0].partitions.count != partitions)
+    if (response->topics.count != 1 || response->topics.items[0].partitions.count != asked)
         load_fail("A ListOffsets response does not match its request");
-    for (int i = 0; i < partitions; i++) {
+    for (int i = 0; i < asked; i++) {
         const struct list_offsets_response_list_offsets_partition_response *answer =
             &response->topics.items[0].partitions.items[i];
         if (answer->error_code == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER ||
             answer->error_code == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
+            answer->error_code == KAFKA_ERROR_OFFSET_NOT_AVAILABLE ||
             answer->error_code == KAFKA_ERROR_LEADER_NOT_AVAILABLE)
             return false;
         if (answer->error_code != KAFKA_ERROR_NONE || answer->partition_index < 0 ||
@@ -103,8 +106,10 @@ static bool take_ends(const struct list_offsets_response *response, int partitio
     return true;
 }
 
-void topics_ends(struct cli *cli, const char *name, int partitions, int64_t *ends)
+static void ask_ends(struct cli *cli, const struct load_group *group, const struct load_leader *leader, int64_t *ends)
 {
+    const char *name = group->topic;
+    int partitions = leader->partition_count;
     struct list_offsets_request_list_offsets_topic topic;
     struct list_offsets_request request;
     struct list_offsets_response response;
@@ -115,15 +120,15 @@ void topics_ends(struct cli *cli, const char *name, int partitions, int64_t *end
     topic.partitions.count = partitions;
     for (int i = 0; i < partitions; i++) {
         wire_set_defaults(&list_offsets_request_list_offsets_partition_struct, &topic.partitions.items[i]);
-        topic.partitions.items[i].partition_index = i;
+        topic.partitions.items[i].partition_index = leader->partitions[i];
         topic.partitions.items[i].timestamp = -1;
     }
     request.replica_id = -1;
     request.topics.items = &topic;
     request.topics.count = 1;
     for (int i = 0;; i++) {
-        call(cli, API_LIST_OFFSETS, &request, &response);
-        if (take_ends(&response, partitions, ends))
+        call(cli, leader->id, API_LIST_OFFSETS, &request, &response);
+        if (take_ends(&response, partitions, group->partitions, ends))
             break;
         if (i == LEADER_TRIES)
             load_fail("Topic %s has partitions whose leader does not respond", name);
@@ -131,4 +136,10 @@ void topics_ends(struct cli *cli, const char *name, int partitions, int64_t *end
         arena_reset(&cli->arena);
     }
     free(topic.partitions.items);
+}
+
+void topics_ends(struct cli *cli, const struct load_group *group, int64_t *ends)
+{
+    for (int i = 0; i < group->leader_count; i++)
+        ask_ends(cli, group, &group->leaders[i], ends);
 }

@@ -3,12 +3,14 @@
 #ifndef RINGMAIN_NET_CLI_BENCH_TOPICS_H
 #define RINGMAIN_NET_CLI_BENCH_TOPICS_H
 
+#include "net/cli/bench/load.h"
 #include "net/cli/cli.h"
 
 /* An existing topic stays as it is. configs: "key=value". Returns when every partition has a leader. */
-void topics_create(struct cli *cli, const char *name, int partitions, const char *const *configs, int config_count);
+void topics_create(struct cli *cli, const struct load_group *group, int16_t replication_factor,
+                   const char *const *configs, int config_count);
 void topics_delete(struct cli *cli, const char *name);
 /* The next offset of every partition, into ends. */
-void topics_ends(struct cli *cli, const char *name, int partitions, int64_t *ends);
+void topics_ends(struct cli *cli, const struct load_group *group, int64_t *ends);
 
 #endif

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 256, ANSWER_ROOM = 64 * 1024, IDLE_ROOM = 4096 };
+enum { EVENTS_MAX = 256, ANSWER_ROOM = 64 * 1024, IDLE_ROOM = 4096, PARTITION_ROOM = 64 };
 
 _Noreturn void load_fail(const char *format, ...)
 {
@@ -42,16 +42,19 @@ void *load_alloc(size_t size)
 static void link_init(struct load_link *link, struct load_worker *worker, int group_index, int number)
 {
     const struct load_group *group = &worker->load->groups[group_index];
-    const struct load_template *template = &worker->load->templates[group_index];
+    const struct load_leader *leader = &group->leaders[number % group->leader_count];
+    const struct load_template *template = &leader->template;
     const int64_t *starts = worker->load->starts[group_index];
     link->worker = worker;
     link->group = (uint8_t)group_index;
-    link->step = group->partitions < group->connections ? group->partitions : group->connections;
-    link->first = link->partition = number % link->step;
-    int held = (group->partitions - link->first + link->step - 1) / link->step;
+    link->leader = leader;
+    int sharing = (group->connections - number % group->leader_count + group->leader_count - 1) / group->leader_count;
+    link->step = group->keyed ? 1 : leader->partition_count < sharing ? leader->partition_count : sharing;
+    link->first = link->slot = number / group->leader_count % link->step;
+    int held = (leader->partition_count - link->first + link->step - 1) / link->step;
     link->offsets = load_alloc(sizeof(int64_t) * (size_t)held);
     for (int i = 0; starts != NULL && i < held; i++)
-        link->offsets[i] = starts[link->first + i * link->step];
+        link->offsets[i] = starts[leader->partitions[link->first + i * link->step]];
     memcpy(link->head, template->head, template->head_length);
     if (group->stamped) {
         link->own_batch = load_alloc(template->batch.length);
@@ -59,6 +62,8 @@ static void link_init(struct load_link *link, struct load_worker *worker, int gr
     }
     bool reads = group->role == ROLE_FETCH || group->role == ROLE_TAIL;
     link->frame_capacity = group->role == ROLE_IDLE ? IDLE_ROOM : ANSWER_ROOM + (reads ? (size_t)group->read_bytes : 0);
+    if (group->keyed)
+        link->frame_capacity += (size_t)leader->partition_count * PARTITION_ROOM;
     link->frame = load_alloc(link->frame_capacity);
     if (group->rate > 0) /* evenly over the first period */
         link->next_ns = load_now_ns() + (int64_t)((double)number * 1e9 / group->rate);
