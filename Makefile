@@ -6,6 +6,7 @@
 #   make check      lint, unit tests, simulations, and tests of the binary with the clients found on this machine
 #   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
+#   make install, make uninstall, make deb   see docs/install.md
 #   make fuzz       every libFuzzer target for FUZZ_SECONDS (default 60) each
 SHELL := /bin/bash
 .DEFAULT_GOAL := all
@@ -67,7 +68,7 @@ endif
 
 Q := $(if $(V),,@)
 
-.PHONY: all deps run check check-all test unit sim interop conformance fuzz lint format install clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
+.PHONY: all deps run check check-all test unit sim interop conformance fuzz lint format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
 $(BUILD)/%.o: %.c
@@ -201,14 +202,7 @@ bench-groups: $(BUILD)/ringmain
 bench-micro: $(BUILD)/bench/micro/micro
 	$<
 
-install: all
-	install -D -m 755 $(BUILD)/ringmain $(DESTDIR)$(PREFIX)/bin/ringmain
-	install -D -m 644 net/cli/completion.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringmain
-	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system $(DESTDIR)$(PREFIX)/share/ringmain $(DESTDIR)$(PREFIX)/share/doc/ringmain
-	sed 's|/usr/local/|$(PREFIX)/|g' tuning/ringmain.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/ringmain.service
-	install -m 644 tuning/ringmain.sysctl tuning/ringmain.limits tuning/ringmain.udev tuning/ringmain.sysusers tuning/ringmain.properties $(DESTDIR)$(PREFIX)/share/ringmain/
-	install -m 755 tuning/check $(DESTDIR)$(PREFIX)/share/ringmain/check
-	install -m 644 docs/tuning.md docs/configuration.md docs/metrics.md docs/metrics-kafka.md $(DESTDIR)$(PREFIX)/share/doc/ringmain/
+include tuning/install.mk
 
 clean:
 	rm -rf build build-nometrics build-address build-thread build-undefined build-debug build-fuzz

@@ -38,6 +38,7 @@ bool console_read(FILE *file, void *buffer, size_t size, size_t *got, const char
 bool console_has_input(FILE *file, int wait_ms);      /* true also at the end and for files: reading would not wait */
 void console_print(const void *bytes, size_t length); /* to standard output, as they are */
 bool console_is_terminal(void);                       /* standard error */
+bool console_input_is_terminal(void);
 bool console_terminal_has_closed(void);               /* standard error was a terminal, and it has hung up */
 
 #endif

@@ -4,6 +4,7 @@
 set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1")
+export RINGMAIN=$binary
 . tests/support/totals.sh
 work=$(mktemp -d)
 broker_pid=
@@ -110,7 +111,7 @@ is "wrong arguments" eval 'tuning/check --nonsense; [ $? -eq 64 ]'
 is "it runs on this machine" eval 'tuning/check --data "$work" >"$work/said"; [ $? -le 2 ] && grep -q "as they should be" "$work/said"'
 
 # What is installed.
-is "make install" make -s install DESTDIR="$work/root" PREFIX=/usr
+is "make install" make -s install DESTDIR="$work/root" PREFIX=/usr BINARY="$binary"
 unit=$work/root/usr/lib/systemd/system/ringmain.service
 started=$(sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' "$unit")
 is "the unit starts what is installed" test -x "$work/root$started"

@@ -1,0 +1,70 @@
+# A three-node cluster. In this folder, run: docker compose up -d
+# Clients on this machine connect to localhost:19092, and other containers of this file to kafka1:9092.
+# The web console is at http://localhost:9404/.
+
+x-node: &node
+  build:
+    context: ../..
+    dockerfile: tuning/container/Dockerfile
+  # Docker's default profile forbids io_uring.
+  security_opt:
+    - seccomp=seccomp.json
+    - no-new-privileges:true
+  cap_drop: [ALL]
+  ulimits:
+    memlock: -1
+  restart: unless-stopped
+  healthcheck:
+    test: [CMD, ringmain, cluster, describe]
+    interval: 5s
+
+x-environment: &environment
+  # `ringmain format random-uuid` prints a new id.
+  CLUSTER_ID: HHqg5l4oTJe_xaRZKSU00g
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka1:9093,2@kafka2:9093,3@kafka3:9093
+  KAFKA_LISTENERS: INTERNAL://:9092,CONTROLLER://:9093,HOST://:9094
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,HOST:PLAINTEXT
+  KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
+  KAFKA_MIN_INSYNC_REPLICAS: "2"
+  # The three nodes share this machine's cores.
+  KAFKA_RINGMAIN_SHARDS: "2"
+  KAFKA_RINGMAIN_PIN_THREADS: "false"
+
+services:
+  kafka1:
+    <<: *node
+    hostname: kafka1
+    ports: ["127.0.0.1:19092:9094", "127.0.0.1:9404:9404"]
+    volumes: ["kafka1:/var/lib/kafka/data"]
+    environment:
+      <<: *environment
+      KAFKA_NODE_ID: "1"
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka1:9092,HOST://localhost:19092
+
+  kafka2:
+    <<: *node
+    hostname: kafka2
+    ports: ["127.0.0.1:29092:9094"]
+    volumes: ["kafka2:/var/lib/kafka/data"]
+    environment:
+      <<: *environment
+      KAFKA_NODE_ID: "2"
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka2:9092,HOST://localhost:29092
+
+  kafka3:
+    <<: *node
+    hostname: kafka3
+    ports: ["127.0.0.1:39092:9094"]
+    volumes: ["kafka3:/var/lib/kafka/data"]
+    environment:
+      <<: *environment
+      KAFKA_NODE_ID: "3"
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka3:9092,HOST://localhost:39092
+
+volumes:
+  kafka1:
+  kafka2:
+  kafka3:

@@ -1,0 +1,40 @@
+#!/bin/bash
+# Builds ringmain_VERSION_ARCH.deb and its debug symbols from a binary; run by `make deb`. debhelper expects a folder
+# named debian at the top of a source tree, so it runs in a temporary one.
+# usage: build.sh BINARY VERSION OUTPUT-FOLDER
+set -euo pipefail
+if ! command -v dh >/dev/null; then
+    echo "make deb needs debhelper: apt-get install debhelper" >&2
+    exit 1
+fi
+RINGMAIN_BINARY=$(realpath "$1") RINGMAIN_SOURCE=$(realpath "$(dirname "$0")/../..")
+export RINGMAIN_BINARY RINGMAIN_SOURCE
+version=$2 output=$3
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# The time of the commit comes first, so that a later revision of one release is an upgrade.
+read -r revision commit_time < <("$RINGMAIN_SOURCE/tuning/revision.sh")
+if [ "$revision" = unknown ]; then
+    commit_time=$(date +%s)
+else
+    version+="+git$(date -u -d "@$commit_time" +%Y%m%d%H%M%S).${revision//-/.}"
+fi
+
+mkdir -p "$work/source" "$output"
+cp -r "$RINGMAIN_SOURCE/tuning/debian" "$work/source/"
+cat >"$work/source/debian/changelog" <<END
+ringmain ($version) unstable; urgency=medium
+
+  * Built from revision $revision.
+
+ -- $(sed -n 's/^Maintainer: //p' "$work/source/debian/control")  $(date -u -R -d "@$commit_time")
+END
+if ! (cd "$work/source" && MAKEFLAGS='' SOURCE_DATE_EPOCH=$commit_time debian/rules binary) >"$work/log" 2>&1; then
+    cat "$work/log" >&2
+    exit 1
+fi
+for package in "$work"/*deb; do
+    mv "$package" "$output/"
+    echo "  DEB  $output/${package##*/}"
+done
