@@ -134,19 +134,21 @@ static enum err check_promises(const struct broker_config *config, struct arena 
             if (err != ERR_OK)
                 return err;
         }
-    for (int i = 0; i < node->count && !is_empty(node, "config.providers"); i++) {
-        const struct config_setting *setting = &node->items[i];
-        const struct config_key *key = config_broker_key(slice_from_string(setting->name));
-        if (key == NULL || key->doc == NULL || strstr(setting->value, "${") == NULL)
-            continue;
-        enum err err =
-            config_problem_add(problems, arena, true, setting->line,
-                               "%s=%s: config.providers are not supported; write the value itself",
-                               setting->name, setting->value);
-        if (err != ERR_OK)
-            return err;
-    }
     return ERR_OK;
+}
+
+/* Variables are replaced when the file is read (net/start/config_providers.h); Kafka does it in dynamic settings too.
+ * */
+static enum err check_variables(const struct broker_config *config, struct arena *arena,
+                                struct config_problems *problems, const struct config_settings *dynamic)
+{
+    enum err err = ERR_OK;
+    for (int i = 0; err == ERR_OK && dynamic != NULL && i < dynamic->count && config->config_providers[0] != '\0'; i++)
+        if (strstr(dynamic->items[i].value, "${") != NULL)
+            err = config_problem_add(problems, arena, false, CONFIG_LINE_DYNAMIC,
+                                     "%s: config.providers do not apply to dynamic settings; set the value itself",
+                                     dynamic->items[i].name);
+    return err;
 }
 
 /* Rules between keys, as KafkaConfig.validateValues has them. */
@@ -241,6 +243,10 @@ enum err config_load(const struct config_layers *layers, struct arena *arena, st
         err = check_together(config, arena, problems, layers->node);
     if (err == ERR_OK)
         err = check_promises(config, arena, problems, layers->node);
+    if (err == ERR_OK)
+        err = check_variables(config, arena, problems, layers->broker);
+    if (err == ERR_OK)
+        err = check_variables(config, arena, problems, layers->cluster);
     if (err == ERR_OK)
         err = load_directories(config, arena, problems, layers->node);
     if (err == ERR_OK)

@@ -1,6 +1,7 @@
 #include "net/start/settings.h"
 
 #include "io/reactor/fs.h"
+#include "net/start/config_providers.h"
 #include "net/start/directory_check.h"
 #include "net/start/environment.h"
 #include "net/start/quorum_check.h"
@@ -116,7 +117,7 @@ enum err settings_read(struct fs *fs, const struct settings_source *source, stru
         err = environment_read(source->environment, fs, arena, settings, problems);
     for (int i = 0; i < source->override_count && (err == ERR_OK || err == ERR_INVALID); i++)
         err = config_add_override(source->overrides[i], arena, settings, problems);
-    return err;
+    return err == ERR_OK ? config_providers_resolve(fs, arena, settings, problems) : err;
 }
 
 static enum err settings_copy(const struct config_settings *from, struct arena *arena, struct config_settings *to)

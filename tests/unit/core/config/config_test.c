@@ -231,17 +231,18 @@ static void what_cannot_be_honoured_does_not_start(void **state)
         const char *text, *problem; /* NULL: it starts */
         int line;
     } cases[] = {
-        {"authorizer.class.name=org.example.A", "authorizer.class.name=org.example.A: authorization is not supported", 1},
+        {"authorizer.class.name=org.example.A", "authorizer.class.name=org.example.A: authorization is not supported",
+         1},
         {"authorizer.class.name=org.example.A\nringmain.without.authorizer=true", NULL, 0},
         {"authorizer.class.name= ", NULL, 0},
         {"a=1\nremote.log.storage.system.enable=TRUE", "tiered storage is not supported", 2},
         {"security.inter.broker.protocol=SASL_SSL", "is not the protocol of the listener between brokers", 1},
-        {"config.providers=env\nbroker.rack=${env:RACK}", "broker.rack=${env:RACK}: config.providers are not supported", 2},
         {"max.connections.per.ip.overrides=127.0.0.1", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides=a:1,b:many", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides= a : 1 , ::1:2 , [::2]:3 ,", NULL, 0},
         {"listeners=SASL_PLAINTEXT://:9092", "'SASL_PLAINTEXT' needs SASL", 1},
-        {"advertised.listeners=PLAINTEXT://${HOSTNAME}:9092", "'PLAINTEXT://${HOSTNAME}:9092' has an unresolved placeholder", 1},
+        {"advertised.listeners=PLAINTEXT://${HOSTNAME}:9092",
+         "'PLAINTEXT://${HOSTNAME}:9092' has an unresolved placeholder", 1},
         {"advertised.listeners=PLAINTEXT://<host>:9092", "has an unresolved placeholder", 1},
         {"advertised.listeners=PLAINTEXT://$(POD_IP):9092", "has an unresolved placeholder", 1},
         {"advertised.listeners=PLAINTEXT://{{ x }}:9092", "has an unresolved placeholder", 1},
