@@ -114,6 +114,10 @@ struct config_voter {
     uint16_t port;
 };
 
+struct config_principal {
+    struct slice type, name;
+};
+
 /* Every node key with its own field (log_dirs, num_partitions, ...), and what is worked out from several of them. */
 struct broker_config {
 #define CONFIG(type, field, name, fallback, check, importance, scope, doc) config_c_##type field;
@@ -130,6 +134,9 @@ struct broker_config {
     int voter_count;
     const struct config_voter *bootstrap_servers;
     int bootstrap_server_count;
+    bool has_authorizer; /* ACLs are enforced */
+    const struct config_principal *super_users_parsed;
+    int super_user_count;
     const char *const *log_dirs_parsed; /* at least one */
     int log_dir_count;
     int32_t node;                       /* node.id, or broker.id */
@@ -156,6 +163,7 @@ struct config_key {
     uint8_t store;      /* how the field is kept; internal */
     bool any_case;
     bool or_minus_one;
+    bool is_of_plugin; /* a plugin reads it in Kafka, so DescribeConfigs treats it as unknown and hides its value */
     bool is_per_listener; /* read by name, with or without a listener prefix: listener_keys.h */
     bool internal; /* DescribeConfigs shows it only where it was set, as Kafka does with its internal keys */
 };
@@ -182,6 +190,7 @@ struct config_ip_limit {
 };
 bool config_next_ip_limit(const char **rest, struct config_ip_limit *entry);
 
+bool config_listener_starts_early(const struct broker_config *config, int listener); /* early.start.listeners */
 bool config_is_any_host(const char *host); /* of a listener: every address of the machine */
 
 enum { CONFIG_WHY_SIZE = 512 };

@@ -57,6 +57,8 @@ enum err config_load_listeners(struct broker_config *config, struct arena *arena
 enum err config_check_listener_keys(const struct broker_config *config, struct arena *arena,
                                     struct config_problems *problems, const struct config_layers *layers) MUST_CHECK;
 bool config_is_listener_key(const struct config_key *key);                    /* listener.name.x.key is read too */
+enum err config_load_authorization(struct broker_config *config, struct arena *arena, struct config_problems *problems,
+                                   const struct config_settings *node) MUST_CHECK; /* after the listeners */
 int config_line_of(const struct config_settings *settings, const char *name); /* 0: not in the file */
 
 #endif

@@ -120,7 +120,8 @@ static enum err check_promises(const struct broker_config *config, struct arena 
         bool bad;
         const char *key, *text;
     } promises[] = {
-        {!is_empty(node, "authorizer.class.name") && !config->ringmain_without_authorizer, "authorizer.class.name",
+        {strstr(config->authorizer_class_name, "StandardAuthorizer") != NULL && !config->ringmain_without_authorizer,
+         "authorizer.class.name",
          "authorization is not supported, so every client could read, write and delete everything; remove the key, or "
          "set ringmain.without.authorizer=true to accept that"},
         {is_true(node, "remote.log.storage.system.enable"), "remote.log.storage.system.enable",
@@ -255,6 +256,8 @@ enum err config_load(const struct config_layers *layers, struct arena *arena, st
         err = config_load_listeners(config, arena, problems, layers);
     if (err == ERR_OK)
         err = config_check_cluster(config, arena, problems, layers->node);
+    if (err == ERR_OK)
+        err = config_load_authorization(config, arena, problems, layers->node);
     if (err != ERR_OK)
         return err;
     if (problems->error_count > 0)

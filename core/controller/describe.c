@@ -160,11 +160,17 @@ static struct verdict describe_topic(struct describe *describe)
     return GOOD;
 }
 
+static const struct config_key *describe_known_key(const char *name)
+{
+    const struct config_key *key = config_broker_key(slice_from_string(name));
+    return key == NULL || key->is_of_plugin ? NULL : key;
+}
+
 /* A key of one listener, or of a plug-in: nobody here knows the latter, and its value may be a secret. */
 static bool describe_other(struct describe *describe, const struct config_layers *layers, const char *name,
                            const char *value, enum config_source source)
 {
-    const struct config_key *key = config_broker_key(slice_from_string(name));
+    const struct config_key *key = describe_known_key(name);
     struct chain chain;
     entry *entry_ = &describe->result->configs.items[describe->result->configs.count];
     if (!begin_chain(describe, &chain))
@@ -203,7 +209,7 @@ static bool describe_others(struct describe *describe, const struct config_layer
     for (size_t s = 0; s < COUNT_OF(sources); s++)
         for (int i = 0; i < sources[s].settings->count; i++) {
             const char *name = sources[s].settings->items[i].name;
-            const struct config_key *key = config_broker_key(slice_from_string(name));
+            const struct config_key *key = describe_known_key(name);
             bool seen = !is_asked_for(describe, name) || (key != NULL && strcmp(key->name, name) == 0);
             for (size_t above = 0; above < s; above++)
                 seen = seen || config_setting(sources[above].settings, name) != NULL;
@@ -242,7 +248,7 @@ static struct verdict describe_broker(struct describe *describe)
         const struct config_key *key = &config_broker_keys[i];
         struct chain chain;
         enum config_source source;
-        if (!is_asked_for(describe, key->name) ||
+        if (!is_asked_for(describe, key->name) || key->is_of_plugin ||
             (name.length == 0 && config_setting(layers.cluster, key->name) == NULL) ||
             (key->internal && !is_set(&layers, key->name)))
             continue;

@@ -179,8 +179,7 @@ static void a_slip_of_a_key_is_told_from_a_key_that_does_nothing(void **state)
         {"offsets.commit.required.acks", NULL},
         {"password.encoder.secret", NULL},
         {"confluent.license.topic.replication.factor", NULL},
-        {"super.users", NULL},
-        {"allow.everyone.if.no.acl.found", NULL},
+        {"super.user", "super.users"},
         {"\xd0\xbb\xd0\xbe\xd0\xb3", NULL},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
@@ -231,7 +230,7 @@ static void what_cannot_be_honoured_does_not_start(void **state)
         const char *text, *problem; /* NULL: it starts */
         int line;
     } cases[] = {
-        {"authorizer.class.name=org.example.A", "authorizer.class.name=org.example.A: authorization is not supported",
+        {"authorizer.class.name=org.example.A", "authorizer.class.name=org.example.A: Java plugins cannot be loaded",
          1},
         {"authorizer.class.name=org.example.A\nringmain.without.authorizer=true", NULL, 0},
         {"authorizer.class.name= ", NULL, 0},
