@@ -1,6 +1,7 @@
 /* The one binary: `ringmain COMMAND`. */
 #include "io/real/build_info.h"
 #include "net/cli/cli.h"
+#include "net/cli/tune.h"
 #include "net/start/start.h"
 
 #include <stdbool.h>
@@ -25,6 +26,7 @@ static const char usage[] =
     "  txn             List and describe transactions, and abort hanging ones.\n"
     "  cluster         Check the cluster, manage brokers and voters, and reassign partitions.\n"
     "  top             Show the live activity of a broker.\n"
+    "  tune            Check and tune the kernel settings of this machine.\n"
     "  bench           Generate load and measure throughput and latency.\n"
     "  dump            Print and verify the files of a log directory.\n"
     "  recover         Replay the journal into the log segments after a crash.\n"
@@ -40,6 +42,7 @@ static const struct {
     {"top", top_command},         {"start", start_command},     {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},
     {"consume", consume_command}, {"group", group_command},     {"dump", dump_command},
+    {"tune", tune_command},
     {"bench", bench_command},     {"txn", txn_command},         {"recover", recover_command},
     {"format", format_command},   {"demo", demo_command},       {"recover-quorum", recover_quorum_command},
 };
