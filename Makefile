@@ -183,6 +183,12 @@ $(BUILD)/bench/limits/limit: $(LIMIT) $(LIBRARY)
 bench: all $(BUILD)/bench/limits/limit
 	python3 bench/run/main.py $(if $(PEER),--peer $(PEER)) $(BENCH)
 
+# A cluster on other machines: make bench-cluster BOOTSTRAP=kafka1:9092. BENCH: options of bench/run/remote.py.
+bench-cluster: all
+	python3 bench/run/remote.py --bootstrap '$(or $(BOOTSTRAP),$(error BOOTSTRAP=HOST:PORT is required))' $(BENCH)
+
+.PHONY: bench-cluster
+
 # What counting costs: a build without it against this one, in alternating runs. COMPARE: options of bench/run/compare.py.
 bench-metrics: all
 	$(MAKE) METRICS=off all

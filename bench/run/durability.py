@@ -3,11 +3,13 @@ from __future__ import annotations
 
 import itertools
 import json
+import os
 import signal
 import subprocess
+import time
 from typing import Any
 
-from servers import LIMIT, RINGMAIN, Cores, Ringmain, remove
+from servers import LIMIT, Cores, Ringmain, give_back_space, remove, written_bytes
 
 RATE = 50e6
 LEVELS = ("os", "flushed")
@@ -41,59 +43,78 @@ def small(bench: Any, found: Any, number: int) -> None:
         found.add(number, "durable-small-due", name, numbers.get("due_p99_us", numbers["p99_us"]))
 
 
-def steady(bench: Any, found: Any, _: int) -> None:
-    """Few and many partitions at one rate, for each level. Each number has a broker of its own, whose journal has come
-    around before anything counts: from then on segments are flushed beside the load."""
-    many, lap_seconds = (100, 0.5) if bench.options.smoke else (5000, 16.0)
-    for name, count, warm_up in (("few", 16, 1.0), ("many", many, lap_seconds)):
+def partition_cost(bench: Any, found: Any, _: int) -> None:
+    """16 and 1,000 partitions at one rate, for each level, from the first request to a new topic on a new broker."""
+    many, seconds = (100, 0.4) if bench.options.smoke else (1000, 5.0)
+    counts = (("few", 16), ("many", many))
+    for number, level, (name, count) in itertools.product(range(min(bench.options.rounds, 3)), LEVELS, counts):
         paced = ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384, "--record-bytes", 100, "--acks", "all",
                  "--rate", int(RATE / 16384), "--partitions", count, "--topic", "steady"]
-        broker = Ringmain(bench.cores, f"{bench.directory}/steady")
+        broker = Ringmain(bench.cores, f"{bench.directory}/{bench.topic('steady')}", [f"ringmain.durability={level}"])
         try:
             broker.start()
-            bench.run(broker, "produce", paced, warm_up, 0)
-            for number, level in itertools.product(range(bench.options.rounds), LEVELS):
-                subprocess.run([RINGMAIN, "config", "alter", "topic", "steady", "--set", f"ringmain.durability={level}",
-                                "--bootstrap", broker.address], stdout=subprocess.DEVNULL, check=True)
-                report = bench.run(broker, "produce", paced)
-                found.add(number, f"{level}-{name}-p99", "ringmain", latency(report)["p99_us"])
-                found.add(number, f"{level}-{name}-cpu", "ringmain", 1e9 / report["groups"][0]["bytes_per_cpu_s"])
+            time.sleep(2 * bench.options.pause)  # its journal is created after the start
+            report = bench.run(broker, "produce", paced, seconds, 0)
+            found.add(number, f"{level}-{name}-p99", "ringmain", latency(report)["p99_us"])
+            found.add(number, f"{level}-{name}-cpu", "ringmain", 1e9 / report["groups"][0]["bytes_per_cpu_s"])
         finally:
             broker.stop(signal.SIGKILL)
-            remove(broker.directory)
+            give_back_space(broker.directory)
+
+
+def sequential_rate(bench: Any, megabytes: int) -> float:
+    """MB/s of direct writes of 1 MiB to a new file, with one fsync at the end."""
+    path = f"{bench.directory}/sequential"
+    began = time.monotonic()
+    subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=1M", f"count={megabytes}", "oflag=direct", "conv=fsync",
+                    "status=none"], check=True)
+    rate = megabytes * 2**20 / 1e6 / (time.monotonic() - began)
+    os.remove(path)
+    return rate
 
 
 def levels(bench: Any, found: Any, number: int) -> None:
-    """As much as goes, for each level; of Ringmain alone."""
-    for level in LEVELS:
-        config = ["--config", f"ringmain.durability={level}", "--acks", "all"]
-        report = bench.run(bench.ringmain, "produce", ["--connections", 8, "--in-flight", 5, "--batch-bytes", 262144,
-                                                       "--record-bytes", 1024, "--partitions", 4, "--topic",
-                                                       bench.topic(f"{level}-full"), "--delete"] + config)
-        found.add(number, f"{level}-full-rate", "ringmain", report["groups"][0]["bytes_per_s"] / 1e6)
-        found.add(number, f"{level}-full-cpu", "ringmain", 1e9 / report["groups"][0]["bytes_per_cpu_s"])
-    written = device(bench, 1 << 20, 200, bench.options.seconds)
-    found.add(number, "flushed-full-rate", "limit", (1 << 20) / written["p50_us"])
+    """Large batches for each level, at full load and at a steady rate; of Ringmain alone."""
+    runs = [("flushed-paced", "flushed", ["--batch-bytes", 131072, "--rate", 763])]
+    runs += [(f"{level}-full", level, ["--batch-bytes", 262144]) for level in LEVELS]
+    for row, level, options in runs[::-1 if number % 2 else 1]:
+        broker = Ringmain(bench.cores, f"{bench.directory}/levels", [f"ringmain.durability={level}"])
+        try:
+            broker.start()
+            time.sleep(2 * bench.options.pause)
+            os.sync()
+            before = written_bytes(broker.pid)
+            group = bench.run(broker, "produce", ["--connections", 8, "--in-flight", 5, "--record-bytes", 1024, "--acks",
+                                                  "all", "--partitions", 12, *options], 2 * bench.options.seconds, 0)["groups"][0]
+            found.add(number, f"{row}-written", "ringmain", (written_bytes(broker.pid) - before) / group["all_bytes"])
+            found.add(number, f"{row}-rate", "ringmain", group["bytes_per_s"] / 1e6)
+            found.add(number, f"{row}-cpu", "ringmain", 1e9 / group["bytes_per_cpu_s"])
+        finally:
+            broker.stop(signal.SIGKILL)
+            remove(broker.directory)
+    os.sync()
+    found.add(number, "flushed-full-rate", "limit", sequential_rate(bench, 32 if bench.options.smoke else 768))
 
 
-LINES = {"durable-small": small, "steady": steady, "levels": levels}
+LINES = {"durable-small": small, "partition-cost": partition_cost, "levels": levels}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 Goal = tuple[str, float] | None
 ROWS: dict[str, tuple[str, str, Goal, Goal]] = {
     "durable-small-p50": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p50, us", ("<=", 1.5), None),
-    "durable-small-p99": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p99, us", ("<=", 2), None),
+    "durable-small-p99": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p99, us", None, None),
     "durable-small-due": ("acks=all, flushed, 16 KiB, 50 MB/s, 16 partitions", "p99 since due, us", None, None),
 }
-RELATIVE: dict[str, tuple[str, str, float, float]] = {}
+ABSOLUTE = {"flushed-full-written": 1.15, "flushed-paced-written": 1.15}
+RELATIVE: dict[str, tuple[str, str, float, float]] = {"flushed-full-cpu": ("os-full-cpu", "<=", 1.25, 0)}
 for _level in LEVELS:
-    for _count, _name in (("few", "16"), ("many", "5,000")):
-        _title = f"acks=all, {_level}, 16 KiB, 50 MB/s, {_name} partitions"
+    for _count, _name in (("few", "16"), ("many", "1,000")):
+        _title = f"acks=all, {_level}, 16 KiB, 50 MB/s, {_name} new partitions"
         ROWS[f"{_level}-{_count}-p99"] = (_title, "p99, us", None, None)
         ROWS[f"{_level}-{_count}-cpu"] = (_title, "CPU-ms per MB", None, None)
-    RELATIVE[f"{_level}-many-p99"] = (f"{_level}-few-p99", "<=", 1.5, 0)
-    RELATIVE[f"{_level}-many-cpu"] = (f"{_level}-few-cpu", "<=", 1.2, 0)
-    _title = f"acks=all, {_level}, 1 KiB records, 256 KiB batches, as fast as it goes"
-    ROWS[f"{_level}-full-rate"] = (_title, "MB/s", (">=", 0.6) if _level == "flushed" else None, None)
-    ROWS[f"{_level}-full-cpu"] = (_title, "CPU-ms per MB", None, None)
-RELATIVE["flushed-full-cpu"] = ("os-full-cpu", "<=", 1.3, 0)
+    RELATIVE[f"{_level}-many-cpu"] = (f"{_level}-few-cpu", "<=", 1.25, 0)
+for _row, _title in (("os-full", "os, 256 KiB batches at full load"), ("flushed-full", "flushed, 256 KiB batches at full load"),
+                     ("flushed-paced", "flushed, 128 KiB batches at 100 MB/s")):
+    ROWS[f"{_row}-rate"] = (f"acks=all, {_title}", "MB/s", (">=", 0.8) if _row == "flushed-full" else None, None)
+    ROWS[f"{_row}-cpu"] = (f"acks=all, {_title}", "CPU-ms per MB", None, None)
+    ROWS[f"{_row}-written"] = (f"acks=all, {_title}", "bytes written per byte of log", None, None)

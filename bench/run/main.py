@@ -21,6 +21,7 @@ import html_report
 import lines as lines_of
 import special
 import table
+import warm
 from servers import Cores, Kafka, Limit, Ringmain, Stranger, load, remove, rss_bytes
 
 
@@ -144,18 +145,10 @@ class Bench:
         return self.run_on_limit(["append"], line.workload, line.options)
 
     def warm(self, chosen):
-        """The peer's compiler has to have seen the work, on one core that takes a minute: until a whole pass over the
-        lines is hardly better than the best before."""
-        best = 0
-        for number in range(8):
-            total = 1.0
-            for line in chosen:
-                report = self.measure(self.peer, line, 1.0, 0.2)
-                total *= report["groups"][0]["requests_per_cpu_s"] ** (1 / len(chosen))
-            self.say(f"warming {self.peer.name}, pass {number + 1}: {total:.0f} requests per CPU-second")
-            if number >= 2 and total < 1.1 * best:
-                return
-            best = max(best, total)
+        """The lines of special.py use the peer's produce and fetch paths too, so these are always among the work."""
+        lines = chosen + [line for line in map(lines_of.BY_KEY.get, ("produce-16k", "fetch-4k")) if line not in chosen]
+        warm.until_steady(self.peer.name, lambda: [self.measure(self.peer, line, 1.0, 0.2)["groups"][0]["requests_per_cpu_s"]
+                                                   for line in lines], self.say, 60)
 
     def one_round(self, line, number):
         targets = ["limit", "ringmain"] + ([self.peer_name] if self.peer and not line.config else [])
@@ -203,7 +196,7 @@ def parse():
     parser = argparse.ArgumentParser()
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=1.0)
-    parser.add_argument("--minutes", type=float, default=14, help="runs are shortened where it would take longer")
+    parser.add_argument("--minutes", type=float, default=30, help="runs are shortened where it would take longer")
     parser.add_argument("--only", default="")
     parser.add_argument("--smoke", action="store_true")
     parser.add_argument("--out", default="build/bench")
@@ -273,7 +266,7 @@ def main():
         bench.start()
         chosen = [line for line in lines_of.LINES if not wanted or line.key in wanted]
         with_peer = [line for line in chosen if not line.config]
-        if bench.peer and with_peer and not options.smoke:
+        if bench.peer and wanted != ["replicated"] and not options.smoke:
             bench.warm(with_peer)
         number = 0
         while number < options.rounds:
@@ -285,6 +278,8 @@ def main():
             number, now = number + 1, time.monotonic()
             left_s = began + 60 * options.minutes - special.last_s(bench, wanted) - now
             bench.keep_pace(number, now - before, left_s)
+        if warm.is_rising([bench.rounds[line.key, 0] for line in with_peer], bench.peer_name):
+            bench.failures.append(f"{bench.peer_name} was still getting faster")
         show(bench, options, bench.rows() + special.rows(bench), time.monotonic() - began)
     finally:
         bench.say("stopping the brokers and removing their data")

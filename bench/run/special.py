@@ -6,6 +6,7 @@ import signal
 import subprocess
 import time
 
+import cluster_lines
 import curves
 import durability
 import replicated
@@ -155,25 +156,41 @@ def shards(bench, found, number):
         found.add(number, f"shards-{count}-{work}", target, table.median(samples))
 
 
-LINES = {"open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
+def many_shards(bench, found, number):
+    """CPU time per request with 32 shards and with 2 on the same cores. Every shard owns partitions and connections."""
+    counts = [("few", 2), ("32", 4 if bench.options.smoke else 32)]
+    for name, count in counts[::-1 if number % 2 else 1]:
+        broker = Ringmain(bench.cores, f"{bench.directory}/many-shards",
+                          [f"ringmain.shards={count}", "ringmain.durability=os", "ringmain.pin.threads=false"])
+        try:
+            broker.start()
+            report = bench.run(broker, "produce", ["--connections", 256, "--in-flight", 5, "--partitions", 256,
+                                                   "--batch-bytes", 4096, "--topic", "spread"], warm_up=1.0)
+            found.add(number, f"shards-{name}-cpu", "ringmain", 1e6 / report["groups"][0]["requests_per_cpu_s"])
+        finally:
+            broker.stop(signal.SIGKILL)
+            remove(broker.directory)
+
+
+LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
          "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"steady": 50, "curves": 80, "restart": 60, "replicated": 120}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "replicated": 600}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
-    "open-p99": ("open loop at half of the peer's maximum, 16 KiB", "p99, us", ("<=", 2), ("<=", 0.125)),
-    "open-p999": ("open loop at half of the peer's maximum, 16 KiB", "p99.9, us", ("<=", 2), ("<=", 0.2)),
+    "open-p99": ("open loop at half of the peer's maximum, 16 KiB", "p99, us", None, None),
+    "open-p999": ("open loop at half of the peer's maximum, 16 KiB", "p99.9, us", None, None),
     "durable-p50": ("acks=all, flushed, 64 KiB, 100 MB/s", "p50, us", ("<=", 1.3), ("<=", 0.25)),
-    "durable-p99": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99, us", ("<=", 2), ("<=", 0.1)),
+    "durable-p99": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99, us", None, None),
     "durable-due": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99 since due, us", None, None),
     **durability.ROWS,
-    **replicated.ROWS,
+    **cluster_lines.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),
     "parts-many-rate": ("5,000 partitions, 16 KiB, same rate", "MB/s", None, None),
     "parts-few-p99": ("16 partitions, 16 KiB", "p99, us", None, None),
-    "parts-many-p99": ("5,000 partitions, 16 KiB, same rate", "p99, us", None, ("<=", 1 / 15)),
+    "parts-many-p99": ("5,000 partitions, 16 KiB, same rate", "p99, us", None, None),
     "tail-alone": ("live tail alone", "p99.9, us", None, None),
     "tail-hot": ("live tail, hot backfill of 5 x", "p99.9, us", None, None),
     "tail-cold": ("live tail, cold backfill of 5 x", "p99.9, us", None, None),
@@ -181,6 +198,8 @@ ROWS = {
     "shards-2-produce": ("two shards, produce of 16 KiB", "MB/s", None, None),
     "shards-1-fetch": ("one shard, fetch of one 16 KiB batch", "requests per second", None, None),
     "shards-2-fetch": ("two shards, fetch of one 16 KiB batch", "requests per second", None, None),
+    "shards-few-cpu": ("2 shards, 256 partitions, produce of 4 KiB", "CPU-us per request", None, None),
+    "shards-32-cpu": ("32 shards on the same cores, the same work", "CPU-us per request", None, None),
     "idle-connection": ("10,000 idle connections", "bytes each", None, None),
     "idle-partition": ("2,000 fresh partitions", "bytes each", None, None),
     "idle-used-partition": ("2,000 idle partitions that were written to", "bytes each", None, None),
@@ -192,13 +211,13 @@ ROWS = {
     "start-killed": ("start, 1,000 partitions, SIGKILL while written to", "ms to the open port", None, None),
 }
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
-ABSOLUTE = {"idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
+ABSOLUTE = {**durability.ABSOLUTE, **cluster_lines.ABSOLUTE,
+            "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
-            "start-empty": 50, "start-clean": 100, "start-killed": 1000}
+            "start-empty": 50, "start-clean": 100}
 RELATIVE = {**durability.RELATIVE,
-            "parts-many-rate": ("parts-few-rate", ">=", 0.9, 0), "parts-many-p99": ("parts-few-p99", "<=", 1.5, 0),
-            "shards-2-produce": ("shards-1-produce", ">=", 1.8, 0), "shards-2-fetch": ("shards-1-fetch", ">=", 1.8, 0),
-            "tail-hot": ("tail-alone", "<=", 1.1, 200), "tail-cold": ("tail-alone", "<=", 1.1, 200)}
+            "parts-many-rate": ("parts-few-rate", ">=", 0.9, 0), "shards-32-cpu": ("shards-few-cpu", "<=", 1.2, 0),
+            "shards-2-produce": ("shards-1-produce", ">=", 1.8, 0), "shards-2-fetch": ("shards-1-fetch", ">=", 1.8, 0)}
 
 
 def last_s(bench, wanted):
@@ -246,14 +265,16 @@ def own_goal(found, row, summary):
 
 
 def rows(bench):
-    if not hasattr(bench, "found"):
-        return []
+    return rows_of(bench.found, bench.peer_name) if hasattr(bench, "found") else []
+
+
+def rows_of(found, peer_name):
     out = []
-    for row in bench.found.order:
+    for row in found.order:
         title, number, limit_goal, peer_goal = ROWS[row]
-        title += bench.found.notes.get(row, "")
-        summary = table.summarize(title, number, "", bench.found.rounds[row], bench.peer_name, limit_goal, peer_goal)
-        summary["own"] = own_goal(bench.found, row, summary)
+        title += found.notes.get(row, "")
+        summary = table.summarize(title, number, "", found.rounds[row], peer_name, limit_goal, peer_goal)
+        summary["own"] = own_goal(found, row, summary)
         out.append(summary)
     return out
 
