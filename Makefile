@@ -84,6 +84,8 @@ $(BUILD)/net/cli/main.o: $(BUILD)/revision
 $(BUILD)/net/cli/main.o: CPPFLAGS += -DRINGMAIN_REVISION="\"$$(cut -d' ' -f1 $(BUILD)/revision)\""
 FORCE:
 
+$(BUILD)/net/http/assets.o: $(wildcard net/http/console/*)
+
 $(BUILD)/libringmain.a: $(OBJECTS)
 	@echo "  AR   $@"
 	$(Q)rm -f $@ && ar rcs $@ $^

@@ -1,7 +1,7 @@
 /* core/metrics/space_trend.h -- when a file system will be full, from its free space in the last hour.
  *
- * The rate is the median of the differences between samples that lie a third of the history apart. So deletions by retention
- * count, and a single step, such as the allocation of a journal, does not.
+ * The rate is the median of the differences between samples that lie a third of the history apart. So deletions by
+ * retention count, and a single step, such as the allocation of a journal, does not.
  *
  * Threads: pure. Memory: all inside the struct; zero-initialise.
  */

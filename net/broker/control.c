@@ -183,6 +183,8 @@ void control_begin(struct control *control, struct shard_data *const *shards)
 void control_stop(struct control *control)
 {
     cluster_member_stop(&control->member);
+    if (control->monitor != NULL)
+        control->monitor->stop(control->monitor);
 }
 
 bool control_is_stopped(const struct control *control)

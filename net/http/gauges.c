@@ -5,6 +5,7 @@
 #include "net/broker/node_tls.h"
 #include "core/dirs/log_dirs.h"
 #include "core/wire/error.h"
+#include "net/http/health.h"
 
 /* ---- a shard ----------------------------------------------------------------------------------------------------- */
 
@@ -212,47 +213,16 @@ static void of_txns(struct txns *txns, uint64_t *values)
     }
 }
 
-/* The values of Kafka's BrokerState. */
-enum broker_state {
-    BROKER_NOT_RUNNING = 0,
-    BROKER_STARTING = 1,
-    BROKER_RECOVERY = 2, /* has the metadata, but is fenced */
-    BROKER_RUNNING = 3,
-    BROKER_PENDING_CONTROLLED_SHUTDOWN = 6,
-    BROKER_SHUTTING_DOWN = 7,
-};
-
-static enum broker_state gauges_broker_state(const struct control *control)
-{
-    const struct image *image = metadata_current(control->metadata);
-    const struct image_broker *own = image_broker_by_id(image, control->shard->broker->node_id);
-    if (!image->config->is_broker)
-        return BROKER_NOT_RUNNING;
-    if (control->member.channel.is_stopping)
-        return BROKER_SHUTTING_DOWN;
-    switch (control->member.lifecycle.state) {
-    case LIFECYCLE_SERVING:
-        return own == NULL || own->fenced || lifecycle_is_fenced(&control->member.lifecycle) ? BROKER_RECOVERY
-                                                                                             : BROKER_RUNNING;
-    case LIFECYCLE_LOADING:
-        return BROKER_RECOVERY;
-    case LIFECYCLE_LEAVING:
-        return BROKER_PENDING_CONTROLLED_SHUTDOWN;
-    case LIFECYCLE_LEFT:
-    case LIFECYCLE_REFUSED:
-        return BROKER_SHUTTING_DOWN;
-    default:
-        return BROKER_STARTING;
-    }
-}
-
 void gauges_of_node(struct control *control)
 {
     struct shard *shard = control->shard;
     uint64_t *values = shard->metrics.values;
     const struct log_dirs *dirs = shard->broker->dirs;
-    values[METRIC_BROKER_STATE] = gauges_broker_state(control);
     values[METRIC_TLS_EXPIRY] = (uint64_t)node_tls_expiry_ms(shard->broker->tls);
+    struct health health;
+    health_read(control, &health);
+    values[METRIC_BROKER_STATE] = health.state;
+    values[METRIC_READY] = health.problem_count == 0;
     values[METRIC_LOG_DIRS_OFFLINE] = 0;
     for (int i = 0; i < log_dirs_count(dirs); i++)
         values[METRIC_LOG_DIRS_OFFLINE] += log_dirs_is_offline(dirs, i);

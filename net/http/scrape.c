@@ -4,6 +4,9 @@
 #include "core/wire/api.h"
 #include "core/wire/error.h"
 #include "net/http/gauges.h"
+#include "net/http/history.h"
+#include "net/http/lag.h"
+#include "net/http/process_stats.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,10 +23,14 @@ struct partition_place {
 struct scrape {
     struct control *control;
     struct io *io;
-    int64_t started_ns;
+    int64_t started_ns, started_wall_ms;
     struct list waiting; /* struct scrape_request: for the next round */
     struct list served;  /* for this one */
     bool running;
+    struct scrape_sources sources;
+    struct lag_waiter lag_waiter;
+    bool wants_partitions;
+    struct slow_log slow;
 
     /* The round, and where it is. Written by the shard that has the message. */
     struct io_msg msg;
@@ -43,6 +50,7 @@ struct scrape {
     struct metrics_group *groups; /* in it, like all of the view */
     struct metrics_lag *lags;
     struct partition_place *places;
+    struct metrics_directory directories[LOG_DIRS_MAX];
     struct metrics_base bases[2]; /* the newer one first */
     int64_t base_ns;
     int64_t idle_ns; /* of the last look at the loops, and what they had worked by then */
@@ -59,16 +67,32 @@ void scrape_text_release(struct scrape_text *text)
 
 static void begin_round(struct scrape *scrape);
 
+static void lags_refreshed(struct lag_waiter *waiter)
+{
+    begin_round(CONTAINER_OF(waiter, struct scrape, lag_waiter));
+}
+
+/* For all who are waiting. */
+static void begin_scrape(struct scrape *scrape)
+{
+    scrape->running = true;
+    scrape->rounds = 0;
+    list_splice(&scrape->served, &scrape->waiting);
+    scrape->wants_partitions = scrape->control->shard->image->config->ringmain_metrics_partitions;
+    LIST_EACH(it, &scrape->served)
+    scrape->wants_partitions |= CONTAINER_OF(it, struct scrape_request, _link)->look != NULL;
+    scrape->lag_waiter.done = lags_refreshed;
+    if (scrape->sources.lags == NULL || !scrape->wants_partitions ||
+        !lag_refresh(scrape->sources.lags, &scrape->lag_waiter))
+        begin_round(scrape);
+}
+
 void scrape_start(struct scrape *scrape, struct scrape_request *request)
 {
     request->text = NULL;
     list_push_back(&scrape->waiting, &request->_link);
-    if (scrape->running)
-        return;
-    scrape->running = true;
-    scrape->rounds = 0;
-    list_splice(&scrape->served, &scrape->waiting);
-    begin_round(scrape);
+    if (!scrape->running)
+        begin_scrape(scrape);
 }
 
 void scrape_cancel(struct scrape_request *request)
@@ -85,7 +109,6 @@ bool scrape_is_idle(const struct scrape *scrape)
 static void serve(struct scrape *scrape, struct scrape_text *text)
 {
     arena_fini(&scrape->names);
-    scrape->running = false;
     if (text != NULL)
         text->references = 1; /* ours, until all are told */
     for (struct list *link; (link = list_pop_front(&scrape->served)) != NULL;) {
@@ -96,12 +119,9 @@ static void serve(struct scrape *scrape, struct scrape_text *text)
         request->done(request);
     }
     scrape_text_release(text);
-    if (scrape->running || list_empty(&scrape->waiting))
-        return;
-    scrape->running = true;
-    scrape->rounds = 0;
-    list_splice(&scrape->served, &scrape->waiting);
-    begin_round(scrape);
+    scrape->running = false; /* only now: whoever asks inside done() belongs to the next round */
+    if (!list_empty(&scrape->waiting))
+        begin_scrape(scrape);
 }
 
 /* ---- the round --------------------------------------------------------------------------------------------------- */
@@ -112,6 +132,7 @@ static void home(struct io_msg *msg, struct io *io);
 static void begin_round(struct scrape *scrape)
 {
     metrics_reading_clear(&scrape->reading);
+    scrape->slow.count = 0;
     scrape->rounds++;
     scrape->at = 0;
     scrape->next = NULL;
@@ -123,7 +144,7 @@ static void begin_round(struct scrape *scrape)
 static void add_partition(struct scrape *scrape, struct shard *shard, const struct partition *partition)
 {
     gauges_of_partition(partition, &shard->metrics);
-    if (!shard->image->config->ringmain_metrics_partitions || partition->log == NULL)
+    if (!scrape->wants_partitions || partition->log == NULL)
         return;
     struct metrics_partition *to = metrics_reading_partition(&scrape->reading);
     if (to == NULL)
@@ -139,6 +160,13 @@ static void add_partition(struct scrape *scrape, struct shard *shard, const stru
     to->end_offset = log_end_offset(partition->log);
     to->size_bytes = log_size_bytes(partition->log);
     to->segments = log_segment_count(partition->log);
+    to->produce_count = partition->produce_count;
+    to->fetch_count = partition->fetch_count;
+    to->replica_count = partition->replica_count;
+    to->isr_count = partition->isr_count;
+    to->min_isr = partition->config->min_insync_replicas;
+    to->leads = partition->leads && partition->state == PARTITION_ONLINE;
+    to->is_preferred_leader = partition->image != NULL && partition->image->replicas[0] == shard->broker->node_id;
 }
 
 /* A slice of the shard's partitions. False: there are more, in a later turn. When one has left the list meanwhile the
@@ -177,6 +205,8 @@ static void visit(struct io_msg *msg, struct io *io)
     }
     gauges_of_shard(shard);
     metrics_read(&shard->metrics, &scrape->reading, shard->index);
+    if (shard->metrics.slow != NULL)
+        slow_log_merge(&scrape->slow, shard->metrics.slow, io_wall_ms(io));
     int listeners = scrape->reading.listener_count;
     gauges_of_listeners(shard, scrape->reading.listeners + shard->index * listeners, listeners);
     scrape->next = NULL;
@@ -229,6 +259,7 @@ static bool copy_names(struct scrape *scrape, const struct image *image)
     }
     for (int32_t i = 0; i < image->topic_count; i++) {
         scrape->view.topics[i].name = arena_copy(arena, image->topics[i]->name, image->topics[i]->name_length + 1);
+        scrape->view.topics[i].partition_count = image->topics[i]->partition_count;
         if (scrape->view.topics[i].name == NULL)
             return false;
     }
@@ -259,12 +290,19 @@ static void place_partitions(struct scrape *scrape, const struct image *image)
 
 /* ---- groups ------------------------------------------------------------------------------------------------------ */
 
-/* -1: the cluster does not have it, or has another one of that name. */
-static int32_t place_of_offset(const struct image *image, const struct group_offset *offset)
+static struct metrics_lag copy_offset(struct scrape *scrape, const struct image *image, struct slice group,
+                                      const struct group_offset *offset)
 {
-    const struct image_topic *topic = image_topic_by_name(image, offset->topic);
-    bool same = topic != NULL && (uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, topic->id));
-    return same ? topic_place(image, topic) : -1;
+    const struct image_topic *topic = lag_topic(image, offset);
+    struct lag lag = {-1, -1, -1};
+    if (topic != NULL && scrape->sources.lags != NULL)
+        lag = lag_of(scrape->sources.lags, topic, offset);
+    return (struct metrics_lag){.group = group,
+                                .topic = topic == NULL ? -1 : topic_place(image, topic),
+                                .partition = offset->partition,
+                                .offset = offset->offset,
+                                .lag = lag.records,
+                                .lag_ms = lag.ms};
 }
 
 /* What is committed, as of now; with how much memory: as the gauges have just counted. */
@@ -279,11 +317,7 @@ static bool copy_group(struct scrape *scrape, const struct image *image, const s
     scrape->groups[scrape->view.group_count++] =
         (struct metrics_group){.id = slice_of(copy, id.length), .member_count = group_member_count(group)};
     while (scrape->view.lag_count < most && group_next_offset(group, &cursor, &offset))
-        scrape->lags[scrape->view.lag_count++] = (struct metrics_lag){.group = slice_of(copy, id.length),
-                                                                      .topic = place_of_offset(image, &offset),
-                                                                      .partition = offset.partition,
-                                                                      .offset = offset.offset,
-                                                                      .lag = -1};
+        scrape->lags[scrape->view.lag_count++] = copy_offset(scrape, image, slice_of(copy, id.length), &offset);
     return true;
 }
 
@@ -319,7 +353,7 @@ static int by_place(const void *one, const void *other)
     return (a->index > b->index) - (a->index < b->index);
 }
 
-/* In the job: what groups have committed meets where the partitions end. */
+/* In the job: where the lag is still unknown, a replica on this broker may tell it. */
 static void find_lags(struct scrape *scrape)
 {
     const struct metrics_reading *reading = &scrape->reading;
@@ -333,7 +367,7 @@ static void find_lags(struct scrape *scrape)
         const struct partition_place wanted = {lag->topic, lag->partition, 0};
         const struct partition_place *found =
             bsearch(&wanted, scrape->places, (size_t)reading->partition_count, sizeof *scrape->places, by_place);
-        if (found == NULL || lag->topic < 0)
+        if (found == NULL || lag->topic < 0 || lag->lag >= 0)
             continue;
         /* The partition was looked at before the group: it may have read further. */
         int64_t behind = reading->partitions[found->at].high_watermark - lag->offset;
@@ -346,6 +380,7 @@ static void write_text(struct io_job *job, struct fs *fs)
 {
     struct scrape *scrape = CONTAINER_OF(job, struct scrape, job);
     find_lags(scrape);
+    process_stats_read(fs, scrape->reading.shards[scrape->reading.shard_count - 1].values);
     scrape->length = metrics_text(&scrape->view, scrape->text->data, scrape->text->capacity);
 }
 
@@ -404,6 +439,40 @@ static void written(struct io_job *job)
         serve(scrape, NULL);
 }
 
+/* Serves those who want no text. They may cancel other requests meanwhile. */
+static void show_facts(struct scrape *scrape, const struct image *image)
+{
+    const struct scrape_facts facts = {.reading = &scrape->reading, .image = image, .slow = &scrape->slow};
+    struct list lookers;
+    list_init(&lookers);
+    LIST_EACH(it, &scrape->served)
+    {
+        if (CONTAINER_OF(it, struct scrape_request, _link)->look == NULL)
+            continue;
+        list_remove(it);
+        list_push_back(&lookers, it);
+    }
+    for (struct list *link; (link = list_pop_front(&lookers)) != NULL;) {
+        struct scrape_request *request = CONTAINER_OF(link, struct scrape_request, _link);
+        request->look(request, &facts);
+    }
+}
+
+static void describe_node(struct scrape *scrape, const struct image *image)
+{
+    struct metrics_view *view = &scrape->view;
+    int32_t first = 0;
+    while (first < image->broker_count && image->brokers[first].fenced)
+        first++;
+    view->speaks_for_cluster = first < image->broker_count && image->brokers[first].id == image->node_id;
+    view->has_confluent_names = strcmp(image->config->ringmain_metrics_names, "confluent") == 0;
+    view->directories = scrape->directories;
+    view->directory_count = 0;
+    for (int i = 0; scrape->sources.history != NULL && i < log_dirs_count(scrape->control->shard->broker->dirs); i++)
+        view->directory_count +=
+            history_directory(scrape->sources.history, i, &scrape->directories[view->directory_count]);
+}
+
 static void home(struct io_msg *msg, struct io *io)
 {
     struct scrape *scrape = CONTAINER_OF(msg, struct scrape, msg);
@@ -414,16 +483,27 @@ static void home(struct io_msg *msg, struct io *io)
     gauges_of_shard(shard);
     gauges_of_node(scrape->control);
     values[METRIC_UPTIME] = (uint64_t)(io_now_ns(io) - scrape->started_ns) / 1000000;
+    values[METRIC_START_TIME] = (uint64_t)scrape->started_wall_ms / 1000;
     metrics_read(&shard->metrics, &scrape->reading, shard->index);
     if (!metrics_reading_grow(&scrape->reading, &no_memory) && !no_memory && scrape->rounds < ROUNDS_MAX) {
         begin_round(scrape);
         return;
     }
+    arena_init(&scrape->names, io_mem(scrape->io), 64 << 20);
+    place_partitions(scrape, image);
+    if (scrape->sources.lags != NULL)
+        lag_note_local(scrape->sources.lags, &scrape->reading);
+    show_facts(scrape, image);
+    if (list_empty(&scrape->served)) {
+        serve(scrape, NULL);
+        return;
+    }
+    if (!image->config->ringmain_metrics_partitions)
+        scrape->reading.partition_count = 0;
+    describe_node(scrape, image);
     uint64_t *shown = scrape->reading.shards[shard->index].values;
     shown[METRIC_LOOP_IDLE] = shown[METRIC_NETWORK_IDLE] = idle_ppm(scrape);
     scrape->view.before = scrape->base_ns == 0 ? NULL : &scrape->bases[1];
-    arena_init(&scrape->names, io_mem(scrape->io), 64 << 20);
-    place_partitions(scrape, image);
     scrape->job = (struct io_job){.work = write_text, .done = written};
     scrape->view.group_count = scrape->view.lag_count = 0;
     if (image->config->ringmain_metrics_partitions && !copy_groups(scrape, image, values))
@@ -457,6 +537,7 @@ enum err scrape_open(struct control *control, struct scrape **opened)
     scrape->control = control;
     scrape->io = io;
     scrape->started_ns = scrape->idle_ns = io_now_ns(io);
+    scrape->started_wall_ms = io_wall_ms(io);
     list_init(&scrape->waiting);
     list_init(&scrape->served);
     struct broker *broker = control->shard->broker;
@@ -473,6 +554,11 @@ enum err scrape_open(struct control *control, struct scrape **opened)
     name_apis(&scrape->view);
     *opened = scrape;
     return ERR_OK;
+}
+
+void scrape_attach(struct scrape *scrape, struct scrape_sources sources)
+{
+    scrape->sources = sources;
 }
 
 void scrape_close(struct scrape *scrape)

@@ -14,6 +14,7 @@
 #ifndef RINGMAIN_NET_HTTP_SCRAPE_H
 #define RINGMAIN_NET_HTTP_SCRAPE_H
 
+#include "core/metrics/slow_log.h"
 #include "core/metrics/text.h"
 #include "net/broker/control.h"
 
@@ -26,15 +27,32 @@ struct scrape_text {
     char data[];
 };
 
+/* The numbers of a round, without the text. */
+struct scrape_facts {
+    const struct metrics_reading *reading; /* with all partitions; their `topic` is an index into the image's topics */
+    const struct image *image;
+    const struct slow_log *slow; /* of all shards */
+};
+
+/* Zero-initialise, then set one of the two callbacks. Neither runs inside scrape_start. */
 struct scrape_request {
-    void (*done)(struct scrape_request *request); /* never inside scrape_start */
+    void (*done)(struct scrape_request *request);
+    void (*look)(struct scrape_request *request, const struct scrape_facts *facts); /* valid during the call */
     struct scrape_text *text;                     /* the request's: scrape_text_release */
     struct list _link;
+};
+
+/* What a node's monitor adds to the shards' numbers (monitor.h). */
+struct scrape_sources {
+    struct lag_tracker *lags;
+    const struct history *history;
+    struct advice *advice;
 };
 
 struct scrape;
 
 enum err scrape_open(struct control *control, struct scrape **scrape) MUST_CHECK;
+void scrape_attach(struct scrape *scrape, struct scrape_sources sources); /* optional; before the first round */
 /* After the loops have ended, or when no round is running (scrape_is_idle). */
 void scrape_close(struct scrape *scrape);
 bool scrape_is_idle(const struct scrape *scrape);

@@ -1,29 +1,37 @@
 #include "net/http/server.h"
 
-#include "net/http/scrape.h"
+#include "net/http/api.h"
+#include "net/http/assets.h"
+#include "net/http/probes.h"
 
-#include <microhttpd.h>
 #include <netinet/in.h>
 
 struct http {
     struct io *io;
-    struct scrape *scrape;
-    struct MHD_Daemon *daemon;
+    struct io_address address;
+    struct probes_node node;
+    struct control *control; /* for `node`, once the loop has taken over */
+    struct monitor *monitor;
+    struct io_msg take_over;
+    struct MHD_Daemon *early_daemon; /* has a thread of its own */
+    struct MHD_Daemon *daemon;       /* runs on the loop */
     int epoll;
     uint16_t port;
     struct io_op watch;
     struct io_timer timer; /* what libmicrohttpd wants to do at a time, or has left over */
     bool watching, running;
-    struct list requests; /* that wait for a scrape: suspended connections */
+    struct list requests; /* suspended ones */
 };
 
-/* One request, from its header to its answer. */
+/* One request, from its header to its response. */
 struct http_request {
     struct http *http;
     struct MHD_Connection *connection;
-    struct scrape_request scrape;
+    struct viewer viewer;
     struct list waiting; /* in http->requests */
-    bool asked, scraped;
+    bool is_scraping;
+    struct scrape_request scrape;
+    struct api_query *query;
 };
 
 /* ---- the loop ---------------------------------------------------------------------------------------------------- */
@@ -85,108 +93,21 @@ static void run(struct http *http)
         (void)!io_timer_start(http->io, &http->timer, io_now_ns(http->io) + (int64_t)wait_ms * 1000000);
 }
 
-/* ---- answers ----------------------------------------------------------------------------------------------------- */
-
-static enum MHD_Result answer(struct MHD_Connection *connection, unsigned status, struct MHD_Response *response,
-                              const char *type)
+static void http_suspend(struct http_request *request)
 {
-    if (response == NULL)
-        return MHD_NO;
-    enum MHD_Result queued = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-    if (queued == MHD_YES)
-        queued = MHD_queue_response(connection, status, response);
-    MHD_destroy_response(response);
-    return queued;
+    list_push_back(&request->http->requests, &request->waiting);
+    MHD_suspend_connection(request->connection);
 }
 
-static enum MHD_Result answer_text(struct MHD_Connection *connection, unsigned status, const char *text)
+/* on_request is called again. */
+static void http_resume(struct http_request *request)
 {
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer(strlen(text), (void *)(uintptr_t)text, MHD_RESPMEM_PERSISTENT); /* constants */
-    return answer(connection, status, response, "text/plain; charset=utf-8");
-}
-
-static void text_is_sent(void *context)
-{
-    scrape_text_release(context);
-}
-
-static void scraped(struct scrape_request *scrape)
-{
-    struct http_request *request = CONTAINER_OF(scrape, struct http_request, scrape);
     list_remove(&request->waiting);
-    request->scraped = true;
     MHD_resume_connection(request->connection);
     run(request->http);
 }
 
-static enum MHD_Result answer_metrics(struct http_request *request)
-{
-    if (!request->asked) {
-        request->asked = true;
-        request->scrape.done = scraped;
-        list_push_back(&request->http->requests, &request->waiting);
-        MHD_suspend_connection(request->connection);
-        scrape_start(request->http->scrape, &request->scrape);
-        return MHD_YES;
-    }
-    if (!request->scraped)
-        return MHD_YES;
-    struct scrape_text *text = request->scrape.text;
-    if (text == NULL)
-        return answer_text(request->connection, MHD_HTTP_SERVICE_UNAVAILABLE, "no memory\n");
-    request->scrape.text = NULL; /* the response's */
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer_with_free_callback_cls(text->length, text->data, text_is_sent, text);
-    if (response == NULL)
-        scrape_text_release(text);
-    return answer(request->connection, MHD_HTTP_OK, response, "text/plain; version=0.0.4; charset=utf-8");
-}
-
-static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url, const char *method,
-                                  const char *version, const char *upload, size_t *upload_bytes, void **state)
-{
-    struct http *http = context;
-    if (*state == NULL) { /* the header is there; the answer is for when the body is, too */
-        struct http_request *request = MEM_NEW(io_mem(http->io), struct http_request);
-        if (request == NULL)
-            return MHD_NO;
-        request->http = http;
-        request->connection = connection;
-        list_init(&request->waiting);
-        *state = request;
-        return MHD_YES;
-    }
-    if (*upload_bytes > 0) { /* a body is read and forgotten; the answer comes behind it */
-        *upload_bytes = 0;
-        return MHD_YES;
-    }
-    if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
-        return answer_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET and HEAD are supported.\n");
-    if (strcmp(url, "/metrics") == 0)
-        return answer_metrics(*state);
-    if (strcmp(url, "/health") == 0)
-        return answer_text(connection, MHD_HTTP_OK, "ok\n");
-    return answer_text(connection, MHD_HTTP_NOT_FOUND, "Not found. Try /metrics or /health.\n");
-}
-
-static void on_completed(void *context, struct MHD_Connection *connection, void **state,
-                         enum MHD_RequestTerminationCode why)
-{
-    struct http *http = context;
-    struct http_request *request = *state;
-    if (request == NULL)
-        return;
-    *state = NULL;
-    if (!list_empty(&request->waiting)) {
-        list_remove(&request->waiting);
-        scrape_cancel(&request->scrape);
-    }
-    scrape_text_release(request->scrape.text);
-    MEM_DELETE(io_mem(http->io), request);
-}
-
-/* ---- life -------------------------------------------------------------------------------------------------------- */
+/* ---- who asks ---------------------------------------------------------------------------------------------------- */
 
 union http_address {
     struct sockaddr any;
@@ -208,32 +129,209 @@ static void to_socket_address(const struct io_address *from, union http_address 
     }
 }
 
-static struct MHD_Daemon *start_daemon(struct http *http, const struct io_address *address)
+static struct io_address http_peer(struct MHD_Connection *connection)
 {
-    union http_address bound;
-    unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (address->is_ipv6 ? MHD_USE_IPv6 : 0);
-    to_socket_address(address, &bound);
-    return MHD_start_daemon(flags, address->port, NULL, NULL, on_request, http, MHD_OPTION_SOCK_ADDR, &bound.any,
-                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, http, MHD_OPTION_CONNECTION_LIMIT,
-                            (unsigned)HTTP_CONNECTIONS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                            (size_t)HTTP_CONNECTION_BYTES, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_IDLE_SECONDS,
-                            MHD_OPTION_END);
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    struct io_address peer = {0};
+    union http_address from;
+    if (info == NULL || info->client_addr == NULL)
+        return peer;
+    peer.is_ipv6 = info->client_addr->sa_family == AF_INET6;
+    memcpy(&from, info->client_addr, peer.is_ipv6 ? sizeof from.v6 : sizeof from.v4);
+    if (peer.is_ipv6)
+        memcpy(peer.bytes, &from.v6.sin6_addr, sizeof from.v6.sin6_addr);
+    else
+        memcpy(peer.bytes, &from.v4.sin_addr, sizeof from.v4.sin_addr);
+    return peer;
 }
 
-static bool look_at(struct http *http)
+static const char *http_header(const struct http_request *request, const char *name)
 {
-    const union MHD_DaemonInfo *epoll = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD);
-    const union MHD_DaemonInfo *port = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_BIND_PORT);
-    if (epoll == NULL || epoll->epoll_fd < 0 || port == NULL)
-        return false;
-    http->epoll = epoll->epoll_fd;
-    http->port = port->port;
+    return MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, name);
+}
+
+/* Sets the viewer, for every route but the health checks. False: a response has been queued, or the request has been
+ * suspended. */
+static bool http_admit(struct http_request *request)
+{
+    struct viewer *viewer = &request->viewer;
+    viewer->session = (struct request_session){.principal = PRINCIPAL_ANONYMOUS,
+                                               .peer = http_peer(request->connection),
+                                               .listener = viewer_listener(request->http->node.config),
+                                               .origin = SESSION_INTERNAL};
+    viewer->is_local = viewer_is_loopback(&viewer->session.peer) &&
+                       viewer_names_loopback(http_header(request, "Host")) &&
+                       http_header(request, "Forwarded") == NULL && http_header(request, "X-Forwarded-For") == NULL;
     return true;
 }
 
-enum err http_open(struct control *control, const struct broker_config *config, struct http **opened)
+/* ---- routes ------------------------------------------------------------------------------------------------------ */
+
+static void http_scrape_done(struct scrape_request *scrape)
 {
-    struct io *io = control->shard->io;
+    http_resume(CONTAINER_OF(scrape, struct http_request, scrape));
+}
+
+static enum MHD_Result http_respond_metrics(struct http_request *request)
+{
+    const struct scrape_text *text = request->scrape.text;
+    if (text == NULL)
+        return response_text(request->connection, MHD_HTTP_SERVICE_UNAVAILABLE, "no memory\n");
+    return response_borrow(request->connection, MHD_HTTP_OK, RESPONSE_METRICS, slice_of(text->data, text->length));
+}
+
+static enum MHD_Result http_start_metrics(struct http_request *request)
+{
+    request->is_scraping = true;
+    request->scrape.done = http_scrape_done;
+    http_suspend(request);
+    scrape_start(request->http->monitor->scrape, &request->scrape);
+    return MHD_YES;
+}
+
+static void http_query_done(struct api_query *query)
+{
+    http_resume(query->owner);
+}
+
+static enum MHD_Result http_respond_query(struct http_request *request)
+{
+    return response_borrow(request->connection, request->query->status, RESPONSE_JSON, request->query->body);
+}
+
+static const char *http_argument(const struct http_request *request, const char *name)
+{
+    return MHD_lookup_connection_value(request->connection, MHD_GET_ARGUMENT_KIND, name);
+}
+
+static enum MHD_Result http_start_query(struct http_request *request, const char *path)
+{
+    const char *name = NULL;
+    size_t name_length = 0;
+    request->query = MEM_NEW(io_mem(request->http->io), struct api_query);
+    if (request->query == NULL)
+        return response_text(request->connection, MHD_HTTP_SERVICE_UNAVAILABLE, "no memory\n");
+    MHD_lookup_connection_value_n(request->connection, MHD_GET_ARGUMENT_KIND, "name", strlen("name"), &name,
+                                  &name_length);
+    *request->query = (struct api_query){.done = http_query_done,
+                                         .owner = request,
+                                         .monitor = request->http->monitor,
+                                         .viewer = &request->viewer,
+                                         .path = path,
+                                         .name = slice_of(name, name_length),
+                                         .node = http_argument(request, "node"),
+                                         .partition = http_argument(request, "partition"),
+                                         .before = http_argument(request, "before"),
+                                         .count = http_argument(request, "count")};
+    if (api_start(request->query))
+        return http_respond_query(request);
+    http_suspend(request);
+    return MHD_YES;
+}
+
+static enum MHD_Result http_route(struct http_request *request, const char *path)
+{
+    struct http *http = request->http;
+    bool has_console = http->node.config->ringmain_metrics_console, is_metrics = strcmp(path, "/metrics") == 0;
+    const struct asset *asset = has_console ? asset_find(path) : NULL;
+    if (probes_has_route(path))
+        return probes_respond(&http->node, request->connection, path);
+    if (!is_metrics && asset == NULL && !(has_console && api_has_route(path)))
+        return response_text(request->connection, MHD_HTTP_NOT_FOUND, "Not found. Try /metrics, /live or /ready.\n");
+    if (!http_admit(request))
+        return MHD_YES;
+    if (asset != NULL)
+        return response_borrow(request->connection, MHD_HTTP_OK, asset->content_type,
+                               slice_of(asset->start, (size_t)(asset->end - asset->start)));
+    if (http->monitor == NULL)
+        return probes_respond_starting(&http->node, request->connection, path);
+    return is_metrics ? http_start_metrics(request) : http_start_query(request, path);
+}
+
+static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url, const char *method,
+                                  const char *version, const char *upload, size_t *upload_bytes, void **state)
+{
+    struct http *http = context;
+    struct http_request *request = *state;
+    if (request == NULL) { /* the header is there; the response is for when the body is, too */
+        *state = request = MEM_NEW(io_mem(http->io), struct http_request);
+        if (request == NULL)
+            return MHD_NO;
+        request->http = http;
+        request->connection = connection;
+        list_init(&request->waiting);
+        return MHD_YES;
+    }
+    if (*upload_bytes > 0) { /* a body is read and ignored */
+        *upload_bytes = 0;
+        return MHD_YES;
+    }
+    if (!list_empty(&request->waiting))
+        return MHD_YES;
+    if (request->is_scraping)
+        return http_respond_metrics(request);
+    if (request->query != NULL)
+        return http_respond_query(request);
+    if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
+        return response_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET and HEAD are supported.\n");
+    return http_route(request, url);
+}
+
+/* libmicrohttpd does not complete a request while it is suspended. */
+static void on_completed(void *context, struct MHD_Connection *connection, void **state,
+                         enum MHD_RequestTerminationCode why)
+{
+    struct http *http = context;
+    struct http_request *request = *state;
+    if (request == NULL)
+        return;
+    *state = NULL;
+    ASSERT(list_empty(&request->waiting));
+    scrape_text_release(request->scrape.text);
+    if (request->query != NULL) {
+        api_fini(request->query);
+        MEM_DELETE(io_mem(http->io), request->query);
+    }
+    MEM_DELETE(io_mem(http->io), request);
+}
+
+/* On the early daemon's thread, which may read only the configuration and must not use the shard's memory. */
+static enum MHD_Result on_early_request(void *context, struct MHD_Connection *connection, const char *url,
+                                        const char *method, const char *version, const char *upload,
+                                        size_t *upload_bytes, void **state)
+{
+    const struct probes_node node = {.config = ((const struct http *)context)->node.config};
+    return probes_has_route(url) ? probes_respond(&node, connection, url)
+                                 : probes_respond_starting(&node, connection, url);
+}
+
+/* ---- life -------------------------------------------------------------------------------------------------------- */
+
+/* listener: a listening socket to take over, or MHD_INVALID_SOCKET. NULL: most likely the port is in use. */
+static struct MHD_Daemon *http_start_daemon(struct http *http, unsigned flags, MHD_AccessHandlerCallback handler,
+                                            MHD_socket listener)
+{
+    union http_address bound;
+    to_socket_address(&http->address, &bound);
+    struct MHD_OptionItem options[] = {
+        {MHD_OPTION_SOCK_ADDR, 0, &bound.any},
+        {MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)on_completed, http},
+        {MHD_OPTION_CONNECTION_LIMIT, HTTP_CONNECTIONS, NULL},
+        {MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_CONNECTION_BYTES, NULL},
+        {MHD_OPTION_CONNECTION_TIMEOUT, HTTP_IDLE_SECONDS, NULL},
+        {MHD_OPTION_END, 0, NULL},
+    };
+    if (listener != MHD_INVALID_SOCKET)
+        options[0] = (struct MHD_OptionItem){MHD_OPTION_LISTEN_SOCKET, listener, NULL};
+    struct MHD_Daemon *daemon = MHD_start_daemon(flags | (http->address.is_ipv6 ? MHD_USE_IPv6 : 0), http->address.port,
+                                                 NULL, NULL, handler, http, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+    if (daemon != NULL && listener == MHD_INVALID_SOCKET)
+        http->port = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
+    return daemon;
+}
+
+enum err http_open(struct io *io, const struct broker_config *config, struct http **opened)
+{
     struct io_address address;
     enum err err = io_resolve(io, config->ringmain_metrics_host, (uint16_t)config->ringmain_metrics_port, &address);
     if (err != ERR_OK)
@@ -242,21 +340,53 @@ enum err http_open(struct control *control, const struct broker_config *config, 
     if (http == NULL)
         return ERR_NO_MEMORY;
     http->io = io;
+    http->address = address;
+    http->node.config = config;
     http->timer.fire = fired;
     list_init(&http->requests);
-    err = scrape_open(control, &http->scrape);
-    if (err != ERR_OK) {
-        MEM_DELETE(io_mem(io), http);
-        return err;
-    }
-    http->daemon = start_daemon(http, &address);
-    if (http->daemon == NULL || !look_at(http)) {
-        http_close(http);
-        return ERR_BUSY; /* libmicrohttpd does not say: most likely somebody has the port */
-    }
-    run(http);
+    http->early_daemon =
+        http_start_daemon(http, MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, on_early_request, MHD_INVALID_SOCKET);
     *opened = http;
     return ERR_OK;
+}
+
+/* The listening socket stays open, so clients that connect meanwhile wait in its backlog. */
+static void http_serve_on_loop(struct http *http)
+{
+    MHD_socket listener = MHD_INVALID_SOCKET;
+    if (http->early_daemon != NULL) {
+        listener = MHD_quiesce_daemon(http->early_daemon);
+        MHD_stop_daemon(http->early_daemon);
+        http->early_daemon = NULL;
+    }
+    http->node.control = http->control;
+    http->daemon = http_start_daemon(http, MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, on_request, listener);
+    if (http->daemon == NULL)
+        return;
+    http->epoll = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    run(http);
+}
+
+static void http_take_over(struct io_msg *msg, struct io *io)
+{
+    struct http *http = CONTAINER_OF(msg, struct http, take_over);
+    if (http->daemon == NULL)
+        http_serve_on_loop(http);
+}
+
+void http_attach(struct http *http, struct control *control)
+{
+    http->control = control;
+    http->take_over.run = http_take_over;
+    io_post(http->io, io_shard(http->io), &http->take_over);
+}
+
+enum err http_set_monitor(struct http *http, struct monitor *monitor)
+{
+    if (http->daemon == NULL)
+        http_serve_on_loop(http);
+    http->node.monitor = http->monitor = monitor;
+    return http->daemon == NULL ? ERR_BUSY : ERR_OK;
 }
 
 uint16_t http_port(const struct http *http)
@@ -268,14 +398,16 @@ void http_close(struct http *http)
 {
     if (http == NULL)
         return;
-    if (http->daemon != NULL) {
-        for (struct list *link; (link = list_pop_front(&http->requests)) != NULL;) {
-            struct http_request *request = CONTAINER_OF(link, struct http_request, waiting);
+    for (struct list *link; (link = list_pop_front(&http->requests)) != NULL;) {
+        struct http_request *request = CONTAINER_OF(link, struct http_request, waiting);
+        if (request->is_scraping)
             scrape_cancel(&request->scrape);
-            MHD_resume_connection(request->connection);
-        }
-        MHD_stop_daemon(http->daemon);
+        request->query = NULL; /* a job may still be using it; the process is ending */
+        MHD_resume_connection(request->connection);
     }
-    scrape_close(http->scrape);
+    if (http->early_daemon != NULL)
+        MHD_stop_daemon(http->early_daemon);
+    if (http->daemon != NULL)
+        MHD_stop_daemon(http->daemon);
     MEM_DELETE(io_mem(http->io), http);
 }

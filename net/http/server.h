@@ -1,27 +1,39 @@
-/* net/http/server.h -- metrics and health over HTTP: libmicrohttpd on the control shard's loop.
+/* net/http/server.h -- the metrics port: health checks, metrics and the web console, served by libmicrohttpd.
  *
- *   GET /metrics   all numbers of the broker, Prometheus text (scrape.h)
- *   GET /health    200 as long as the control shard's loop turns
+ *   GET /live      200, unless a shard of a started node is stuck
+ *   GET /ready     200, or 503 with one reason per line (health.h)
+ *   GET /health    200 from when the node has been ready for the first time
+ *   GET /metrics   Prometheus text (scrape.h)
+ *   GET /          the console (assets.h), and the routes of api.h
  *
- * libmicrohttpd owns its sockets and no thread: the ring watches its epoll descriptor (io_watch), and a turn lets it do
- * what does not wait. A request that waits for its text is suspended. So nothing here can stop the loop, and the loop
- * formats no text (docs/decisions/metrics.md). Not for the simulated machine.
+ *   http_open ------------------> http_attach ---------------------> http_set_monitor ------> http_close
+ *     a thread of libmicrohttpd     the control shard's loop           the node is ready:
+ *     serves the port, while the    takes over the listening socket    all routes work
+ *     start blocks in recovery
+ *
+ * On the loop, libmicrohttpd owns its sockets and no thread: the ring watches its epoll descriptor (io_watch), and an
+ * iteration lets it do what does not wait. A request that waits for its response is suspended. So nothing here can
+ * stop the loop (docs/decisions/metrics.md). Not for the simulated machine.
  *
  * Bounds: HTTP_CONNECTIONS connections, each with HTTP_CONNECTION_BYTES and HTTP_IDLE_SECONDS.
- * Core: control shard; http_close after the loops have ended. Memory: io_mem of the control shard, and libmicrohttpd's
- * own. Errors: http_open says why; a broker runs without.
+ * Threads: http_open and http_attach before the loops run, http_close after they have ended; the rest on the control
+ * shard. Memory: io_mem of the control shard, and libmicrohttpd's own. Errors: a broker runs without the port.
  */
 #ifndef RINGMAIN_NET_HTTP_SERVER_H
 #define RINGMAIN_NET_HTTP_SERVER_H
 
-#include "net/broker/control.h"
+#include "net/http/monitor.h"
 
-enum { HTTP_CONNECTIONS = 32, HTTP_CONNECTION_BYTES = 32 * 1024, HTTP_IDLE_SECONDS = 30 };
+enum { HTTP_CONNECTIONS = 64, HTTP_CONNECTION_BYTES = 32 * 1024, HTTP_IDLE_SECONDS = 30 };
 
 struct http;
 
-enum err http_open(struct control *control, const struct broker_config *config, struct http **http) MUST_CHECK;
+/* io: the control shard's. A port that is in use is no error yet; http_set_monitor tries it again. */
+enum err http_open(struct io *io, const struct broker_config *config, struct http **http) MUST_CHECK;
+void http_attach(struct http *http, struct control *control);
+/* ERR_BUSY: the port is not open. */
+enum err http_set_monitor(struct http *http, struct monitor *monitor) MUST_CHECK;
 uint16_t http_port(const struct http *http);
-void http_close(struct http *http); /* NULL is allowed */
+void http_close(struct http *http); /* NULL is allowed; before monitor_close */
 
 #endif

@@ -53,6 +53,8 @@ struct process {
     struct machine *machine;
     struct broker *broker;
     struct http *http; /* NULL: no metrics are served */
+    enum err http_err; /* why not */
+    struct monitor *monitor;
     struct arena arena;
     struct config_settings settings;
     const struct broker_config *config;
@@ -134,7 +136,9 @@ static void serve_metrics(struct process *process, struct shard *control)
     const struct broker_config *config = process->config;
     if (!config->ringmain_metrics_enable)
         return;
-    enum err err = http_open(control->control, config, &process->http);
+    enum err err = monitor_open(control->control, &process->monitor);
+    if (err == ERR_OK)
+        err = process->http == NULL ? process->http_err : http_set_monitor(process->http, process->monitor);
     if (err == ERR_OK)
         DIAG(control->io, DIAG_INFO, "metrics are served", "url=http://%s:%u/metrics", config->ringmain_metrics_host,
              (unsigned)http_port(process->http));
@@ -308,20 +312,27 @@ static int run(struct process *process)
                                      .is_led_elsewhere = process->is_led_elsewhere,
                                      .dirty_room = dirty_room(),
                                      .events = &process->events};
+    if (process->config->ringmain_metrics_enable)
+        process->http_err = http_open(ios[shards - 1], process->config, &process->http);
     enum err err = broker_boot(&options, &process->broker, why);
     if (err != ERR_OK) {
+        http_close(process->http);
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
         return err == ERR_TLS ? EXIT_USAGE : 1;
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
          build_info_revision(), build_info_id(), machine_features(process->machine));
     supervisor_start(&process->supervisor, process->broker);
+    if (process->http != NULL)
+        http_attach(process->http, broker_control(process->broker)->control);
     if (machine_run(process->machine) != ERR_OK) {
+        http_close(process->http);
         fprintf(stderr, "level=error msg=\"cannot create threads for %d shards: %s\"\n", shards, MACHINE_MORE_THREADS);
         return 1;
     }
     bool clean = broker_stopped_cleanly(process->broker);
     http_close(process->http);
+    monitor_close(process->monitor);
     broker_free(process->broker);
     if (process->is_rejected && clean && !process->is_interrupted)
         return EXIT_AGAIN;

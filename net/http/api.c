@@ -1,0 +1,258 @@
+#include "net/http/api.h"
+
+#include "core/wire/error.h"
+#include "net/http/cluster_view.h"
+
+#include <errno.h>
+#include <microhttpd.h>
+#include <stdlib.h>
+
+enum { ARENA_BYTES = 128 << 20, DESCRIBE_CLUSTER_VERSION = 1 };
+
+/* The functions that end a query return true, for api_start. */
+static bool api_succeed(struct api_query *query)
+{
+    query->status = MHD_HTTP_OK;
+    query->body = slice_of(query->_emit.out.data, query->_emit.out.length);
+    if (query->_emit.out.failed) {
+        query->status = MHD_HTTP_SERVICE_UNAVAILABLE;
+        query->body = SLICE_LITERAL("{\"error\":\"The node is out of memory.\"}");
+    }
+    return true;
+}
+
+static bool api_fail(struct api_query *query, unsigned status, const char *sentence)
+{
+    emit_object(&query->_emit, NULL);
+    emit_string(&query->_emit, "error", sentence);
+    emit_object_end(&query->_emit);
+    api_succeed(query);
+    query->status = status;
+    return true;
+}
+
+static bool api_fail_with_code(struct api_query *query, int16_t error)
+{
+    const char *name = kafka_error_name(error);
+    switch (error) {
+    case KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED:
+    case KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED:
+    case KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED:
+        return api_fail(query, MHD_HTTP_FORBIDDEN, "The ACLs do not allow this.");
+    case KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION:
+        return api_fail(query, MHD_HTTP_NOT_FOUND, "There is no such topic or partition.");
+    case KAFKA_ERROR_GROUP_ID_NOT_FOUND:
+        return api_fail(query, MHD_HTTP_NOT_FOUND, "There is no such group.");
+    case KAFKA_ERROR_INVALID_REQUEST:
+        return api_fail(query, MHD_HTTP_BAD_REQUEST, "An argument is missing or invalid.");
+    case KAFKA_ERROR_NETWORK_EXCEPTION:
+        return api_fail(query, MHD_HTTP_BAD_GATEWAY, "The node cannot be reached.");
+    case KAFKA_ERROR_LEADER_NOT_AVAILABLE:
+        return api_fail(query, MHD_HTTP_SERVICE_UNAVAILABLE, "The partition has no leader.");
+    default:
+        return api_fail(query, MHD_HTTP_SERVICE_UNAVAILABLE,
+                        arena_printf(&query->_arena, "The node responded with %s.", name != NULL ? name : "an error"));
+    }
+}
+
+/* A missing argument leaves *number as it is. */
+static bool api_number(const char *text, int64_t least, int64_t most, int64_t *number)
+{
+    char *end;
+    if (text == NULL)
+        return true;
+    errno = 0;
+    *number = strtoll(text, &end, 10);
+    return errno == 0 && end != text && *end == '\0' && *number >= least && *number <= most;
+}
+
+/* ---- from the image ---------------------------------------------------------------------------------------------- */
+
+static bool api_cluster(struct api_query *query, const char *view)
+{
+    cluster_view_emit(query->monitor->control, query->viewer, &query->_emit);
+    return api_succeed(query);
+}
+
+/* As in Kafka, whoever is denied does not learn whether the topic exists. */
+static int16_t api_find_topic(struct api_query *query, enum acl_operation operation, const struct image_topic **topic)
+{
+    struct control *control = query->monitor->control;
+    if (slice_is_null(query->name))
+        return KAFKA_ERROR_INVALID_REQUEST;
+    if (!viewer_may(control->shard, query->viewer, ACL_TOPIC, operation, query->name))
+        return KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
+    *topic = image_topic_by_name(metadata_current(control->metadata), query->name);
+    return *topic == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;
+}
+
+static bool api_topic(struct api_query *query, const char *view)
+{
+    const struct image_topic *topic = NULL;
+    int16_t error = api_find_topic(query, ACL_DESCRIBE, &topic);
+    if (error != KAFKA_ERROR_NONE)
+        return api_fail_with_code(query, error);
+    cluster_view_emit_topic(query->monitor->control, query->viewer, topic, &query->_emit);
+    return api_succeed(query);
+}
+
+/* ---- reports ----------------------------------------------------------------------------------------------------- */
+
+static void api_finish_report(struct api_query *query, int16_t error, struct slice body)
+{
+    query->status = MHD_HTTP_OK;
+    query->body = body;
+    if (error != KAFKA_ERROR_NONE)
+        api_fail_with_code(query, error);
+    else if (slice_is_null(body))
+        api_fail(query, MHD_HTTP_NOT_IMPLEMENTED,
+                 "The node does not report details. It is starting, has its metrics turned off, or is Apache Kafka or "
+                 "an older Ringmain.");
+    query->done(query);
+}
+
+static void api_own_report_done(struct report *report)
+{
+    api_finish_report(CONTAINER_OF(report, struct api_query, _report), report->error, report->body);
+}
+
+static bool api_own_report(struct api_query *query, const char *view)
+{
+    query->_report = (struct report){.done = api_own_report_done,
+                                     .monitor = query->monitor,
+                                     .viewer = query->viewer,
+                                     .view = slice_from_string(view),
+                                     .subject = query->name};
+    int16_t error = report_start(&query->_report);
+    query->_has_report = error == KAFKA_ERROR_NONE;
+    return !query->_has_report && api_fail_with_code(query, error);
+}
+
+static void api_other_report_done(struct node_ask *ask)
+{
+    struct api_query *query = CONTAINER_OF(ask, struct api_query, _ask);
+    const struct describe_cluster_response *response = ask->response; /* in the query's arena */
+    node_ask_close(ask);
+    if (ask->err != ERR_OK)
+        api_finish_report(query, KAFKA_ERROR_NETWORK_EXCEPTION, SLICE_NULL);
+    else if (response->error_code == KAFKA_ERROR_MISMATCHED_ENDPOINT_TYPE) /* a controller that ignored the tags */
+        api_finish_report(query, KAFKA_ERROR_NONE, SLICE_NULL);
+    else
+        api_finish_report(query, response->error_code, response->ringmain_report);
+}
+
+static bool api_other_report(struct api_query *query, const char *view, int32_t node_id)
+{
+    const struct request_session *session = &query->viewer->session;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &query->_request);
+    io_address_format(&session->peer, query->_host);
+    query->_request.ringmain_view = slice_from_string(view);
+    query->_request.ringmain_subject = query->name;
+    query->_request.ringmain_principal_type = session->principal.type;
+    query->_request.ringmain_principal_name = session->principal.name;
+    query->_request.ringmain_client_host = slice_from_string(query->_host);
+    query->_ask = (struct node_ask){.done = api_other_report_done,
+                                    .node_id = node_id,
+                                    .api_key = API_DESCRIBE_CLUSTER,
+                                    .version = DESCRIBE_CLUSTER_VERSION,
+                                    .request = &query->_request,
+                                    .arena = &query->_arena};
+    return node_ask_start(&query->monitor->asker, &query->_ask) != ERR_OK &&
+           api_fail_with_code(query, KAFKA_ERROR_NETWORK_EXCEPTION);
+}
+
+static bool api_report(struct api_query *query, const char *view)
+{
+    int32_t own_id = query->monitor->control->shard->broker->node_id;
+    int64_t node_id = own_id;
+    if (!api_number(query->node, 0, INT32_MAX, &node_id))
+        return api_fail_with_code(query, KAFKA_ERROR_INVALID_REQUEST);
+    return node_id == own_id ? api_own_report(query, view) : api_other_report(query, view, (int32_t)node_id);
+}
+
+/* ---- records ----------------------------------------------------------------------------------------------------- */
+
+static void api_records_done(struct records_read *read)
+{
+    struct api_query *query = CONTAINER_OF(read, struct api_query, _records);
+    if (read->error != KAFKA_ERROR_NONE) {
+        api_fail_with_code(query, read->error);
+    } else {
+        records_emit(read, &query->_emit);
+        api_succeed(query);
+    }
+    query->done(query);
+}
+
+static bool api_records(struct api_query *query, const char *view)
+{
+    int64_t index = -1, before = -1, count = RECORDS_MAX;
+    const struct image_topic *topic = NULL;
+    if (!query->viewer->is_local && !query->viewer->has_logged_in)
+        return api_fail(query, MHD_HTTP_FORBIDDEN,
+                        "Records are shown only after a login, or at localhost on the node itself, for example "
+                        "through an SSH tunnel.");
+    if (!api_number(query->partition, 0, INT32_MAX, &index) || index < 0 ||
+        !api_number(query->before, 0, INT64_MAX, &before) || !api_number(query->count, 1, RECORDS_MAX, &count))
+        return api_fail_with_code(query, KAFKA_ERROR_INVALID_REQUEST);
+    int16_t error = api_find_topic(query, ACL_READ, &topic);
+    if (error != KAFKA_ERROR_NONE)
+        return api_fail_with_code(query, error);
+    const struct image_partition *partition = image_partition_at(topic, (int32_t)index);
+    if (partition == NULL)
+        return api_fail_with_code(query, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    if (partition->leader < 0)
+        return api_fail_with_code(query, KAFKA_ERROR_LEADER_NOT_AVAILABLE);
+    query->_records =
+        (struct records_read){.done = api_records_done,
+                              .partition = {.ask = {.node_id = partition->leader, .arena = &query->_arena},
+                                            .topic = query->name,
+                                            .index = (int32_t)index},
+                              .count = (int32_t)count,
+                              .before_offset = before};
+    return records_start(&query->monitor->asker, &query->_records) != ERR_OK &&
+           api_fail_with_code(query, KAFKA_ERROR_NETWORK_EXCEPTION);
+}
+
+/* ---- routes ------------------------------------------------------------------------------------------------------ */
+
+static const struct api_route {
+    const char *path;
+    bool (*start)(struct api_query *query, const char *view);
+    const char *view; /* of report.h */
+} routes[] = {
+    {"/api/cluster", api_cluster, NULL}, {"/api/topic", api_topic, NULL},          {"/api/records", api_records, NULL},
+    {"/api/node", api_report, "node"},   {"/api/partitions", api_report, "topic"}, {"/api/group", api_report, "group"},
+    {"/slow", api_report, "slow"},
+};
+
+static const struct api_route *api_find_route(const char *path)
+{
+    for (size_t i = 0; i < COUNT_OF(routes); i++)
+        if (strcmp(routes[i].path, path) == 0)
+            return &routes[i];
+    return NULL;
+}
+
+bool api_has_route(const char *path)
+{
+    return api_find_route(path) != NULL;
+}
+
+bool api_start(struct api_query *query)
+{
+    struct mem *mem = io_mem(query->monitor->control->shard->io);
+    const struct api_route *route = api_find_route(query->path);
+    ASSERT(route != NULL);
+    arena_init(&query->_arena, mem, ARENA_BYTES);
+    emit_init(&query->_emit, mem);
+    return route->start(query, route->view);
+}
+
+void api_fini(struct api_query *query)
+{
+    if (query->_has_report)
+        report_fini(&query->_report);
+    emit_fini(&query->_emit);
+    arena_fini(&query->_arena);
+}

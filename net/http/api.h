@@ -1,0 +1,47 @@
+/* net/http/api.h -- the routes that the console reads, apart from HTTP. All are read-only.
+ *
+ *   /api/cluster                                      brokers, quorum and topics        cluster_view.h
+ *   /api/topic?name=                                  settings and replicas             cluster_view.h
+ *   /api/node[?node=]                                 a node's report                   report.h
+ *   /api/partitions?name=[&node=]                     offsets and sizes at a leader     report.h
+ *   /api/group?name=[&node=]                          a group at its coordinator        report.h
+ *   /slow[?node=]                                     slow requests                     report.h
+ *   /api/records?name=&partition=[&before=][&count=]  records                           records.h
+ *
+ * Threads: control shard. Memory: io_mem of that shard. Errors: an HTTP status, and {"error": SENTENCE} as the body.
+ */
+#ifndef RINGMAIN_NET_HTTP_API_H
+#define RINGMAIN_NET_HTTP_API_H
+
+#include "net/http/records.h"
+#include "net/http/report.h"
+
+/* Zero-initialise, then set all up to `count`. What they point to stays until the query has finished. */
+struct api_query {
+    void (*done)(struct api_query *query);
+    void *owner;
+    struct monitor *monitor;
+    const struct viewer *viewer;
+    const char *path;
+    struct slice name;                             /* null: the argument is missing */
+    const char *node, *partition, *before, *count; /* NULL: likewise */
+
+    unsigned status; /* when it has finished */
+    struct slice body;
+
+    struct arena _arena;
+    struct emit _emit;
+    bool _has_report;
+    struct report _report;
+    struct node_ask _ask;
+    struct describe_cluster_request _request;
+    char _host[IO_ADDRESS_TEXT_SIZE];
+    struct records_read _records;
+};
+
+bool api_has_route(const char *path);
+/* For a path that has a route. True: it has finished. False: done() follows, never inside this call. */
+bool api_start(struct api_query *query) MUST_CHECK;
+void api_fini(struct api_query *query); /* when it has finished */
+
+#endif

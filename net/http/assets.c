@@ -1,0 +1,43 @@
+#include "net/http/assets.h"
+
+#include "io/base/check.h"
+
+#include <string.h>
+
+#define SCRIPT "text/javascript; charset=utf-8"
+
+/* clang-format off */
+#define ASSETS(X)                                                   \
+    X(page,    "/",            "index.html",  "text/html; charset=utf-8") \
+    X(style,   "/console.css", "console.css", "text/css; charset=utf-8")  \
+    X(icon,    "/icon.svg",    "icon.svg",    "image/svg+xml")      \
+    X(app,     "/app.js",      "app.js",      SCRIPT)               \
+    X(model,   "/model.js",    "model.js",    SCRIPT)               \
+    X(format,  "/format.js",   "format.js",   SCRIPT)               \
+    X(widgets, "/widgets.js",  "widgets.js",  SCRIPT)               \
+    X(chart,   "/chart.js",    "chart.js",    SCRIPT)               \
+    X(nodes,   "/nodes.js",    "nodes.js",    SCRIPT)               \
+    X(topics,  "/topics.js",   "topics.js",   SCRIPT)               \
+    X(groups,  "/groups.js",   "groups.js",   SCRIPT)
+
+#define EMBED(name, path, file, type)                               \
+    __asm__(".pushsection .rodata\n"                                \
+            ".globl asset_" #name "_start, asset_" #name "_end\n"   \
+            "asset_" #name "_start: .incbin \"net/http/console/" file "\"\n" \
+            "asset_" #name "_end:\n"                                \
+            ".popsection");                                         \
+    extern const char asset_##name##_start[] __attribute__((visibility("hidden"))); \
+    extern const char asset_##name##_end[] __attribute__((visibility("hidden")));
+#define ROW(name, path, file, type) {path, type, asset_##name##_start, asset_##name##_end},
+
+ASSETS(EMBED)
+static const struct asset assets[] = {ASSETS(ROW)};
+/* clang-format on */
+
+const struct asset *asset_find(const char *path)
+{
+    for (size_t i = 0; i < COUNT_OF(assets); i++)
+        if (strcmp(assets[i].path, path) == 0)
+            return &assets[i];
+    return NULL;
+}

@@ -1,0 +1,98 @@
+// Navigation and polling. The part of the address after # names the page, such as #/topics/orders.
+//
+// A page is {element, update(snapshot)}. One that needs more than the snapshot also has refresh(snapshot), which is
+// called once per poll, but not while its isWaiting(snapshot) is true.
+import {count} from "./format.js";
+import {groupPage, groupsPage} from "./groups.js";
+import {Model} from "./model.js";
+import {nodePage, nodesPage, overviewPage, slowPage, tuningPage} from "./nodes.js";
+import {topicPage, topicsPage} from "./topics.js";
+import {fill, h, svg} from "./widgets.js";
+
+const POLL_MS = 5000, SECOND_POLL_MS = 1500; // rates need two reports
+
+const SECTIONS = [
+  {path: "", label: "Overview", list: overviewPage, icon: "M2 10h4l2.5-6 3 12 2.5-6h4"},
+  {path: "nodes", label: "Nodes", list: nodesPage, item: nodePage, icon: "M3 3h14v6H3zM3 11h14v6H3zM6 6h0M6 14h0",
+    size: snapshot => snapshot.nodes.length},
+  {path: "topics", label: "Topics", list: topicsPage, item: topicPage, icon: "M10 3l7 4-7 4-7-4zM3 10.5l7 4 7-4M3 14l7 4 7-4",
+    size: snapshot => snapshot.topics.filter(topic => !topic.isInternal).length},
+  {path: "groups", label: "Groups", list: groupsPage, item: groupPage, size: snapshot => snapshot.groups.length,
+    icon: "M8 9a3 3 0 100-6 3 3 0 000 6zM2 17c0-7 12-7 12 0M14 3.5a3 3 0 010 5M16 12.5c1.3.9 2 2.4 2 4.5"},
+  {path: "slow", label: "Slow requests", list: slowPage, icon: "M10 17a7 7 0 100-14 7 7 0 000 14zM10 6v4l3 2",
+    size: snapshot => snapshot.slowRequests.length},
+  {path: "tuning", label: "Tuning", list: tuningPage, icon: "M3 5h14M3 10h14M3 15h14M7 3v4M13 8v4M8 13v4"},
+];
+
+const model = new Model();
+let page, snapshot = null, isRefreshDue = false, renderTimer = null, pollTimer = null, polls = 0;
+
+function showAbout({cluster_id: clusterId, node, version, user}) {
+  const entries = [["Signed in as", user], ["Cluster", clusterId], ["Connected to", `Node ${node}, version ${version}`]];
+  fill(document.getElementById("about"), entries.filter(([, text]) => text).map(([name, text]) => [h("dt", name), h("dd", text)]));
+}
+
+function updatePage() {
+  if (snapshot === null) return;
+  const current = page;
+  current.update(snapshot);
+  if (!isRefreshDue || current.isWaiting?.(snapshot)) return;
+  isRefreshDue = false;
+  current.refresh?.(snapshot).then(() => current.update(snapshot));
+}
+
+function render() {
+  renderTimer = null;
+  snapshot = model.snapshot();
+  for (const section of SECTIONS) fill(section.counter, section.size && count(section.size(snapshot)));
+  showAbout(snapshot.cluster);
+  updatePage();
+}
+
+async function poll() {
+  const banner = document.getElementById("offline");
+  clearTimeout(pollTimer);
+  if (document.hidden && snapshot !== null) return;
+  try {
+    await model.refresh(() => (renderTimer ??= setTimeout(render, 30)));
+    isRefreshDue ||= polls > 1;
+    banner.hidden = true;
+  } catch (error) {
+    fill(banner, h("b", snapshot === null ? "The cluster cannot be shown yet." : "What you see is out of date."), " ", error.message);
+    banner.hidden = false;
+  }
+  clearTimeout(pollTimer);
+  pollTimer = setTimeout(poll, polls++ === 0 || !banner.hidden ? SECOND_POLL_MS : POLL_MS);
+}
+
+function decode(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+function navigate() {
+  const [, path, name] = location.hash.split("/");
+  const section = SECTIONS.find(candidate => candidate.path === path) ?? SECTIONS[0];
+  const isItem = section.item && name !== undefined;
+  page = isItem ? section.item(decode(name)) : section.list();
+  for (const {anchor} of SECTIONS) anchor.ariaCurrent = anchor === section.anchor ? "page" : null;
+  document.title = `${isItem ? decode(name) : section.label} · Ringmain`;
+  fill(document.getElementById("page"), page.element);
+  scrollTo(0, 0);
+  isRefreshDue = true;
+  updatePage();
+}
+
+for (const section of SECTIONS) {
+  section.counter = h("small");
+  section.anchor = h("a", {href: `#/${section.path}`},
+    svg("svg", {viewBox: "0 0 20 20", "aria-hidden": "true"}, svg("path", {d: section.icon})), section.label, section.counter);
+}
+fill(document.querySelector("nav"), SECTIONS.map(section => section.anchor));
+addEventListener("hashchange", navigate);
+document.addEventListener("visibilitychange", poll);
+navigate();
+poll();

@@ -1,0 +1,109 @@
+// The list of consumer groups, and one group with its members and offsets.
+import * as format from "./format.js";
+import {get} from "./model.js";
+import {Table, badge, fill, h, link, notice, numberColumn, tile, title, toned} from "./widgets.js";
+
+const LATE_MS = 5 * 60000;
+
+const stateBadge = state =>
+  (state.includes("Rebalance") ? badge("Rebalancing", "warn") : badge(state, state === "Stable" ? "good" : ""));
+const lagTime = ms => toned(format.duration(ms), ms > LATE_MS && "warn");
+const lagRecords = (lag, group) => `${group.isPartial ? "≥ " : ""}${format.count(lag)}`;
+
+export function groupTable({heading, isCompact}) {
+  const details = [
+    numberColumn("Members", "members", format.count, "optional"),
+    {title: "Topics", value: group => group.topics.map(entry => entry.topic).join(", "), kind: "name.optional",
+      show: (_, group) => group.topics.slice(0, 20).map((entry, index) => h("span", index > 0 && ", ", link("topics", entry.topic)))},
+    {title: "Coordinator", value: group => group.node, show: id => link("nodes", id, `Node ${id}`), kind: "optional"},
+  ];
+  const columns = [
+    {title: "Group", value: group => group.id, show: id => link("groups", id), kind: "name"},
+    {title: "State", value: group => group.state, show: stateBadge, kind: isCompact ? "optional" : ""},
+    ...(isCompact ? [] : details),
+    numberColumn("Lag", "lag", lagRecords),
+    numberColumn("Behind by", "lagMs", lagTime),
+  ];
+  return new Table({heading, columns, sort: columns.length - 2, descending: true, pageSize: isCompact ? 10 : 50,
+    search: !isCompact && (group => group.id), emptyText: "There are no consumer groups."});
+}
+
+export function groupsPage() {
+  const table = groupTable({heading: "All groups"}), notices = h(".notices");
+  return {
+    element: h(".stack", h(".title", title("Groups")), notices, table.element),
+    update(snapshot) {
+      fill(notices, snapshot.nodes.filter(node => node.isBroker && !node.fenced && node.error).map(node =>
+        notice("warn", `The groups that broker ${node.id} coordinates are missing.`, node.error.message)));
+      if (snapshot.isComplete || snapshot.groups.length) table.setRows(snapshot.groups);
+    },
+  };
+}
+
+// The consumer protocol's assignment: a version, then topics with their partitions. The group's leader has written it,
+// so it may be anything.
+function assignmentOf(member) {
+  const data = format.fromBase64(member.assignment ?? ""), view = new DataView(data.buffer), assigned = [];
+  try {
+    for (let at = 6, topics = view.getInt32(2); topics > 0; topics--) {
+      const length = view.getUint16(at), topic = new TextDecoder().decode(data.subarray(at + 2, at + 2 + length));
+      let partitions = view.getInt32(at + 2 + length);
+      for (at += 6 + length; partitions > 0; partitions--, at += 4) assigned.push(`${topic}-${view.getInt32(at)}`);
+    }
+  } catch {
+    return [];
+  }
+  return assigned;
+}
+
+export function groupPage(id) {
+  const heading = h(".title"), notices = h(".notices"), tiles = h(".tiles");
+  const offsets = new Table({heading: "Offsets", pageSize: 25, sort: 5, descending: true, search: row => `${row.topic} ${row.owner}`,
+    emptyText: "The group has not committed an offset.", columns: [
+      {title: "Topic", value: row => row.topic, show: topic => link("topics", topic), kind: "name"},
+      numberColumn("Partition", "partition"),
+      {title: "Consumer", value: row => row.owner, kind: "name.optional"},
+      numberColumn("Committed", "committed_offset", format.count, "optional"),
+      numberColumn("End offset", "end_offset", format.count, "optional"),
+      numberColumn("Lag", "lag"),
+      numberColumn("Behind by", "lag_ms", lagTime),
+    ]});
+  const members = new Table({heading: "Members", pageSize: 25, emptyText: "The group has no members.", columns: [
+    {title: "Client id", value: member => member.client_id, kind: "name"},
+    {title: "Host", value: member => member.host.replace(/^\//, "")},
+    {title: "Member id", value: member => member.instance_id ?? member.id, kind: "name.mono.muted.optional"},
+    {title: "Partitions", value: member => member.assigned.length, kind: "number"},
+  ]});
+  const body = h(".stack", tiles, offsets.element, members.element);
+  let detail = null;
+  return {
+    element: h(".stack", heading, notices, body),
+    async refresh(snapshot) {
+      const group = snapshot.groups.find(candidate => candidate.id === id);
+      try {
+        if (!group) throw new Error("There is no such group.");
+        detail = await get("api/group", {name: id, node: group.node});
+        for (const member of detail.members) member.assigned = detail.protocol_type === "consumer" ? assignmentOf(member) : [];
+        const owners = new Map(detail.members.flatMap(member => member.assigned.map(partition => [partition, member.client_id])));
+        offsets.setRows(detail.offsets.map(row => ({...row, owner: owners.get(`${row.topic}-${row.partition}`) ?? "–"})));
+        members.setRows(detail.members);
+        fill(notices);
+        body.hidden = false;
+      } catch (error) {
+        fill(notices, notice("warn", error.message, ""));
+        body.hidden = true;
+      }
+    },
+    isWaiting: snapshot => !snapshot.isComplete && !snapshot.groups.some(group => group.id === id),
+    update(snapshot) {
+      const group = snapshot.groups.find(candidate => candidate.id === id);
+      fill(heading, title(id, "Groups", group && stateBadge(group.state)));
+      fill(tiles, group && [
+        tile("Lag", lagRecords(group.lag, group), "records"),
+        tile("Behind by", format.duration(group.lagMs), "age of the oldest unread record", group.lagMs > LATE_MS ? "warn" : ""),
+        tile("Members", format.count(group.members), detail?.assignor ? `Assignor ${detail.assignor}` : "No assignor"),
+        tile("Coordinator", `Node ${group.node}`, format.plural(group.topics.length, "topic")),
+      ]);
+    },
+  };
+}

@@ -1,0 +1,136 @@
+// Reads the routes of net/http/api.h and combines the reports of all nodes into one picture of the cluster.
+import {duration, plural} from "./format.js";
+
+const TIMEOUT_MS = 8000, DAY_S = 86400;
+const RATES = ["bytes_in", "bytes_out", "records_in", "requests"];
+
+export const sum = (items, value) => items.reduce((total, item) => total + (value(item) ?? 0), 0);
+
+// Rejects with an Error whose message can be shown.
+export async function get(path, parameters = {}) {
+  const url = new URL(`${path}?${new URLSearchParams(parameters)}`, location.href);
+  url.username = url.password = "";
+  let response, body;
+  try {
+    response = await fetch(url, {signal: AbortSignal.timeout(TIMEOUT_MS)});
+    body = await response.text();
+  } catch {
+    throw new Error("The node does not respond.");
+  }
+  const isJson = response.headers.get("Content-Type") === "application/json";
+  if (response.ok) return JSON.parse(body);
+  throw Object.assign(new Error(isJson ? JSON.parse(body).error : body), {status: response.status});
+}
+
+function nodesOf(cluster) {
+  const nodes = new Map(cluster.brokers.map(broker => [broker.id, {...broker, isBroker: true}]));
+  for (const voter of cluster.quorum?.voters ?? [])
+    nodes.set(voter.id, {...voter, ...nodes.get(voter.id), isVoter: true});
+  if (cluster.quorum && cluster.quorum.leader !== null)
+    nodes.set(cluster.quorum.leader, {id: cluster.quorum.leader, ...nodes.get(cluster.quorum.leader), isActive: true});
+  return [...nodes.values()].sort((a, b) => a.id - b.id);
+}
+
+// Turns a report's rows into objects, and its counters into rates since the previous report.
+function digest(report, previous) {
+  const seconds = previous ? (report.time_ms - previous.time_ms) / 1000 : 0;
+  report.topics = new Map(report.topics.map(([name, size, offsets, ...counters]) => {
+    const before = previous?.topics.get(name)?.counters;
+    const rates = counters.map((counter, i) => (before && seconds > 0 ? Math.max(0, counter - before[i]) / seconds : null));
+    return [name, {size, offsets, counters, rates}];
+  }));
+  report.history = report.history?.map(row => Object.fromEntries(report.history_columns.map((key, i) => [key, row[i]])));
+  return report;
+}
+
+// Rates add up. Percentiles cannot, so those of the slowest broker are shown.
+function mergeHistories(histories) {
+  const points = new Map(), ends = histories.map(history => history.at(-1)?.time_ms ?? 0), newest = Math.max(...ends);
+  const complete = Math.min(...ends.filter(end => end >= newest - 10000)); // one node may be a sample ahead
+  for (const point of histories.flat().filter(point => point.time_ms <= complete)) {
+    const merged = points.get(point.time_ms);
+    if (!merged) points.set(point.time_ms, {...point});
+    for (const key of merged ? Object.keys(point) : [])
+      if (point[key] !== null) merged[key] = RATES.includes(key) ? merged[key] + point[key] : Math.max(merged[key], point[key]);
+  }
+  return [...points.values()].sort((a, b) => a.time_ms - b.time_ms);
+}
+
+function topicsOf(cluster, reports) {
+  return cluster.topics.map(([name, partitions, replicas, offline, underMinIsr, underReplicated]) => {
+    const parts = reports.map(report => report.topics.get(name)).filter(Boolean);
+    const total = value => (parts.some(part => value(part) !== null) ? sum(parts, value) : null);
+    return {name, partitions, replicas, offline, underMinIsr, underReplicated, isInternal: name.startsWith("__"),
+      size: total(part => part.size), offsets: total(part => part.offsets), bytesIn: total(part => part.rates[0]),
+      recordsIn: total(part => part.rates[1]), bytesOut: total(part => part.rates[2])};
+  });
+}
+
+export function lagOf(topics) {
+  const lagMs = topics.reduce((most, topic) => Math.max(most, topic.lag_ms ?? 0), 0), lag = sum(topics, topic => topic.lag);
+  return {lag, lagMs: lag > 0 && lagMs === 0 ? null : lagMs, isPartial: topics.some(topic => topic.unknown_partitions > 0)};
+}
+
+function nodeProblems(node) {
+  const name = `${node.isBroker ? "Broker" : "Controller"} ${node.id}`, report = node.report ?? {};
+  if (node.fenced) return [["warn", `${name} is fenced.`, "It is down or starting, or cannot reach the controllers."]];
+  if (node.error) return node.error.status === 501 ? [] : [["warn", `${name} sends no report.`, node.error.message]];
+  const problems = (report.problems ?? []).map(({text, directory}) =>
+    ["bad", `${name} is not ready.`, `${text}${directory ? `: ${directory}` : ""}`]);
+  for (const {path, state, full_seconds: seconds} of report.directories ?? [])
+    if (state === "online" && (seconds ?? Infinity) < DAY_S)
+      problems.push(["warn", `${name} will be full in ${duration(seconds * 1000)}.`, `${path} is filling up.`]);
+  if (report.damaged_partitions)
+    problems.push(["bad", `${name} has corrupt records in ${plural(report.damaged_partitions, "partition")}.`, "Its log names them."]);
+  if (report.late_transactions)
+    problems.push(["warn", `${name} has ${plural(report.late_transactions, "hanging transaction")}.`, "Run ringmain txn find-hanging."]);
+  return problems;
+}
+
+// Each is [tone, what has happened, what it means].
+function problemsOf(cluster, nodes, topics) {
+  const problems = [];
+  if (cluster.quorum?.leader === null)
+    problems.push(["bad", "There is no active controller.", "No leader can be elected until a majority of the controllers runs."]);
+  for (const [key, tone, state, meaning] of [
+    ["offline", "bad", "offline", "They have no leader, and cannot be read or written."],
+    ["underMinIsr", "bad", "below min.insync.replicas", "Producers with acks=all are refused."],
+    ["underReplicated", "warn", "under-replicated", "A follower is down or behind."]]) {
+    const partitions = sum(topics, topic => topic[key]);
+    if (partitions) problems.push([tone, `${plural(partitions, "partition")} ${partitions === 1 ? "is" : "are"} ${state}.`, meaning]);
+  }
+  return problems.concat(nodes.flatMap(nodeProblems));
+}
+
+export class Model {
+  cluster = null;
+  results = new Map(); // by node id: {report} or {error}
+  pending = new Set();
+
+  // onChange is called after each response, so that a node that hangs does not hold up the others.
+  async refresh(onChange) {
+    this.cluster = await get("api/cluster");
+    for (const {id} of nodesOf(this.cluster).filter(node => !this.pending.has(node.id))) {
+      this.pending.add(id);
+      get("api/node", {node: id})
+        .then(report => ({report: digest(report, this.results.get(id)?.report)}), error => ({error}))
+        .then(result => {
+          this.pending.delete(id);
+          this.results.set(id, result);
+          onChange();
+        });
+    }
+    onChange();
+  }
+
+  snapshot() {
+    const cluster = this.cluster, nodes = nodesOf(cluster).map(node => ({...node, ...this.results.get(node.id)}));
+    const reports = nodes.map(node => node.report).filter(Boolean), topics = topicsOf(cluster, reports);
+    const ofAllNodes = key => reports.flatMap(report => (report[key] ?? []).map(item => ({...item, node: report.node})));
+    return {cluster, nodes, topics, isComplete: nodes.every(node => node.report || node.error),
+      groups: ofAllNodes("groups").map(group => ({...group, ...lagOf(group.topics)})),
+      directories: ofAllNodes("directories"), slowRequests: ofAllNodes("slow_requests"), advice: ofAllNodes("advice"),
+      history: mergeHistories(nodes.filter(node => node.isBroker).map(node => node.report?.history ?? [])),
+      problems: problemsOf(cluster, nodes, topics)};
+  }
+}

@@ -1,0 +1,119 @@
+// The building blocks of the pages. Strings become text nodes and are never parsed as HTML.
+import {count, percent} from "./format.js";
+
+// h("td.number", {title: "..."}, children...). The properties are optional; null and false children are skipped.
+export function h(selector, ...children) {
+  const [tag, ...classes] = selector.split(".");
+  const element = document.createElement(tag || "div");
+  element.classList.add(...classes.filter(Boolean));
+  if (children[0]?.constructor === Object) Object.assign(element, children.shift());
+  fill(element, ...children);
+  return element;
+}
+
+export function fill(element, ...children) {
+  element.replaceChildren(...children.flat(2).filter(child => child !== null && child !== undefined && child !== false));
+}
+
+export function svg(tag, attributes, ...children) {
+  const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
+  element.append(...children);
+  return element;
+}
+
+export function styled(element, style) {
+  Object.assign(element.style, style);
+  return element;
+}
+
+export const link = (page, name, text = name) =>
+  h("a", {href: `#/${page}/${encodeURIComponent(name)}`, title: text}, text === "" ? "(empty)" : text);
+export const badge = (text, tone = "") => h(`span.badge.${tone}`, text);
+export const toned = (text, tone) => (tone ? h(`span.toned.${tone}`, text) : text);
+export const empty = text => h("p.empty", text);
+export const notice = (tone, lead, text) => h(`p.notice.${tone}`, h("b", lead), " ", text);
+export const tile = (label, value, detail, tone = "") =>
+  h(`.card.tile.${tone}`, h("span", label), h("b", value), h("small", detail));
+export const cardHeader = (title, note, ...tools) => h("header", h("h2", title, note && h("small", note)), tools);
+
+export function title(text, parent, ...badges) {
+  const back = parent && [h("a.parent", {href: `#/${parent.toLowerCase()}`}, parent), h("span.parent", " / ")];
+  return [h("h1", back, text), badges];
+}
+
+export function meter(fraction, text = percent(fraction)) {
+  const tone = fraction >= 0.9 ? "bad" : fraction >= 0.8 ? "warn" : "";
+  const bar = h(`span.bar.${tone}`, styled(h("i"), {width: `${Math.min(fraction, 1) * 100}%`}));
+  return h("span.meter", bar, text);
+}
+
+const collator = new Intl.Collator("en", {numeric: true});
+const compare = (a, b) => (typeof a === "string" ? collator.compare(a, b ?? "") : (a ?? -1) - (b ?? -1));
+
+// A card with a sortable table. It renders one page of rows, so that its cost does not grow with the cluster, and it
+// keeps its order, filter and page when the rows are replaced.
+// A column is {title, value(row), show(value, row), kind}; `kind` holds the CSS classes of its cells.
+export class Table {
+  constructor({heading, note, columns, sort = 0, descending = false, pageSize = 50, search, tools = [], emptyText}) {
+    Object.assign(this, {columns, sort, descending, pageSize, search, emptyText, page: 0, rows: null});
+    this.filter = h("input", {type: "search", placeholder: "Filter", ariaLabel: "Filter"});
+    this.filter.oninput = () => this.turnTo(0);
+    this.headings = columns.map((column, index) =>
+      h(`th.${column.kind ?? ""}`, h("button", {onclick: () => this.sortBy(index)}, column.title)));
+    this.body = h("tbody");
+    this.table = h("table", h("thead", h("tr", this.headings)), this.body);
+    this.message = empty("");
+    this.range = h("span");
+    this.previous = h("button", {onclick: () => this.turnTo(this.page - 1)}, "Previous");
+    this.next = h("button", {onclick: () => this.turnTo(this.page + 1)}, "Next");
+    this.footer = h("footer", this.range, this.previous, this.next);
+    this.element = h("section.card", cardHeader(heading, note, tools, search && this.filter),
+      h(".scroll", this.table), this.message, this.footer);
+    this.render();
+  }
+
+  sortBy(index) {
+    this.descending = index === this.sort ? !this.descending : Boolean(this.columns[index].kind?.includes("number"));
+    this.sort = index;
+    this.turnTo(0);
+  }
+
+  turnTo(page) {
+    this.page = page;
+    this.render();
+  }
+
+  setRows(rows) {
+    this.rows = rows;
+    if (!this.body.contains(getSelection().anchorNode) || getSelection().isCollapsed) this.render();
+  }
+
+  matchingRows() {
+    const wanted = this.filter.value.trim().toLowerCase(), value = this.columns[this.sort].value;
+    return (this.rows ?? [])
+      .filter(row => !wanted || this.search(row).toLowerCase().includes(wanted))
+      .sort((a, b) => compare(value(a), value(b)) * (this.descending ? -1 : 1));
+  }
+
+  render() {
+    const rows = this.matchingRows(), pages = Math.max(1, Math.ceil(rows.length / this.pageSize));
+    this.page = Math.min(this.page, pages - 1);
+    const first = this.page * this.pageSize, shown = rows.slice(first, first + this.pageSize);
+    const cell = (row, {value, show = String, kind = ""}) => h(`td.${kind}`, [show(value(row), row)]);
+    fill(this.body, shown.map(row => h("tr", this.columns.map(column => cell(row, column)))));
+    this.headings.forEach((heading, index) => {
+      heading.ariaSort = index !== this.sort ? null : this.descending ? "descending" : "ascending";
+    });
+    this.table.hidden = rows.length === 0;
+    this.message.hidden = rows.length > 0;
+    fill(this.message, !this.rows ? "Loading…" : this.rows.length ? "Nothing matches the filter." : this.emptyText);
+    this.footer.hidden = pages === 1;
+    fill(this.range, `${count(first + 1)}–${count(first + shown.length)} of ${count(rows.length)}`);
+    this.previous.disabled = this.page === 0;
+    this.next.disabled = this.page === pages - 1;
+  }
+}
+
+export const numberColumn = (title, key, show = count, kind = "") =>
+  ({title, value: row => row[key], show, kind: `number.${kind}`});

@@ -1,0 +1,25 @@
+/* net/http/probes.h -- the routes that work in every state of the node: /live, /ready, /health, and /metrics before
+ * the node has started.
+ *
+ * Threads: control shard; any thread while `control` is NULL.
+ */
+#ifndef RINGMAIN_NET_HTTP_PROBES_H
+#define RINGMAIN_NET_HTTP_PROBES_H
+
+#include "net/http/monitor.h"
+#include "net/http/response.h"
+
+/* How far the node has come. */
+struct probes_node {
+    const struct broker_config *config;
+    const struct control *control; /* NULL: the start has not reached the event loops */
+    const struct monitor *monitor; /* NULL: the node has not been ready yet */
+};
+
+bool probes_has_route(const char *path); /* the three health checks */
+enum MHD_Result probes_respond(const struct probes_node *node, struct MHD_Connection *connection, const char *path);
+/* For any other route of a node without a monitor. */
+enum MHD_Result probes_respond_starting(const struct probes_node *node, struct MHD_Connection *connection,
+                                        const char *path);
+
+#endif

@@ -1,0 +1,216 @@
+/* The parts of a report that are about topics and groups. */
+#include "core/coordinator/groups.h"
+#include "core/wire/error.h"
+#include "net/http/report.h"
+
+enum { DESCRIBE_GROUPS_VERSION = 5, DESCRIPTION_BYTES = 64 << 20 };
+
+static bool report_shows(const struct report *report, enum acl_resource resource, struct slice name)
+{
+    return viewer_may(report->monitor->control->shard, report->viewer, resource, ACL_DESCRIBE, name);
+}
+
+/* ---- topics ------------------------------------------------------------------------------------------------------ */
+
+struct topic_sum {
+    int32_t replica_count;
+    int64_t led_bytes, led_offsets, bytes_in, records_in, bytes_out;
+};
+
+static void report_add_partition(struct topic_sum *sum, const struct metrics_partition *partition)
+{
+    sum->replica_count++;
+    sum->bytes_in += (int64_t)partition->bytes_in;
+    sum->records_in += (int64_t)partition->records_in;
+    sum->bytes_out += (int64_t)partition->bytes_out;
+    if (!partition->leads)
+        return;
+    sum->led_bytes += partition->size_bytes;
+    sum->led_offsets += partition->high_watermark - partition->start_offset;
+}
+
+/* Rows instead of objects, because there may be tens of thousands: name, size and offsets of the partitions that this
+ * node leads, and the counters of produced bytes, produced records and consumed bytes. */
+void report_topic_sums(struct report *report, const struct scrape_facts *facts)
+{
+    struct emit *emit = &report->emit;
+    size_t size = ((size_t)facts->image->topic_count + 1) * sizeof(struct topic_sum);
+    struct topic_sum *sums = mem_alloc_zero(emit->out.mem, size);
+    if (sums == NULL) {
+        emit->out.failed = true;
+        return;
+    }
+    for (int32_t i = 0; i < facts->reading->partition_count; i++)
+        if (facts->reading->partitions[i].topic >= 0)
+            report_add_partition(&sums[facts->reading->partitions[i].topic], &facts->reading->partitions[i]);
+    emit_array(emit, "topics");
+    for (int32_t i = 0; i < facts->image->topic_count; i++) {
+        struct slice name = slice_from_string(facts->image->topics[i]->name);
+        if (sums[i].replica_count == 0 || !report_shows(report, ACL_TOPIC, name))
+            continue;
+        emit_array(emit, NULL);
+        emit_text(emit, NULL, name);
+        emit_int(emit, NULL, sums[i].led_bytes);
+        emit_int(emit, NULL, sums[i].led_offsets);
+        emit_int(emit, NULL, sums[i].bytes_in);
+        emit_int(emit, NULL, sums[i].records_in);
+        emit_int(emit, NULL, sums[i].bytes_out);
+        emit_array_end(emit);
+    }
+    emit_array_end(emit);
+    mem_free(emit->out.mem, sums, size);
+}
+
+void report_topic(struct report *report, const struct scrape_facts *facts)
+{
+    struct emit *emit = &report->emit;
+    const struct image_topic *topic = image_topic_by_name(facts->image, report->subject);
+    emit_array(emit, "partitions");
+    for (int32_t i = 0; topic != NULL && i < facts->reading->partition_count; i++) {
+        const struct metrics_partition *partition = &facts->reading->partitions[i];
+        if (!partition->leads || !uuid_equal(partition->topic_id, topic->id))
+            continue;
+        emit_object(emit, NULL);
+        emit_int(emit, "partition", partition->index);
+        emit_int(emit, "start_offset", partition->start_offset);
+        emit_int(emit, "end_offset", partition->high_watermark);
+        emit_int(emit, "size_bytes", partition->size_bytes);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
+/* ---- groups ------------------------------------------------------------------------------------------------------ */
+
+/* A group's lag in one topic. */
+struct lag_sum {
+    const struct image_topic *topic;
+    int64_t records, ms;
+    int32_t unknown_count; /* partitions whose end is not known */
+};
+
+static void report_lag_sum(struct report *report, const struct lag_sum *sum)
+{
+    if (sum->topic == NULL || !report_shows(report, ACL_TOPIC, slice_from_string(sum->topic->name)))
+        return;
+    emit_object(&report->emit, NULL);
+    emit_string(&report->emit, "topic", sum->topic->name);
+    emit_int(&report->emit, "lag", sum->records);
+    emit_optional(&report->emit, "lag_ms", sum->records > 0 && sum->ms == 0 ? -1 : sum->ms);
+    emit_int(&report->emit, "unknown_partitions", sum->unknown_count);
+    emit_object_end(&report->emit);
+}
+
+static void report_group_topics(struct report *report, const struct image *image, const struct group *group)
+{
+    struct group_offset offset;
+    struct lag_sum sum = {0};
+    emit_array(&report->emit, "topics");
+    for (struct group_offset_cursor cursor = {0}; group_next_offset(group, &cursor, &offset);) {
+        const struct image_topic *topic = lag_topic(image, &offset);
+        if (topic == NULL)
+            continue;
+        if (topic != sum.topic) {
+            report_lag_sum(report, &sum);
+            sum = (struct lag_sum){.topic = topic};
+        }
+        struct lag lag = lag_of(&report->monitor->lags, topic, &offset);
+        sum.unknown_count += lag.records < 0;
+        sum.records += lag.records > 0 ? lag.records : 0;
+        sum.ms = lag.ms > sum.ms ? lag.ms : sum.ms;
+    }
+    report_lag_sum(report, &sum);
+    emit_array_end(&report->emit);
+}
+
+void report_group_sums(struct report *report, const struct scrape_facts *facts)
+{
+    struct groups *groups = report->monitor->control->groups;
+    struct emit *emit = &report->emit;
+    emit_array(emit, "groups");
+    for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
+        struct group_machine *machine;
+        struct group_listing listing;
+        if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
+            continue;
+        for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;) {
+            if (!report_shows(report, ACL_GROUP, listing.id))
+                continue;
+            emit_object(emit, NULL);
+            emit_text(emit, "id", listing.id);
+            emit_string(emit, "state", listing.state);
+            emit_int(emit, "members", group_member_count(group));
+            report_group_topics(report, facts->image, group);
+            emit_object_end(emit);
+        }
+        groups_leave(machine);
+    }
+    emit_array_end(emit);
+}
+
+static void report_members(struct report *report, const struct group_machine *machine)
+{
+    struct emit *emit = &report->emit;
+    struct describe_groups_response_described_group described = {0};
+    struct arena arena;
+    arena_init(&arena, emit->out.mem, DESCRIPTION_BYTES);
+    if (!group_describe(machine, report->subject, DESCRIBE_GROUPS_VERSION, &arena, &described))
+        emit->out.failed = true;
+    emit_text(emit, "protocol_type", described.protocol_type);
+    emit_text(emit, "assignor", described.protocol_data);
+    emit_array(emit, "members");
+    for (int32_t i = 0; !emit->out.failed && i < described.members.count; i++) {
+        const struct describe_groups_response_described_group_member *member = &described.members.items[i];
+        emit_object(emit, NULL);
+        emit_text(emit, "id", member->member_id);
+        emit_text(emit, "instance_id", member->group_instance_id);
+        emit_text(emit, "client_id", member->client_id);
+        emit_text(emit, "host", member->client_host);
+        emit_base64(emit, "assignment", member->member_assignment);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+    arena_fini(&arena);
+}
+
+static void report_offsets(struct report *report, const struct image *image, const struct group *group)
+{
+    struct emit *emit = &report->emit;
+    struct group_offset offset;
+    emit_array(emit, "offsets");
+    for (struct group_offset_cursor cursor = {0}; group_next_offset(group, &cursor, &offset);) {
+        const struct image_topic *topic = lag_topic(image, &offset);
+        if (topic == NULL || !report_shows(report, ACL_TOPIC, offset.topic))
+            continue;
+        struct lag lag = lag_of(&report->monitor->lags, topic, &offset);
+        emit_object(emit, NULL);
+        emit_text(emit, "topic", offset.topic);
+        emit_int(emit, "partition", offset.partition);
+        emit_optional(emit, "committed_offset", offset.offset);
+        emit_optional(emit, "end_offset", lag.end_offset);
+        emit_optional(emit, "lag", lag.records);
+        emit_optional(emit, "lag_ms", lag.ms);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
+void report_group(struct report *report, const struct scrape_facts *facts)
+{
+    struct group_machine *machine;
+    struct group_listing listing;
+    report->error = groups_enter(report->monitor->control->groups, report->subject, &machine);
+    if (report->error != KAFKA_ERROR_NONE)
+        return;
+    struct group *group = group_list_next(machine, NULL, &listing);
+    while (group != NULL && !slice_equal(listing.id, report->subject))
+        group = group_list_next(machine, group, &listing);
+    if (group == NULL) {
+        report->error = KAFKA_ERROR_GROUP_ID_NOT_FOUND;
+    } else {
+        emit_string(&report->emit, "state", listing.state);
+        report_members(report, machine);
+        report_offsets(report, facts->image, group);
+    }
+    groups_leave(machine);
+}
