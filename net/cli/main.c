@@ -1,6 +1,7 @@
 /* The one binary: `ringmain COMMAND`. */
 #include "io/real/build_info.h"
 #include "net/cli/cli.h"
+#include "net/cli/setup.h"
 #include "net/cli/tune.h"
 #include "net/start/start.h"
 
@@ -16,6 +17,7 @@ static const char usage[] =
     "usage: ringmain COMMAND [ARGUMENT]...\n"
     "\n"
     "  start           Run a broker, a controller or both.\n"
+    "  setup           Configure the drives and the address of the systemd service.\n"
     "  demo            Run a three-node demo cluster on this machine.\n"
     "  format          Format the log directories of a cluster node.\n"
     "  topic           Create, list, describe, alter and delete topics.\n"
@@ -39,6 +41,7 @@ static const struct {
     const char *name;
     int (*run)(int argc, char **argv);
 } commands[] = {
+    {"setup", setup_command},
     {"top", top_command},         {"start", start_command},     {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},
     {"consume", consume_command}, {"group", group_command},     {"dump", dump_command},

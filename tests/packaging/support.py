@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import ctypes
 import os
+import shutil
 import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from tests.harness.broker import Broker
-from tests.harness.nodes import end_with_parent, wait_for
-from tests.harness.results import Results
+from tests.harness.nodes import TOP, end_with_parent, wait_for
+from tests.harness.results import Results, Skip
 from tests.harness.runner import Tier
 
 WAIT_SECONDS = 60
+CLONE_NEWNS = 0x00020000
 
 Test = Callable[[Results, str, Path], None]  # gets the binary and an empty directory
 TESTS: list[tuple[Test, Tier]] = []
@@ -58,6 +61,45 @@ class Process(Broker):
 
 def run(*command: str | Path, text: str = "", seconds: float = 120) -> subprocess.CompletedProcess[str]:
     return subprocess.run([str(word) for word in command], input=text, capture_output=True, text=True, timeout=seconds)
+
+
+def require(*programs: str) -> None:
+    if absent := [program for program in programs if shutil.which(program) is None]:
+        raise Skip("needs " + " and ".join(absent))
+
+
+def enter_private_mounts() -> None:
+    """From now on, mounts are visible only to this process and its children."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
+        raise Skip("needs a mount namespace")
+    mount("--make-rprivate", "/")
+
+
+def mount(*words: str | Path) -> None:
+    done = run("mount", "--no-mtab", *words)
+    assert done.returncode == 0, done.stderr
+
+
+def enter_overlay_root(work: Path, *files: Path) -> None:
+    """Changes the root to an overlay of this machine's, whose changes are lost when the test ends. `files` are in /tmp, the
+    checkout is not visible, and no service manager is reachable."""
+    enter_private_mounts()
+    layers = work / "layers"
+    layers.mkdir()
+    mount("-t", "tmpfs", "tmpfs", layers)
+    for name in ("upper", "work", "root"):
+        (layers / name).mkdir()
+    root = layers / "root"
+    mount("-t", "overlay", "overlay", "-o", f"lowerdir=/,upperdir={layers}/upper,workdir={layers}/work", root)
+    for path in ("proc", "sys", "dev"):
+        mount("--rbind", f"/{path}", root / path)
+    for hidden in (root / TOP.relative_to("/"), root / "run", root / "tmp"):
+        if hidden.exists():
+            mount("-t", "tmpfs", "tmpfs", hidden)
+    for file in files:
+        shutil.copy(file, root / "tmp")
+    os.chroot(root)
+    os.chdir("/")
 
 
 def kcat_round_trip(address: str, topic: str) -> bool:

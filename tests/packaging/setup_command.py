@@ -1,0 +1,89 @@
+"""`ringmain setup`, in an overlay of the root file system."""
+
+from __future__ import annotations
+
+import os
+import pty
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from tests.harness.nodes import TOP
+from tests.harness.results import Results
+from tests.harness.runner import Tier
+from tests.packaging.support import WAIT_SECONDS, Process, enter_overlay_root, kcat_round_trip, run, test
+
+CONFIG, DROP_IN = Path("/etc/ringmain/ringmain.properties"), Path("/etc/systemd/system/ringmain.service.d/setup.conf")
+RINGMAIN = "/tmp/ringmain"
+
+
+def enter_new_installation(binary: str, work: Path) -> None:
+    enter_overlay_root(work, Path(binary), TOP / "tuning/ringmain.properties")
+    for leftover in (CONFIG.parent, DROP_IN.parent, "/var/lib/ringmain"):
+        shutil.rmtree(leftover, ignore_errors=True)
+    CONFIG.parent.mkdir()
+    shutil.copy("/tmp/ringmain.properties", CONFIG)
+
+
+def setup(*words: str) -> subprocess.CompletedProcess[str]:
+    return run(RINGMAIN, "setup", *words)
+
+
+def values(key: str) -> list[str]:
+    return re.findall(f"^{re.escape(key)}=(.*)", CONFIG.read_text(), re.M)
+
+
+@test(Tier.CI)
+def answers_in_a_terminal_configure_a_working_broker(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    CONFIG.write_text(CONFIG.read_text() + "log.dirs = /old,\\\n  /older\nnum.partitions=3")
+    CONFIG.chmod(0o640)
+    shutil.chown(CONFIG, group="nogroup")
+    before = CONFIG.read_text()
+    terminal, device = pty.openpty()
+    os.write(terminal, b"/srv/a/ringmain, /srv/b/ringmain\n\nlocalhost\nnobody\n")
+    done = subprocess.run([RINGMAIN, "setup"], stdin=device, capture_output=True, text=True, timeout=WAIT_SECONDS)
+    checks.check("it succeeds", done.returncode == 0 and "systemctl enable ringmain" in done.stdout, done)
+    checks.check("log.dirs is set once", values("log.dirs") == ["/srv/a/ringmain,/srv/b/ringmain"] and "older" not in CONFIG.read_text())
+    checks.check("other keys stay", values("num.partitions") == ["3"] and values("advertised.listeners") == ["PLAINTEXT://localhost:9092"])
+    backup = Path(f"{CONFIG}.bak")
+    checks.check("the old file is kept", backup.read_text() == before)
+    checks.check("both keep their permissions", all(f.stat().st_mode & 0o777 == 0o640 and f.group() == "nogroup" for f in (CONFIG, backup)))
+    for line in ("RequiresMountsFor=/srv/a/ringmain /srv/b/ringmain", "ReadWritePaths=/srv/a/ringmain /srv/b/ringmain", "User=nobody"):
+        checks.check(f"the drop-in has {line}", line in DROP_IN.read_text().splitlines())
+    as_user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "--pdeathsig=KILL"]
+    with Process([*as_user, RINGMAIN, "start", str(CONFIG)], Path("/tmp/service")):
+        checks.check("kcat produces and consumes", kcat_round_trip("localhost:9092", "orders"))
+    for words in (["--log-dirs", "/srv/a/ringmain"], ["--cluster", "127.0.0.1,192.0.2.2,192.0.2.3"]):
+        checks.check(f"{words} would strand data", "empty that directory" in setup(*words).stderr)
+
+
+@test(Tier.CI)
+def second_run_keeps_the_cluster_and_the_user(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    done = setup("--cluster", "127.0.0.1,192.0.2.2,192.0.2.3", "--user", "nobody")
+    checks.check("--cluster derives the listeners", done.returncode == 0 and values("listeners") == [], done)
+    checks.check("a second run succeeds", setup("--log-dirs", "/srv/data").returncode == 0 and values("listeners") == [])
+    for line in ('Environment="RINGMAIN_OPTIONS=--cluster 127.0.0.1,192.0.2.2,192.0.2.3"', "User=nobody", "ReadWritePaths=/srv/data"):
+        checks.check(f"the drop-in has {line}", line in DROP_IN.read_text().splitlines())
+
+
+@test(Tier.CI)
+def invalid_answers_change_nothing(checks: Results, binary: str, work: Path) -> None:
+    def refuses(words: list[str], reason: str) -> None:
+        before, done = CONFIG.read_text(), setup("--user", "nobody", *words)
+        checks.check(reason, done.returncode == 1 and reason in done.stderr, done)
+        checks.check("nothing is changed", CONFIG.read_text() == before and os.listdir(CONFIG.parent) == [CONFIG.name]
+                     and not DROP_IN.exists() and not Path("/srv/new").exists())
+
+    enter_new_installation(binary, work)
+    refuses(["--log-dirs", "/srv/new,data"], "not an absolute path")
+    refuses(["--log-dirs", "/srv/new\nExecStart=x"], "may have only letters")
+    refuses(["--log-dirs", "/srv/new,/etc"], "is not empty and does not belong to nobody")
+    refuses(["--log-dirs", "/home/kafka/data"], "hides the home directories")
+    refuses(["--user", "no-such-user"], "There is no user")
+    refuses(["--address", "0.0.0.0"], "is not an address that clients can connect to")
+    refuses(["--cluster", "192.0.2.1,192.0.2.2"], "none of them is this machine")
+    CONFIG.write_text("listeners=SSL://:9093\n")
+    refuses(["--address", "kafka1"], "Change them there")
