@@ -20,11 +20,10 @@ from tests.packaging.support import TESTS, Test
 TIME_LIMIT_SECONDS = 600
 
 
-def run_test(test: Test, binary: str) -> list[str]:
+def run_test(test: Test, binary: str, folder: str) -> list[str]:
     enter_private_loopback()
     checks = Results(name_of(test))
-    with tempfile.TemporaryDirectory(prefix="ringmain-packaging-") as work:
-        test(checks, binary, Path(work))
+    test(checks, binary, Path(tempfile.mkdtemp(dir=folder)))
     return [] if checks.passed > 0 and checks.failed == 0 else [f"{checks.passed} checks passed and {checks.failed} failed"]
 
 
@@ -32,9 +31,11 @@ def main() -> int:
     arguments = make_parser(__doc__).parse_args()
     binary = os.path.abspath(arguments.binary)
     import_all((path for path in Path(__file__).parent.glob("*.py") if path.stem != "run"), "tests.packaging.")
-    cases = [Case(name_of(test), tier, (Need.NAMESPACES, Need.KCAT), TIME_LIMIT_SECONDS, functools.partial(run_test, test, binary))
-             for test, tier in TESTS]
-    return run_cases("packaging", cases, arguments)
+    # This process removes the folder, because it does not see what the tests have mounted in it.
+    with tempfile.TemporaryDirectory(prefix="ringmain-packaging-") as folder:
+        cases = [Case(name_of(test), tier, (Need.NAMESPACES, Need.KCAT), TIME_LIMIT_SECONDS,
+                      functools.partial(run_test, test, binary, folder)) for test, tier in TESTS]
+        return run_cases("packaging", cases, arguments)
 
 
 if __name__ == "__main__":

@@ -6,8 +6,8 @@ cd "$(dirname "$0")/../.." || exit
 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="instrumented conformance clusters peers benchmark"
-rest="more_conformance more_clusters more_peers chaos fuzz suites mutations old_kernel"
+ci="instrumented conformance clusters packaging peers benchmark"
+rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites mutations old_kernel"
 
 sanitizers() {
     local walk
@@ -34,11 +34,13 @@ part_conformance() { # meanwhile the previous release is built; the scenarios th
 }
 
 part_clusters() { run clusters 1200 python3 tests/cluster/run.py "$binary" --tier ci --jobs "$jobs"; }
+part_packaging() { run packaging 600 python3 tests/packaging/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
 
 part_more_conformance() { run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"; }
 part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
+part_more_packaging() { run "packaging, lintian" 900 python3 tests/packaging/run.py "$binary" --tier all; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
 part_fuzz() { run fuzz 3600 tests/fuzz/run.sh "${FUZZ_SECONDS:-60}"; }
 part_mutations() { run mutations 43200 python3 tests/mutation/run.py; }
