@@ -86,6 +86,8 @@ FORCE:
 
 $(BUILD)/net/http/assets.o: $(wildcard net/http/console/*)
 
+$(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
+
 $(BUILD)/libringmain.a: $(OBJECTS)
 	@echo "  AR   $@"
 	$(Q)rm -f $@ && ar rcs $@ $^
