@@ -83,7 +83,7 @@ enum {
     PIECE_BYTES = 256 << 10,
     PIECE_NS = 50000000,
     MANY_LOGS = 64,
-    MANY_BYTES = 128 << 10, /* for each of them is enough at once: more takes longer to replay after a crash */
+    MANY_BYTES = 512 << 10, /* for each of them is enough at once: more takes longer to replay after a crash */
     LOG_BYTES = 1 << 20,    /* with so much for each log in it there are few flushes */
 };
 
