@@ -7,10 +7,13 @@ broker     the requests among them in rows of a few, as fuzz_broker.c wants them
 txn        an id in each state and events after it, as fuzz_txn.c wants them
 batch      the batches of tests/data/batches, for each codec of the topic
 recovery   a partition's directory put together from the batches of tests/data/batches
+key_store  a new key and certificate as PEM, JKS and PKCS12; principal: mapping rules with a subject
 """
 import glob
+import hashlib
 import os
 import struct
+import subprocess
 import sys
 
 
@@ -125,6 +128,43 @@ def client_batches(out):
             write(f"{out}/batch", f"{os.path.basename(path)}-{first}", bytes([first]) + open(path, "rb").read())
 
 
+def sized(data):
+    return struct.pack(">I", len(data)) + data
+
+
+def der(tag, content):
+    return bytes([tag, 0x82]) + struct.pack(">H", len(content)) + content
+
+
+def jks(key, certificate):
+    password, salt = "password".encode("utf-16-be"), bytes(20)
+    mask = block = hashlib.sha1(password + salt).digest()
+    while len(mask) < len(key):
+        block = hashlib.sha1(password + block).digest()
+        mask += block
+    sealed = salt + bytes(a ^ b for a, b in zip(key, mask)) + hashlib.sha1(password + key).digest()
+    protected = der(0x30, bytes.fromhex("300e060a2b060104012a021101010500") + der(0x04, sealed))
+    alias, entry = b"\0\1a" + bytes(8), b"\0\5X.509" + sized(certificate)
+    content = struct.pack(">IIII", 0xFEEDFEED, 2, 2, 1) + alias + sized(protected) + struct.pack(">I", 1) + entry
+    content += struct.pack(">I", 2) + alias + entry
+    return content + hashlib.sha1(password + b"Mighty Aphrodite" + content).digest()
+
+
+def key_stores(out):
+    def openssl(words, data=b""):
+        return subprocess.run(["openssl", *words.split()], input=data, capture_output=True, check=True).stdout
+
+    pem = openssl("req -x509 -newkey ed25519 -nodes -keyout - -subj /O=a+UID=b/CN=c/emailAddress=d")
+    write(f"{out}/key_store", "pem", pem)
+    write(f"{out}/key_store", "jks", jks(openssl("pkcs8 -topk8 -nocrypt -outform DER", pem), openssl("x509 -outform DER", pem)))
+    plain = f"pkcs12 -export -in {out}/key_store/pem -nomac -keypbe NONE -certpbe NONE -passout pass:"
+    write(f"{out}/key_store", "pkcs12", openssl(plain))
+    rules = rb"RULE:^CN=(?<user>.*?),O=a\/(.*)$/${user}@$2\$$7/L, RULE:.*/x/U,DEFAULT"
+    write(f"{out}/principal", "text", rules + b"\nCN=a,O=a/b")
+    write(f"{out}/principal", "der", rules + b"\n" + bytes.fromhex("300d310b300906035504030c02612c"))
+
+
+key_stores(sys.argv[1])
 messages(sys.argv[1])
 client_batches(sys.argv[1])
 transactions(sys.argv[1])
