@@ -102,8 +102,9 @@ void io_post(struct io *io, int target_shard, struct io_msg *msg); /* target may
  * the blocking file calls and must touch only what the job owns. done() runs on the submitting shard. */
 struct io_job {
     struct list _link;
-    /* An fsync is never held up by jobs of other kinds, and a deletion holds up none of them (io/real/slow_lane.h). */
-    enum io_job_kind { IO_JOB_GENERAL, IO_JOB_FSYNC, IO_JOB_DELETE } kind;
+    /* An fsync is never held up by jobs of other kinds, and a deletion holds up none of them (io/real/slow_lane.h).
+     * Authentication, which computes but touches no disk, neither waits for other kinds nor holds them up. */
+    enum io_job_kind { IO_JOB_GENERAL, IO_JOB_FSYNC, IO_JOB_DELETE, IO_JOB_AUTHENTICATION } kind;
     void (*work)(struct io_job *job, struct fs *fs);
     void (*done)(struct io_job *job);
     struct io *_io;

@@ -15,8 +15,8 @@ struct shard_jobs {
  * codec's working memory. */
 enum { LANE_MEMORY_BYTES = 256 << 20 };
 
-/* The general threads serve all but the last queue, in this order. Each other queue has one thread of its own. */
-enum lane_queue_kind { LANE_CONTROL, LANE_FSYNC, LANE_GENERAL, LANE_DELETE, LANE_QUEUES };
+/* The general threads serve the first three queues, in this order. Each other queue has one thread of its own. */
+enum lane_queue_kind { LANE_CONTROL, LANE_FSYNC, LANE_GENERAL, LANE_DELETE, LANE_AUTHENTICATION, LANE_QUEUES };
 
 struct lane_queue {
     struct list jobs;
@@ -102,13 +102,19 @@ static void *run(void *argument)
     return NULL;
 }
 
-static bool start_thread(struct slow_lane *lane, struct lane_thread *thread)
+static enum lane_queue_kind kind_of_thread(const struct slow_lane *lane, int index)
 {
-    static const enum lane_queue_kind reserved[] = {LANE_FSYNC, LANE_DELETE, LANE_CONTROL};
-    ptrdiff_t extra = thread - lane->threads - lane->options.threads;
+    static const enum lane_queue_kind reserved[] = {LANE_AUTHENTICATION, LANE_FSYNC, LANE_DELETE, LANE_CONTROL};
+    return index < lane->options.threads ? LANE_GENERAL : reserved[index - lane->options.threads];
+}
+
+static bool start_thread(struct slow_lane *lane, int index)
+{
+    struct lane_thread *thread = &lane->threads[index];
     thread->lane = lane;
-    thread->kind = extra < 0 ? LANE_GENERAL : reserved[extra];
-    thread->mem = mem_real_open(size_min(lane->options.thread_memory, LANE_MEMORY_BYTES));
+    thread->kind = kind_of_thread(lane, index);
+    if (thread->mem == NULL)
+        thread->mem = mem_real_open(size_min(lane->options.thread_memory, LANE_MEMORY_BYTES));
     if (thread->mem == NULL)
         return false;
     pthread_attr_t attributes;
@@ -132,7 +138,7 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    lane->thread_count = options->threads + 2 + (options->shards > 1);
+    lane->thread_count = options->threads + 3 + (options->shards > 1);
     pthread_mutex_init(&lane->mutex, NULL);
     for (int kind = 0; kind < LANE_QUEUES; kind++) {
         list_init(&lane->queues[kind].jobs);
@@ -144,7 +150,7 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     for (int i = 0; ok && i < options->shards; i++)
         list_init(&lane->shards[i].done);
     for (int i = 0; ok && i < lane->thread_count; i++)
-        ok = start_thread(lane, &lane->threads[i]);
+        ok = kind_of_thread(lane, i) == LANE_AUTHENTICATION || start_thread(lane, i);
     if (!ok) {
         slow_lane_close(lane);
         return ERR_NO_MEMORY;
@@ -176,8 +182,13 @@ void slow_lane_close(struct slow_lane *lane)
     MEM_DELETE(mem, lane);
 }
 
-static enum lane_queue_kind queue_of(const struct slow_lane *lane, const struct io_job *job)
+/* With the mutex held. If no thread can be started for authentication, its jobs run like general ones. */
+static enum lane_queue_kind queue_of(struct slow_lane *lane, const struct io_job *job)
 {
+    int authenticator = lane->options.threads;
+    if (job->kind == IO_JOB_AUTHENTICATION &&
+        (lane->threads[authenticator].started || start_thread(lane, authenticator)))
+        return LANE_AUTHENTICATION;
     if (job->kind == IO_JOB_DELETE)
         return LANE_DELETE;
     if (lane->options.shards > 1 && job->_io->shard == lane->options.shards - 1)
@@ -187,9 +198,9 @@ static enum lane_queue_kind queue_of(const struct slow_lane *lane, const struct 
 
 void slow_lane_submit(struct slow_lane *lane, struct io_job *job)
 {
+    pthread_mutex_lock(&lane->mutex);
     enum lane_queue_kind kind = queue_of(lane, job);
     struct lane_queue *queue = &lane->queues[kind];
-    pthread_mutex_lock(&lane->mutex);
     bool needs_help = kind < LANE_GENERAL && (queue->busy_count > 0 || !list_empty(&queue->jobs));
     list_push_back(&queue->jobs, &job->_link);
     pthread_cond_signal(needs_help ? &lane->queues[LANE_GENERAL].wake : &queue->wake);

@@ -217,7 +217,8 @@ static void tls_handshake_run(struct tls_stream *tls)
     if (tls->handshake.queue != NULL)
         tls->handshake.queue->_is_busy = true;
     tls->output = &tls->send.chunk;
-    tls->handshake.job = (struct io_job){.work = tls_handshake_step, .done = tls_handshake_step_done};
+    tls->handshake.job =
+        (struct io_job){.kind = IO_JOB_AUTHENTICATION, .work = tls_handshake_step, .done = tls_handshake_step_done};
     io_job_start(tls->io, &tls->handshake.job);
 }
 

@@ -320,6 +320,12 @@ static void slow_deletions_hold_up_no_other_job(void **state)
     assert_overtakes((struct overtaking){.blockers = IO_JOB_DELETE, .overtaker = IO_JOB_GENERAL});
 }
 
+static void authentication_and_other_jobs_do_not_wait_for_each_other(void **state)
+{
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_GENERAL, .overtaker = IO_JOB_AUTHENTICATION});
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_AUTHENTICATION, .overtaker = IO_JOB_GENERAL});
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -331,6 +337,7 @@ int main(void)
         cmocka_unit_test(a_job_of_the_control_shard_waits_for_none_of_a_data_shard),
         cmocka_unit_test(an_fsync_waits_for_no_other_kind_of_job),
         cmocka_unit_test(slow_deletions_hold_up_no_other_job),
+        cmocka_unit_test(authentication_and_other_jobs_do_not_wait_for_each_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
