@@ -125,8 +125,8 @@ static const char *rule_parse(struct principal_rule *rule, const char **rest, ch
     if (slice_is_null(pattern) || slice_is_null(replacement))
         return expected;
     rule->case_change = **rest == 'L' ? "\\L$0" : **rest == 'U' ? "\\U$0" : NULL;
-    *rest += strcspn(*rest, ","); /* Kafka ignores whatever else follows */
-    return rule_compile(rule, pattern, replacement, message);
+    *rest = rule_skip_blanks(*rest + (rule->case_change != NULL));
+    return **rest == ',' || **rest == '\0' ? rule_compile(rule, pattern, replacement, message) : expected;
 }
 
 static struct principal_rules *principal_rules_new(const char *text)

@@ -34,7 +34,7 @@ struct tls_context *node_tls_inter_broker(const struct node_tls *tls);
 struct tls_context *node_tls_controller(const struct node_tls *tls);
 int64_t node_tls_expiry_ms(const struct node_tls *tls); /* of the certificate that expires first; 0: none */
 
-void node_tls_reload(struct node_tls *tls); /* logs the outcome */
+void node_tls_reload(struct node_tls *tls); /* logs what it replaces or refuses */
 void node_tls_apply(struct node_tls *tls);  /* a new image: reloads if it changes any broker's settings */
 
 /* Whether a reload with other settings would succeed. The layers are copied, and done() runs later. */
