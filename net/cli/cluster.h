@@ -13,12 +13,16 @@ struct cluster_options {
     int32_t node; /* the subcommand's first argument; -1 if it has none */
     const char *throttle, *at_once;
     bool execute;
+    const char *topic; /* of cluster_replicate, and its new replication factor */
+    int32_t factor;
 };
 
 int cluster_describe(struct cli *cli, const struct cluster_options *options);
 int cluster_add(struct cli *cli, const struct cluster_options *options);
 int cluster_drain(struct cli *cli, const struct cluster_options *options);
 int cluster_rebalance(struct cli *cli, const struct cluster_options *options);
+/* For `ringmain topic alter --replication-factor`. */
+int cluster_replicate(struct cli *cli, const struct cluster_options *options);
 int cluster_cancel(struct cli *cli, const struct cluster_options *options);
 int cluster_cordon(struct cli *cli, const struct cluster_options *options);
 int cluster_uncordon(struct cli *cli, const struct cluster_options *options);

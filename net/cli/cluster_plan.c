@@ -1,16 +1,20 @@
-/* `ringmain cluster add|drain|rebalance`: builds a reassignment plan from the cluster view and executes it. */
+/* `ringmain cluster add|drain|rebalance` and `ringmain topic alter --replication-factor`: builds a reassignment plan
+ * from the cluster view and executes it. */
+#include "core/wire/error.h"
 #include "net/cli/cluster.h"
 #include "net/cli/cluster_health.h"
 #include "net/cli/cluster_settings.h"
 #include "net/cli/spread.h"
 
-enum plan_goal { PLAN_REBALANCE, PLAN_ADD, PLAN_DRAIN };
+enum plan_goal { PLAN_REBALANCE, PLAN_ADD, PLAN_DRAIN, PLAN_REPLICATE };
 
 struct plan {
     struct cli *cli;
     enum plan_goal goal;
     struct cluster_view view;
-    struct cluster_broker *target; /* the broker that is added or drained; NULL for PLAN_REBALANCE */
+    struct cluster_broker *target; /* the broker that is added or drained; NULL for the other goals */
+    struct slice topic;            /* of PLAN_REPLICATE, and its new replication factor */
+    int32_t factor;
     struct spread spread;
     struct spread_broker *before;
     struct cluster_moves moves;
@@ -46,14 +50,22 @@ static bool plan_load_partition(struct plan *plan, const struct cluster_partitio
     const struct cluster_view *view = &plan->view;
     to->bytes = from->bytes;
     to->is_pinned = from->leader < 0;
-    to->factor = cluster_internal_factor(view, from->topic);
+    if (plan->goal == PLAN_REPLICATE)
+        to->factor = slice_equal(from->topic, plan->topic) ? plan->factor : 0;
+    else
+        to->factor = cluster_internal_factor(view, from->topic);
     to->wanted = ARENA_ARRAY(&plan->cli->arena, int32_t,
                              (size_t)from->replicas.count + (to->factor > 0 ? (size_t)view->broker_count : 1));
     if (to->wanted == NULL)
         return cli_out_of_memory();
-    for (int32_t k = 0; k < from->replicas.count; k++)
-        if (!cluster_has(from->removing, from->replicas.items[k]))
-            to->wanted[to->count++] = (int32_t)(cluster_find_broker(view, from->replicas.items[k]) - view->brokers);
+    for (int32_t k = 0; k < from->replicas.count; k++) {
+        int32_t id = from->replicas.items[k];
+        if (cluster_has(from->removing, id))
+            continue;
+        if (to->count < 64 && !cluster_has(from->isr, id))
+            to->lagging |= (uint64_t)1 << to->count;
+        to->wanted[to->count++] = (int32_t)(cluster_find_broker(view, id) - view->brokers);
+    }
     return true;
 }
 
@@ -95,6 +107,8 @@ static bool plan_differs(const struct cluster_partition *partition, struct clust
 /* The goal is not reached before the reassignments that an earlier run has started are complete. */
 static bool plan_waits_for(const struct plan *plan, const struct cluster_partition *partition)
 {
+    if (plan->goal == PLAN_REPLICATE && !slice_equal(partition->topic, plan->topic))
+        return false;
     if (plan->target == NULL)
         return cluster_is_reassigning(partition) && partition->leader >= 0;
     return cluster_has(plan->goal == PLAN_ADD ? partition->adding : partition->removing, plan->target->id);
@@ -120,12 +134,36 @@ static bool plan_list_moves(struct plan *plan)
     return true;
 }
 
+/* A topic gets its new replication factor in all partitions or in none. */
+static bool plan_check_factor(const struct plan *plan)
+{
+    bool exists = false;
+    for (int32_t i = 0; i < plan->view.partition_count; i++) {
+        const struct spread_partition *planned = &plan->spread.partitions[i];
+        exists |= planned->factor > 0;
+        if (planned->factor == 0 || planned->count == planned->factor)
+            continue;
+        if (planned->is_pinned)
+            return cli_error("%.*s-%d has no leader, so its replicas cannot change.", SLICE_ARG(plan->topic),
+                             plan->view.partitions[i].index);
+        return cli_error("There are too few brokers for %d replicas. Fenced and cordoned brokers get none.",
+                         plan->factor);
+    }
+    return exists ||
+           cli_refused("Cannot alter topic", plan->topic, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, SLICE_NULL);
+}
+
 static bool plan_build(struct plan *plan)
 {
     if (!plan_load(plan))
         return false;
     if (plan->goal == PLAN_DRAIN) {
         plan->stuck = spread_drain(&plan->spread, (int32_t)(plan->target - plan->view.brokers));
+    } else if (plan->goal == PLAN_REPLICATE) {
+        spread_grow(&plan->spread);
+        spread_shrink(&plan->spread);
+        if (!plan_check_factor(plan))
+            return false;
     } else {
         spread_grow(&plan->spread);
         spread_even(&plan->spread);
@@ -246,7 +284,8 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
     if ((options->throttle != NULL && !cli_number_in("--throttle", options->throttle, 1, 1000000, &megabytes)) ||
         (options->at_once != NULL && !cli_number_in("--at-once", options->at_once, 1, 10000, &at_once)))
         return CLI_USAGE;
-    struct plan plan = {.cli = cli, .goal = goal};
+    struct plan plan = {
+        .cli = cli, .goal = goal, .topic = slice_from_string(options->topic), .factor = options->factor};
     plan.moves =
         (struct cluster_moves){.view = &plan.view, .at_once = (int32_t)at_once, .throttle = megabytes * 1000000};
     if (!plan_look(&plan, options->node) || !plan_build(&plan))
@@ -258,7 +297,7 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
     if (options->execute && !plan_execute(&plan))
         return CLI_FAILED;
     if (!cli->json && !options->execute && plan.moves.count > 0)
-        printf("Nothing was changed. Add --execute to carry out this plan.\n");
+        printf("Nothing was changed.%s\n", goal == PLAN_REPLICATE ? "" : " Add --execute to carry out this plan.");
     if (plan.stuck > 0) {
         fflush(stdout);
         plan_report_stuck(&plan);
@@ -282,6 +321,11 @@ int cluster_drain(struct cli *cli, const struct cluster_options *options)
 int cluster_rebalance(struct cli *cli, const struct cluster_options *options)
 {
     return plan_run(cli, PLAN_REBALANCE, options);
+}
+
+int cluster_replicate(struct cli *cli, const struct cluster_options *options)
+{
+    return plan_run(cli, PLAN_REPLICATE, options);
 }
 
 int cluster_cancel(struct cli *cli, const struct cluster_options *options)

@@ -1,6 +1,6 @@
-/* ringmain group list|describe|reset-offsets|delete|delete-offsets */
+/* ringmain group list|describe|lag|reset-offsets|delete|delete-offsets */
 #include "core/wire/error.h"
-#include "net/cli/cli.h"
+#include "net/cli/admin_commands.h"
 #include "net/cli/group_view.h"
 
 #include <strings.h>
@@ -10,6 +10,7 @@ struct group_options {
     int state_count, topic_count;
     const char *partition, *offset, *timestamp, *duration;
     bool earliest, latest, dry_run;
+    struct group_lag_options lag;
 };
 
 enum { AT_END = -1, AT_BEGINNING = -2 };
@@ -436,6 +437,10 @@ static bool is_sensible(const struct cli *cli, const struct group_options *optio
     const char *what = cli->word_count > 0 ? cli->words[0] : "";
     int targets = options->earliest + options->latest + (options->offset != NULL) + (options->timestamp != NULL) +
                   (options->duration != NULL);
+    if (strcmp(what, "lag") == 0)
+        return targets == 0 && options->state_count + options->topic_count == 0 && options->partition == NULL;
+    if (options->lag.watches || options->lag.interval != NULL || options->lag.count != NULL)
+        return false;
     if (strcmp(what, "list") == 0)
         return cli->word_count == 1 && targets == 0;
     if (strcmp(what, "describe") == 0 || strcmp(what, "delete") == 0)
@@ -472,11 +477,16 @@ int group_command(int argc, char **argv)
          .texts = &options.timestamp},
         {"--by-duration", "MS", "Reset to the first record of the last MS milliseconds.", .texts = &options.duration},
         {"--dry-run", NULL, "Show the new offsets without committing them.", .flag = &options.dry_run},
+        {"--watch", NULL, "Show the lag again and again, with rates and the time to catch up.",
+         .flag = &options.lag.watches},
+        {"--interval", "MS", "Watch the lag every MS milliseconds (default 5000).", .texts = &options.lag.interval},
+        {"--count", "N", "Stop watching after N samples.", .texts = &options.lag.count},
     };
     struct cli cli = {.usage =
-                          "ringmain group list|describe|reset-offsets|delete|delete-offsets [GROUP]... [OPTION]...",
+                          "ringmain group list|describe|lag|reset-offsets|delete|delete-offsets [GROUP]... [OPTION]...",
                       .examples = "  ringmain group list --state Stable\n"
                                   "  ringmain group describe billing --json\n"
+                                  "  ringmain group lag billing --watch\n"
                                   "  ringmain group reset-offsets billing --topic orders --to-earliest --dry-run\n"
                                   "  ringmain group reset-offsets billing --by-duration 3600000\n"
                                   "  ringmain group delete-offsets billing --topic orders --partition 3\n"
@@ -488,6 +498,8 @@ int group_command(int argc, char **argv)
         return code;
     if (!is_sensible(&cli, &options))
         return cli_misused(&cli);
+    if (strcmp(cli.words[0], "lag") == 0)
+        return group_lag(&cli, &options.lag);
     if (!cli_connect(&cli))
         return CLI_FAILED;
     bool ok = run(&cli, &options);

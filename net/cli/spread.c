@@ -145,6 +145,43 @@ void spread_grow(struct spread *spread)
     }
 }
 
+/* How much a partition gains by losing the replica at `place`; the most important criterion has the highest bits. */
+static int64_t spread_removal_rank(const struct spread *spread, const struct spread_partition *partition, int32_t place)
+{
+    const struct spread_broker *broker = &spread->brokers[partition->wanted[place]];
+    int64_t is_lagging = place < 64 && (partition->lagging >> place & 1) != 0, is_unusable = !broker->is_usable;
+    int64_t mates = spread_rack_mates(spread, partition, place, partition->wanted[place]);
+    return is_lagging << 62 | is_unusable << 61 | (int64_t)(place > 0) << 60 | mates << 32 | broker->replicas;
+}
+
+static void spread_remove(struct spread *spread, struct spread_partition *partition, int32_t place)
+{
+    struct spread_broker *broker = &spread->brokers[partition->wanted[place]];
+    broker->load -= partition->bytes;
+    broker->replicas--;
+    broker->first -= place == 0;
+    partition->count--;
+    for (int32_t i = place; i < partition->count; i++)
+        partition->wanted[i] = partition->wanted[i + 1];
+    spread->brokers[partition->wanted[0]].first += place == 0;
+    uint64_t before = place < 64 ? ((uint64_t)1 << place) - 1 : UINT64_MAX;
+    partition->lagging = (partition->lagging & before) | (partition->lagging >> 1 & ~before);
+}
+
+void spread_shrink(struct spread *spread)
+{
+    for (int32_t i = 0; i < spread->partition_count; i++) {
+        struct spread_partition *partition = &spread->partitions[i];
+        while (!partition->is_pinned && partition->factor > 0 && partition->count > partition->factor) {
+            int32_t worst = 0;
+            for (int32_t place = 1; place < partition->count; place++)
+                if (spread_removal_rank(spread, partition, place) >= spread_removal_rank(spread, partition, worst))
+                    worst = place;
+            spread_remove(spread, partition, worst);
+        }
+    }
+}
+
 /* ---- balancing --------------------------------------------------------------------------------------------------- */
 
 static bool spread_may_move(const struct spread *spread, const struct spread_partition *partition, int32_t from,

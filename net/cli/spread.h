@@ -27,7 +27,8 @@ struct spread_partition {
     int64_t bytes;   /* of one replica */
     int32_t *wanted; /* indexes into `brokers`; the first is the preferred leader */
     int32_t count;
-    int32_t factor; /* spread_grow adds replicas up to this count, for which `wanted` has capacity */
+    int32_t factor; /* what spread_grow and spread_shrink aim for; `wanted` has the capacity. 0: no change */
+    uint64_t lagging; /* a bit for each of the first 64 places in `wanted` whose replica is not in sync */
     bool is_pinned; /* it cannot be reassigned, because it has no leader to copy from */
 };
 
@@ -43,6 +44,9 @@ void spread_count(struct spread *spread); /* sets load, replicas and first of th
 int32_t spread_drain(struct spread *spread, int32_t broker);
 /* Adds replicas to partitions that have fewer than their `factor`, as far as there are usable brokers. */
 void spread_grow(struct spread *spread);
+/* Removes replicas from partitions that have more than their `factor`: first those that are not in sync, then those on
+ * unusable brokers, then those that share a rack, then those on the fullest brokers. The preferred leader goes last. */
+void spread_shrink(struct spread *spread);
 /* Evens out bytes and replica counts, then the preferred leaders. */
 void spread_even(struct spread *spread);
 

@@ -1,16 +1,18 @@
-/* ringmain topic create|list|describe|alter|delete */
+/* ringmain topic create|list|describe|alter|delete|delete-records */
 #include "core/wire/error.h"
-#include "net/cli/cli.h"
+#include "net/cli/admin_commands.h"
+#include "net/cli/cluster.h"
 #include "net/cli/cluster_health.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 struct topic_options {
-    const char *partitions, *replication, *replicas;
+    const char *partitions, *replication, *replicas, *throttle;
     const char *configs[CLI_REPEAT_MAX];
     int config_count;
     bool validate;
+    struct delete_records_options records;
 };
 
 static bool split_pair(const char *text, struct slice *name, struct slice *value)
@@ -282,16 +284,34 @@ static int describe(struct cli *cli)
     return ok ? CLI_OK : CLI_FAILED;
 }
 
+static int alter_replication_factor(struct cli *cli, const struct topic_options *options)
+{
+    int64_t factor;
+    if (!cli_number_in("--replication-factor", options->replication, 1, INT16_MAX, &factor))
+        return CLI_USAGE;
+    const struct cluster_options plan = {.node = -1,
+                                         .topic = cli->words[1],
+                                         .factor = (int32_t)factor,
+                                         .throttle = options->throttle,
+                                         .execute = !options->validate};
+    return cluster_replicate(cli, &plan);
+}
+
 static int alter(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions;
+    if (options->partitions == NULL && options->replication != NULL && cli->word_count == 2)
+        return alter_replication_factor(cli, options);
     if (options->partitions == NULL || cli->word_count != 2) {
         fprintf(stderr, "usage: ringmain topic alter NAME --partitions N\n"
+                        "       ringmain topic alter NAME --replication-factor N\n"
                         "Use `ringmain config alter` to change the configuration of a topic.\n");
         return CLI_USAGE;
     }
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
         return CLI_USAGE;
+    if (options->replication != NULL)
+        cli_error("Warning: --replication-factor is ignored together with --partitions. Change it in a second command.");
     struct create_partitions_request_create_partitions_topic topic;
     struct create_partitions_request request;
     struct create_partitions_response response;
@@ -359,25 +379,44 @@ int topic_command(int argc, char **argv)
     const struct cli_option list_of_options[] = {
         {"--partitions", "N", "Create the topic with N partitions, or increase their number to N.",
          .texts = &options.partitions},
-        {"--replication-factor", "N", "Create N replicas of each partition.", .texts = &options.replication},
+        {"--replication-factor", "N", "Create N replicas of each partition, or change their number to N.",
+         .texts = &options.replication},
+        {"--throttle", "MB", "Copy new replicas at no more than MB megabytes per second and broker.",
+         .texts = &options.throttle},
         {"--replica-assignment", "LIST",
          "Place the replicas explicitly: 1:2,2:3 puts partition 0 on brokers 1 and 2,\nand partition 1 on brokers 2 "
          "and 3.",
          .texts = &options.replicas},
         {"--config", "KEY=VALUE", "Create the topic with this configuration. May be repeated.",
          .texts = options.configs, .count = &options.config_count},
-        {"--validate", NULL, "Validate create or alter without changing anything.", .flag = &options.validate},
+        {"--validate", NULL, "Validate create, alter or delete-records without changing anything.", .flag = &options.validate},
+        {"--before-offset", "N", "Delete the records before offset N.", .texts = &options.records.offset},
+        {"--before-timestamp", "MS", "Delete up to the first record at or after this time (milliseconds since 1970).",
+         .texts = &options.records.timestamp},
+        {"--all", NULL, "Delete all records.", .flag = &options.records.is_all},
+        {"--partition", "N", "Delete records of partition N only.", .texts = &options.records.partition},
+        {"--dry-run", NULL, "The same as --validate.", .flag = &options.validate},
     };
-    struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete [NAME]... [OPTION]...",
+    struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete|delete-records [NAME]... [OPTION]...",
                       .examples = "  ringmain topic create orders --partitions 12 --config retention.ms=86400000\n"
                                   "  ringmain topic describe orders --json\n"
-                                  "  ringmain topic alter orders --partitions 24\n",
+                                  "  ringmain topic alter orders --partitions 24\n"
+                                  "  ringmain topic alter orders --replication-factor 3 --throttle 50\n"
+                                  "  ringmain topic delete-records orders --partition 0 --before-offset 1000\n",
                       .options = list_of_options,
                       .option_count = COUNT_OF(list_of_options)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
     const char *what = cli.word_count > 0 ? cli.words[0] : "";
+    const struct delete_records_options *records = &options.records;
+    options.records.is_dry_run = options.validate;
+    if (strcmp(what, "delete-records") == 0)
+        return topic_delete_records(&cli, records);
+    /* `topic delete NAME --partition 0` must not delete the whole topic, nor must `topic delete NAME --dry-run`. */
+    if (records->offset != NULL || records->timestamp != NULL || records->partition != NULL || records->is_all ||
+        (options.validate && strcmp(what, "delete") == 0))
+        return cli_misused(&cli);
     bool needs_name = strcmp(what, "create") == 0 || strcmp(what, "alter") == 0 || strcmp(what, "delete") == 0;
     if ((needs_name && cli.word_count < 2) ||
         (!needs_name && strcmp(what, "list") != 0 && strcmp(what, "describe") != 0))

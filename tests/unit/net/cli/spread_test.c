@@ -227,6 +227,25 @@ static void partitions_grow_to_their_factor_on_usable_brokers(void **state)
     assert_int_equal(p.partitions[6].count, 1);
 }
 
+static void shrinking_keeps_leaders_and_in_sync_replicas_and_stays_even(void **state)
+{
+    static struct picture p;
+    draw(&p, 3, 12, 3, 3);
+    for (int32_t i = 0; i < 12; i++) {
+        for (int32_t k = 0; k < 3; k++)
+            p.places[i][k] = (i + k) % 3;
+        p.partitions[i].factor = i == 0 ? 1 : 2;
+    }
+    p.partitions[0].lagging = 1 | 4; /* only broker 1 is in sync */
+    remember(&p);
+    spread_shrink(&p.spread);
+    assert_true(p.partitions[0].count == 1 && p.places[0][0] == 1);
+    for (int32_t i = 1; i < 12; i++)
+        assert_true(p.partitions[i].count == 2 && p.places[i][0] == i % 3);
+    for (int32_t i = 0; i < 3; i++)
+        assert_in_range(p.brokers[i].replicas, 7, 8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +258,7 @@ int main(void)
         cmocka_unit_test(bytes_and_counts_become_even_together),
         cmocka_unit_test(offline_partitions_stay_where_they_are),
         cmocka_unit_test(partitions_grow_to_their_factor_on_usable_brokers),
+        cmocka_unit_test(shrinking_keeps_leaders_and_in_sync_replicas_and_stays_even),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
