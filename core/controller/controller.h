@@ -22,6 +22,13 @@ struct controller_ids {
     struct uuid (*next)(struct controller_ids *ids);
 };
 
+/* The requester's controller_mutation_rate (KIP-599). */
+struct controller_quota {
+    /* Counts the partitions that are about to be created or deleted. False: the quota is exhausted. */
+    bool (*admit)(struct controller_quota *quota, int32_t partitions);
+    int32_t throttle_ms; /* set by admit, for the response */
+};
+
 struct recovery;
 struct sessions;
 
@@ -29,6 +36,7 @@ struct controller {
     const struct image *image;
     struct arena *arena;
     struct controller_ids *ids;  /* only for creating topics */
+    struct controller_quota *quota; /* only for creating and deleting partitions; may be NULL */
     bool any_broker;             /* another broker has asked for its client: its settings may be meant, or anyone's */
     int16_t kraft_version;       /* only for features: in, and out as it was asked to be */
     int64_t next_offset;         /* where the records will begin; 0: right behind the image */

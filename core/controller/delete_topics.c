@@ -19,6 +19,11 @@ static void answer(const struct deletion *deletion, struct slice name, struct uu
 static enum err remove_topic(const struct deletion *deletion, const struct image_topic *topic)
 {
     struct controller *controller = deletion->controller;
+    struct verdict verdict = controller_charge(controller, topic->partition_count);
+    if (is_bad(verdict)) {
+        answer(deletion, slice_of(topic->name, topic->name_length), topic->id, verdict.code, verdict.message);
+        return ERR_OK;
+    }
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_REMOVE_TOPIC);
     if (record == NULL)
         return ERR_NO_MEMORY;
@@ -122,5 +127,6 @@ enum err controller_delete_topics(struct controller *controller, int16_t version
             return err;
     }
     drop_double_removals(controller, response);
+    response->throttle_time_ms = controller_throttle_ms(controller);
     return ERR_OK;
 }

@@ -20,6 +20,10 @@ static inline bool is_bad(struct verdict verdict)
     return verdict.code != KAFKA_ERROR_NONE;
 }
 
+/* Counts partitions against controller->quota. */
+struct verdict controller_charge(struct controller *controller, int32_t partitions);
+int32_t controller_throttle_ms(const struct controller *controller);
+
 /* One manual assignment. expected: replicas of the partitions before it, 0: it is the first. */
 struct verdict check_replicas(const struct controller *controller, const int32_t *ids, int32_t count, int32_t expected);
 /* Formats into the arena; a full arena loses the text, never the code. */

@@ -343,6 +343,9 @@ static struct verdict create_one(struct controller *controller,
         return verdict;
     if (placement.partition_count > *partitions_left)
         return too_many_partitions(controller->arena);
+    verdict = controller_charge(controller, placement.partition_count);
+    if (is_bad(verdict))
+        return verdict;
     *partitions_left -= placement.partition_count;
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_TOPIC);
     if (record == NULL)
@@ -398,6 +401,7 @@ enum err controller_create_topics(struct controller *controller, const struct cr
         if (is_bad(verdict))
             controller->records.count = kept;
     }
+    response->throttle_time_ms = controller_throttle_ms(controller);
     if (request->validate_only)
         controller->records.count = 0;
     return ERR_OK;
@@ -442,6 +446,8 @@ static struct verdict grow_one(struct controller *controller,
                                        placement.replica_count, has + i);
         }
     }
+    if (!is_bad(verdict))
+        verdict = controller_charge(controller, placement.partition_count);
     if (is_bad(verdict))
         return verdict;
     *partitions_left -= placement.partition_count;
@@ -478,6 +484,7 @@ enum err controller_create_partitions(struct controller *controller, const struc
             (struct create_partitions_response_create_partitions_topic_result){
                 .name = topic->name, .error_code = verdict.code, .error_message = slice_from_string(verdict.message)};
     }
+    response->throttle_time_ms = controller_throttle_ms(controller);
     if (request->validate_only)
         controller->records.count = 0;
     return ERR_OK;
