@@ -1,0 +1,21 @@
+/* core/sasl/base64.h -- base64 and base64url (RFC 4648).
+ *
+ * libcrypto has no base64url, and its decoder ignores white space and counts padding as data. This decoder accepts only
+ * the canonical text, so that a signed or compared value has one spelling. Pure; any thread.
+ */
+#ifndef RINGMAIN_CORE_SASL_BASE64_H
+#define RINGMAIN_CORE_SASL_BASE64_H
+
+#include "io/base/bytes.h"
+#include "io/base/page.h"
+
+enum base64_alphabet {
+    BASE64_STANDARD, /* written with padding */
+    BASE64_URL,      /* written without */
+};
+
+void base64_encode(enum base64_alphabet alphabet, struct slice bytes, struct page *page);
+/* Padding is optional. Returns the bytes in `out`, or null if the text is invalid or they exceed the capacity. */
+struct slice base64_decode(enum base64_alphabet alphabet, struct slice text, uint8_t *out, size_t capacity);
+
+#endif
