@@ -209,10 +209,7 @@ static void make_listener(struct load *load, struct config_listener *listener, c
     *listener = (struct config_listener){.name = endpoint->name, .host = endpoint->host, .port = endpoint->port};
     listener->is_controller = list_has(load->config->controller_listener_names, endpoint->name);
     advertise(load, listener, advertised, advertised_count);
-    if (!security_of(load, "listeners", endpoint->name, listener->is_controller, &listener->security))
-        return;
-    if (config_security_uses_sasl(listener->security))
-        complain(load, "listeners", "needs SASL, which is not supported", slice_from_string(endpoint->name));
+    security_of(load, "listeners", endpoint->name, listener->is_controller, &listener->security);
 }
 
 /* ---- limits of single listeners ---------------------------------------------------------------------------------- */

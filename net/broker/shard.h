@@ -59,6 +59,7 @@ struct broker {
     const char *cluster_id; /* any text */
     struct log_dirs *dirs;
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */
+    struct authenticator *authenticator; /* NULL: no SASL listener; net/sasl/authenticator.h */
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */
     _Atomic(bool) has_loaded_acls; /* every shard has caught up with the metadata log once (authorizer.h) */

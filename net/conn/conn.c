@@ -1,7 +1,9 @@
 #include "net/conn/conn.h"
 
+#include "core/config/listener_keys.h"
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
+#include "net/conn/authentication.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -34,8 +36,11 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     list_init(&conn->requests);
     list_init(&conn->starved);
     list_init(&conn->link);
-    bool uses_tls = stream_uses_tls((enum stream_security)server->config->listeners_parsed[listener].security);
-    if (uses_tls && conn_start_handshake(conn) != ERR_OK) {
+    enum config_security security = server->config->listeners_parsed[listener].security;
+    bool uses_tls = config_security_uses_tls(security);
+    if ((config_security_uses_sasl(security) && !authentication_open(conn)) ||
+        (uses_tls && conn_start_handshake(conn) != ERR_OK)) {
+        authentication_close(conn);
         MEM_DELETE(io_mem(server->io), conn);
         return false;
     }
@@ -43,8 +48,8 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     server->conn_count++;
     if (uses_tls)
         return true;
-    conn->reading = CONN_SMALL;
-    stream_receive_start(&conn->stream, &conn->receiver);
+    conn->reading = CONN_PAUSED;
+    conn_read_on(conn);
     return true;
 }
 
@@ -88,6 +93,7 @@ static void free_if_idle(struct conn *conn)
     list_remove(&conn->link);
     io_hook_stop(&conn->answer_hook);
     io_timer_stop(server->io, &conn->mute_timer);
+    authentication_close(conn);
     stream_close(&conn->stream);
     conn_server_forget(server, conn);
     MEM_DELETE(io_mem(server->io), conn);
@@ -119,6 +125,8 @@ static size_t frame_length(const struct conn *conn)
 static size_t block_size(const struct conn *conn)
 {
     size_t frame = conn->frame_size;
+    if (UNLIKELY(conn->awaits_login))
+        return size_min(frame, size_max(CONN_LOGIN_STEP, 2 * frame_length(conn)));
     if (frame > CONN_FRAME_STEP) /* who says so has to send that much first */
         return size_min(frame + sizeof(conn->head), size_max(CONN_FRAME_STEP, 2 * frame_length(conn)));
     if (frame < CONN_BULK_BYTES)
@@ -134,8 +142,10 @@ static bool make_room(struct conn *conn, size_t need)
     if (conn->block != NULL && need <= conn->block_wanted - conn->frame_begin)
         return true;
     size_t wanted = size_max(need, block_size(conn));
+    if (UNLIKELY(conn->awaits_login) && wanted > CONN_LOGIN_BYTES && server->frame_used > server->frame_limit / 2)
+        return false;
     struct conn_block *block = conn_block_take(server, wanted);
-    if (block == NULL) { /* without its neighbours, but no less: a part would be of no use to anybody */
+    if (block == NULL && !conn->awaits_login) { /* without its neighbours, but no less: a part would be of no use to anybody */
         wanted = size_max(need, size_min(conn->frame_size, CONN_FRAME_STEP));
         block = conn_block_take(server, wanted);
     }
@@ -183,9 +193,29 @@ static const char *conn_guess_protocol(const uint8_t head[4])
     return head[0] == 0x16 && head[1] == 0x03 ? "; the client seems to be using TLS on a plaintext listener" : "";
 }
 
+/* A SASL message without a request header. With its size in front it is the body of SaslAuthenticate version 0. */
+static bool conn_begin_bare_frame(struct conn *conn, size_t size)
+{
+    conn->frame_size = sizeof(conn->head) + size;
+    conn->frame_ns = io_recent_ns(conn->server->io);
+    if (!make_room(conn, sizeof(conn->head))) {
+        conn_complain(conn, CONN_NO_MEMORY, "out of memory for receiving a request");
+        return false;
+    }
+    memcpy(conn->block->data, conn->head, sizeof(conn->head));
+    conn->block_filled = sizeof(conn->head);
+    return true;
+}
+
 static bool conn_begin_frame(struct conn *conn)
 {
     int32_t size = get_i32(conn->head), most = conn->server->config->socket_request_max_bytes;
+    if (UNLIKELY(conn->awaits_login)) {
+        if (!authentication_accepts_size(conn, size, conn_guess_protocol(conn->head)))
+            return false;
+        if (conn->authentication->is_bare)
+            return conn_begin_bare_frame(conn, (size_t)size);
+    }
     if (size < 8 || size > most) {
         const char *guess = conn_guess_protocol(conn->head);
         if (size < 8)
@@ -276,7 +306,7 @@ static bool conn_cut(struct conn *conn)
 static bool conn_wants_bulk(const struct conn *conn)
 {
     return conn->frame_size > 0 && conn->stash_size == 0 &&
-           (conn->bulk_left > 0 || conn->frame_size - frame_length(conn) >= CONN_BULK_BYTES);
+           (conn->bulk_left > 0 || conn->awaits_login || conn->frame_size - frame_length(conn) >= CONN_BULK_BYTES);
 }
 
 /* What one connection's unanswered requests may hold: two of the largest, unless the configuration says. */
@@ -290,7 +320,8 @@ static bool conn_is_full(const struct conn *conn)
 
 bool conn_must_pause(const struct conn *conn)
 {
-    return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping || conn_is_muted(conn);
+    return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping || conn_is_muted(conn) ||
+           (UNLIKELY(conn->awaits_login) && conn->request_count > 0);
 }
 
 /* Chooses how to go on reading when nothing is being received. */
@@ -304,7 +335,8 @@ void conn_read_on(struct conn *conn)
     if (conn_must_pause(conn))
         return;
     if (conn_wants_bulk(conn)) {
-        if (!make_room(conn, size_min(conn->frame_size, size_max(frame_length(conn) + 1, CONN_FRAME_STEP)))) {
+        size_t step = conn->awaits_login ? CONN_LOGIN_STEP : CONN_FRAME_STEP;
+        if (!make_room(conn, size_min(conn->frame_size, size_max(frame_length(conn) + 1, step)))) {
             if (!conn_starve(conn, NULL, 0))
                 conn_close(conn);
             return;
@@ -315,7 +347,7 @@ void conn_read_on(struct conn *conn)
                             conn->block_wanted - conn->block_filled);
         return;
     }
-    if (conn->frame_size == 0 && conn->bulk_left > 0 && conn->stash_size == 0) {
+    if (conn->frame_size == 0 && (conn->bulk_left > 0 || conn->awaits_login) && conn->stash_size == 0) {
         conn->reading = CONN_BULK_HEAD;
         conn->bulk.done = on_bulk_head;
         stream_receive_into(&conn->stream, &conn->bulk, conn->head + conn->head_length,
@@ -391,7 +423,8 @@ static void on_bulk(struct io_op *op)
     if (conn == NULL)
         return;
     conn->block_filled += (size_t)op->result;
-    scale_blocks(conn);
+    if (!conn->awaits_login)
+        scale_blocks(conn);
     if (!conn_cut(conn)) {
         conn_close(conn);
         return;
@@ -406,11 +439,14 @@ static void on_bulk_head(struct io_op *op)
     if (conn == NULL)
         return;
     conn->head_length += (uint8_t)op->result;
-    if (conn->head_length == sizeof(conn->head) && !conn_begin_frame(conn)) {
+    if (conn->head_length == sizeof(conn->head) && (!conn_begin_frame(conn) || !conn_cut(conn))) {
         conn_close(conn);
         return;
     }
+    bool is_whole = UNLIKELY(conn->awaits_login) && conn->request_count > 0; /* a bare frame may be empty */
     conn_read_on(conn);
+    if (is_whole)
+        conn_run_requests(conn);
 }
 
 void conn_retry_memory(struct conn *conn)

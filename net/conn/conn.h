@@ -31,7 +31,8 @@
 #include "io/stream/stream.h"
 #include "net/conn/server.h"
 
-struct conn_visitor; /* server.c */
+struct authentication; /* authentication.h */
+struct conn_visitor;   /* server.c */
 
 enum {
     CONN_PIPELINE_MAX = 64,        /* unanswered requests until reading stops */
@@ -41,6 +42,8 @@ enum {
     CONN_BLOCK_SCALE_MAX = 3,      /* eight times as much from who has more every time, */
     CONN_BLOCK_MISSES = 32,        /* until so many in a row bring less */
     CONN_FRAME_STEP = 1 << 20,     /* frames above it grow as they arrive */
+    CONN_LOGIN_STEP = 1024,        /* before a SASL login, frames above it do; */
+    CONN_LOGIN_BYTES = 4096,       /* beyond this, only while half of the frame budget is free */
     CONN_SEND_PIECES = 64,         /* of one io_send */
     CONN_STALL_MS = 30000,
     CONN_LEAST_RATE = 8 * 1024, /* bytes a second of a frame that takes longer, while others wait for its memory */
@@ -79,6 +82,7 @@ struct conn {
     int64_t sending_ns;                       /* when it began */
     int sending_count;                        /* requests that the send in flight carries; 0: there is none */
     struct conn_visitor *visitor;
+    struct authentication *authentication; /* NULL: the listener does not use SASL */
 
     uint8_t head[4]; /* the size of the frame */
     uint8_t head_length;
@@ -86,6 +90,7 @@ struct conn {
     uint8_t bulk_left;                 /* frames until small mode is tried again; 0: large ones are not expected */
     uint8_t block_scale, block_misses; /* a power of two; grows while receives fill their blocks */
     bool closing;
+    bool awaits_login; /* SASL: frames are read one at a time, in the large modes, and never beyond their end */
     bool in_run; /* conn_run_requests is at work: what handlers conclude meanwhile waits for its end */
     /* The frame that is being received is block->data[frame_begin ..]; it has come up to block_filled. */
     struct conn_block *block;

@@ -1,5 +1,6 @@
 /* The request queue of one connection: requests start in order, and responses are sent in order. */
 #include "net/conn/conn.h"
+#include "net/conn/authentication.h"
 #include "net/conn/slow_requests.h"
 
 /* Takes a request out of its connection and gives everything back. */
@@ -49,7 +50,9 @@ bool conn_add_request(struct conn *conn)
     size_t consumed = 0, begin;
     struct conn_block *block = hold_frame(conn, &begin);
     enum err err = request == NULL ? ERR_NO_MEMORY : ERR_OK;
-    if (err == ERR_OK)
+    if (err == ERR_OK && UNLIKELY(conn->awaits_login) && conn->authentication->is_bare)
+        request->header = (struct wire_request_header){.api_key = API_SASL_AUTHENTICATE};
+    else if (err == ERR_OK)
         err = wire_decode_header(slice_of(block->data + begin, conn->frame_size), &request->header, &consumed);
     if (err != ERR_OK) { /* no header, or an API without a table: Kafka closes too */
         if (err == ERR_NO_MEMORY)
@@ -122,7 +125,8 @@ static void start_requests(struct conn *conn)
         conn->running_count++;
         conn->running_produce_count += request->header.api_key == API_PRODUCE;
         request_begin_response(request);
-        server->dispatch(request);
+        if (LIKELY(conn->authentication == NULL) || authentication_admits(conn->authentication, request))
+            server->dispatch(request);
     }
     conn->in_run = false;
 }
@@ -280,12 +284,15 @@ static void on_sent(struct io_send *send)
     struct conn *conn = CONTAINER_OF(send, struct conn, send);
     conn->active_ns = io_now_ns(conn->server->io);
     metrics_time(conn->server->metrics, METRIC_TIME_SEND, io_recent_ns(conn->server->io) - conn->sending_ns);
+    bool is_last = false;
     for (; conn->sending_count > 0; conn->sending_count--) {
         struct request *request = CONTAINER_OF(conn->requests.next, struct request, _link);
         count_sent(conn, request);
+        if (UNLIKELY(conn->authentication != NULL))
+            is_last |= authentication_sent(conn->authentication, request);
         conn_remove_request(conn, request);
     }
-    if (conn->closing || send->err != ERR_OK) {
+    if (conn->closing || is_last || send->err != ERR_OK) {
         conn_close(conn);
         return;
     }

@@ -44,6 +44,7 @@ struct conn_server {
     struct metrics *metrics;            /* NULL: nobody counts. Set before listening */
     const struct broker_config *config; /* changed by conn_server_configure */
     struct tls_context *const *tls;     /* by listener, if any uses TLS. Set before listening */
+    struct authenticator *authenticator; /* if any listener uses SASL. Set before listening */
     size_t frame_limit, frame_used;     /* bytes */
     int conn_count;
     uint64_t accepted_count, refused_count, closed_count, request_count;

@@ -32,6 +32,8 @@ const struct controller_api *handler_controller_api(int16_t api_key); /* that co
 
 /* The handlers, in the folders data, groups, txns, cluster and quorum. */
 void handle_api_versions(struct request *request);
+void handle_sasl_handshake(struct request *request);
+void handle_sasl_authenticate(struct request *request);
 void handle_metadata(struct request *request);
 void handle_describe_cluster(struct request *request);
 void handle_describe_acls(struct request *request);

@@ -3,11 +3,13 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "core/dirs/places.h"
+#include "core/wire/text.h"
 #include "io/reactor/diag.h"
 #include "net/handlers/api.h"
 #include "net/handlers/pipeline.h"
 #include "net/broker/features.h"
 #include "net/broker/node_tls.h"
+#include "net/sasl/authenticator.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
 
@@ -215,6 +217,8 @@ static void begin(struct io_msg *msg, struct io *io)
     enum err err = log_dirs_watch(boot->broker.dirs, SPACE_INTERVAL_MS, boot->config->ringmain_disk_reserve_bytes);
     if (err != ERR_OK)
         boot_fail(boot, "the log directories cannot be monitored", err);
+    else if ((err = authenticator_start(boot->broker.authenticator, &broker_control(&boot->broker)->metrics)) != ERR_OK)
+        boot_fail(boot, "the JWKS cannot be refreshed", err);
     else if (boot->is_joining)
         join_begin(boot);
     else
@@ -481,6 +485,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         conn_server_init(&shard->server, shard->io, shard, pipeline_dispatch, boot->config, &boot->control.gate);
         shard->server.hooks = &broker->hooks;
         shard->server.metrics = &shard->metrics;
+        shard->server.authenticator = broker->authenticator;
         shard->server.tls = node_tls_servers(broker->tls);
         shard->image = metadata_latest(boot->control.metadata);
         boot->errands[i] = (struct errand){.boot = boot, .shard = shard};
@@ -518,11 +523,32 @@ static void free_boot(struct boot *boot, struct mem *mem)
     if (boot->control.publications != NULL)
         control_fini(&boot->control);
     node_tls_close(broker->tls);
+    authenticator_close(broker->authenticator);
     if (boot->is_joining)
         arena_fini(&boot->join.arena);
     mem_free(mem, broker->shards, shards * sizeof *broker->shards);
     arena_fini(&boot->formatted);
     MEM_DELETE(mem, boot);
+}
+
+/* Dynamic SASL settings take effect at a start. Committed settings must never stop a node, so if they are not valid
+ * the file's are used. */
+static enum err open_authenticator(struct boot *boot, char why[512])
+{
+    struct broker *broker = &boot->broker;
+    struct io *io = boot_io(boot);
+    const struct config_layers *layers = &metadata_latest(boot->control.metadata)->layers;
+    char first_why[512], shown[512];
+    enum err err = authenticator_open(io, boot->config, layers, broker->cluster_id, &broker->authenticator, why);
+    if (err != ERR_AUTHENTICATION || layers->broker == NULL)
+        return err;
+    memcpy(first_why, why, sizeof first_why);
+    err = authenticator_open(io, boot->config, &(struct config_layers){.node = layers->node}, broker->cluster_id,
+                             &broker->authenticator, why);
+    if (err == ERR_OK)
+        DIAG(io, DIAG_WARN, "the dynamic SASL settings are not valid, so those of the file are used", "reason=\"%s\"",
+             text_quotable(slice_from_string(first_why), shown, sizeof shown));
+    return err;
 }
 
 static enum err open_all(struct boot *boot, const struct broker_options *options, char why[512])
@@ -541,6 +567,8 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
     if (err == ERR_OK) /* only now, because dynamic settings may have replaced the stores of the file */
         err = node_tls_load(broker->tls, &metadata_latest(boot->control.metadata)->layers, why);
     if (err == ERR_OK)
+        err = open_authenticator(boot, why);
+    if (err == ERR_OK)
         err = admit_dirs(boot, io, why);
     return err == ERR_OK ? open_shards(boot, options) : err;
 }
@@ -554,7 +582,7 @@ static void close_after_failure(struct boot *boot, struct io *io, enum err err)
         groups_close(boot->control.groups);
     if (boot->control.metadata != NULL)
         metadata_close(boot->control.metadata);
-    if (broker->dirs != NULL && err == ERR_TLS) /* a wrong password must not cost a recovery of all logs */
+    if (broker->dirs != NULL && (err == ERR_TLS || err == ERR_AUTHENTICATION)) /* a typo must not cost a recovery */
         log_dirs_close_untouched(broker->dirs, io_fs(io));
     else if (broker->dirs != NULL)
         log_dirs_close(broker->dirs, io_fs(io), false);

@@ -4,6 +4,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "io/reactor/diag.h"
+#include "net/sasl/authenticator.h"
 #include "replication/partitions/fetchers.h"
 
 #include <stdio.h>
@@ -45,7 +46,8 @@ bool boot_is_idle(const struct boot *boot)
 {
     return conn_gate_is_idle(&boot->control.gate) && control_is_stopped(&boot->control) &&
            metadata_is_idle(boot->control.metadata) && coordinator_is_idle(groups_coordinator(boot->control.groups)) &&
-           txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.away);
+           txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.away) &&
+           authenticator_is_idle(boot->broker.authenticator);
 }
 
 /* A change of the metadata may still be on its way to the device, its proposer gone. Within the deadline. */
@@ -187,6 +189,7 @@ void boot_stop(struct boot *boot)
     control_stop(&boot->control);
     if (boot->is_joining) /* before its connections end: the other controllers need not wait for a time-out */
         quorum_stop(metadata_quorum(boot->control.metadata));
+    authenticator_stop(boot->broker.authenticator);
     txns_stop(boot->control.txns);
     groups_stop(boot->control.groups); /* who waits in a group would keep its connection open */
     broker_sender_stop(&boot->control.txn_asks.away);

@@ -1,0 +1,290 @@
+#include "net/sasl/authenticator.h"
+
+#include "core/config/listener_keys.h"
+#include "core/sasl/kerberos_rules.h"
+#include "core/sasl/plain.h"
+#include "io/reactor/diag.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    AUTHENTICATOR_BYTES_MAX = 64 << 20,
+    /* With the state of the exchange and TLS, this keeps an unauthenticated connection below 64 KiB. */
+    AUTHENTICATOR_REQUEST_BYTES = 32 * 1024,
+};
+
+static const char authenticator_mechanisms_key[] = "sasl.enabled.mechanisms";
+static const char authenticator_jaas_key[] = "sasl.jaas.config";
+static const char authenticator_handler_key[] = "sasl.server.callback.handler.class";
+
+/* What the loading of one mechanism of one listener has at hand. */
+struct listener_load {
+    struct authenticator *authenticator;
+    struct sasl_listener *listener;
+    struct sasl_settings *settings;
+    const struct jaas_module *module; /* may be NULL */
+};
+
+bool sasl_listener_enables(const struct sasl_listener *listener, enum sasl_mechanism mechanism)
+{
+    for (int i = 0; i < listener->mechanism_count; i++)
+        if (listener->mechanisms[i] == mechanism)
+            return true;
+    return false;
+}
+
+/* ---- the mechanisms ---------------------------------------------------------------------------------------------- */
+
+static void authenticator_load_plain(const struct listener_load *load)
+{
+    sasl_settings_class(load->settings, authenticator_handler_key, "PlainServerCallbackHandler");
+    load->listener->plain_users = load->module;
+    if (!plain_has_users(load->module))
+        sasl_settings_fail(load->settings, authenticator_jaas_key,
+                           "PLAIN is enabled, but has no users; set this key, with exactly this prefix, to "
+                           "org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME='PASSWORD'; or "
+                           "name a login file in ringmain.sasl.jaas.file");
+}
+
+static void authenticator_load_scram(const struct listener_load *load)
+{
+    sasl_settings_class(load->settings, authenticator_handler_key, "ScramServerCallbackHandler");
+}
+
+static void authenticator_load_unsecured(const struct listener_load *load)
+{
+    const char *subject = jaas_option(load->module, "unsecuredValidatorPrincipalClaimName");
+    const char *scope = jaas_option(load->module, "unsecuredValidatorScopeClaimName");
+    const char *skew = jaas_option(load->module, "unsecuredValidatorAllowableClockSkewMs");
+    load->listener->token_policy =
+        (struct jwt_policy){.is_unsecured = true,
+                            .required_scope = jaas_option(load->module, "unsecuredValidatorRequiredScope"),
+                            .subject_claim = subject != NULL ? subject : "sub",
+                            .scope_claim = scope != NULL ? scope : "scope",
+                            .clock_skew_ms = skew != NULL ? (int32_t)strtol(skew, NULL, 10) : 0};
+    DIAG(load->authenticator->verifier.io, DIAG_WARN,
+         "OAUTHBEARER accepts unsigned tokens, so anybody can log in as any user", "listener=%s key=%s",
+         load->settings->listener, authenticator_handler_key);
+}
+
+static void authenticator_load_oauthbearer(const struct listener_load *load)
+{
+    static const char url_key[] = "sasl.oauthbearer.jwks.endpoint.url";
+    static const char subject_key[] = "sasl.oauthbearer.sub.claim.name";
+    struct sasl_settings *settings = load->settings;
+    struct jwt_policy *policy = &load->listener->token_policy;
+    const char *handler =
+        sasl_settings_class(settings, authenticator_handler_key,
+                            "OAuthBearerValidatorCallbackHandler OAuthBearerUnsecuredValidatorCallbackHandler");
+    if (handler != NULL && strstr(handler, "Unsecured") != NULL) {
+        authenticator_load_unsecured(load);
+        return;
+    }
+    sasl_settings_class(settings, "sasl.oauthbearer.jwt.validator.class", "DefaultJwtValidator BrokerJwtValidator");
+    *policy = (struct jwt_policy){.issuer = sasl_settings_text(settings, "sasl.oauthbearer.expected.issuer"),
+                                  .audiences = sasl_settings_text(settings, "sasl.oauthbearer.expected.audience"),
+                                  .subject_claim = sasl_settings_text(settings, subject_key),
+                                  .scope_claim = sasl_settings_text(settings, "sasl.oauthbearer.scope.claim.name"),
+                                  .clock_skew_ms =
+                                      sasl_settings_number(settings, "sasl.oauthbearer.clock.skew.seconds", 0) * 1000};
+    if (policy->scope_claim == NULL)
+        policy->scope_claim = "scope";
+    if (policy->subject_claim == NULL)
+        sasl_settings_fail(settings, subject_key, "the value is empty");
+    if (sasl_settings_text(settings, url_key) == NULL)
+        sasl_settings_fail(settings, url_key,
+                           "OAUTHBEARER needs this key to verify tokens. For unsigned tokens, which admit anybody, set "
+                           "%s to org.apache.kafka.common.security.oauthbearer.internals.unsecured."
+                           "OAuthBearerUnsecuredValidatorCallbackHandler",
+                           authenticator_handler_key);
+    struct key_source *source = ARENA_NEW(settings->arena, struct key_source);
+    if (!sasl_settings_are_valid(settings))
+        return;
+    load->listener->key_source = source;
+    if (key_source_load(source, settings, load->module, &load->authenticator->verifier) && policy->issuer == NULL &&
+        policy->audiences == NULL)
+        DIAG(load->authenticator->verifier.io, DIAG_WARN,
+             "neither sasl.oauthbearer.expected.issuer nor sasl.oauthbearer.expected.audience is set", "listener=%s",
+             settings->listener);
+}
+
+static void authenticator_load_kerberos(const struct listener_load *load)
+{
+    static const char rules_key[] = "sasl.kerberos.principal.to.local.rules";
+    struct sasl_settings *settings = load->settings;
+    struct sasl_listener *listener = load->listener;
+    char why[KERBEROS_WHY_SIZE], realm[KERBEROS_NAME_SIZE] = "";
+    sasl_settings_class(settings, authenticator_handler_key, "SaslServerCallbackHandler");
+    listener->kerberos = sasl_settings_kerberos(load->module);
+    listener->kerberos_rules = sasl_settings_text(settings, rules_key);
+    struct slice invalid = kerberos_rules_find_invalid(listener->kerberos_rules);
+    if (load->module == NULL)
+        sasl_settings_fail(settings, authenticator_mechanisms_key,
+                           "GSSAPI, which is the default, needs a Krb5LoginModule with a keytab in sasl.jaas.config or "
+                           "in the login file; add one, or set this key to the mechanisms that you use");
+    else if (listener->kerberos_rules == NULL || !slice_is_null(invalid))
+        sasl_settings_fail(settings, rules_key, "the rule '%.*s' is not valid", (int)invalid.length,
+                           invalid.data != NULL ? (const char *)invalid.data : "");
+    else if (!kerberos_load(NULL, why))
+        sasl_settings_fail(settings, authenticator_mechanisms_key, "GSSAPI needs the package libgssapi-krb5-2: %s",
+                           why);
+    else if (!kerberos_load(&listener->kerberos, why))
+        sasl_settings_fail(settings, authenticator_jaas_key, "the keytab cannot be used: %s", why);
+    else if (!kerberos_default_realm(realm) && strcmp(listener->kerberos_rules, "DEFAULT") == 0)
+        sasl_settings_fail(settings, rules_key, "DEFAULT needs a default_realm in /etc/krb5.conf or $KRB5_CONFIG");
+    listener->kerberos_realm = arena_string(settings->arena, realm, strlen(realm));
+}
+
+/* ---- the listeners ----------------------------------------------------------------------------------------------- */
+
+static void authenticator_load_mechanism(struct listener_load *load, enum sasl_mechanism mechanism)
+{
+    static void (*const loaders[SASL_MECHANISM_COUNT])(const struct listener_load *load) = {
+        [SASL_PLAIN] = authenticator_load_plain,         [SASL_SCRAM_SHA_256] = authenticator_load_scram,
+        [SASL_SCRAM_SHA_512] = authenticator_load_scram, [SASL_OAUTHBEARER] = authenticator_load_oauthbearer,
+        [SASL_GSSAPI] = authenticator_load_kerberos,
+    };
+    struct sasl_listener *listener = load->listener;
+    load->settings->mechanism = sasl_mechanism_name(mechanism);
+    listener->mechanisms[listener->mechanism_count++] = mechanism;
+    int64_t max_ms = sasl_settings_number(load->settings, "connections.max.reauth.ms", 0);
+    listener->session_max_ms[mechanism] = max_ms < 0 ? 0 : max_ms > SASL_SESSION_MAX_MS ? SASL_SESSION_MAX_MS : max_ms;
+    if (sasl_settings_module(load->settings, mechanism, &load->module))
+        loaders[mechanism](load);
+    load->settings->mechanism = NULL;
+}
+
+static void authenticator_load_listener(struct listener_load *load)
+{
+    static const char size_key[] = "sasl.server.max.receive.size";
+    struct sasl_settings *settings = load->settings;
+    struct sasl_listener *listener = load->listener;
+    bool has_size = config_listener_setting(settings->layers, settings->listener, NULL, size_key) != NULL;
+    listener->request_max_bytes =
+        has_size ? (int32_t)sasl_settings_number(settings, size_key, 0) : AUTHENTICATOR_REQUEST_BYTES;
+    if (listener->request_max_bytes <= 0)
+        sasl_settings_fail(settings, size_key, "the value must be positive");
+    struct slice rest = slice_from_string(sasl_settings_text(settings, authenticator_mechanisms_key));
+    while (rest.length > 0 && sasl_settings_are_valid(settings)) {
+        struct slice name = sasl_trim(sasl_cut(&rest, ','));
+        enum sasl_mechanism mechanism;
+        if (!sasl_mechanism_parse(name, &mechanism))
+            sasl_settings_fail(settings, authenticator_mechanisms_key, "'%.*s' is not one of " SASL_MECHANISM_NAMES,
+                               SLICE_ARG(name));
+        else if (!sasl_listener_enables(listener, mechanism))
+            authenticator_load_mechanism(load, mechanism);
+    }
+    if (listener->mechanism_count == 0)
+        sasl_settings_fail(settings, authenticator_mechanisms_key, "the listener %s uses SASL, but has no mechanism",
+                           settings->listener);
+    const struct config_setting *stray =
+        config_listener_setting(settings->layers, settings->listener, NULL, authenticator_jaas_key);
+    if (stray != NULL)
+        DIAG(load->authenticator->verifier.io, DIAG_WARN,
+             "as in Kafka, sasl.jaas.config has no effect without the prefix listener.name.<listener>.<mechanism>.",
+             "key=%s listener=%s", stray->name, settings->listener);
+}
+
+/* Every node must give an unknown user the same salt, or a comparison would reveal that the user is unknown. */
+static bool authenticator_load_secrets(struct authenticator *authenticator, const struct broker_config *config,
+                                       const char *cluster_id)
+{
+    const char *secret = config->delegation_token_secret_key != NULL ? config->delegation_token_secret_key : "";
+    if (secret[0] != '\0')
+        authenticator->token_secret = arena_string(&authenticator->_arena, secret, strlen(secret));
+    return scram_hmac(SCRAM_SHA_512, slice_from_string(cluster_id), slice_from_string(secret),
+                      authenticator->salt_secret);
+}
+
+static enum err authenticator_load(struct authenticator *authenticator, const struct broker_config *config,
+                                   struct sasl_settings *settings)
+{
+    static const char delay_key[] = "connection.failed.authentication.delay.ms";
+    if (config->connections_max_idle_ms >= 0 &&
+        config->connection_failed_authentication_delay_ms >= config->connections_max_idle_ms)
+        sasl_settings_fail(settings, delay_key, "the value must be less than connections.max.idle.ms");
+    authenticator->listeners = ARENA_ARRAY(settings->arena, struct sasl_listener, (size_t)config->listener_count);
+    for (int i = 0; i < config->listener_count && sasl_settings_are_valid(settings); i++) {
+        const struct config_listener *listener = &config->listeners_parsed[i];
+        authenticator->listener_count++;
+        settings->listener = arena_string(settings->arena, listener->name, strlen(listener->name));
+        if (config_security_uses_sasl(listener->security) && sasl_settings_are_valid(settings))
+            authenticator_load_listener(&(struct listener_load){
+                .authenticator = authenticator, .listener = &authenticator->listeners[i], .settings = settings});
+    }
+    return sasl_settings_are_valid(settings) ? ERR_OK : settings->err;
+}
+
+enum err authenticator_open(struct io *control, const struct broker_config *config, const struct config_layers *layers,
+                            const char *cluster_id, struct authenticator **result, char why[SASL_WHY_SIZE])
+{
+    bool is_needed = false;
+    *result = NULL;
+    for (int i = 0; i < config->listener_count; i++)
+        is_needed |= config_security_uses_sasl(config->listeners_parsed[i].security);
+    if (!is_needed)
+        return ERR_OK;
+    snprintf(why, SASL_WHY_SIZE, "%s", err_text(ERR_NO_MEMORY));
+    struct authenticator *authenticator = MEM_NEW(io_mem(control), struct authenticator);
+    if (authenticator == NULL)
+        return ERR_NO_MEMORY;
+    arena_init(&authenticator->_arena, io_mem(control), AUTHENTICATOR_BYTES_MAX);
+    verifier_init(&authenticator->verifier, control);
+    struct sasl_settings settings = {
+        .layers = layers, .fs = io_fs(control), .arena = &authenticator->_arena, .why = why};
+    enum err err = authenticator_load_secrets(authenticator, config, cluster_id)
+                       ? authenticator_load(authenticator, config, &settings)
+                       : ERR_NO_MEMORY;
+    if (err == ERR_OK)
+        *result = authenticator;
+    else
+        authenticator_close(authenticator);
+    return err == ERR_INVALID ? ERR_AUTHENTICATION : err;
+}
+
+/* ---- start and stop ---------------------------------------------------------------------------------------------- */
+
+static int authenticator_count(const struct authenticator *authenticator)
+{
+    return authenticator == NULL ? 0 : authenticator->listener_count;
+}
+
+enum err authenticator_start(struct authenticator *authenticator, struct metrics *metrics)
+{
+    enum err err = ERR_OK;
+    for (int i = 0; i < authenticator_count(authenticator) && err == ERR_OK; i++)
+        if (authenticator->listeners[i].key_source != NULL)
+            err = key_source_start(authenticator->listeners[i].key_source, metrics);
+    return err;
+}
+
+void authenticator_stop(struct authenticator *authenticator)
+{
+    if (authenticator != NULL)
+        verifier_stop(&authenticator->verifier);
+    for (int i = 0; i < authenticator_count(authenticator); i++)
+        if (authenticator->listeners[i].key_source != NULL)
+            key_source_stop(authenticator->listeners[i].key_source);
+}
+
+bool authenticator_is_idle(const struct authenticator *authenticator)
+{
+    for (int i = 0; i < authenticator_count(authenticator); i++)
+        if (authenticator->listeners[i].key_source != NULL &&
+            !key_source_is_idle(authenticator->listeners[i].key_source))
+            return false;
+    return authenticator == NULL || verifier_is_idle(&authenticator->verifier);
+}
+
+void authenticator_close(struct authenticator *authenticator)
+{
+    if (authenticator == NULL)
+        return;
+    for (int i = 0; i < authenticator->listener_count; i++)
+        if (authenticator->listeners[i].key_source != NULL)
+            key_source_fini(authenticator->listeners[i].key_source);
+    struct mem *mem = authenticator->_arena.mem;
+    arena_fini(&authenticator->_arena);
+    MEM_DELETE(mem, authenticator);
+}
