@@ -39,19 +39,32 @@ bool tune_plan_is_permitted(struct sysfs *sysfs, const struct tune_plan *plan, c
 
 /* ---- restoring --------------------------------------------------------------------------------------------------- */
 
-/* 0 or an errno. */
-static int apply_write_back(struct sysfs *sysfs, const struct tune_entry *entry)
+/* Writes the value unless the file has it. 0 or an errno. */
+static int apply_ensure(struct sysfs *sysfs, const char *path, const char *value)
 {
+    const char *current = tune_value_read(sysfs, path);
+    return current != NULL && strcmp(current, value) == 0 ? 0 : sysfs_write(sysfs, path, value);
+}
+
+static int apply_write_back(struct tune_record *record, struct tune_entry *entry)
+{
+    struct sysfs *sysfs = record->sysfs;
     const char *side = entry->side_before == NULL ? NULL : tune_value_side_effect(sysfs, entry->path);
-    /* A twin that was 0 because the other was in use cannot be set to 0. Writing the other one clears it. */
-    bool was_cleared = side != NULL && tune_value_twin(entry->path) != NULL && strcmp(entry->side_before, "0") != 0;
-    int error = was_cleared ? 0 : sysfs_write(sysfs, entry->path, entry->before);
-    const char *current = side == NULL || error != 0 ? NULL : tune_value_read(sysfs, side);
-    if (current != NULL && strcmp(current, entry->side_before) != 0)
-        error = sysfs_write(sysfs, side, entry->side_before);
-    current = was_cleared && error == 0 ? tune_value_read(sysfs, entry->path) : NULL;
-    return current == NULL || strcmp(current, entry->before) == 0 ? error
-                                                                  : sysfs_write(sysfs, entry->path, entry->before);
+    if (side == NULL)
+        return apply_ensure(sysfs, entry->path, entry->before);
+    /* This takes two writes. If the process is killed between them, the next undo must not take it for finished. */
+    const char *applied = entry->applied;
+    char why[TUNE_WHY_SIZE];
+    entry->applied = NULL;
+    bool is_saved = tune_record_save(record, why);
+    MAYBE(is_saved); /* restoring matters more, and the caller's save reports the error */
+    entry->applied = applied;
+    /* vm.dirty_bytes cannot be set to 0, so the twin that was in use is written first, which clears the other. */
+    bool is_side_first = tune_value_twin(entry->path) != NULL && strcmp(entry->side_before, "0") != 0;
+    int error = is_side_first ? apply_ensure(sysfs, side, entry->side_before) : 0;
+    if (error == 0)
+        error = apply_ensure(sysfs, entry->path, entry->before);
+    return error == 0 ? apply_ensure(sysfs, side, entry->side_before) : error;
 }
 
 /* Removes the entry from the record, unless it is worth another try. */
@@ -65,13 +78,13 @@ static void apply_restore(struct tune_record *record, int index, struct tune_res
         result.error = sysfs->error == ENOENT ? 0 : sysfs->error;
         result.outcome = result.error == 0 ? TUNE_GONE : TUNE_REFUSED;
         result.from = entry.wanted;
-    } else if (strcmp(current, entry.before) == 0) {
+    } else if (strcmp(current, entry.before) == 0 && (entry.applied != NULL || entry.side_before == NULL)) {
         tune_record_remove(record, entry.path);
         return;
     } else if (entry.applied != NULL && strcmp(current, entry.applied) != 0) {
         result = (struct tune_result){TUNE_DRIFTED, entry.path, entry.applied, current, 0};
     } else {
-        result.error = apply_write_back(sysfs, &entry);
+        result.error = apply_write_back(record, &record->entries[index]);
         result.outcome = result.error == 0 ? TUNE_RESTORED : TUNE_REFUSED;
     }
     apply_report(sysfs, results, result);
@@ -118,6 +131,8 @@ bool tune_apply_step(struct tune_record *record, const struct tune_step *step, s
                                .side_before = side == NULL ? NULL : tune_value_read(sysfs, side)};
     const struct tune_entry *earlier = tune_record_find(record, step->path);
     if (earlier != NULL && (earlier->applied == NULL || strcmp(earlier->applied, current) == 0)) {
+        if (earlier->applied != NULL && strcmp(earlier->wanted, step->wanted) == 0)
+            return true;                /* the kernel has rounded it */
         entry.before = earlier->before; /* the current value is ours */
         entry.side_before = earlier->side_before;
     }

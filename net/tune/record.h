@@ -44,7 +44,7 @@ bool tune_record_read(struct sysfs *sysfs, struct tune_record *record, char why[
 /* Takes the lock and reads. tune_record_close must follow, also after a failure. */
 bool tune_record_open(struct sysfs *sysfs, struct tune_record *record, char why[TUNE_WHY_SIZE]) MUST_CHECK;
 void tune_record_close(struct tune_record *record);
-/* Replaces the file atomically with the record as it is in memory. Without a profile and entries it removes the file. */
+/* Replaces the file atomically with the record in memory. Without a profile and entries it removes the file. */
 bool tune_record_save(struct tune_record *record, char why[TUNE_WHY_SIZE]) MUST_CHECK;
 /* After a save: appends the entry. One whose `applied` is its `before` removes the path from the record. */
 bool tune_record_put(struct tune_record *record, const struct tune_entry *entry, char why[TUNE_WHY_SIZE]) MUST_CHECK;

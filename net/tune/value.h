@@ -11,7 +11,7 @@ const char *tune_value_read(struct sysfs *sysfs, const char *path); /* NULL: see
 const char *tune_value_normalize(struct sysfs *sysfs, const char *path, const char *text);
 /* The words that the kernel offers for this file; none if it does not say. */
 struct names tune_value_choices(struct sysfs *sysfs, const char *path);
-/* The last of the numbers that make up the value, such as the maximum in net.ipv4.tcp_rmem. False: it has other text. */
+/* The last number of the value, such as the maximum in net.ipv4.tcp_rmem. False: it has other text. */
 bool tune_value_number(const char *value, int64_t *number);
 bool tune_value_is_mask(const char *path);
 /* The kernel keeps either vm.dirty_ratio or vm.dirty_bytes, and clears the other. NULL: the path has no such twin. */
