@@ -67,6 +67,7 @@ struct io_backend {
     void (*send)(struct io *io, struct io_send *send);
     void (*shutdown)(struct io *io, io_socket socket);
     void (*close_socket)(struct io *io, io_socket socket);
+    bool (*adopt_socket)(struct io *io, int from_shard, io_socket socket);
 
     /* These three are NULL where a shard cannot block. */
     enum err (*cutoff_add_listener)(struct io *io, const struct io_listener *listener, bool is_controller);

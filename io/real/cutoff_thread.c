@@ -85,6 +85,21 @@ bool cutoff_admit(struct io *io, io_socket listener, io_socket socket)
     return is_admitted;
 }
 
+bool cutoff_adopt(struct io *io, int from_shard, io_socket socket)
+{
+    struct cutoff_table *table = &uring_of(io)->peers[from_shard]->cutoff_table;
+    pthread_mutex_lock(&table->mutex);
+    enum cutoff_kind kind = (size_t)socket < table->size ? table->kinds[socket] : CUTOFF_NONE;
+    if (kind != CUTOFF_NONE)
+        table->kinds[socket] = CUTOFF_NONE;
+    pthread_mutex_unlock(&table->mutex);
+    table = &uring_of(io)->cutoff_table;
+    pthread_mutex_lock(&table->mutex);
+    bool is_admitted = !(kind == CUTOFF_CONNECTION && table->is_cut_off) && cutoff_insert(io, socket, kind);
+    pthread_mutex_unlock(&table->mutex);
+    return is_admitted;
+}
+
 void cutoff_forget(struct io *io, io_socket socket)
 {
     struct cutoff_table *table = &uring_of(io)->cutoff_table;

@@ -52,6 +52,7 @@ void cutoff_forget(struct io *io, io_socket socket); /* before any socket that m
 
 /* The entries of struct io_backend. */
 enum err cutoff_add_listener(struct io *io, const struct io_listener *listener, bool is_controller);
+bool cutoff_adopt(struct io *io, int from_shard, io_socket socket); /* the tables are all that knows its shard */
 void cutoff_set_policy(struct io *io, struct io_cutoff_policy policy);
 int64_t cutoff_take_count(struct io *io);
 

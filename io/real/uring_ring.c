@@ -757,6 +757,7 @@ const struct io_backend uring_backend = {
     .send = uring_send,
     .shutdown = uring_shutdown,
     .close_socket = uring_close_socket,
+    .adopt_socket = cutoff_adopt,
     .cutoff_add_listener = cutoff_add_listener,
     .cutoff_set_policy = cutoff_set_policy,
     .cutoff_take_count = cutoff_take_count,

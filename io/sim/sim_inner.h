@@ -162,6 +162,7 @@ void sim_no_linger(struct io *io, io_socket socket);
 void sim_keep_alive(struct io *io, io_socket socket);
 struct io_socket_health sim_socket_health(struct io *io, io_socket socket);
 bool sim_peer_has_closed(struct io *io, io_socket socket);
+bool sim_adopt_socket(struct io *io, int from_shard, io_socket socket);
 void sim_close_socket(struct io *io, io_socket socket);
 
 #endif

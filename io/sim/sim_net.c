@@ -562,6 +562,20 @@ static void drop_unsent(struct sim_socket *socket)
     answer_closed(socket);
 }
 
+bool sim_adopt_socket(struct io *io, int from_shard, io_socket handle)
+{
+    struct sim_shard *shard = sim_shard_of(io);
+    struct sim_socket *socket = own_socket(sim_node_io(shard->node, from_shard), handle);
+    ASSERT(socket->into == NULL && socket->send == NULL && socket->receiver == NULL);
+    socket->shard = shard;
+    if (socket->is_readable) {
+        list_remove(&socket->link);
+        socket->is_readable = false;
+        make_readable(socket);
+    }
+    return true;
+}
+
 void sim_close_socket(struct io *io, io_socket handle)
 {
     struct sim_socket *socket = own_socket(io, handle);

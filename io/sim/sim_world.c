@@ -424,6 +424,7 @@ static const struct io_backend sim_backend = {
     .send = sim_send,
     .shutdown = sim_shutdown,
     .close_socket = sim_close_socket,
+    .adopt_socket = sim_adopt_socket,
 };
 
 /* ---- nodes

@@ -20,9 +20,13 @@ enum err conn_gate_init(struct conn_gate *gate, struct io *control, const struct
 {
     size_t bytes = (size_t)config->listener_count * sizeof(struct gate_listener);
     struct gate_listener *listeners = mem_alloc_zero(io_mem(control), bytes);
-    if (listeners == NULL)
+    struct conn_balance balance;
+    if (listeners == NULL || conn_balance_init(&balance, control) != ERR_OK) {
+        mem_free(io_mem(control), listeners, bytes);
         return ERR_NO_MEMORY;
+    }
     *gate = (struct conn_gate){.io = control,
+                               .balance = balance,
                                .config = config,
                                ._listeners = listeners,
                                ._listener_count = config->listener_count,
@@ -44,6 +48,7 @@ void conn_gate_fini(struct conn_gate *gate)
     MAP_EACH(i, &gate->_by_ip) /* of connections that an unclean stop has left */
     MEM_DELETE(io_mem(gate->io), (struct ip_count *)gate->_by_ip.entries[i].value);
     map_fini(&gate->_by_ip);
+    conn_balance_fini(&gate->balance, gate->io);
     mem_free(io_mem(gate->io), gate->_listeners, (size_t)gate->_listener_count * sizeof *gate->_listeners);
 }
 

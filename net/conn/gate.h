@@ -25,6 +25,7 @@
 #include "core/config/config.h"
 #include "io/base/hash.h"
 #include "io/reactor/io.h"
+#include "net/conn/balance.h"
 #include "net/conn/ip_limits.h"
 
 #include <stdatomic.h>
@@ -41,6 +42,7 @@ struct conn_gate {
     struct io *io;
     const struct broker_config *config;
     int count;         /* connections of the node */
+    struct conn_balance balance; /* used by the data shards */
     struct map _by_ip; /* struct ip_count */
     struct ip_limits _ip_limits;
     struct gate_listener *_listeners;

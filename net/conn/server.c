@@ -2,6 +2,8 @@
 
 #include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
+#include "io/reactor/scatter.h"
+#include "io/reactor/socket_move.h"
 #include "net/conn/conn.h"
 
 enum { SWEEP_MIN_MS = 1000, ACCEPT_BACKLOG_MIN = 16 };
@@ -21,6 +23,15 @@ struct conn_visitor {
     io_socket socket; /* until it is handed to a connection */
     bool decided;
     bool left; /* its connection has ended */
+};
+
+/* A socket on its way to a shard with fewer connections (balance.h). It counts as a visitor of the accepting shard. */
+struct conn_transfer {
+    struct io_call call;
+    struct conn_server *from, *to;
+    io_socket socket;
+    struct io_address peer;
+    int listener;
 };
 
 static void on_sweep(struct io_timer *timer);
@@ -130,10 +141,23 @@ static void let_in(struct conn_visitor *visitor)
 
 static void stop_when_empty(struct conn_server *server);
 
+/* Other nodes must be let in before this one is ready: it may need them for that. */
+static bool is_for_controllers(const struct conn_server *server, int listener)
+{
+    return server->config->listeners_parsed[listener].is_controller;
+}
+
+static void release_count(struct conn_server *server, int listener)
+{
+    if (!is_for_controllers(server, listener))
+        conn_balance_release(&server->_gate->balance, server->io);
+}
+
 static void on_gone(struct conn_pass *pass)
 {
     struct conn_visitor *visitor = CONTAINER_OF(pass, struct conn_visitor, pass);
     struct conn_server *server = visitor->server;
+    release_count(server, visitor->pass.listener);
     MEM_DELETE(io_mem(server->io), visitor);
     server->_visitor_count--;
     stop_when_empty(server);
@@ -145,12 +169,6 @@ void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id)
         return;
     visitor->pass.is_of_broker = true;
     visitor->pass.broker_id = broker_id;
-}
-
-/* Other nodes must be let in before this one is ready: it may need them for that. */
-static bool is_for_controllers(const struct conn_server *server, int listener)
-{
-    return server->config->listeners_parsed[listener].is_controller;
 }
 
 static void on_decided(struct conn_pass *pass, bool granted)
@@ -181,29 +199,80 @@ void conn_server_leave(struct conn_visitor *visitor)
         conn_pass_return(&visitor->pass, visitor->server->io);
 }
 
-static void on_accepted(struct io_listener *listener, io_socket socket, const struct io_address *peer)
+static void admit(struct conn_server *server, int listener, io_socket socket, const struct io_address *peer)
 {
-    struct conn_listener *from = CONTAINER_OF(listener, struct conn_listener, listener);
-    struct conn_server *server = from->server;
     struct conn_visitor *visitor = server->_stopping ? NULL : MEM_NEW(io_mem(server->io), struct conn_visitor);
     if (visitor == NULL) {
         refuse(server, socket, peer, server->_stopping ? "the broker is shutting down" : "out of memory");
+        release_count(server, listener);
         return;
     }
-    bool is_free = conn_gate_is_free(server->_gate, server->config, from->index);
+    bool is_free = conn_gate_is_free(server->_gate, server->config, listener);
     *visitor =
         (struct conn_visitor){.pass = {.decided = on_decided,
                                        .gone = on_gone,
                                        .peer = *peer,
-                                       .listener = from->index,
+                                       .listener = listener,
                                        .only_count =
-                                           is_for_controllers(server, from->index) || (server->_let_in && is_free)},
+                                           is_for_controllers(server, listener) || (server->_let_in && is_free)},
                               .server = server,
                               .socket = socket};
     server->_visitor_count++;
     conn_pass_ask(&visitor->pass, server->io, server->_gate);
     if (visitor->pass.only_count)
         let_in(visitor);
+}
+
+static void transfer_arrive(struct io_call *call)
+{
+    struct conn_transfer *transfer = CONTAINER_OF(call, struct conn_transfer, call);
+    struct conn_server *server = transfer->to;
+    conn_balance_arrived(&server->_gate->balance, server->io);
+    if (io_socket_adopt(server->io, io_shard(transfer->from->io), transfer->socket)) {
+        admit(server, transfer->listener, transfer->socket, &transfer->peer);
+    } else {
+        io_close_socket(server->io, transfer->socket);
+        release_count(server, transfer->listener);
+    }
+    io_call_release(call);
+}
+
+static void transfer_done(struct io_call *call)
+{
+    struct conn_transfer *transfer = CONTAINER_OF(call, struct conn_transfer, call);
+    struct conn_server *server = transfer->from;
+    MEM_DELETE(io_mem(server->io), transfer);
+    server->_visitor_count--;
+    stop_when_empty(server);
+}
+
+static void on_accepted(struct io_listener *listener, io_socket socket, const struct io_address *peer)
+{
+    struct conn_listener *from = CONTAINER_OF(listener, struct conn_listener, listener);
+    struct conn_server *server = from->server;
+    if (is_for_controllers(server, from->index)) {
+        admit(server, from->index, socket, peer);
+        return;
+    }
+    struct conn_transfer *transfer = MEM_NEW(io_mem(server->io), struct conn_transfer);
+    if (transfer == NULL) {
+        refuse(server, socket, peer, "out of memory");
+        return;
+    }
+    struct conn_server *to = conn_balance_assign(&server->_gate->balance, server->io);
+    if (to == NULL) {
+        MEM_DELETE(io_mem(server->io), transfer);
+        admit(server, from->index, socket, peer);
+        return;
+    }
+    *transfer = (struct conn_transfer){.call = {.run = transfer_arrive, .back = transfer_done},
+                                       .from = server,
+                                       .to = to,
+                                       .socket = socket,
+                                       .peer = *peer,
+                                       .listener = from->index};
+    server->_visitor_count++;
+    io_call_start(server->io, io_shard(to->io), &transfer->call);
 }
 
 static void stop_when_empty(struct conn_server *server)
@@ -261,6 +330,7 @@ enum err conn_server_listen(struct conn_server *server, uint16_t *ports)
         if (err != ERR_OK)
             return err;
     }
+    conn_balance_offer(&server->_gate->balance, server->io, server);
     return ERR_OK;
 }
 
@@ -327,6 +397,7 @@ void conn_server_stop(struct conn_server *server, void (*stopped)(struct conn_se
 {
     server->_stopping = true;
     server->_stopped = stopped;
+    conn_balance_offer(&server->_gate->balance, server->io, NULL);
     for (int i = 0; i < server->_listener_count; i++)
         if (server->_listeners[i].open)
             io_listen_stop(server->io, &server->_listeners[i].listener);

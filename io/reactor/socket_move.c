@@ -1,0 +1,9 @@
+#include "io/reactor/socket_move.h"
+
+#include "io/reactor/backend.h"
+
+bool io_socket_adopt(struct io *io, int from_shard, io_socket socket)
+{
+    ASSERT(from_shard >= 0 && from_shard < io_shard_count(io) && from_shard != io_shard(io));
+    return io->backend->adopt_socket(io, from_shard, socket);
+}
