@@ -15,6 +15,7 @@ struct log_dir {
     bool is_blank;  /* no meta.properties: new, or a drive is missing */
     bool was_added; /* new at this start, in a node that was there before */
     bool clean, flushed;
+    int near_first_shard, near_shard_count; /* log_dirs_near.h */
     int64_t epoch; /* the broker's, as the marker of a clean stop says; -1: none */
     bool has_journal; /* meta.properties says that one may have to be replayed */
     void *manifest; /* of the clean stop before; NULL: none that can be believed */

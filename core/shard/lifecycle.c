@@ -1,6 +1,7 @@
 /* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
  * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
 #include "core/controller/controller.h"
+#include "core/dirs/log_dirs_near.h"
 #include "core/partition/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
@@ -319,6 +320,16 @@ static bool comes_from_leader(const struct partition *partition)
            log_dirs_are_complete(partition->_context->dirs);
 }
 
+static int near_dir(struct shard_data *data, const struct image *image, const struct partition *partition, int emptiest)
+{
+    const struct image_topic *topic = image_topic_by_id(image, partition->topic_id);
+    const struct log_dirs_newcomer newcomer = {.shard = io_shard(data->io),
+                                               .topic_id = partition->topic_id,
+                                               .index = partition->index,
+                                               .topic_partition_count = topic == NULL ? 1 : topic->partition_count};
+    return log_dirs_prefer_near(data->context.dirs, &newcomer, emptiest);
+}
+
 static enum err place_and_open(struct shard_data *data, struct partition *partition, struct shard_data_apply *apply)
 {
     struct log_dirs_place place;
@@ -338,7 +349,10 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         place.occupied = false;
     } else if (!place.exists && !place.occupied) {
         int wished = preferred_dirs_find(data, partition);
-        place.dir = wished < 0 ? place.dir : wished;
+        if (wished >= 0)
+            place.dir = wished;
+        else if (!place.is_remembered)
+            place.dir = near_dir(data, apply->image, partition, place.dir);
     }
     if (!log_dirs_join(data->context.dirs, place.dir, topic_of(partition), partition->index, path))
         return ERR_INVALID;

@@ -1,15 +1,16 @@
 /* The real machine: a ring, a memory and a thread per shard; signals; the slow lane. */
 #include "io/real/machine.h"
 
+#include "io/real/affinity.h"
 #include "io/real/container.h"
 #include "io/real/crash.h"
 #include "io/real/fs_posix.h"
 #include "io/real/mem_real.h"
+#include "io/real/topology.h"
 #include "io/real/uring.h"
 
 #include <errno.h>
 #include <pthread.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,11 +19,10 @@
 #include <unistd.h>
 
 enum {
-    SLOW_LANE_THREADS = 2,
     MEMORY_SHARE = 4,          /* of the memory there is all shards together may take; the rest is for the page cache */
     JOBS_SHARE = 8,            /* the same of jobs, */
     JOBS_MIN_BYTES = 32 << 20, /* but each thread may unpack a batch of usual size */
-    SHARDS_MAX = 255,
+    TOPOLOGY_BYTES = 64 << 20,
 };
 
 struct machine {
@@ -34,7 +34,9 @@ struct machine {
     struct uring **shard;
     pthread_t *threads;
     struct mailbox *mailbox;
-    struct slow_lane *slow_lane;
+    struct layout layout;
+    int *directory_nodes; /* NULL: the machine has one NUMA node */
+    struct slow_lane *slow_lanes[LAYOUT_NODES_MAX]; /* by group of the layout */
     struct uring_features features;
     pthread_mutex_t start; /* held until every thread is there */
     bool short_of_threads;
@@ -46,45 +48,49 @@ struct machine {
 
 /* ---- cores ------------------------------------------------------------------------------------------------------- */
 
-static int cores_in_mask(void)
+/* The drives matter only on a machine with several NUMA nodes, so others do not spend time on them. */
+static bool find_directories(struct machine *machine, struct sysfs *sysfs, uint64_t *nodes)
 {
-    cpu_set_t cpus;
-    CPU_ZERO(&cpus);
-    return sched_getaffinity(0, sizeof(cpus), &cpus) == 0 ? CPU_COUNT(&cpus) : 1;
-}
-
-int machine_cores(void)
-{
-    int64_t cores = cores_in_mask(), given = container_limits().cpu_percent;
-    return (int)(given < cores * 100 ? (given + 99) / 100 : cores);
-}
-
-/* The n-th core that this process may use, -1 if there are fewer. */
-static int nth_core(int n)
-{
-    cpu_set_t cpus;
-    CPU_ZERO(&cpus);
-    if (sched_getaffinity(0, sizeof(cpus), &cpus) != 0)
-        return -1;
-    for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
-        if (CPU_ISSET(cpu, &cpus) && n-- == 0)
-            return cpu;
-    return -1;
-}
-
-/* Data shards take the cores from the first on, the control shard, io-wq and the slow lane share the last. With more
- * shards than cores nothing is pinned: the scheduler does better than a queue on one core. Nor is it where a container
- * is given a part of the machine's time: its neighbours would all sit on the first cores. */
-static void place_shards(struct machine *machine)
-{
-    int cores = cores_in_mask();
-    bool pin = machine->options.pin && machine->shards <= cores && machine_cores() == cores;
-    int control = pin ? nth_core(cores - 1) : -1;
-    for (int i = 0; i < machine->shards; i++) {
-        machine->shard[i]->cpu = !pin ? -1 : i == machine->shards - 1 ? control : nth_core(i);
-        machine->shard[i]->worker_cpu = control;
+    machine->directory_nodes = calloc((size_t)machine->options.directory_count + 1, sizeof(int));
+    for (int i = 0; machine->directory_nodes != NULL && i < machine->options.directory_count; i++) {
+        struct storage storage;
+        topology_find_storage(sysfs, machine->options.directories[i], &storage);
+        machine->directory_nodes[i] = storage.node;
+        *nodes |= storage.node == NUMA_NODE_NONE ? 0 : (uint64_t)1 << storage.node;
     }
-    machine->options.pin = pin;
+    return machine->directory_nodes != NULL;
+}
+
+static enum err plan_layout(struct machine *machine)
+{
+    const struct machine_options *options = &machine->options;
+    struct layout_request request = {
+        .data_shards = options->data_shards, .job_threads = options->slow_lane_threads, .may_pin = options->pin};
+    struct topology topology = {.allowed.words = {1}};
+    struct arena arena;
+    struct sysfs sysfs = {.root = options->root == NULL ? "" : options->root, .arena = &arena};
+    arena_init(&arena, machine->shared, TOPOLOGY_BYTES);
+    if (options->pin || options->data_shards == LAYOUT_DEFAULT_SHARDS) /* otherwise nothing depends on it */
+        topology_read(&sysfs, &topology);
+    bool is_whole = topology.node_count <= 1 || find_directories(machine, &sysfs, &request.drive_nodes);
+    is_whole &= !arena.failed;
+    arena_fini(&arena);
+    if (!is_whole)
+        return ERR_NO_MEMORY;
+    layout_plan(&topology, &request, &machine->layout);
+    machine->shards = machine->layout.data_shards + 1;
+    return ERR_OK;
+}
+
+const struct layout *machine_layout(const struct machine *machine)
+{
+    return &machine->layout;
+}
+
+int machine_directory_node(const struct machine *machine, int directory)
+{
+    ASSERT(directory >= 0 && directory < machine->options.directory_count);
+    return machine->directory_nodes == NULL ? NUMA_NODE_NONE : machine->directory_nodes[directory];
 }
 
 /* ---- open ---------------------------------------------------------------------------------------------------------
@@ -161,7 +167,9 @@ enum { LAST_DESCRIPTORS = 16 };
 
 static enum err open_shard(struct machine *machine, int index, size_t limit, char why[512])
 {
-    struct mem *mem = mem_real_open(limit);
+    const struct layout_group *group = layout_group_of(&machine->layout, index);
+    affinity_prefer_node(group->node); /* for the ring, which the kernel allocates in this thread */
+    struct mem *mem = mem_real_open_on(limit, group->node);
     if (mem == NULL)
         return ERR_NO_MEMORY;
     machine->mems[index] = mem;
@@ -173,6 +181,7 @@ static enum err open_shard(struct machine *machine, int index, size_t limit, cha
     io_init(&uring->io, &uring_backend, mem, &machine->fs, index, machine->shards);
     uring->features = &machine->features;
     uring->peers = machine->shard;
+    uring->helper_cpus = &group->helper_cpus;
     cutoff_open(&uring->io);
     uring->machine = machine;
     uring->mailbox = machine->mailbox;
@@ -188,24 +197,34 @@ static enum err open_shard(struct machine *machine, int index, size_t limit, cha
     return uring_open(uring, why);
 }
 
-static enum err open_slow_lane(struct machine *machine, char why[512])
+/* One for each NUMA node. Its threads inherit the memory policy. */
+static enum err open_slow_lanes(struct machine *machine, char why[512])
 {
-    int threads = machine->options.slow_lane_threads > 0 ? machine->options.slow_lane_threads : SLOW_LANE_THREADS;
-    const struct slow_lane_options options = {
-        .mem = machine->shared,
-        .fs = &machine->fs,
-        .threads = threads,
-        .thread_memory = size_max((size_t)container_memory() / JOBS_SHARE / (size_t)threads, JOBS_MIN_BYTES),
-        .cpu = machine->shard[0]->worker_cpu,
-        .shards = machine->shards,
-        .finished = uring_wake_for_lane,
-    };
-    enum err err = slow_lane_open(&options, &machine->slow_lane);
-    if (err != ERR_OK)
-        snprintf(why, 512, "cannot start the threads for blocking I/O: %s", MACHINE_MORE_THREADS);
+    const struct layout *layout = &machine->layout;
+    size_t threads = 0;
+    for (int i = 0; i < layout->group_count; i++)
+        threads += (size_t)layout->groups[i].job_threads;
+    for (int i = 0; i < layout->group_count; i++) {
+        const struct slow_lane_options options = {
+            .mem = machine->shared,
+            .fs = &machine->fs,
+            .threads = layout->groups[i].job_threads,
+            .thread_memory = size_max((size_t)container_memory() / JOBS_SHARE / threads, JOBS_MIN_BYTES),
+            .cpus = layout->groups[i].helper_cpus,
+            .shards = machine->shards,
+            .serves_control = layout->data_shards > 0 && layout->group_of[layout->data_shards] == i,
+            .finished = uring_wake_for_lane,
+        };
+        affinity_prefer_node(layout->groups[i].node);
+        enum err err = slow_lane_open(&options, &machine->slow_lanes[i]);
+        if (err != ERR_OK) {
+            snprintf(why, 512, "cannot start the threads for blocking I/O: %s", MACHINE_MORE_THREADS);
+            return err;
+        }
+    }
     for (int i = 0; i < machine->shards; i++)
-        machine->shard[i]->slow_lane = machine->slow_lane;
-    return err;
+        machine->shard[i]->slow_lane = machine->slow_lanes[layout->group_of[i]];
+    return ERR_OK;
 }
 
 static enum err open_parts(struct machine *machine, char why[512])
@@ -217,12 +236,14 @@ static enum err open_parts(struct machine *machine, char why[512])
         return err;
     size_t limit =
         machine->options.memory_limit > 0 ? machine->options.memory_limit : (size_t)container_memory() / MEMORY_SHARE;
-    size_t count = (size_t)machine->shards;
     machine->shared = mem_real_open(SIZE_MAX);
+    if (machine->shared == NULL || plan_layout(machine) != ERR_OK)
+        return ERR_NO_MEMORY;
+    size_t count = (size_t)machine->shards;
     machine->mems = calloc(count, sizeof(*machine->mems));
     machine->shard = calloc(count, sizeof(struct uring *));
     machine->threads = calloc(count, sizeof(*machine->threads));
-    if (machine->shared == NULL || machine->mems == NULL || machine->shard == NULL || machine->threads == NULL)
+    if (machine->mems == NULL || machine->shard == NULL || machine->threads == NULL)
         return ERR_NO_MEMORY;
     machine->mailbox = mailbox_open(machine->shared, machine->shards);
     if (machine->mailbox == NULL)
@@ -234,8 +255,7 @@ static enum err open_parts(struct machine *machine, char why[512])
         if (err != ERR_OK)
             return err;
     }
-    place_shards(machine);
-    return open_slow_lane(machine, why);
+    return open_slow_lanes(machine, why);
 }
 
 uint32_t machine_features_named(const char *list)
@@ -257,8 +277,8 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
 {
     *out = NULL;
     why[0] = '\0';
-    if (options->data_shards < 0 || options->data_shards >= SHARDS_MAX) {
-        snprintf(why, 512, "the number of shards must be between 0 and %d", SHARDS_MAX - 1);
+    if (options->data_shards < LAYOUT_DEFAULT_SHARDS || options->data_shards > LAYOUT_SHARDS_MAX) {
+        snprintf(why, 512, "the number of shards must be between 0 and %d", LAYOUT_SHARDS_MAX);
         return ERR_INVALID;
     }
     struct machine *machine = calloc(1, sizeof(*machine));
@@ -267,12 +287,12 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
         return ERR_NO_MEMORY;
     }
     machine->options = *options;
-    machine->shards = options->data_shards + 1;
     pthread_mutex_init(&machine->start, NULL);
     machine->fs.backend = &fs_posix_backend;
     machine->signal_fd = IO_NONE;
     raise_descriptor_limit();
     enum err err = open_parts(machine, why);
+    affinity_prefer_no_node();
     if (err != ERR_OK) {
         machine_close(machine);
         return err;
@@ -283,8 +303,8 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
              "kernel=%s ring=defer_taskrun entries=%u doorbell=%s shards=%d+1 pinned=%s spin_us=%d transport=%s "
              "descriptors=%lld idle_wait=%s%s",
              machine->features.kernel, machine->shard[machine->shards - 1]->submissions,
-             machine->features.ring_doorbell ? "msg_ring" : "eventfd", options->data_shards,
-             machine->options.pin ? "yes" : "no", options->spin_us, transports[options->transport],
+             machine->features.ring_doorbell ? "msg_ring" : "eventfd", machine->layout.data_shards,
+             machine->layout.why_unpinned == NULL ? "yes" : "no", options->spin_us, transports[options->transport],
              (long long)machine_descriptors(), waits[machine->features.wait],
              options->without != 0 ? " some_features=unused" : "");
     *out = machine;
@@ -295,8 +315,8 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
 /* Also of a machine that is half open. */
 void machine_close(struct machine *machine)
 {
-    if (machine->slow_lane != NULL)
-        slow_lane_close(machine->slow_lane);
+    for (int i = 0; i < LAYOUT_NODES_MAX && machine->slow_lanes[i] != NULL; i++)
+        slow_lane_close(machine->slow_lanes[i]);
     if (machine->shard != NULL && machine->shard[machine->shards - 1] != NULL)
         cutoff_stop(&machine->shard[machine->shards - 1]->io);
     for (int i = 0; i < machine->shards && machine->mems != NULL; i++) {
@@ -321,6 +341,7 @@ void machine_close(struct machine *machine)
     if (machine->masked)
         unmask_signals(machine);
     pthread_mutex_destroy(&machine->start);
+    free(machine->directory_nodes);
     free(machine->mems);
     free(machine->shard);
     free(machine->threads);
@@ -343,6 +364,7 @@ static void *run_shard(void *argument)
     bool control = uring->io.shard == uring->io.shard_count - 1;
     snprintf(name, sizeof(name), control ? "control" : "shard-%d", uring->io.shard);
     pthread_setname_np(pthread_self(), name);
+    affinity_prefer_node(layout_group_of(&machine->layout, uring->io.shard)->node);
     char crash_stack[CRASH_STACK_BYTES];
     crash_register_thread(crash_stack);
     uring_enable(uring);
@@ -359,12 +381,10 @@ static bool start_shard(struct machine *machine, int index)
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, 1024 * 1024);
-    if (uring->cpu >= 0) {
-        cpu_set_t cpus;
-        CPU_ZERO(&cpus);
-        CPU_SET((size_t)uring->cpu, &cpus);
-        pthread_attr_setaffinity_np(&attributes, sizeof(cpus), &cpus);
-    }
+    struct cpus cpus = {0};
+    if (machine->layout.cpu_of[index] >= 0)
+        cpus_add(&cpus, machine->layout.cpu_of[index]);
+    affinity_set(&attributes, &cpus);
     int result = pthread_create(&machine->threads[index], &attributes, run_shard, uring);
     pthread_attr_destroy(&attributes);
     return result == 0;

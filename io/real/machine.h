@@ -11,6 +11,7 @@
 #ifndef RINGMAIN_IO_REAL_MACHINE_H
 #define RINGMAIN_IO_REAL_MACHINE_H
 
+#include "io/base/layout.h"
 #include "io/reactor/io.h"
 
 struct machine;
@@ -20,7 +21,6 @@ struct machine;
     "raise the limit (ulimit -u, TasksMax=, the container's pids.max), or lower ringmain.shards"
 
 int64_t machine_descriptors(void); /* that this process may have open, behind machine_open; 0: no limit */
-int machine_cores(void); /* that this process may use: its mask, and what its container is given of them */
 
 /* How large file pieces of an answer reach the socket. */
 enum machine_transport { MACHINE_SENDFILE, MACHINE_SPLICE, MACHINE_ZERO_COPY };
@@ -30,7 +30,7 @@ enum machine_feature {
     FEATURE_MSG_RING = 1,        /* a shard wakes another one through its ring; else an eventfd */
     FEATURE_REGISTERED_RING = 2, /* the ring is entered without looking its descriptor up; else with */
     FEATURE_LARGE_RING = 4,      /* 512 entries; else as few as locked memory allows at worst */
-    FEATURE_WORKER_LIMITS = 8,   /* few io-wq threads, on the control core; else the kernel's own choice */
+    FEATURE_WORKER_LIMITS = 8,   /* few io-wq threads, on the helper CPUs; else the kernel's own choice */
     FEATURE_NOWAIT_READ = 16,    /* RWF_NOWAIT (no tmpfs, no overlayfs): else every byte counts as not in memory */
     FEATURE_SENDFILE = 32,       /* or splice: file to socket without our memory; else what is sent is read first */
     FEATURE_PREALLOCATION = 64,  /* fallocate; else files grow as they are written */
@@ -38,10 +38,13 @@ enum machine_feature {
 };
 
 struct machine_options {
-    int data_shards;       /* >= 0; 0 makes a machine with only the control shard (command line clients) */
-    bool pin;              /* threads to cores: data shards first, the rest on the last */
+    int data_shards;       /* or LAYOUT_DEFAULT_SHARDS; 0 makes only the control shard (command line clients) */
+    bool pin;              /* place threads and memory as io/base/layout.h describes */
+    const char *const *directories; /* shards are placed on the NUMA nodes of their drives first */
+    int directory_count;
+    const char *root;      /* for tests: a tree that describes the topology (io/real/sysfs.h); NULL: this machine */
     size_t memory_limit;   /* bytes, for all shards together; 0: a share of the machine's or the container's */
-    int slow_lane_threads; /* 0: default 2 */
+    int slow_lane_threads; /* 0: they grow with the shards */
     int spin_us;           /* before sleeping; 0: none */
     enum machine_transport transport;
     uint32_t without; /* enum machine_feature: not used even where they are there, to find faults and for tests */
@@ -57,6 +60,8 @@ struct machine_options {
 enum err machine_open(const struct machine_options *options, struct machine **machine, char why[512]) MUST_CHECK;
 struct io *machine_io(struct machine *machine, int shard);
 int machine_shards(const struct machine *machine);
+const struct layout *machine_layout(const struct machine *machine);
+int machine_directory_node(const struct machine *machine, int directory); /* of the options; or NUMA_NODE_NONE */
 /* ERR_LIMIT: there was no thread for every shard, nothing has run. */
 enum err machine_run(struct machine *machine);
 /* For single-threaded users (command line): one turn of the control shard in this thread; wait: sleep until something.

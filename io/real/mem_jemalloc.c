@@ -1,5 +1,7 @@
 #include "io/real/mem_real.h"
 
+#include "io/real/affinity.h"
+
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +14,10 @@ struct mem_real {
     struct mem mem;
     unsigned arena;
     unsigned tcache; /* explicit, since a mem moves from the thread that set it up to the shard's */
+    int node;
+#ifndef RINGMAIN_SANITIZER
+    extent_hooks_t hooks, *default_hooks; /* if it has a node */
+#endif
 };
 
 #ifdef RINGMAIN_SANITIZER
@@ -50,10 +56,41 @@ static void real_free(struct mem *mem, void *block, size_t size)
     dallocx(block, MALLOCX_TCACHE(real->tcache));
 }
 
+/* The policy belongs to the pages, so it does not matter which thread touches them first. */
+static void *arena_map_on_node(extent_hooks_t *hooks, void *address, size_t size, size_t alignment, bool *zero,
+                               bool *commit, unsigned arena)
+{
+    struct mem_real *real = CONTAINER_OF(hooks, struct mem_real, hooks);
+    void *pages = real->default_hooks->alloc(real->default_hooks, address, size, alignment, zero, commit, arena);
+    if (pages != NULL)
+        affinity_prefer_node_for(pages, size, real->node);
+    return pages;
+}
+
+/* jemalloc commits pages by mapping them anew, which drops their policy. */
+static bool arena_commit_on_node(extent_hooks_t *hooks, void *address, size_t size, size_t offset, size_t length,
+                                 unsigned arena)
+{
+    struct mem_real *real = CONTAINER_OF(hooks, struct mem_real, hooks);
+    bool has_failed = real->default_hooks->commit(real->default_hooks, address, size, offset, length, arena);
+    if (!has_failed)
+        affinity_prefer_node_for((char *)address + offset, length, real->node);
+    return has_failed;
+}
+
 static bool arena_open(struct mem_real *real)
 {
-    size_t size = sizeof(real->arena);
-    if (mallctl("arenas.create", &real->arena, &size, NULL, 0) != 0)
+    extent_hooks_t *hooks = NULL;
+    size_t size = sizeof(real->default_hooks);
+    if (real->node != NUMA_NODE_NONE && affinity_why_no_memory_policy() == NULL &&
+        mallctl("arena.0.extent_hooks", &real->default_hooks, &size, NULL, 0) == 0) {
+        real->hooks = *real->default_hooks;
+        real->hooks.alloc = arena_map_on_node;
+        real->hooks.commit = arena_commit_on_node;
+        hooks = &real->hooks;
+    }
+    size = sizeof(real->arena);
+    if (mallctl("arenas.create", &real->arena, &size, hooks == NULL ? NULL : &hooks, hooks == NULL ? 0 : sizeof(hooks)))
         return false;
     size = sizeof(real->tcache);
     return mallctl("tcache.create", &real->tcache, &size, NULL, 0) == 0;
@@ -79,9 +116,15 @@ static void arena_trim(struct mem_real *real)
 
 struct mem *mem_real_open(size_t limit)
 {
+    return mem_real_open_on(limit, NUMA_NODE_NONE);
+}
+
+struct mem *mem_real_open_on(size_t limit, int node)
+{
     struct mem_real *real = calloc(1, sizeof(*real));
     if (real == NULL)
         return NULL;
+    real->node = node;
     if (!arena_open(real)) {
         free(real);
         return NULL;

@@ -8,6 +8,7 @@
 #include "io/base/mem.h"
 
 struct mem *mem_real_open(size_t limit) MUST_CHECK; /* NULL: the machine has no memory left */
+struct mem *mem_real_open_on(size_t limit, int node) MUST_CHECK; /* its pages prefer that NUMA node (affinity.h) */
 void mem_real_close(struct mem *mem);
 void mem_real_trim(struct mem *mem); /* gives what is free back to the machine, at once */
 

@@ -1,12 +1,12 @@
 #include "io/real/resolver.h"
 
+#include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
 #include "io/real/uring.h"
 
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,7 +59,7 @@ static void *resolver_run(void *argument)
 }
 
 /* The thread takes no signals, since it may outlive the machine that handles them, and stays off the data shards. */
-static bool resolver_start_thread(struct resolver_entry *entry, int cpu)
+static bool resolver_start_thread(struct resolver_entry *entry, const struct cpus *cpus)
 {
     pthread_attr_t attributes;
     pthread_t thread;
@@ -69,12 +69,7 @@ static bool resolver_start_thread(struct resolver_entry *entry, int cpu)
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     pthread_attr_setstacksize(&attributes, RESOLVER_STACK_BYTES);
     pthread_attr_setsigmask_np(&attributes, &all);
-    if (cpu >= 0) {
-        cpu_set_t cpus;
-        CPU_ZERO(&cpus);
-        CPU_SET((size_t)cpu, &cpus);
-        pthread_attr_setaffinity_np(&attributes, sizeof cpus, &cpus);
-    }
+    affinity_set(&attributes, cpus);
     bool is_started = pthread_create(&thread, &attributes, resolver_run, entry) == 0;
     pthread_attr_destroy(&attributes);
     return is_started;
@@ -113,7 +108,7 @@ void resolver_lookup(struct io *io, const char *host, bool refreshes, struct io_
         list_remove(&entry->link);
         list_push_front(&resolver.entries, &entry->link);
         if (refreshes && io_lookup_begin(&entry->lookup, io_now_ns(io)) &&
-            !resolver_start_thread(entry, uring_of(io)->worker_cpu))
+            !resolver_start_thread(entry, uring_of(io)->helper_cpus))
             io_lookup_finish(&entry->lookup, ERR_AGAIN, NULL);
         *lookup = entry->lookup;
     }

@@ -1,9 +1,9 @@
 #include "io/real/slow_lane.h"
 
+#include "io/real/affinity.h"
 #include "io/real/mem_real.h"
 
 #include <pthread.h>
-#include <sched.h>
 #include <stdatomic.h>
 
 struct shard_jobs {
@@ -120,12 +120,7 @@ static bool start_thread(struct slow_lane *lane, int index)
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, 512 * 1024);
-    if (lane->options.cpu >= 0) {
-        cpu_set_t cpus;
-        CPU_ZERO(&cpus);
-        CPU_SET((size_t)lane->options.cpu, &cpus);
-        pthread_attr_setaffinity_np(&attributes, sizeof(cpus), &cpus);
-    }
+    affinity_set(&attributes, &lane->options.cpus);
     thread->started = pthread_create(&thread->thread, &attributes, run, thread) == 0;
     pthread_attr_destroy(&attributes);
     return thread->started;
@@ -138,7 +133,7 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    lane->thread_count = options->threads + 3 + (options->shards > 1);
+    lane->thread_count = options->threads + 3 + options->serves_control;
     pthread_mutex_init(&lane->mutex, NULL);
     for (int kind = 0; kind < LANE_QUEUES; kind++) {
         list_init(&lane->queues[kind].jobs);
@@ -191,7 +186,7 @@ static enum lane_queue_kind queue_of(struct slow_lane *lane, const struct io_job
         return LANE_AUTHENTICATION;
     if (job->kind == IO_JOB_DELETE)
         return LANE_DELETE;
-    if (lane->options.shards > 1 && job->_io->shard == lane->options.shards - 1)
+    if (lane->options.serves_control && job->_io->shard == lane->options.shards - 1)
         return LANE_CONTROL;
     return job->kind == IO_JOB_FSYNC ? LANE_FSYNC : LANE_GENERAL;
 }

@@ -1,4 +1,4 @@
-/* io/real/slow_lane.h -- a few threads of one machine that run blocking jobs in order of submission.
+/* io/real/slow_lane.h -- a few threads of one NUMA node that run blocking jobs in order of submission.
  *
  * Those of the control shard go first, and have one more thread for themselves: a vote or a flush of the metadata log
  * behind thousands of partitions' jobs would cost the quorum its leader. The fsyncs of logs come next and also have a
@@ -12,6 +12,7 @@
 #ifndef RINGMAIN_IO_REAL_SLOW_LANE_H
 #define RINGMAIN_IO_REAL_SLOW_LANE_H
 
+#include "io/base/cpus.h"
 #include "io/reactor/backend.h"
 
 struct slow_lane;
@@ -21,8 +22,9 @@ struct slow_lane_options {
     struct fs *fs; /* may be used by several threads */
     int threads;
     size_t thread_memory; /* bytes that one thread's jobs may take at once; never more than 256 MiB */
-    int cpu; /* to run on; -1: anywhere */
-    int shards;
+    struct cpus cpus;     /* to run on; none: anywhere */
+    int shards;           /* of the machine */
+    bool serves_control;  /* the control shard, besides data shards */
     void (*finished)(struct io *io);
 };
 

@@ -82,8 +82,7 @@ struct uring {
     bool ring_open, is_ring_registered;
     unsigned submissions; /* entries that the ring got */
     bool running;         /* on its thread, ring enabled */
-    int cpu;              /* -1: not pinned */
-    int worker_cpu;
+    const struct cpus *helper_cpus; /* of its NUMA node; none if it is not pinned */
     int spin_us;
     int64_t rest_ns;      /* when it was last looked whether the shard rests (uring_ring.c) */
     uint64_t rest_busy_ns, rest_allocs;

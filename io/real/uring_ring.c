@@ -1,4 +1,5 @@
 /* The ring of one shard: set-up, what the kernel has, one turn of the loop. */
+#include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
 #include "io/real/mem_real.h"
 #include "io/real/resolver.h"
@@ -313,10 +314,8 @@ static void bound_workers(struct uring *uring)
     unsigned limits[2] = {URING_WORKERS_BOUNDED, URING_WORKERS_UNBOUNDED};
     int result = io_uring_register_iowq_max_workers(&uring->ring, limits);
     MAYBE(result < 0);
-    if (uring->worker_cpu >= 0) {
-        cpu_set_t cpus;
-        CPU_ZERO(&cpus);
-        CPU_SET((size_t)uring->worker_cpu, &cpus);
+    if (cpus_count(uring->helper_cpus) > 0) {
+        cpu_set_t cpus = affinity_mask(uring->helper_cpus);
         result = io_uring_register_iowq_aff(&uring->ring, sizeof(cpus), &cpus);
         MAYBE(result < 0);
     }
@@ -329,7 +328,7 @@ void uring_enable(struct uring *uring)
     int result = io_uring_register((unsigned)uring->ring.ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
     ASSERT(result == 0);
     uring->running = true;
-    uring->write_lane.cpu = uring->worker_cpu;
+    uring->write_lane.cpus = *uring->helper_cpus;
     if (uring_uses(uring, FEATURE_REGISTERED_RING))
         uring->is_ring_registered = io_uring_register_ring_fd(&uring->ring) == 1;
     if (uring_uses(uring, FEATURE_WORKER_LIMITS))

@@ -1,16 +1,16 @@
 #include "io/real/write_lane.h"
 
+#include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
 
 #include <errno.h>
-#include <sched.h>
 #include <sys/uio.h>
 
 void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(struct io *io))
 {
     lane->io = io;
     lane->finished = finished;
-    lane->cpu = -1;
+    lane->cpus = (struct cpus){0};
     lane->started = lane->idle = 0;
     lane->closing = false;
     atomic_init(&lane->waiting, 0);
@@ -70,12 +70,7 @@ static void start_thread(struct write_lane *lane)
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, 128 * 1024);
-    if (lane->cpu >= 0) {
-        cpu_set_t cpus;
-        CPU_ZERO(&cpus);
-        CPU_SET((size_t)lane->cpu, &cpus);
-        pthread_attr_setaffinity_np(&attributes, sizeof(cpus), &cpus);
-    }
+    affinity_set(&attributes, &lane->cpus);
     lane->started += pthread_create(&lane->threads[lane->started], &attributes, write_lane_run, lane) == 0;
     pthread_attr_destroy(&attributes);
 }

@@ -12,6 +12,7 @@
 #ifndef RINGMAIN_IO_REAL_WRITE_LANE_H
 #define RINGMAIN_IO_REAL_WRITE_LANE_H
 
+#include "io/base/cpus.h"
 #include "io/reactor/io.h"
 
 #include <pthread.h>
@@ -22,7 +23,7 @@ enum { WRITE_LANE_THREADS = 3 }; /* as many as core/journal has on their way */
 struct write_lane {
     struct io *io;
     void (*finished)(struct io *io); /* on a thread of the lane */
-    int cpu;                         /* of its threads; -1: anywhere */
+    struct cpus cpus;                /* of its threads; none: anywhere */
     /* Private: */
     pthread_mutex_t mutex;
     pthread_cond_t wake;

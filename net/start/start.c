@@ -14,6 +14,7 @@
 #include "net/http/server.h"
 #include "net/start/broker.h"
 #include "net/start/environment.h"
+#include "net/start/placement.h"
 #include "net/start/quorum_check.h"
 #include "net/start/reload.h"
 #include "net/start/settings.h"
@@ -322,6 +323,7 @@ static int run(struct process *process)
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
          build_info_revision(), build_info_id(), machine_features(process->machine));
+    placement_announce(process->machine, process->broker);
     supervisor_start(&process->supervisor, process->broker);
     if (process->http != NULL)
         http_attach(process->http, broker_control(process->broker)->control);
@@ -406,11 +408,11 @@ static enum machine_transport transport_of(const struct broker_config *config)
 
 static int run_machine(struct process *process)
 {
-    int shards = process->config->ringmain_shards, cores = machine_cores();
+    int shards = process->config->ringmain_shards;
     char why[512];
-    struct machine_options options = {.data_shards = shards > 0  ? shards
-                                                     : cores > 1 ? cores - 1
-                                                                 : 1,
+    struct machine_options options = {.data_shards = shards > 0 ? shards : LAYOUT_DEFAULT_SHARDS,
+                                      .directories = process->config->log_dirs_parsed,
+                                      .directory_count = process->config->log_dir_count,
                                       .pin = process->config->ringmain_pin_threads,
                                       .slow_lane_threads = process->config->ringmain_slow_lane_threads,
                                       .spin_us = process->config->ringmain_spin_us,

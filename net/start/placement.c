@@ -1,0 +1,45 @@
+#include "net/start/placement.h"
+
+#include "core/dirs/log_dirs_near.h"
+#include "io/reactor/diag.h"
+#include "io/real/affinity.h"
+
+#include <stdio.h>
+
+static void placement_announce_group(struct machine *machine, struct broker *broker, int index)
+{
+    static const struct diag_site site = {.message = "layout", .level = DIAG_INFO};
+    const struct layout *layout = machine_layout(machine);
+    const struct layout_group *group = &layout->groups[index];
+    char shard_cpus[CPUS_TEXT_SIZE], helper_cpus[CPUS_TEXT_SIZE], node[128] = "", control[32] = "";
+    int near_count = 0;
+    for (int dir = 0; group->node != NUMA_NODE_NONE && dir < log_dirs_count(broker->dirs); dir++) {
+        if (machine_directory_node(machine, dir) != group->node)
+            continue;
+        log_dirs_set_near(broker->dirs, dir, group->first_shard, group->shard_count);
+        near_count++;
+    }
+    if (group->node != NUMA_NODE_NONE) {
+        const char *why_not = affinity_why_no_memory_policy();
+        snprintf(node, sizeof node, " numa_node=%d log_dirs=%d memory=\"%s%s\"", group->node, near_count,
+                 why_not == NULL ? "preferred" : "not placed: ", why_not == NULL ? "" : why_not);
+    }
+    if (layout->group_of[layout->data_shards] == index)
+        snprintf(control, sizeof control, " control_cpu=%d", layout->cpu_of[layout->data_shards]);
+    diag_say_of(broker_control(broker)->io, &site, (struct diag_subject){.kind = (uint32_t)index},
+                "data_shards=%d shard_cpus=%s helper_cpus=%s job_threads=%d%s%s", group->shard_count,
+                cpus_format_list(&group->shard_cpus, shard_cpus), cpus_format_list(&group->helper_cpus, helper_cpus),
+                group->job_threads, control, node);
+}
+
+void placement_announce(struct machine *machine, struct broker *broker)
+{
+    const struct layout *layout = machine_layout(machine);
+    if (layout->why_unpinned != NULL) {
+        DIAG(broker_control(broker)->io, DIAG_INFO, "layout", "data_shards=%d job_threads=%d not_pinned=\"%s\"",
+             layout->data_shards, layout->groups[0].job_threads, layout->why_unpinned);
+        return;
+    }
+    for (int i = 0; i < layout->group_count; i++)
+        placement_announce_group(machine, broker, i);
+}

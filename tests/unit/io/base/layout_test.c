@@ -1,0 +1,183 @@
+/* CPU sets, and the placement of shards on described and on random topologies. */
+#include "io/base/layout.h"
+#include "io/base/prng.h"
+#include "tests/support/test.h"
+
+static struct topology topology;
+static struct layout layout;
+
+/* Numbered as Linux does on x86: the first threads of all cores, and then their siblings. */
+static void describe(int nodes, int cores_per_node, int threads)
+{
+    int cores = nodes * cores_per_node;
+    topology = (struct topology){.node_count = nodes};
+    for (int cpu = 0; cpu < cores * threads; cpu++) {
+        cpus_add(&topology.online, cpu);
+        topology.node_of[cpu] = (uint8_t)(cpu % cores / cores_per_node);
+        topology.core_of[cpu] = (uint16_t)(cpu % cores);
+        topology.thread_of[cpu] = (uint16_t)(cpu / cores);
+    }
+    topology.allowed = topology.online;
+}
+
+static void plan(int shards, uint64_t drive_nodes)
+{
+    layout_plan(&topology, &(struct layout_request){.data_shards = shards, .may_pin = true, .drive_nodes = drive_nodes},
+                &layout);
+}
+
+static void expect_group(int index, int node, const char *shard_cpus, const char *helper_cpus)
+{
+    char text[CPUS_TEXT_SIZE];
+    assert_true(index < layout.group_count);
+    assert_int_equal(layout.groups[index].node, node);
+    assert_string_equal(cpus_format_list(&layout.groups[index].shard_cpus, text), shard_cpus);
+    assert_string_equal(cpus_format_list(&layout.groups[index].helper_cpus, text), helper_cpus);
+}
+
+static void lists_and_masks_are_read_and_written_as_the_kernel_does(void **state)
+{
+    char text[CPUS_TEXT_SIZE];
+    struct cpus cpus, again;
+    assert_true(cpus_parse_list("0-3,8,32,33", &cpus));
+    assert_string_equal(cpus_format_list(&cpus, text), "0-3,8,32-33");
+    assert_string_equal(cpus_format_mask(&cpus, text), "3,0000010f");
+    assert_true(cpus_parse_mask("00000000,00000003,0000010F", &again));
+    assert_memory_equal(&cpus, &again, sizeof cpus);
+    assert_true(cpus_parse_list("", &cpus));
+    assert_string_equal(cpus_format_mask(&cpus, text), "0");
+    const char *const bad_lists[] = {"3-1", "-1", "1-", "1024", "0-99999999999999999999", "1 2", "a", ",1", NULL};
+    for (size_t i = 0; i < COUNT_OF(bad_lists); i++)
+        assert_false(cpus_parse_list(bad_lists[i], &cpus));
+    const char *const bad_masks[] = {"", "0x1", "123456789", "1,,1", "g", NULL};
+    for (size_t i = 0; i < COUNT_OF(bad_masks); i++)
+        assert_false(cpus_parse_mask(bad_masks[i], &cpus));
+}
+
+static void a_small_machine_has_one_helper_cpu(void **state)
+{
+    describe(1, 2, 1);
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    expect_group(0, NUMA_NODE_NONE, "0", "1");
+    describe(1, 8, 1);
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    expect_group(0, NUMA_NODE_NONE, "0-6", "7");
+    assert_int_equal(layout.cpu_of[7], 7);
+    assert_int_equal(layout.groups[0].job_threads, 2);
+}
+
+static void each_socket_has_its_own_helper_cores(void **state)
+{
+    describe(2, 16, 2);
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    assert_int_equal(layout.data_shards, 52);
+    expect_group(0, 0, "0-12,32-44", "13-15,45-47");
+    expect_group(1, 1, "16-28,48-60", "29-31,61-63");
+    assert_int_equal(layout.groups[1].first_shard, 26);
+    assert_int_equal(layout.groups[1].job_threads, 7);
+}
+
+static void few_shards_get_whole_cores_on_the_node_of_the_drives(void **state)
+{
+    describe(2, 16, 2);
+    plan(4, 1 << 1);
+    assert_int_equal(layout.group_count, 1);
+    expect_group(0, 1, "16-19", "20-31,48-63");
+    plan(4, 1 << 0 | 1 << 1);
+    expect_group(0, 0, "0-1", "2-15,32-47");
+    expect_group(1, 1, "16-17", "18-31,48-63");
+    plan(28, 1 << 1);
+    assert_int_equal(layout.groups[0].shard_count, 2);
+}
+
+static void only_the_cpus_of_the_affinity_mask_are_used(void **state)
+{
+    describe(2, 8, 1);
+    assert_true(cpus_parse_list("8-11", &topology.allowed));
+    plan(LAYOUT_DEFAULT_SHARDS, 1 << 0);
+    assert_int_equal(layout.group_count, 1);
+    expect_group(0, 1, "8-10", "11");
+}
+
+static void a_cpu_quota_limits_the_shards_and_pins_nothing(void **state)
+{
+    describe(2, 32, 2);
+    topology.quota_cpus = 4;
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    assert_int_equal(layout.data_shards, 3);
+    assert_non_null(strstr(layout.why_unpinned, "quota"));
+    expect_group(0, NUMA_NODE_NONE, "", "");
+    topology.quota_cpus = 1;
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    assert_int_equal(layout.data_shards, 1);
+}
+
+static void the_largest_machines_get_the_most_shards_that_a_broker_can_have(void **state)
+{
+    describe(8, 48, 2);
+    plan(LAYOUT_DEFAULT_SHARDS, 0xff);
+    assert_int_equal(layout.data_shards, LAYOUT_SHARDS_MAX);
+    assert_int_equal(layout.group_count, 8);
+}
+
+static void expect_invariants(void)
+{
+    struct cpus shard_cpus = {0};
+    int next = 0;
+    for (int i = 0; i < layout.group_count; i++) {
+        const struct layout_group *group = &layout.groups[i];
+        assert_int_equal(group->first_shard, next);
+        assert_true(group->job_threads >= 1 && cpus_count(&group->helper_cpus) >= 1);
+        for (; next < group->first_shard + group->shard_count; next++) {
+            int cpu = layout.cpu_of[next];
+            assert_int_equal(layout.group_of[next], i);
+            assert_true(cpus_contain(&topology.allowed, cpu) && !cpus_contain(&shard_cpus, cpu));
+            assert_true(group->node == NUMA_NODE_NONE || topology.node_of[cpu] == group->node);
+            cpus_add(&shard_cpus, cpu);
+        }
+    }
+    assert_int_equal(next, layout.data_shards);
+    assert_true(cpus_contain(&layout_group_of(&layout, next)->helper_cpus, layout.cpu_of[next]));
+    for (int i = 0; i < layout.group_count; i++) {
+        struct cpus all = shard_cpus, with_allowed = topology.allowed;
+        cpus_unite(&all, &layout.groups[i].helper_cpus);
+        cpus_unite(&with_allowed, &all);
+        assert_int_equal(cpus_count(&all), next + cpus_count(&layout.groups[i].helper_cpus));
+        assert_memory_equal(&with_allowed, &topology.allowed, sizeof all);
+    }
+}
+
+static void no_cpu_is_shared_on_any_topology(void **state)
+{
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (int round = 0; round < 1000; round++) {
+        int nodes = 1 + (int)prng_below(&prng, 4), cores = 1 + (int)prng_below(&prng, 12);
+        describe(nodes, cores, 1 + (int)prng_below(&prng, 2));
+        topology.allowed = (struct cpus){.words = {1}};
+        for (int cpu = 1; cpu < cpus_count(&topology.online); cpu++)
+            if (round % 2 == 0 || prng_below(&prng, 3) > 0)
+                cpus_add(&topology.allowed, cpu);
+        int cpus = cpus_count(&topology.allowed), shards = (int)prng_below(&prng, (uint64_t)cpus + 2) - 1;
+        plan(shards, prng_below(&prng, 16));
+        assert_true(shards == LAYOUT_DEFAULT_SHARDS ? layout.data_shards >= 1 : layout.data_shards == shards);
+        assert_int_equal(layout.why_unpinned != NULL, layout.data_shards >= cpus);
+        if (layout.why_unpinned == NULL)
+            expect_invariants();
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lists_and_masks_are_read_and_written_as_the_kernel_does),
+        cmocka_unit_test(a_small_machine_has_one_helper_cpu),
+        cmocka_unit_test(each_socket_has_its_own_helper_cores),
+        cmocka_unit_test(few_shards_get_whole_cores_on_the_node_of_the_drives),
+        cmocka_unit_test(only_the_cpus_of_the_affinity_mask_are_used),
+        cmocka_unit_test(a_cpu_quota_limits_the_shards_and_pins_nothing),
+        cmocka_unit_test(the_largest_machines_get_the_most_shards_that_a_broker_can_have),
+        cmocka_unit_test(no_cpu_is_shared_on_any_topology),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

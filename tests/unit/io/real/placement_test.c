@@ -1,0 +1,133 @@
+/* Real threads on a described machine with two NUMA nodes, each of which has one of this machine's CPUs. Only node 0
+ * has to exist, so the test also shows that a refused memory policy does no harm. */
+#include "io/real/affinity.h"
+#include "io/real/machine.h"
+#include "tests/unit/io/real/described.h"
+
+#include <linux/mempolicy.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+struct place {
+    int cpu; /* the only one that the thread may use; otherwise -1 */
+    int policy;
+};
+
+struct visit {
+    struct io_msg msg;
+    struct io_job job;
+    struct io *io;
+    struct place shard, worker;
+    int memory_policy;
+};
+
+static int policy_of(void *address)
+{
+    int mode;
+    return syscall(SYS_get_mempolicy, &mode, NULL, 0, address, address == NULL ? 0 : MPOL_F_ADDR) == 0 ? mode : -1;
+}
+
+static struct place place_of_this_thread(void)
+{
+    cpu_set_t mask;
+    bool is_pinned = sched_getaffinity(0, sizeof mask, &mask) == 0 && CPU_COUNT(&mask) == 1;
+    return (struct place){.cpu = is_pinned ? sched_getcpu() : -1, .policy = policy_of(NULL)};
+}
+
+static void visit_worker(struct io_job *job, struct fs *fs)
+{
+    CONTAINER_OF(job, struct visit, job)->worker = place_of_this_thread();
+}
+
+static void visit_done(struct io_job *job)
+{
+    io_stop(CONTAINER_OF(job, struct visit, job)->io);
+}
+
+static void visit_shard(struct io_msg *msg, struct io *io)
+{
+    struct visit *visit = CONTAINER_OF(msg, struct visit, msg);
+    void *block = mem_alloc(io_mem(io), 8 << 20);
+    visit->memory_policy = policy_of(block);
+    mem_free(io_mem(io), block, 8 << 20);
+    visit->io = io;
+    visit->shard = place_of_this_thread();
+    visit->job = (struct io_job){.work = visit_worker, .done = visit_done};
+    io_job_start(io, &visit->job);
+}
+
+static void describe_two_nodes(int cpus[2])
+{
+    cpu_set_t mask;
+    char text[16];
+    assert_int_equal(sched_getaffinity(0, sizeof mask, &mask), 0);
+    if (CPU_COUNT(&mask) < 2)
+        skip();
+    for (int cpu = 0, found = 0; found < 2; cpu++) {
+        if (!CPU_ISSET((size_t)cpu, &mask))
+            continue;
+        snprintf(text, sizeof text, "%d", cpu);
+        described_put(found == 0 ? "/sys/devices/system/node/node0/cpulist" : "/sys/devices/system/node/node1/cpulist",
+                      text);
+        cpus[found++] = cpu;
+    }
+    described_put("/proc/mounts", "/dev/nvme0n1p1 /a xfs rw 0 0\n/dev/nvme1n1 /b xfs rw 0 0");
+    described_put("/sys/block/nvme0n1/device/numa_node", "0");
+    described_put("/sys/block/nvme1n1/device/numa_node", "1");
+}
+
+static void run_with_drive(const char *directory, int node, struct visit visits[2])
+{
+    const struct machine_options options = {.data_shards = LAYOUT_DEFAULT_SHARDS,
+                                            .pin = true,
+                                            .directories = &directory,
+                                            .directory_count = 1,
+                                            .root = described_root,
+                                            .memory_limit = 64 << 20};
+    struct machine *machine;
+    char why[512];
+    int policy_before = policy_of(NULL);
+    if (machine_open(&options, &machine, why) != ERR_OK)
+        fail_msg("%s", why);
+    assert_int_equal(policy_of(NULL), policy_before);
+    assert_int_equal(machine_shards(machine), 2);
+    assert_int_equal(machine_directory_node(machine, 0), node);
+    for (int i = 0; i < 2; i++) {
+        visits[i] = (struct visit){.msg.run = visit_shard};
+        io_post(machine_io(machine, i), i, &visits[i].msg);
+    }
+    assert_int_equal(machine_run(machine), ERR_OK);
+    machine_close(machine);
+}
+
+static void the_data_shard_and_its_memory_are_on_the_node_of_the_drive(void **state)
+{
+    struct visit visits[2];
+    int cpus[2];
+    describe_two_nodes(cpus);
+    for (int node = 1; node >= 0; node--) {
+        run_with_drive(node == 0 ? "/a/data" : "/b", node, visits);
+        assert_int_equal(visits[0].shard.cpu, cpus[node]);
+        assert_int_equal(visits[0].worker.cpu, cpus[1 - node]);
+        assert_int_equal(visits[1].shard.cpu, cpus[1 - node]);
+        assert_int_equal(visits[1].worker.cpu, cpus[1 - node]);
+    }
+    const char *why_not = affinity_why_no_memory_policy();
+    int expected = why_not == NULL ? MPOL_PREFERRED : policy_of(NULL);
+    if (why_not != NULL)
+        print_message("The memory policy must stay as it is here, because %s.\n", why_not);
+    assert_int_equal(visits[0].shard.policy, expected);
+    assert_int_equal(visits[0].worker.policy, expected);
+#ifndef RINGMAIN_SANITIZER /* which has no jemalloc */
+    assert_true(why_not != NULL || visits[0].memory_policy == MPOL_PREFERRED);
+#endif
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_data_shard_and_its_memory_are_on_the_node_of_the_drive, described_open,
+                                        described_close),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
