@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.." || exit
 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="instrumented conformance clusters packaging peers benchmark"
+ci="instrumented conformance clusters packaging tuning peers benchmark"
 rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites mutations old_kernel"
 
 sanitizers() {
@@ -35,6 +35,7 @@ part_conformance() { # meanwhile the previous release is built; the scenarios th
 
 part_clusters() { run clusters 1200 python3 tests/cluster/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_packaging() { run packaging 600 python3 tests/packaging/run.py "$binary" --tier ci --jobs "$jobs"; }
+part_tuning() { run tune 600 python3 tests/tuning/tune.py "$binary"; }
 part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
 
