@@ -232,7 +232,8 @@ static void on_ready(struct broker_events *events, struct broker *broker)
     DIAG(broker_control(broker)->io, DIAG_INFO, "ready", "node=%d cluster=%s listen=%s shards=%d topics=%d",
          broker->node_id, broker->cluster_id, at, broker->data_shards, broker_control(broker)->image->topic_count);
     supervisor_report_ready(&process->supervisor, at);
-    if (process->config->is_broker && !systemd_is_supervised())
+    bool is_open = process->config->listeners_parsed[near_listener(process->config)].security == CONFIG_PLAINTEXT;
+    if (process->config->is_broker && is_open && !systemd_is_supervised())
         say_how_to_begin(at);
 }
 
