@@ -107,11 +107,6 @@ static bool is_true(const struct config_settings *node, const char *key)
     return text != NULL && strncasecmp((const char *)config_trim(slice_from_string(text)).data, "true", 4) == 0;
 }
 
-static bool is_empty(const struct config_settings *node, const char *key)
-{
-    return config_trim(slice_from_string(config_setting(node, key))).length == 0;
-}
-
 /* What is asked for and is not there: silently doing without it would lose or open up data. */
 static enum err check_promises(const struct broker_config *config, struct arena *arena,
                                struct config_problems *problems, const struct config_settings *node)
@@ -120,10 +115,6 @@ static enum err check_promises(const struct broker_config *config, struct arena 
         bool bad;
         const char *key, *text;
     } promises[] = {
-        {strstr(config->authorizer_class_name, "StandardAuthorizer") != NULL && !config->ringmain_without_authorizer,
-         "authorizer.class.name",
-         "authorization is not supported, so every client could read, write and delete everything; remove the key, or "
-         "set ringmain.without.authorizer=true to accept that"},
         {is_true(node, "remote.log.storage.system.enable"), "remote.log.storage.system.enable",
          "tiered storage is not supported; remove the key to start with the replicas of tiered topics offline "
          "(ringmain cluster preflight lists them)"},

@@ -2,6 +2,8 @@
 
 #include "io/base/check.h"
 
+#include <stdlib.h>
+
 #define NAME_OF(names, code) ((code) > 0 && (size_t)(code) < COUNT_OF(names) ? (names)[code] : NULL)
 
 const char *acl_resource_name(int code)
@@ -33,6 +35,21 @@ const char *acl_permission_name(int code)
     return NAME_OF(names, code);
 }
 
+unsigned acl_supported_operations(enum acl_resource resource)
+{
+    enum { WITH_CONFIGS = 1 << ACL_DESCRIBE | 1 << ACL_DESCRIBE_CONFIGS | 1 << ACL_ALTER_CONFIGS };
+    static const unsigned supported[] = {[ACL_TOPIC] = WITH_CONFIGS | 1 << ACL_READ | 1 << ACL_WRITE | 1 << ACL_CREATE |
+                                                       1 << ACL_DELETE | 1 << ACL_ALTER,
+                                         [ACL_GROUP] = WITH_CONFIGS | 1 << ACL_READ | 1 << ACL_DELETE,
+                                         [ACL_CLUSTER] = WITH_CONFIGS | 1 << ACL_CREATE | 1 << ACL_ALTER |
+                                                         1 << ACL_CLUSTER_ACTION | 1 << ACL_IDEMPOTENT_WRITE,
+                                         [ACL_TRANSACTIONAL_ID] =
+                                             1 << ACL_DESCRIBE | 1 << ACL_WRITE | 1 << ACL_TWO_PHASE_COMMIT,
+                                         [ACL_DELEGATION_TOKEN] = 1 << ACL_DESCRIBE,
+                                         [ACL_USER] = 1 << ACL_CREATE_TOKENS | 1 << ACL_DESCRIBE_TOKENS};
+    return supported[resource];
+}
+
 bool acl_split_principal(struct slice principal, struct slice *type, struct slice *name)
 {
     const uint8_t *colon = principal.length == 0 ? NULL : memchr(principal.data, ':', principal.length);
@@ -41,6 +58,33 @@ bool acl_split_principal(struct slice principal, struct slice *type, struct slic
     *type = slice_of(principal.data, (size_t)(colon - principal.data));
     *name = slice_of(colon + 1, principal.length - type->length - 1);
     return true;
+}
+
+int acl_binding_compare(const struct acl_binding *a, const struct acl_binding *b)
+{
+    const int orders[] = {a->resource - b->resource,       slice_compare(a->name, b->name),
+                          a->pattern - b->pattern,         slice_compare(a->principal, b->principal),
+                          slice_compare(a->host, b->host), a->operation - b->operation,
+                          a->permission - b->permission};
+    for (size_t i = 0; i < COUNT_OF(orders); i++)
+        if (orders[i] != 0)
+            return orders[i];
+    return 0;
+}
+
+static int acl_compare_for_qsort(const void *a, const void *b)
+{
+    return acl_binding_compare(a, b);
+}
+
+size_t acl_bindings_sort_unique(struct acl_binding *acls, size_t count)
+{
+    size_t kept = 0;
+    qsort(acls, count, sizeof *acls, acl_compare_for_qsort);
+    for (size_t i = 0; i < count; i++)
+        if (kept == 0 || acl_binding_compare(&acls[kept - 1], &acls[i]) != 0)
+            acls[kept++] = acls[i];
+    return kept;
 }
 
 static bool acl_pattern_matches(const struct acl_binding *filter, const struct acl_binding *acl)

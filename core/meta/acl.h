@@ -60,8 +60,13 @@ const char *acl_operation_name(int code);
 const char *acl_pattern_name(int code);
 const char *acl_permission_name(int code);
 
+/* Bit n is set if operation n applies to this type of resource. ALL is not included. */
+unsigned acl_supported_operations(enum acl_resource resource);
+
 /* Splits "User:alice" at its first colon. False: it has none. */
 bool acl_split_principal(struct slice principal, struct slice *type, struct slice *name);
+int acl_binding_compare(const struct acl_binding *a, const struct acl_binding *b); /* 0: all fields are equal */
+size_t acl_bindings_sort_unique(struct acl_binding *acls, size_t count);           /* returns how many are left */
 /* The rules of Kafka's AclBindingFilter. */
 bool acl_filter_matches(const struct acl_binding *filter, const struct acl_binding *acl);
 

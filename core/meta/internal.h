@@ -91,4 +91,8 @@ enum err table_draft(struct image_builder *builder, enum image_table_id id, stru
 bool table_is_changed(const struct image_builder *builder, enum image_table_id id, struct slice key); /* or removed */
 bool table_may_have(const struct image_builder *builder, enum image_table_id id);
 
+/* These set the index of a table that table_copy has just made. */
+enum err acl_index_build(struct image_builder *builder, struct image_table *table) MUST_CHECK;
+enum err credentials_index_tokens(struct image_builder *builder, struct image *image) MUST_CHECK;
+
 #endif

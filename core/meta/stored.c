@@ -1,9 +1,10 @@
-/* core/meta/stored.c -- the metadata entities that this broker keeps but does not act on: ACLs, SCRAM credentials,
+/* core/meta/stored.c -- the metadata entities that the image stores as their records: ACLs, SCRAM credentials,
  * client quotas, delegation tokens and the state of a migration from ZooKeeper.
  *
  * Each says what the key of a record is and which record removes it, as Kafka's AclsDelta, ScramDelta,
  * ClientQuotasDelta and DelegationTokenDelta do; core/meta/table.c does the rest. An entity that is to be enforced gets
  * a `copy` of its own, which builds its typed index after table_copy. */
+#include "core/meta/credentials.h"
 #include "core/meta/internal.h"
 
 #include <stdlib.h>
@@ -16,6 +17,20 @@ static enum err acls_fold(struct image_builder *builder, const struct meta_recor
     wire_put(&key, is_removal ? &record->remove_acl.id : &record->acl.id, sizeof(struct uuid));
     return table_fold(builder, IMAGE_ACLS, &key, is_removal ? NULL : record);
 }
+
+static enum err acls_copy(struct image_builder *builder, struct image *image)
+{
+    enum err err = table_copy(builder, IMAGE_ACLS, image);
+    struct image_table *table = image->tables[IMAGE_ACLS];
+    return err == ERR_OK && table != NULL && table->index == NULL ? acl_index_build(builder, table) : err;
+}
+
+static bool acls_write(const struct image *image, struct image_writer *writer)
+{
+    return table_write(image, IMAGE_ACLS, writer);
+}
+
+const struct image_entity image_entity_acls = {.fold = acls_fold, .copy = acls_copy, .write = acls_write};
 
 static enum err scram_fold(struct image_builder *builder, const struct meta_record *record)
 {
@@ -68,6 +83,22 @@ static enum err tokens_fold(struct image_builder *builder, const struct meta_rec
     return table_fold(builder, IMAGE_DELEGATION_TOKENS, &key, is_removal ? NULL : record);
 }
 
+static enum err tokens_copy(struct image_builder *builder, struct image *image)
+{
+    enum err err = table_copy(builder, IMAGE_DELEGATION_TOKENS, image);
+    const struct image_table *table = image->tables[IMAGE_DELEGATION_TOKENS];
+    if (err != ERR_OK || table == NULL || table->index != NULL || !image_enables_delegation_tokens(image))
+        return err;
+    return credentials_index_tokens(builder, image);
+}
+
+static bool tokens_write(const struct image *image, struct image_writer *writer)
+{
+    return table_write(image, IMAGE_DELEGATION_TOKENS, writer);
+}
+
+const struct image_entity image_entity_tokens = {.fold = tokens_fold, .copy = tokens_copy, .write = tokens_write};
+
 /* One value for the whole cluster. Kafka 4 ignores it; Kafka 3 reads from it whether a migration has completed. */
 static enum err zk_migration_fold(struct image_builder *builder, const struct meta_record *record)
 {
@@ -87,8 +118,6 @@ static enum err zk_migration_fold(struct image_builder *builder, const struct me
     }                                                                                                                  \
     const struct image_entity image_entity_##name = {.fold = name##_fold, .copy = name##_copy, .write = name##_write};
 
-STORED_ENTITY(acls, IMAGE_ACLS)
 STORED_ENTITY(scram, IMAGE_SCRAM_CREDENTIALS)
 STORED_ENTITY(quotas, IMAGE_CLIENT_QUOTAS)
-STORED_ENTITY(tokens, IMAGE_DELEGATION_TOKENS)
 STORED_ENTITY(zk_migration, IMAGE_ZK_MIGRATION)

@@ -62,6 +62,7 @@ void control_change_handle(struct request *request, const struct controller_api 
                                                .api_key = request->header.api_key,
                                                .version = request->header.version,
                                                .is_forwarded = request_is_for_controller(request),
+                                               .principal = &request->session->principal,
                                                .request = asked,
                                                .response = answer,
                                                .arena = arena}};

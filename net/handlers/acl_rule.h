@@ -22,7 +22,7 @@ enum acl_scope {
     /* One check for each element of the response's list `out`; the denied ones are left out, or redacted. */
     ACL_LISTED,
     /* The handler calls authorize_denies when it looks up a name: Produce and Fetch, which are decoded only once, and
-     * the APIs that take their topics from a fetch session or from the metadata. */
+     * the APIs that take their resources from a fetch session or from the metadata, or build their own denial. */
     ACL_AT_LOOKUP,
 };
 
@@ -43,6 +43,7 @@ struct acl_rule {
     int16_t error;                    /* 0: the resource type's *_AUTHORIZATION_FAILED */
     bool is_atomic;                   /* ACL_EACH: after one denial the other elements are not attempted */
     bool is_described;                /* ACL_EACH: the caller may describe the topic, so it learns whether it exists */
+    bool is_listing;                  /* ACL_AT_LOOKUP: what is denied is left out of the response */
     void (*redact)(void *element);    /* ACL_LISTED: instead of leaving the element out */
 };
 

@@ -22,7 +22,7 @@ struct handler {
     uint8_t flags; /* enum handler_flag */
     void (*handle)(struct request *request);
     const struct acl_rule *acls; /* what the caller must be allowed; ends with ACL_END */
-    /* For an API that brokers send themselves: how the controller executes it, also for the broker in its process. */
+    /* For handle_controller_api, and for an API that brokers send themselves: how the controller executes it. */
     const struct controller_api *controller_api;
 };
 
@@ -30,15 +30,20 @@ const struct handler *handler_find(int16_t api_key, enum served_at at); /* NULL:
 const struct handler *handlers(int *count);
 const struct controller_api *handler_controller_api(int16_t api_key); /* that column; may be NULL */
 
-/* The handlers, in the folders data, groups, txns, cluster and quorum. */
+/* The handlers, in the folders data, groups, txns, cluster, quorum and security. */
 void handle_api_versions(struct request *request);
 void handle_sasl_handshake(struct request *request);
 void handle_sasl_authenticate(struct request *request);
 void handle_metadata(struct request *request);
 void handle_describe_cluster(struct request *request);
 void handle_describe_acls(struct request *request);
-void handle_create_acls(struct request *request);
-void handle_delete_acls(struct request *request);
+extern const struct controller_api create_acls_api, delete_acls_api;
+void handle_describe_user_scram_credentials(struct request *request);
+void handle_alter_user_scram_credentials(struct request *request);
+void handle_create_delegation_token(struct request *request);
+void handle_renew_delegation_token(struct request *request);
+void handle_expire_delegation_token(struct request *request);
+void handle_describe_delegation_token(struct request *request);
 void handle_describe_quorum(struct request *request);
 void handle_vote(struct request *request);
 void handle_begin_quorum_epoch(struct request *request);

@@ -7,6 +7,7 @@
 #include "net/handlers/authorize.h"
 
 #include "core/wire/error.h"
+#include "net/broker/authorizer.h"
 #include "net/broker/shard.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
@@ -32,29 +33,23 @@ struct authorization {
 
 /* ---- single decisions -------------------------------------------------------------------------------------------- */
 
-static bool authorize_allows(const struct request *request, enum acl_resource resource, enum acl_operation operation,
-                             struct slice name)
+static bool authorize_allows(const struct request *request, struct acl_action action)
 {
-    struct acl_action action = {.resource = resource, .operation = operation, .name = name};
-    if (resource == ACL_CLUSTER)
+    if (action.resource == ACL_CLUSTER)
         action.name = SLICE_LITERAL(ACL_CLUSTER_NAME);
     return request->hooks->authorize(request, &action);
 }
 
-bool authorize_session_allows(struct shard *shard, const struct request_session *session,
-                              const struct acl_action *action)
+static bool authorize_rule_allows(const struct request *request, const struct acl_rule *rule, struct slice name)
 {
-    struct request request = {.io = shard->io, .shard = shard, .session = session, .hooks = &shard->broker->hooks};
-    struct acl_action filter = *action;
-    filter.is_filter = true;
-    if (action->resource == ACL_CLUSTER)
-        filter.name = SLICE_LITERAL(ACL_CLUSTER_NAME);
-    return !authorize_is_on(&request) || request.hooks->authorize(&request, &filter);
+    return authorize_allows(
+        request, (struct acl_action){rule->resource, rule->operation, name, .is_filter = rule->scope == ACL_LISTED});
 }
 
 static bool authorize_cluster_allows(const struct request *request, const struct acl_rule *rule)
 {
-    return rule->or_cluster != ACL_NO_OPERATION && authorize_allows(request, ACL_CLUSTER, rule->or_cluster, SLICE_NULL);
+    return rule->or_cluster != ACL_NO_OPERATION &&
+           authorize_allows(request, (struct acl_action){ACL_CLUSTER, rule->or_cluster, SLICE_NULL, .is_filter = true});
 }
 
 bool authorize_at_lookup(const struct request *request, const struct acl_action *action)
@@ -63,24 +58,33 @@ bool authorize_at_lookup(const struct request *request, const struct acl_action 
     while (rule->scope != ACL_END && (rule->resource != action->resource || rule->operation != action->operation))
         rule++;
     ASSERT(rule->scope == ACL_AT_LOOKUP);
-    return authorize_cluster_allows(request, rule) ||
-           authorize_allows(request, rule->resource, rule->operation, action->name);
+    return authorize_cluster_allows(request, rule) || authorize_allows(request, *action);
+}
+
+int16_t authorize_error(const struct request *request, int16_t error)
+{
+    if (authorizer_is_loading(request))
+        return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    return error;
+}
+
+bool authorize_session_allows(struct shard *shard, const struct request_session *session,
+                              const struct acl_action *action)
+{
+    struct request request = {.io = shard->io, .shard = shard, .session = session, .hooks = &shard->broker->hooks};
+    return !authorize_is_on(&request) ||
+           authorize_allows(&request,
+                            (struct acl_action){action->resource, action->operation, action->name, .is_filter = true});
 }
 
 int32_t authorize_operations(const struct request *request, enum acl_resource resource, struct slice name)
 {
-    enum { ALL_TYPES = 1 << ACL_DESCRIBE | 1 << ACL_DESCRIBE_CONFIGS | 1 << ACL_ALTER_CONFIGS };
-    static const int32_t supported[] = {[ACL_TOPIC] = ALL_TYPES | 1 << ACL_READ | 1 << ACL_WRITE | 1 << ACL_CREATE |
-                                                      1 << ACL_DELETE | 1 << ACL_ALTER,
-                                        [ACL_GROUP] = ALL_TYPES | 1 << ACL_READ | 1 << ACL_DELETE,
-                                        [ACL_CLUSTER] = ALL_TYPES | 1 << ACL_CREATE | 1 << ACL_ALTER |
-                                                        1 << ACL_CLUSTER_ACTION | 1 << ACL_IDEMPOTENT_WRITE,
-                                        [ACL_TRANSACTIONAL_ID] = 1 << ACL_DESCRIBE | 1 << ACL_WRITE};
-    int32_t allowed = 0;
+    int32_t supported = (int32_t)acl_supported_operations(resource), allowed = 0;
     if (!authorize_is_on(request))
-        return supported[resource];
-    for (enum acl_operation operation = ACL_READ; operation <= ACL_IDEMPOTENT_WRITE; operation++)
-        if ((supported[resource] & 1 << operation) != 0 && authorize_allows(request, resource, operation, name))
+        return supported;
+    for (enum acl_operation operation = ACL_READ; operation <= ACL_TWO_PHASE_COMMIT; operation++)
+        if ((supported & 1 << operation) != 0 &&
+            authorize_allows(request, (struct acl_action){resource, operation, name, .is_filter = true}))
             allowed |= 1 << operation;
     return resource == ACL_CLUSTER && (allowed & 1 << ACL_DESCRIBE) == 0 ? 0 : allowed;
 }
@@ -121,14 +125,14 @@ static int16_t authorize_element(struct request *request, const struct acl_rule 
         name = slice_of(topic->name, topic->name_length);
     }
     ASSERT(!slice_is_null(name)); /* the authorizer would take that for any resource */
-    if (authorize_allows(request, rule->resource, rule->operation, name))
+    if (authorize_rule_allows(request, rule, name))
         return KAFKA_ERROR_NONE;
     if (!rule->is_described)
-        return acl_rule_error(rule);
+        return authorize_error(request, acl_rule_error(rule));
     *shown = slice_of(arena_copy(&request->arena, name.data, name.length), name.length);
     if (image_topic_by_name(image, name) == NULL)
         return KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    return acl_rule_error(rule);
+    return authorize_error(request, acl_rule_error(rule));
 }
 
 /* ---- the request ------------------------------------------------------------------------------------------------- */
@@ -193,9 +197,9 @@ static int16_t authorize_rule(struct authorization *authorization, const struct 
         const struct slice *name =
             rule->name == NULL ? &SLICE_NULL : message_value(message, message_field(message, rule->name));
         if (!authorize_holds(rule->when, message, message) || authorize_cluster_allows(request, rule) ||
-            authorize_allows(request, rule->resource, rule->operation, *name))
+            authorize_rule_allows(request, rule, *name))
             return KAFKA_ERROR_NONE;
-        return acl_rule_error(rule);
+        return authorize_error(request, acl_rule_error(rule));
     }
     if (rule->scope != ACL_EACH || authorize_cluster_allows(request, rule))
         return KAFKA_ERROR_NONE;

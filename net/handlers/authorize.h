@@ -28,6 +28,18 @@ static inline bool authorize_denies(const struct request *request, enum acl_reso
            !authorize_at_lookup(request, &(struct acl_action){resource, operation, name, .is_filter = false});
 }
 
+/* The same for what is only left out of a listing. It is not audited. */
+static inline bool authorize_hides(const struct request *request, enum acl_resource resource,
+                                   enum acl_operation operation, struct slice name)
+{
+    return authorize_is_on(request) &&
+           !authorize_at_lookup(request, &(struct acl_action){resource, operation, name, .is_filter = true});
+}
+
+/* The code for a denial. While the ACLs are loading it is UNKNOWN_SERVER_ERROR, as in Kafka, whose nodes retry that
+ * code but stop on an authorization error. */
+int16_t authorize_error(const struct request *request, int16_t error);
+
 /* For code without a request that selects what a user may see, such as the console. Nothing is audited. */
 bool authorize_session_allows(struct shard *shard, const struct request_session *session,
                               const struct acl_action *action);

@@ -30,7 +30,9 @@ static const char *operation_name(enum acl_operation operation)
                                         [ACL_CLUSTER_ACTION] = "ClusterAction",
                                         [ACL_DESCRIBE_CONFIGS] = "DescribeConfigs",
                                         [ACL_ALTER_CONFIGS] = "AlterConfigs",
-                                        [ACL_IDEMPOTENT_WRITE] = "IdempotentWrite"};
+                                        [ACL_IDEMPOTENT_WRITE] = "IdempotentWrite",
+                                        [ACL_CREATE_TOKENS] = "CreateTokens",
+                                        [ACL_DESCRIBE_TOKENS] = "DescribeTokens"};
     return names[operation];
 }
 
@@ -39,7 +41,9 @@ static void add_rule(struct page *page, const struct handler *served, const stru
     static const char *const resources[] = {[ACL_TOPIC] = "Topic",
                                             [ACL_GROUP] = "Group",
                                             [ACL_CLUSTER] = "Cluster",
-                                            [ACL_TRANSACTIONAL_ID] = "TransactionalId"};
+                                            [ACL_TRANSACTIONAL_ID] = "TransactionalId",
+                                            [ACL_DELEGATION_TOKEN] = "DelegationToken",
+                                            [ACL_USER] = "User"};
     const struct wire_api *api = wire_api_find(served->api_key);
     bool is_any = rule->scope == ACL_REQUEST && rule->resource != ACL_CLUSTER && rule->name == NULL;
     int16_t lowest, highest;
@@ -49,7 +53,7 @@ static void add_rule(struct page *page, const struct handler *served, const stru
     if (rule->or_cluster != ACL_NO_OPERATION)
         page_add(page, ", or %s on Cluster", operation_name(rule->or_cluster));
     page_add(page, " | %s | ", rule->when == NULL ? "" : rule->when->text);
-    if (rule->scope == ACL_LISTED)
+    if (rule->scope == ACL_LISTED || rule->is_listing)
         page_add(page, "%s |\n", rule->redact != NULL ? "its details are left out" : "it is left out");
     else
         page_add(page, "%s |\n", kafka_error_name(acl_rule_error(rule)));
@@ -58,9 +62,8 @@ static void add_rule(struct page *page, const struct handler *served, const stru
 static void add_rules(struct page *page, const struct handler *served, int count)
 {
     page_add(page, "\n## Operations and resources\n\n"
-                   "The ACL operations that each API requires, in the order in which they are checked. This build has\n"
-                   "no authorizer, so every request is allowed. A listing of all topics leaves out those that the\n"
-                   "caller may not describe.\n\n"
+                   "The ACL operations that each API requires, in the order in which they are checked; see\n"
+                   "[ACLs](acls.md). A listing of all topics leaves out those that the caller may not describe.\n\n"
                    "| API | versions | requires | when | if denied |\n|---|---|---|---|---|\n");
     for (int i = 0; i < count; i++)
         for (const struct acl_rule *rule = served[i].acls; rule->scope != ACL_END; rule++)

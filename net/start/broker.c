@@ -7,6 +7,7 @@
 #include "io/reactor/diag.h"
 #include "net/handlers/api.h"
 #include "net/handlers/pipeline.h"
+#include "net/broker/authorizer.h"
 #include "net/broker/features.h"
 #include "net/broker/node_tls.h"
 #include "net/sasl/authenticator.h"
@@ -611,6 +612,7 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
     boot->events = options->events;
     broker->data_shards = options->count - 1;
     broker->node_id = options->config->node;
+    broker->hooks.authorize = options->config->has_authorizer ? authorizer_allows : NULL;
     uint64_t high = io_random(io);
     broker->incarnation = uuid_from_random(high, io_random(io));
     broker->shards = mem_alloc_zero(mem, (size_t)options->count * sizeof *broker->shards);

@@ -42,8 +42,9 @@ struct controller_call {
     const struct controller_api *api;
     struct active_controller *active;
     int16_t api_key, version;
-    bool is_own;       /* from the broker in this process */
-    bool is_forwarded; /* by another broker, for its client */
+    bool is_own;                                    /* from the broker in this process */
+    bool is_forwarded;                              /* by another broker, for its client */
+    const struct default_principal_data *principal; /* of the client; NULL if is_own */
     const void *request;
     void *response;      /* all zeros; may point into an image that is released after done() */
     struct arena *arena; /* takes everything else */

@@ -15,6 +15,8 @@ void cluster_member_init(struct cluster_member *member, const struct cluster_nod
     lifecycle_init(&member->lifecycle, &member->channel, &member->liveness, &member->replica_dirs);
     member->registrar = (struct controller_registrar){.channel = &member->channel};
     member->replica_dirs = (struct replica_dirs){.channel = &member->channel, .lifecycle = &member->lifecycle};
+    member->acl_loader = (struct acl_loader){.node = &member->node};
+    member->token_expiry = (struct token_expiry){.node = &member->node};
 }
 
 void cluster_member_apply(struct cluster_member *member, const struct image *image)
@@ -29,6 +31,8 @@ void cluster_member_apply(struct cluster_member *member, const struct image *ima
     lifecycle_apply(&member->lifecycle, image);
     controller_registrar_apply(&member->registrar, image);
     replica_dirs_check(&member->replica_dirs);
+    acl_loader_apply(&member->acl_loader);
+    token_expiry_schedule(&member->token_expiry);
 }
 
 void cluster_member_stop(struct cluster_member *member)
@@ -36,17 +40,22 @@ void cluster_member_stop(struct cluster_member *member)
     lifecycle_stop(&member->lifecycle);
     liveness_stop(&member->liveness);
     active_controller_stop(&member->active);
+    acl_loader_stop(&member->acl_loader);
+    token_expiry_stop(&member->token_expiry);
     controller_channel_stop(&member->channel);
 }
 
 bool cluster_member_is_stopped(const struct cluster_member *member)
 {
     return active_controller_is_idle(&member->active) && controller_channel_is_stopped(&member->channel) &&
-           replica_dirs_is_idle(&member->replica_dirs) && liveness_is_idle(&member->liveness);
+           replica_dirs_is_idle(&member->replica_dirs) && liveness_is_idle(&member->liveness) &&
+           token_expiry_is_idle(&member->token_expiry);
 }
 
 void cluster_member_fini(struct cluster_member *member)
 {
+    acl_loader_stop(&member->acl_loader);
+    token_expiry_stop(&member->token_expiry);
     controller_channel_fini(&member->channel);
     liveness_fini(&member->liveness);
     active_controller_fini(&member->active);

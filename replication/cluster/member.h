@@ -8,6 +8,8 @@
  *                    controller_channel.h       carries the requests of all of these to the active controller
  *   as a controller  controller_registration.h  its own endpoints and features
  *                    active_controller.h        broker sessions, fencing and periodic elections while it is active
+ *                    acl_loader.h               whether it has caught up, so that ACLs decide on its listeners
+ *                    token_expiry.h             removes expired delegation tokens while it is active
  *                    controller_call.h          executes one request
  *
  * Core: control shard. Memory: io_mem of that shard.
@@ -15,12 +17,14 @@
 #ifndef RINGMAIN_REPLICATION_CLUSTER_MEMBER_H
 #define RINGMAIN_REPLICATION_CLUSTER_MEMBER_H
 
+#include "replication/cluster/acl_loader.h"
 #include "replication/cluster/active_controller.h"
 #include "replication/cluster/controller_registration.h"
 #include "replication/cluster/lifecycle.h"
 #include "replication/cluster/replica_dirs.h"
 #include "replication/cluster/controller_channel.h"
 #include "replication/cluster/liveness.h"
+#include "replication/cluster/token_expiry.h"
 
 struct cluster_member {
     struct cluster_node node;
@@ -30,6 +34,8 @@ struct cluster_member {
     struct replica_dirs replica_dirs;
     struct controller_registrar registrar;
     struct active_controller active;
+    struct acl_loader acl_loader;
+    struct token_expiry token_expiry;
 };
 
 /* The node's metadata is open. `node` is copied, and its client_id is filled in. */

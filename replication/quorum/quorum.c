@@ -412,6 +412,11 @@ int64_t quorum_majority_heard_ms(const struct quorum *quorum)
     return raft_majority_heard_ms(&quorum->raft);
 }
 
+int64_t quorum_leader_high_watermark(const struct quorum *quorum)
+{
+    return quorum->is_alone ? quorum->committed + 1 : raft_leader_watermark(&quorum->raft);
+}
+
 int64_t quorum_committed_offset(const struct quorum *quorum)
 {
     return quorum->committed;

@@ -117,6 +117,7 @@ bool quorum_leader_address(const struct quorum *quorum, struct slice *host, uint
 /* At no controller's port anybody listens, as when all of them were stopped. */
 bool quorum_is_deserted(const struct quorum *quorum);
 int64_t quorum_committed_offset(const struct quorum *quorum); /* of the last committed record; -1: none */
+int64_t quorum_leader_high_watermark(const struct quorum *quorum); /* the highest that is known; 0 or less: none */
 int32_t quorum_committed_epoch(const struct quorum *quorum);
 int64_t quorum_end_offset(const struct quorum *quorum); /* of the next record proposed */
 bool quorum_failed(const struct quorum *quorum);

@@ -65,6 +65,11 @@ void raft_follow_watermark(struct raft *raft, int64_t high_watermark)
         raft->is_mending = raft->started_empty = false;
 }
 
+int64_t raft_leader_watermark(const struct raft *raft)
+{
+    return raft->state == RAFT_LEADER ? raft_told_watermark(raft) : raft->_leader_watermark;
+}
+
 bool raft_wants_fetch(const struct raft *raft)
 {
     if ((raft->state != RAFT_FOLLOWER && raft->state != RAFT_UNATTACHED) || raft->_fetch_ticket != 0 ||

@@ -338,6 +338,8 @@ void raft_handle_fetch(struct raft *raft, struct raft_fetch *fetch);
 int16_t raft_refuse_unless_leading(const struct raft *raft, int32_t epoch);
 /* As answers carry it: -1 until a record of the leader's own epoch is committed. */
 int64_t raft_told_watermark(const struct raft *raft);
+/* The highest that a leader, possibly this node, has reported since the start; 0 or less: none has. */
+int64_t raft_leader_watermark(const struct raft *raft);
 /* When a majority had fetched last. -1: this node does not lead, or needs nobody. */
 int64_t raft_majority_heard_ms(const struct raft *raft);
 /* LEADER: what it knows of a voter; NULL: not one of the others. */

@@ -46,7 +46,7 @@ static bool collect(struct page *page, const struct describe_topic_partitions_re
     for (int32_t i = 0; i < most; i++) {
         bool again = page->count > 0 && slice_equal(page->names[i], page->names[page->count - 1]);
         bool before = asked->cursor != NULL && slice_compare(page->names[i], asked->cursor->topic_name) < 0;
-        if (!again && !before && !(all && authorize_denies(page->request, ACL_TOPIC, ACL_DESCRIBE, page->names[i])))
+        if (!again && !before && !(all && authorize_hides(page->request, ACL_TOPIC, ACL_DESCRIBE, page->names[i])))
             page->names[page->count++] = page->names[i];
     }
     return true;

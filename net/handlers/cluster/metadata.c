@@ -71,7 +71,7 @@ static bool fill_all(struct request *request, struct metadata_response *response
         return false;
     for (int32_t i = 0; i < image->topic_count; i++) {
         const struct image_topic *topic = image->topics[i];
-        if (!authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, slice_of(topic->name, topic->name_length)) &&
+        if (!authorize_hides(request, ACL_TOPIC, ACL_DESCRIBE, slice_of(topic->name, topic->name_length)) &&
             !fill_topic(request, topic, &response->topics.items[response->topics.count++]))
             return false;
     }

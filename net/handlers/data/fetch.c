@@ -195,12 +195,18 @@ static bool poses_as_follower(const struct fetch *fetch)
 }
 
 /* Also for the partitions that an incremental request takes from its session. topic: NULL if it does not exist. */
-static bool is_denied(const struct fetch *fetch, const struct fetch_part *part, const struct image_topic *topic)
+static bool is_denied(struct fetch *fetch, const struct fetch_part *part, const struct image_topic *topic)
 {
     struct slice name = topic != NULL ? slice_of(topic->name, topic->name_length) : part->position.topic;
-    if (fetch->replica_id >= 0)
-        return authorize_denies(fetch->request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL);
-    return !slice_is_null(name) && authorize_denies(fetch->request, ACL_TOPIC, ACL_READ, name);
+    int64_t image_offset = fetch->request->shard->image->offset;
+    if (topic != NULL && topic == fetch->allowed_topic && image_offset == fetch->allowed_image_offset)
+        return false;
+    if (fetch->replica_id >= 0 ? authorize_denies(fetch->request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL)
+                               : !slice_is_null(name) && authorize_denies(fetch->request, ACL_TOPIC, ACL_READ, name))
+        return true;
+    fetch->allowed_topic = topic;
+    fetch->allowed_image_offset = image_offset;
+    return false;
 }
 
 static void resolve(struct fetch *fetch, struct fetch_part *part)

@@ -74,6 +74,8 @@ struct fetch {
     int16_t error;         /* of the whole request */
     int32_t session_epoch; /* the session's, when this request was accepted */
     int32_t replica_id;
+    const struct image_topic *allowed_topic; /* the last one that was authorized; only compared */
+    int64_t allowed_image_offset;            /* of the image that it was in */
     struct fetch_part *parts; /* in the order in which they are served */
     int32_t count, capacity;
     struct fetch_slice *slices;  /* by shard */

@@ -1,0 +1,132 @@
+#include "net/broker/authorizer.h"
+
+#include "core/meta/acl_index.h"
+#include "core/wire/text.h"
+#include "io/reactor/diag.h"
+#include "net/broker/control.h"
+
+#include <stdio.h>
+
+enum { AUDIT_TEXT_BYTES = 200, AUDIT_SHORT_TEXT_BYTES = 64, AUDIT_KINDS = 8 };
+
+struct authorizer_result {
+    bool is_allowed;
+    const char *rule;              /* as Kafka's audit log names it */
+    const struct acl_binding *acl; /* of MatchingAcl */
+};
+
+/* ---- the decision ------------------------------------------------------------------------------------------------ */
+
+static bool authorizer_is_super_user(const struct broker_config *config, const struct default_principal_data *principal)
+{
+    for (int i = 0; i < config->super_user_count; i++)
+        if (slice_equal(config->super_users_parsed[i].name, principal->name) &&
+            slice_equal(config->super_users_parsed[i].type, principal->type))
+            return true;
+    return false;
+}
+
+bool authorizer_is_loading(const struct request *request)
+{
+    return request_is_for_controller(request) && request->shard->image->config->has_authorizer &&
+           !broker_control(request->shard->broker)->control->member.acl_loader.is_loaded;
+}
+
+static struct acl_caller authorizer_caller(const struct request_session *session)
+{
+    struct acl_caller caller = {session->principal.type, session->principal.name, {[10] = 0xff, [11] = 0xff}};
+    if (session->peer.is_ipv6)
+        memcpy(caller.address, session->peer.bytes, sizeof caller.address);
+    else
+        memcpy(caller.address + 12, session->peer.bytes, 4);
+    return caller;
+}
+
+static struct authorizer_result authorizer_decide_named(const struct image *image, const struct acl_caller *caller,
+                                                        const struct acl_action *action)
+{
+    struct acl_decision decision = image_acls_decide(image, caller, action);
+    if (decision.acl != NULL)
+        return (struct authorizer_result){decision.verdict == ACL_VERDICT_ALLOWED, "MatchingAcl", decision.acl};
+    if (decision.verdict == ACL_VERDICT_NO_ACL && image->config->allow_everyone_if_no_acl_found)
+        return (struct authorizer_result){true, "DefaultAllow", NULL};
+    return (struct authorizer_result){false, "DefaultDeny", NULL};
+}
+
+/* Kafka first asks for a resource with this arbitrary name, which lets allow.everyone.if.no.acl.found apply. */
+static struct authorizer_result authorizer_decide_any(const struct image *image, const struct acl_caller *caller,
+                                                      const struct acl_action *action)
+{
+    struct acl_action probe = {action->resource, action->operation, SLICE_LITERAL("hardcode"), action->is_filter};
+    struct authorizer_result result = authorizer_decide_named(image, caller, &probe);
+    const struct acl_binding *acl = result.is_allowed ? NULL : image_acls_allow_any(image, caller, action);
+    return acl == NULL ? result : (struct authorizer_result){true, "MatchingAcl", acl};
+}
+
+static struct authorizer_result authorizer_decide(const struct request *request, const struct acl_action *action)
+{
+    const struct image *image = request->shard->image;
+    bool is_loading = authorizer_is_loading(request);
+    if (authorizer_is_super_user(image->config, &request->session->principal) &&
+        (!is_loading || config_listener_starts_early(image->config, request->session->listener)))
+        return (struct authorizer_result){true, "SuperUser", NULL};
+    if (is_loading)
+        return (struct authorizer_result){false, "AclsNotLoaded", NULL};
+    struct acl_caller caller = authorizer_caller(request->session);
+    return slice_is_null(action->name) ? authorizer_decide_any(image, &caller, action)
+                                       : authorizer_decide_named(image, &caller, action);
+}
+
+/* ---- the audit log ----------------------------------------------------------------------------------------------- */
+
+static const struct diag_site authorizer_denied = {.message = "access was denied", .level = DIAG_INFO};
+
+static void authorizer_format_acl(const struct acl_binding *acl, char *out, size_t size)
+{
+    char principal[AUDIT_SHORT_TEXT_BYTES], host[AUDIT_SHORT_TEXT_BYTES], name[AUDIT_SHORT_TEXT_BYTES];
+    out[0] = '\0';
+    if (acl != NULL)
+        snprintf(out, size, " acl=\"DENY %s %s from %s on %s:%s\"",
+                 text_quotable(acl->principal, principal, sizeof principal), acl_operation_name(acl->operation),
+                 text_quotable(acl->host, host, sizeof host), acl_pattern_name(acl->pattern),
+                 text_quotable(acl->name, name, sizeof name));
+}
+
+static void authorizer_audit(const struct request *request, const struct acl_action *action,
+                             const struct authorizer_result *result, struct diag_subject subject)
+{
+    const struct default_principal_data *principal = &request->session->principal;
+    char type[AUDIT_SHORT_TEXT_BYTES], user[AUDIT_TEXT_BYTES], name[AUDIT_TEXT_BYTES], client[AUDIT_SHORT_TEXT_BYTES];
+    char peer[IO_ADDRESS_TEXT_SIZE], acl[4 * AUDIT_SHORT_TEXT_BYTES];
+    io_address_format(&request->session->peer, peer);
+    authorizer_format_acl(result->acl, acl, sizeof acl);
+    diag_say_of(request->io, &authorizer_denied, subject,
+                "principal=\"%s:%s\" operation=%s resource=%s name=\"%s\" api=%s peer=%s client=\"%s\" rule=%s%s",
+                text_quotable(principal->type, type, sizeof type), text_quotable(principal->name, user, sizeof user),
+                acl_operation_name(action->operation), acl_resource_name(action->resource),
+                slice_is_null(action->name) ? "*" : text_quotable(action->name, name, sizeof name),
+                request->api == NULL ? "none" : request->api->name, peer,
+                text_quotable(request->header.client_id, client, sizeof client), result->rule, acl);
+}
+
+/* The principals are spread over several rate limits, so that one that is denied constantly does not hide the rest. */
+static struct diag_subject authorizer_subject(const struct request *request, const struct acl_action *action)
+{
+    struct slice user = request->session->principal.name;
+    uint64_t who = hash_bytes(user.data, user.length, 0);
+    uint64_t what = hash_bytes(action->name.data, action->name.length,
+                               who + ((uint64_t)action->resource << 8 | (uint64_t)action->operation));
+    return (struct diag_subject){.kind = (uint32_t)(who % AUDIT_KINDS), .thing = (uint32_t)what};
+}
+
+bool authorizer_allows(const struct request *request, const struct acl_action *action)
+{
+    struct authorizer_result result = authorizer_decide(request, action);
+    if (result.is_allowed || action->is_filter)
+        return result.is_allowed;
+    struct diag_subject subject = authorizer_subject(request, action);
+    metrics_add(&request->shard->metrics, METRIC_ACL_DENIALS, 1);
+    if (diag_hears(request->io, &authorizer_denied, subject))
+        authorizer_audit(request, action, &result, subject);
+    return false;
+}

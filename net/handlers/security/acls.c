@@ -1,0 +1,46 @@
+/* DescribeAcls reads this shard's image. CreateAcls and DeleteAcls go to the active controller. */
+#include "core/controller/security.h"
+#include "net/broker/shard.h"
+#include "net/handlers/api.h"
+#include "replication/cluster/controller_call.h"
+
+void handle_describe_acls(struct request *request)
+{
+    struct describe_acls_request asked;
+    struct describe_acls_response response;
+    if (!request_decode(request, &asked))
+        return;
+    if (controller_describe_acls(request->shard->image, &request->arena, &asked, &response) == ERR_OK)
+        request_answer(request, &response);
+    else
+        request_close(request);
+}
+
+static enum err create_acls_decide(struct controller_call *call, struct controller *controller, const void *request,
+                                   void *response)
+{
+    return controller_create_acls(controller, request, response);
+}
+
+static void create_acls_refuse(void *response, int16_t code, struct slice message)
+{
+    CONTROL_REFUSE_EACH(((struct create_acls_response *)response)->results, code, message)
+}
+
+const struct controller_api create_acls_api = {.decide = create_acls_decide, .refuse = create_acls_refuse};
+
+static enum err delete_acls_decide(struct controller_call *call, struct controller *controller, const void *request,
+                                   void *response)
+{
+    return controller_delete_acls(controller, request, response);
+}
+
+static void delete_acls_refuse(void *answer, int16_t code, struct slice message)
+{
+    struct delete_acls_response *response = answer;
+    CONTROL_REFUSE_EACH(response->filter_results, code, message)
+    for (int32_t i = 0; i < response->filter_results.count; i++)
+        response->filter_results.items[i].matching_acls.count = 0;
+}
+
+const struct controller_api delete_acls_api = {.decide = delete_acls_decide, .refuse = delete_acls_refuse};

@@ -1,0 +1,141 @@
+/* The delegation token APIs (KIP-48). Describe reads this shard's image; the others go to the active controller. */
+#include "core/controller/security.h"
+#include "net/broker/control.h"
+#include "net/broker/control_change.h"
+#include "net/handlers/api.h"
+#include "net/handlers/authorize.h"
+
+enum { TOKEN_NO_TIMESTAMP = -1 };
+
+/* Only a client that has authenticated, and not with a token, may use these APIs. The broker that forwards a request
+ * has checked the client's listener. */
+static bool tokens_allows_client(const struct request *request)
+{
+    const struct request_session *session = request->session;
+    enum config_security security = request->shard->image->config->listeners_parsed[session->listener].security;
+    if (session->principal.token_authenticated)
+        return false;
+    return session->origin == SESSION_FORWARDED ||
+           (security != CONFIG_PLAINTEXT && (security != CONFIG_SSL || !session_is_anonymous(session)));
+}
+
+static struct token_caller tokens_caller(const struct controller_call *call)
+{
+    return (struct token_caller){.principal = call->principal, .now_ms = io_wall_ms(call->active->node->io)};
+}
+
+/* ---- create ------------------------------------------------------------------------------------------------------ */
+
+static enum err create_token_decide(struct controller_call *call, struct controller *controller, const void *request,
+                                    void *response)
+{
+    struct token_caller caller = tokens_caller(call);
+    return controller_create_token(controller, &caller, request, response);
+}
+
+static void create_token_refuse(void *answer, int16_t code, struct slice message)
+{
+    struct create_delegation_token_response *response = answer;
+    response->error_code = code;
+    response->issue_timestamp_ms = response->expiry_timestamp_ms = response->max_timestamp_ms = TOKEN_NO_TIMESTAMP;
+    response->token_id = response->hmac = SLICE_LITERAL("");
+}
+
+static int16_t create_token_check(struct request *request, const struct create_delegation_token_response *response)
+{
+    const struct default_principal_data *caller = &request->session->principal;
+    if (!tokens_allows_client(request))
+        return KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+    if (slice_equal(response->principal_type, caller->type) && slice_equal(response->principal_name, caller->name))
+        return KAFKA_ERROR_NONE;
+    struct slice owner = controller_principal_text(&request->arena, response->principal_type, response->principal_name);
+    if (slice_is_null(owner))
+        return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    if (authorize_denies(request, ACL_USER, ACL_CREATE_TOKENS, owner))
+        return authorize_error(request, KAFKA_ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+    return KAFKA_ERROR_NONE;
+}
+
+void handle_create_delegation_token(struct request *request)
+{
+    static const struct controller_api api = {.decide = create_token_decide, .refuse = create_token_refuse};
+    struct create_delegation_token_request asked;
+    struct create_delegation_token_response response;
+    if (!request_decode(request, &asked))
+        return;
+    controller_begin_token_response(&request->session->principal, &asked, &response);
+    int16_t error = create_token_check(request, &response);
+    if (error == KAFKA_ERROR_NONE) {
+        control_change_handle(request, &api);
+        return;
+    }
+    create_token_refuse(&response, error, SLICE_NULL);
+    request_answer(request, &response);
+}
+
+/* ---- renew and expire -------------------------------------------------------------------------------------------- */
+
+static enum err renew_token_decide(struct controller_call *call, struct controller *controller, const void *request,
+                                   void *response)
+{
+    struct token_caller caller = tokens_caller(call);
+    return controller_renew_token(controller, &caller, request, response);
+}
+
+void handle_renew_delegation_token(struct request *request)
+{
+    static const struct controller_api api = {.decide = renew_token_decide};
+    static const struct renew_delegation_token_response not_allowed = {
+        .error_code = KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, .expiry_timestamp_ms = TOKEN_NO_TIMESTAMP};
+    if (tokens_allows_client(request))
+        control_change_handle(request, &api);
+    else
+        request_answer(request, &not_allowed);
+}
+
+static enum err expire_token_decide(struct controller_call *call, struct controller *controller, const void *request,
+                                    void *response)
+{
+    struct token_caller caller = tokens_caller(call);
+    return controller_expire_token(controller, &caller, request, response);
+}
+
+void handle_expire_delegation_token(struct request *request)
+{
+    static const struct controller_api api = {.decide = expire_token_decide};
+    static const struct expire_delegation_token_response not_allowed = {
+        .error_code = KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, .expiry_timestamp_ms = TOKEN_NO_TIMESTAMP};
+    if (tokens_allows_client(request))
+        control_change_handle(request, &api);
+    else
+        request_answer(request, &not_allowed);
+}
+
+/* ---- describe ---------------------------------------------------------------------------------------------------- */
+
+struct describe_tokens {
+    struct token_viewer viewer;
+    const struct request *request;
+};
+
+static bool describe_tokens_may_describe(const struct token_viewer *viewer, const struct delegation_token_record *token)
+{
+    const struct request *request = CONTAINER_OF(viewer, struct describe_tokens, viewer)->request;
+    return !authorize_hides(request, ACL_DELEGATION_TOKEN, ACL_DESCRIBE, token->token_id) ||
+           !authorize_hides(request, ACL_USER, ACL_DESCRIBE_TOKENS, token->owner);
+}
+
+void handle_describe_delegation_token(struct request *request)
+{
+    struct describe_tokens describe = {{&request->session->principal, describe_tokens_may_describe}, request};
+    struct describe_delegation_token_request asked;
+    struct describe_delegation_token_response response = {.error_code =
+                                                              KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED};
+    if (!request_decode(request, &asked))
+        return;
+    if (!tokens_allows_client(request) || controller_describe_tokens(request->shard->image, &request->arena,
+                                                                     &describe.viewer, &asked, &response) == ERR_OK)
+        request_answer(request, &response);
+    else
+        request_close(request);
+}

@@ -1,0 +1,48 @@
+/* DescribeUserScramCredentials reads this shard's image. AlterUserScramCredentials goes to the active controller. */
+#include "core/controller/security.h"
+#include "net/broker/control_change.h"
+#include "net/broker/shard.h"
+#include "net/handlers/api.h"
+#include "net/handlers/authorize.h"
+
+void handle_describe_user_scram_credentials(struct request *request)
+{
+    struct describe_user_scram_credentials_request asked;
+    struct describe_user_scram_credentials_response response;
+    if (!request_decode(request, &asked))
+        return;
+    if (controller_describe_scram_users(request->shard->image, &request->arena, &asked, &response) == ERR_OK)
+        request_answer(request, &response);
+    else
+        request_close(request);
+}
+
+static enum err alter_scram_decide(struct controller_call *call, struct controller *controller, const void *request,
+                                   void *response)
+{
+    return controller_alter_scram_users(controller, request, response);
+}
+
+static void alter_scram_refuse(void *response, int16_t code, struct slice message)
+{
+    CONTROL_REFUSE_EACH(((struct alter_user_scram_credentials_response *)response)->results, code, message)
+}
+
+/* The handler reports a denial itself, because the response has one result for each user of two lists. */
+void handle_alter_user_scram_credentials(struct request *request)
+{
+    static const struct controller_api api = {.decide = alter_scram_decide, .refuse = alter_scram_refuse};
+    struct alter_user_scram_credentials_request asked;
+    struct alter_user_scram_credentials_response response;
+    if (!authorize_denies(request, ACL_CLUSTER, ACL_ALTER, SLICE_NULL)) {
+        control_change_handle(request, &api);
+        return;
+    }
+    if (!request_decode(request, &asked))
+        return;
+    int16_t error = authorize_error(request, KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED);
+    if (controller_refuse_scram_users(&request->arena, &asked, error, &response) == ERR_OK)
+        request_answer(request, &response);
+    else
+        request_close(request);
+}

@@ -1,0 +1,246 @@
+/* Goal: the decisions about ACLs, SCRAM users and tokens write only records that Apache Kafka can replay, and tokens
+ * expire when Kafka's would. Method: decisions are committed to an image. tests/conformance/acls.py compares the
+ * responses with Kafka's. */
+#include "core/controller/security.h"
+#include "core/credential/scram_keys.h"
+#include "core/meta/acl_index.h"
+#include "core/meta/credentials.h"
+#include "tests/unit/core/controller/cluster.h"
+
+#include <openssl/evp.h>
+
+enum { DAY_MS = 86400000 };
+
+static int secured_set_up(void **state)
+{
+    static const char *const settings[] = {
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "delegation.token.secret.key=key"};
+    cluster_set_up(state);
+    struct cluster *cluster = *state;
+    image_release(cluster->mem, cluster->image);
+    for (size_t i = 0; i < COUNT_OF(settings); i++)
+        assert_int_equal(config_add_override(settings[i], &cluster->arena, &cluster->settings, &cluster->problems),
+                         ERR_OK);
+    struct image_node node = {.node_id = 1, .settings = &cluster->settings, .cluster_id = "my cluster"};
+    return image_first(cluster->mem, &node, &cluster->image) != ERR_OK;
+}
+
+/* ---- ACLs -------------------------------------------------------------------------------------------------------- */
+
+/* Every topic is named twice. Returns the number of records. */
+static int create_acls(struct cluster *cluster, int first, int count, int16_t expected)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct create_acls_response response;
+    struct create_acls_request request = {
+        .creations = {ARENA_ARRAY(&cluster->arena, struct create_acls_request_acl_creation, 2 * (size_t)count),
+                      2 * count}};
+    for (int i = 0; i < 2 * count; i++)
+        request.creations.items[i] = (struct create_acls_request_acl_creation){
+            .resource_type = ACL_TOPIC,
+            .resource_name = slice_from_string(arena_printf(&cluster->arena, "t%d", first + i % count)),
+            .resource_pattern_type = ACL_LITERAL,
+            .principal = SLICE_LITERAL("User:alice"),
+            .host = SLICE_LITERAL("*"),
+            .operation = ACL_READ,
+            .permission_type = ACL_ALLOW};
+    assert_int_equal(controller_create_acls(&controller, &request, &response), ERR_OK);
+    for (int i = 0; i < 2 * count; i++)
+        assert_int_equal(response.results.items[i].error_code, expected);
+    cluster_commit(cluster, &controller.records);
+    return controller.records.count;
+}
+
+/* Two filters that both match everything. */
+static int delete_all_acls(struct cluster *cluster, int16_t expected, int expected_matches)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct delete_acls_request_delete_acls_filter filters[2] = {{.resource_type_filter = ACL_ANY_RESOURCE,
+                                                                 .pattern_type_filter = ACL_ANY_PATTERN,
+                                                                 .operation = ACL_ANY_OPERATION,
+                                                                 .permission_type = ACL_ANY_PERMISSION}};
+    struct delete_acls_response response;
+    filters[1] = filters[0];
+    assert_int_equal(
+        controller_delete_acls(&controller, &(struct delete_acls_request){.filters = {filters, 2}}, &response), ERR_OK);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(response.filter_results.items[i].error_code, expected);
+        assert_int_equal(response.filter_results.items[i].matching_acls.count, expected_matches);
+    }
+    cluster_commit(cluster, &controller.records);
+    return controller.records.count;
+}
+
+static void an_acl_is_written_and_removed_once(void **state)
+{
+    assert_int_equal(create_acls(*state, 0, 3, KAFKA_ERROR_NONE), 3);
+    assert_int_equal(create_acls(*state, 2, 3, KAFKA_ERROR_NONE), 2);
+    assert_int_equal(delete_all_acls(*state, KAFKA_ERROR_NONE, 5), 5);
+    assert_int_equal(delete_all_acls(*state, KAFKA_ERROR_NONE, 0), 0);
+}
+
+static void a_request_for_more_than_10000_acls_changes_nothing(void **state)
+{
+    assert_int_equal(create_acls(*state, 0, 10001, KAFKA_ERROR_POLICY_VIOLATION), 0);
+    assert_int_equal(create_acls(*state, 0, 10000, KAFKA_ERROR_NONE), 10000);
+    assert_int_equal(create_acls(*state, 10000, 1, KAFKA_ERROR_NONE), 1);
+    assert_int_equal(delete_all_acls(*state, KAFKA_ERROR_INVALID_REQUEST, 0), 0);
+}
+
+static void acls_need_an_authorizer(void **state)
+{
+    assert_int_equal(create_acls(*state, 0, 1, KAFKA_ERROR_SECURITY_DISABLED), 0);
+    assert_int_equal(delete_all_acls(*state, KAFKA_ERROR_SECURITY_DISABLED, 0), 0);
+}
+
+/* ---- SCRAM ------------------------------------------------------------------------------------------------------- */
+
+typedef struct alter_user_scram_credentials_request_upsertion upsertion;
+
+static int16_t upsert(struct cluster *cluster, upsertion *items, int count)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct alter_user_scram_credentials_request request = {.upsertions = {items, count}};
+    struct alter_user_scram_credentials_response response;
+    assert_int_equal(controller_alter_scram_users(&controller, &request, &response), ERR_OK);
+    assert_int_equal(response.results.count, 1);
+    cluster_commit(cluster, &controller.records);
+    return response.results.items[0].error_code;
+}
+
+static void assert_base64(struct slice bytes, const char *expected)
+{
+    char text[2 * SCRAM_DIGEST_MAX];
+    EVP_EncodeBlock((unsigned char *)text, bytes.data, (int)bytes.length);
+    assert_string_equal(text, expected);
+}
+
+static void the_stored_server_key_signs_the_exchange_of_rfc_7677(void **state)
+{
+    static const char exchange[] = "n=user,r=rOprNGfwEbeRWgbNEkqO,"
+                                   "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,"
+                                   "i=4096,c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
+    struct cluster *cluster = *state;
+    uint8_t salt[18], salted[SCRAM_DIGEST_MAX], signature[SCRAM_DIGEST_MAX];
+    struct user_scram_credential_record stored;
+    EVP_DecodeBlock(salt, (const unsigned char *)"W22ZaJ0SNY7soEsUEjb6gQ==", 24);
+    assert_true(scram_salt_password(SCRAM_SHA_256, SLICE_LITERAL("pencil"), slice_of(salt, 16), 4096, salted));
+    upsertion user = {SLICE_LITERAL("user"), SCRAM_SHA_256, 4096, slice_of(salt, 16), slice_of(salted, 32), 0};
+    assert_int_equal(upsert(cluster, &user, 1), KAFKA_ERROR_NONE);
+    assert_true(image_scram_credential(cluster->image, user.name, SCRAM_SHA_256, &stored));
+    assert_true(scram_hmac(SCRAM_SHA_256, stored.server_key, SLICE_LITERAL(exchange), signature));
+    assert_base64(slice_of(signature, 32), "6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+}
+
+static void both_mechanisms_of_a_user_change_together_or_not_at_all(void **state)
+{
+    struct cluster *cluster = *state;
+    upsertion both[] = {{SLICE_LITERAL("u"), SCRAM_SHA_256, 4096, SLICE_LITERAL("s"), SLICE_LITERAL("p"), 0},
+                        {SLICE_LITERAL("u"), SCRAM_SHA_512, 4095, SLICE_LITERAL("s"), SLICE_LITERAL("p"), 0}};
+    assert_int_equal(upsert(cluster, both, 2), KAFKA_ERROR_UNACCEPTABLE_CREDENTIAL);
+    assert_int_equal(image_scram_credential_count(cluster->image), 0);
+    both[1].iterations = 16384;
+    assert_int_equal(upsert(cluster, both, 2), KAFKA_ERROR_NONE);
+    assert_int_equal(image_scram_credential_count(cluster->image), 2);
+    both[1].mechanism = SCRAM_SHA_256;
+    assert_int_equal(upsert(cluster, both, 2), KAFKA_ERROR_DUPLICATE_RESOURCE);
+}
+
+static void users_are_found_whatever_the_length_of_their_names(void **state)
+{
+    struct cluster *cluster = *state;
+    char name[300];
+    memset(name, 'n', sizeof name);
+    for (size_t length = 1; length < sizeof name; length += 2) {
+        upsertion user = {slice_of(name, length), SCRAM_SHA_512, 4096, SLICE_LITERAL("s"), SLICE_LITERAL("p"), 0};
+        assert_int_equal(upsert(cluster, &user, 1), KAFKA_ERROR_NONE);
+    }
+    for (size_t length = 0; length < sizeof name; length++) {
+        struct user_scram_credential_record found;
+        assert_false(image_scram_credential(cluster->image, slice_of(name, length), SCRAM_SHA_256, &found));
+        assert_int_equal(image_scram_credential(cluster->image, slice_of(name, length), SCRAM_SHA_512, &found),
+                         length % 2);
+    }
+}
+
+/* ---- tokens ------------------------------------------------------------------------------------------------------ */
+
+static const struct default_principal_data alice = {SLICE_LITERAL("User"), SLICE_LITERAL("alice"), false, 0};
+
+static struct create_delegation_token_response create_token(struct cluster *cluster, int64_t now_ms, int64_t life_ms)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct create_delegation_token_response response;
+    assert_int_equal(controller_create_token(&controller, &(struct token_caller){&alice, now_ms},
+                                             &(struct create_delegation_token_request){.max_lifetime_ms = life_ms},
+                                             &response),
+                     ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return response;
+}
+
+static struct renew_delegation_token_response renew_token(struct cluster *cluster, struct slice hmac, int64_t now_ms)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct renew_delegation_token_request request = {.hmac = hmac, .renew_period_ms = INT64_MAX};
+    struct renew_delegation_token_response response;
+    assert_int_equal(controller_renew_token(&controller, &(struct token_caller){&alice, now_ms}, &request, &response),
+                     ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return response;
+}
+
+static void a_token_is_renewed_a_day_at_a_time_up_to_its_lifetime(void **state)
+{
+    struct create_delegation_token_response token = create_token(*state, 1000, 2 * (int64_t)DAY_MS);
+    assert_int_equal(token.expiry_timestamp_ms, 1000 + DAY_MS);
+    assert_int_equal(renew_token(*state, token.hmac, 5000).expiry_timestamp_ms, 5000 + DAY_MS);
+    assert_int_equal(renew_token(*state, token.hmac, 5000 + DAY_MS).expiry_timestamp_ms, 1000 + 2 * DAY_MS);
+    assert_int_equal(renew_token(*state, token.hmac, 1001 + 2 * DAY_MS).error_code,
+                     KAFKA_ERROR_DELEGATION_TOKEN_EXPIRED);
+    assert_int_equal(create_token(*state, 0, INT64_MAX).max_timestamp_ms, 7 * DAY_MS);
+}
+
+static void only_expired_tokens_are_removed_and_the_others_keep_their_hmacs(void **state)
+{
+    struct cluster *cluster = *state;
+    struct create_delegation_token_response tokens[40];
+    for (int i = 0; i < 40; i++)
+        tokens[i] = create_token(cluster, 0, i % 2 == 0 ? 999 : 1000);
+    struct controller controller = cluster_controller(cluster);
+    assert_int_equal(controller_remove_expired_tokens(&controller, 1000), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    for (int i = 0; i < 40; i++) {
+        struct delegation_token_record found;
+        assert_int_equal(renew_token(cluster, tokens[i].hmac, 1000).error_code,
+                         i % 2 == 0 ? KAFKA_ERROR_DELEGATION_TOKEN_NOT_FOUND : KAFKA_ERROR_NONE);
+        assert_int_equal(image_delegation_token(cluster->image, tokens[i].token_id, &cluster->arena, &found),
+                         i % 2 == 0 ? ERR_NOT_FOUND : ERR_OK);
+    }
+}
+
+static void tokens_need_a_secret_key(void **state)
+{
+    assert_int_equal(create_token(*state, 0, -1).error_code, KAFKA_ERROR_DELEGATION_TOKEN_AUTH_DISABLED);
+    assert_int_equal(renew_token(*state, SLICE_LITERAL("x"), 0).error_code, KAFKA_ERROR_DELEGATION_TOKEN_AUTH_DISABLED);
+}
+
+#define SECURED_TEST(test) cmocka_unit_test_setup_teardown(test, secured_set_up, cluster_tear_down)
+#define OPEN_TEST(test)    cmocka_unit_test_setup_teardown(test, cluster_set_up, cluster_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SECURED_TEST(an_acl_is_written_and_removed_once),
+        SECURED_TEST(a_request_for_more_than_10000_acls_changes_nothing),
+        OPEN_TEST(acls_need_an_authorizer),
+        OPEN_TEST(the_stored_server_key_signs_the_exchange_of_rfc_7677),
+        OPEN_TEST(both_mechanisms_of_a_user_change_together_or_not_at_all),
+        OPEN_TEST(users_are_found_whatever_the_length_of_their_names),
+        SECURED_TEST(a_token_is_renewed_a_day_at_a_time_up_to_its_lifetime),
+        SECURED_TEST(only_expired_tokens_are_removed_and_the_others_keep_their_hmacs),
+        OPEN_TEST(tokens_need_a_secret_key),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
