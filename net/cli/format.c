@@ -3,6 +3,7 @@
 #include "io/real/own_name.h"
 #include "net/cli/cli.h"
 #include "net/start/format_dirs.h"
+#include "net/start/scram_argument.h"
 #include "net/start/settings.h"
 
 #include <stdlib.h>
@@ -12,8 +13,8 @@ struct storage {
     struct format_dirs format;
     struct config_settings settings;
     const char *config_file, *cluster_id, *initial, *release;
-    const char *features[CLI_REPEAT_MAX];
-    int feature_count;
+    const char *features[CLI_REPEAT_MAX], *scram_users[CLI_REPEAT_MAX];
+    int feature_count, scram_user_count;
     bool standalone, no_initial, ignore_formatted;
 };
 
@@ -122,6 +123,19 @@ static bool choose_voters(struct storage *storage)
     return true;
 }
 
+/* The first active controller writes them into the metadata log, after the feature levels. */
+static bool add_scram_users(struct storage *storage, struct meta_records *records)
+{
+    char why[512];
+    if (storage->scram_user_count > 0 && records->items[0].feature_level.feature_level < METADATA_VERSION_SCRAM)
+        return complain("--add-scram needs metadata.version 3.5-IV2 or later.");
+    for (int i = 0; i < storage->scram_user_count; i++)
+        if (!scram_argument_parse(storage->format.io, slice_from_string(storage->scram_users[i]), &storage->cli.arena,
+                                  records, why))
+            return cli_error("--add-scram number %d is not valid: %s.", i + 1, why);
+    return true;
+}
+
 static bool choose_levels(struct storage *storage)
 {
     struct meta_records levels = {0};
@@ -143,6 +157,8 @@ static bool choose_levels(struct storage *storage)
     }
     if (!format_levels(version, wanted, count, &storage->cli.arena, &levels, why))
         return complain(why);
+    if (!add_scram_users(storage, &levels))
+        return false;
     storage->format.levels = levels.items;
     storage->format.level_count = levels.count;
     return true;
@@ -209,6 +225,9 @@ int format_command(int argc, char **argv)
          .flag = &storage.ignore_formatted},
         {"-f, --feature", "NAME=LEVEL", "Set the initial level of a feature. May be repeated.",
          .texts = storage.features, .count = &storage.feature_count},
+        {"-S, --add-scram", "USER",
+         "Create a SCRAM user: SCRAM-SHA-512=[name=NAME,password=PASSWORD]. May be repeated.",
+         .texts = storage.scram_users, .count = &storage.scram_user_count},
         {"-r, --release-version", "NAME", "Use the feature levels of this Kafka release, such as 4.1.",
          .texts = &storage.release},
     };

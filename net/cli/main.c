@@ -1,5 +1,6 @@
 /* The one binary: `ringmain COMMAND`. */
 #include "io/real/build_info.h"
+#include "net/cli/access.h"
 #include "net/cli/cli.h"
 #include "net/cli/setup.h"
 #include "net/cli/tune.h"
@@ -26,6 +27,9 @@ static const char usage[] =
     "  consume         Print the records of a topic.\n"
     "  group           List, describe and delete consumer groups, and reset their offsets.\n"
     "  txn             List and describe transactions, and abort hanging ones.\n"
+    "  user            List, set and delete the passwords of SCRAM users.\n"
+    "  acl             List, add and remove ACLs.\n"
+    "  token           List, create, renew and expire delegation tokens.\n"
     "  cluster         Check the cluster, manage brokers and voters, and reassign partitions.\n"
     "  top             Show the live activity of a broker.\n"
     "  tune            Check and tune the kernel settings of this machine.\n"
@@ -47,6 +51,7 @@ static const struct {
     {"consume", consume_command}, {"group", group_command},     {"dump", dump_command},
     {"tune", tune_command},
     {"bench", bench_command},     {"txn", txn_command},         {"recover", recover_command},
+    {"user", user_command},       {"acl", acl_command},         {"token", token_command},
     {"format", format_command},   {"demo", demo_command},       {"recover-quorum", recover_quorum_command},
 };
 
