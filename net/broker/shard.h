@@ -62,7 +62,6 @@ struct broker {
     struct authenticator *authenticator; /* NULL: no SASL listener; net/sasl/authenticator.h */
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */
-    _Atomic(bool) has_loaded_acls; /* every shard has caught up with the metadata log once (authorizer.h) */
     struct request_hooks hooks; /* the authorizer and the quota; none by default */
 };
 

@@ -10,7 +10,7 @@
 #include <stdarg.h>
 #include <strings.h>
 
-enum { PREFLIGHT_MESSAGE_BYTES = 8192, PREFLIGHT_SHOWN_PER_CHECK = 20, PREFLIGHT_MATCH_ANY = 1 };
+enum { PREFLIGHT_MESSAGE_BYTES = 8192, PREFLIGHT_SHOWN_PER_CHECK = 20 };
 
 /* ---- findings and requests --------------------------------------------------------------------------------------- */
 
@@ -44,8 +44,6 @@ bool preflight_call(struct preflight *preflight, int32_t node, int16_t api_key, 
         version >= 0 && client_call(client, node, api_key, request, response, &preflight->cli->arena) == ERR_OK;
     if (has_response && (error == NULL || *error == KAFKA_ERROR_NONE))
         return true;
-    if (has_response && api_key == API_DESCRIBE_ACLS && *error == KAFKA_ERROR_SECURITY_DISABLED)
-        return false; /* there is no authorizer */
     preflight_add(preflight, preflight->problems, "unchecked", preflight_node_name(preflight, node),
                   "%s failed, so the check is incomplete: %s", wire_api_find(api_key)->name,
                   has_response ? kafka_error_text(*error) : client->why);
@@ -125,37 +123,6 @@ static void preflight_check_groups(struct preflight *preflight, int32_t node)
                       is_share ? "Its state is kept, but share consumers cannot read."
                                : "Set group.protocol=classic in its clients; its offsets are kept.");
     }
-}
-
-static void preflight_check_acls(struct preflight *preflight)
-{
-    struct describe_acls_request request = {.resource_type_filter = PREFLIGHT_MATCH_ANY,
-                                            .pattern_type_filter = PREFLIGHT_MATCH_ANY,
-                                            .operation = PREFLIGHT_MATCH_ANY,
-                                            .permission_type = PREFLIGHT_MATCH_ANY};
-    struct describe_acls_response response = {0};
-    int64_t count = 0;
-    if (!preflight_call(preflight, CLIENT_ANY_BROKER, API_DESCRIBE_ACLS, &request, &response, &response.error_code))
-        return;
-    for (int32_t i = 0; i < response.resources.count; i++)
-        count += response.resources.items[i].acls.count;
-    if (count > 0)
-        preflight_add(
-            preflight, preflight->problems, "acls", SLICE_LITERAL(""),
-            "ACLs (%lld) would be kept but not enforced: every client could read, write and delete everything.",
-            (long long)count);
-}
-
-static void preflight_check_users(struct preflight *preflight)
-{
-    struct describe_user_scram_credentials_request request = {.users.count = -1};
-    struct describe_user_scram_credentials_response response = {0};
-    if (preflight_call(preflight, CLIENT_ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, &response,
-                       &response.error_code))
-        for (int32_t i = 0; i < response.results.count; i++)
-            preflight_add(
-                preflight, preflight->problems, "scram-user", response.results.items[i].user,
-                "The SCRAM credentials of this user would be kept, but SASL authentication is not supported.");
 }
 
 static void preflight_check_quotas(struct preflight *preflight)
@@ -241,7 +208,7 @@ int cluster_preflight(struct cli *cli, const struct cluster_options *options)
 {
     struct preflight preflight = {.cli = cli};
     if (client_metadata(&cli->client, NULL, -1, false, &preflight.metadata, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\nIf the cluster has only TLS or SASL listeners, this build cannot join it.\n",
+        fprintf(stderr, "ringmain: %s\nFor a listener with TLS or SASL, give --command-config FILE.\n",
                 cli->client.why);
         return CLI_FAILED;
     }
@@ -254,8 +221,6 @@ int cluster_preflight(struct cli *cli, const struct cluster_options *options)
     preflight_check_topic_configs(&preflight);
     for (int32_t i = 0; i < preflight.metadata.brokers.count; i++)
         preflight_check_groups(&preflight, preflight.metadata.brokers.items[i].node_id);
-    preflight_check_acls(&preflight);
-    preflight_check_users(&preflight);
     preflight_check_quotas(&preflight);
     preflight_check_client_metrics(&preflight);
     bool is_complete = (!preflight.is_out_of_memory && !cli->arena.failed) || cli_out_of_memory();

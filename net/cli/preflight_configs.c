@@ -20,14 +20,12 @@ static const struct {
     {"create.topic.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
     {"client.quota.callback.class", "", "Java plugins are not loaded, and quotas are not enforced."},
     {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
-     "Java plugins are not loaded; every client is anonymous."},
+     "Java plugins are not loaded, so principals would be built by the default rules."},
     {"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter",
      "Java plugins are not loaded; metrics are served for Prometheus instead."},
     {"kafka.metrics.reporters", "", "Java plugins are not loaded; metrics are served for Prometheus instead."},
     {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector",
      "Java plugins are not loaded, so consumers would fetch from the leader."},
-    {"delegation.token.secret.key", "",
-     "Delegation tokens would be kept, but clients could not authenticate with them."},
     {"transaction.two.phase.commit.enable", "false", "Two-phase commit (KIP-939) is not supported."},
 };
 

@@ -173,8 +173,7 @@ def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
     client = Client(cluster, sasl_address)
     node.wait_until_ready()
     fill(client, level)
-    expected = {"acls": ["not enforced"], "quota": ["not enforced"], "scram-user": ["SASL"]}
-    expected["broker"] = ["authorizer.class.name", "SASL_PLAINTEXT", "delegation.token.secret.key"]
+    expected = {"quota": ["not enforced"]}
     if level == "modern":
         client.run(f"config BROKER 1 cordoned.log.dirs {directories[1]}")
         expected |= {"group": ["moved", "shared", "streamed"], "client-metrics": ["subscription"]}
