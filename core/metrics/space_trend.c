@@ -1,5 +1,7 @@
 #include "core/metrics/space_trend.h"
 
+#include <math.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,11 +18,21 @@ static int space_trend_compare(const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
+/* Where retention keeps up, the free space rises and falls but reaches no new low. */
+static bool space_trend_has_new_low(const struct space_trend *trend)
+{
+    int lowest = 0;
+    for (int i = 1; i < trend->count; i++)
+        if (trend->free_bytes[i] < trend->free_bytes[lowest])
+            lowest = i;
+    return lowest >= trend->count * 3 / 4;
+}
+
 int64_t space_trend_full_seconds(const struct space_trend *trend, int64_t usable_bytes)
 {
     if (usable_bytes <= 0)
         return 0;
-    if (trend->count < SPACE_TREND_LEAST)
+    if (trend->count < SPACE_TREND_LEAST || !space_trend_has_new_low(trend))
         return -1;
     /* A step is inside at most `span` of the differences, which must be fewer than half of them. */
     int span = (trend->count - 1) / 3, count = trend->count - span;
@@ -32,5 +44,5 @@ int64_t space_trend_full_seconds(const struct space_trend *trend, int64_t usable
     if (median <= 0)
         return -1;
     double seconds = (double)usable_bytes / (double)median * span * SPACE_TREND_INTERVAL_S;
-    return seconds < (double)INT32_MAX ? (int64_t)seconds : INT32_MAX;
+    return seconds < (double)INT32_MAX ? llround(seconds) : INT32_MAX;
 }

@@ -199,6 +199,11 @@ static void history_tick(struct io_timer *timer)
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
 
+bool history_is_sampling(const struct history *history)
+{
+    return history->is_sampling;
+}
+
 int history_count(const struct history *history)
 {
     return history->point_count < HISTORY_POINTS ? (int)history->point_count : HISTORY_POINTS;

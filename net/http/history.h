@@ -33,7 +33,8 @@ struct history_shard {
 struct history;
 
 enum err history_open(struct control *control, struct history **history) MUST_CHECK;
-void history_close(struct history *history); /* after the loops have ended; NULL is allowed */
+void history_close(struct history *history);             /* after the loops have ended; NULL is allowed */
+bool history_is_sampling(const struct history *history); /* a message is on its way */
 int history_count(const struct history *history);
 const struct history_point *history_point(const struct history *history, int index); /* 0 is the oldest */
 struct history_shard history_shard(const struct history *history, int shard);

@@ -9,13 +9,15 @@ static void monitor_report(struct control_monitor *hooks, struct request *reques
 
 static void monitor_stop(struct control_monitor *hooks)
 {
-    node_asker_stop(&CONTAINER_OF(hooks, struct monitor, hooks)->asker);
+    struct monitor *monitor = CONTAINER_OF(hooks, struct monitor, hooks);
+    node_asker_stop(&monitor->asker);
+    advice_stop(&monitor->advice);
 }
 
 static bool monitor_is_idle(const struct control_monitor *hooks)
 {
     const struct monitor *monitor = CONTAINER_OF(hooks, const struct monitor, hooks);
-    return node_asker_is_idle(&monitor->asker);
+    return node_asker_is_idle(&monitor->asker) && advice_is_idle(&monitor->advice);
 }
 
 enum err monitor_open(struct control *control, struct monitor **opened)
@@ -27,6 +29,7 @@ enum err monitor_open(struct control *control, struct monitor **opened)
     monitor->hooks = (struct control_monitor){monitor_report, monitor_stop, monitor_is_idle};
     monitor->control = control;
     node_asker_init(&monitor->asker, control);
+    advice_init(&monitor->advice, control->shard);
     lag_init(&monitor->lags, &monitor->asker);
     enum err err = history_open(control, &monitor->history);
     if (err == ERR_OK)
@@ -36,7 +39,7 @@ enum err monitor_open(struct control *control, struct monitor **opened)
         MEM_DELETE(mem, monitor);
         return err;
     }
-    scrape_attach(monitor->scrape, (struct scrape_sources){.lags = &monitor->lags, .history = monitor->history});
+    scrape_attach(monitor->scrape, (struct scrape_sources){&monitor->lags, monitor->history, &monitor->advice});
     control->monitor = &monitor->hooks;
     *opened = monitor;
     return ERR_OK;
@@ -51,6 +54,7 @@ void monitor_close(struct monitor *monitor)
         return;
     scrape_close(monitor->scrape);
     history_close(monitor->history);
+    advice_fini(&monitor->advice);
     lag_fini(&monitor->lags);
     node_asker_fini(&monitor->asker);
     MEM_DELETE(io_mem(monitor->control->shard->io), monitor);

@@ -13,6 +13,7 @@
 #ifndef RINGMAIN_NET_HTTP_MONITOR_H
 #define RINGMAIN_NET_HTTP_MONITOR_H
 
+#include "net/http/advice.h"
 #include "net/http/history.h"
 #include "net/http/lag.h"
 #include "net/http/scrape.h"
@@ -22,6 +23,7 @@ struct monitor {
     struct control *control;
     struct node_asker asker;
     struct lag_tracker lags;
+    struct advice advice;
     struct history *history;
     struct scrape *scrape;
 };

@@ -137,5 +137,6 @@ void report_node(struct report *report, const struct scrape_facts *facts)
     report_history(emit, monitor->history);
     report_shards(emit, monitor->history, facts->reading);
     report_directories(emit, monitor);
+    advice_emit(&monitor->advice, emit);
     report_slow(report, facts);
 }

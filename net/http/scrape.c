@@ -3,6 +3,7 @@
 #include "core/coordinator/groups.h"
 #include "core/wire/api.h"
 #include "core/wire/error.h"
+#include "net/http/advice.h"
 #include "net/http/gauges.h"
 #include "net/http/history.h"
 #include "net/http/lag.h"
@@ -483,6 +484,10 @@ static void home(struct io_msg *msg, struct io *io)
     gauges_of_shard(shard);
     gauges_of_node(scrape->control);
     values[METRIC_UPTIME] = (uint64_t)(io_now_ns(io) - scrape->started_ns) / 1000000;
+    if (scrape->sources.advice != NULL) {
+        advice_refresh(scrape->sources.advice);
+        values[METRIC_TUNING_DRIFT] = (uint64_t)scrape->sources.advice->drift_count;
+    }
     values[METRIC_START_TIME] = (uint64_t)scrape->started_wall_ms / 1000;
     metrics_read(&shard->metrics, &scrape->reading, shard->index);
     if (!metrics_reading_grow(&scrape->reading, &no_memory) && !no_memory && scrape->rounds < ROUNDS_MAX) {

@@ -108,10 +108,10 @@ for junk in (b"\0" * 5000, b"GET " + b"/" * 60000, b"GET /metrics HTTP/1.1\r\n" 
     except OSError:
         pass
     s.close()
-slow = [socket.create_connection((url.hostname, url.port), timeout=10) for _ in range(60)]  # above the limit
+slow = [socket.create_connection((url.hostname, url.port), timeout=10) for _ in range(90)]  # above the limit
 for s in slow[:20]:
     s.sendall(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n")
-check("Kafka's clients are served beside 60 slow readers", api_versions(100) == [b"\0\0"] * 100)
+check("Kafka's clients are served beside 90 slow readers", api_versions(100) == [b"\0\0"] * 100)
 for s in slow:
     s.close()
 time.sleep(0.3)

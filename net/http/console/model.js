@@ -39,7 +39,9 @@ function digest(report, previous) {
     const rates = counters.map((counter, i) => (before && seconds > 0 ? Math.max(0, counter - before[i]) / seconds : null));
     return [name, {size, offsets, counters, rates}];
   }));
-  report.history = report.history?.map(row => Object.fromEntries(report.history_columns.map((key, i) => [key, row[i]])));
+  report.history = report.history
+    ?.filter((row, i, rows) => row[0] !== rows[i + 1]?.[0]) // a late sample can have the time of the next one
+    .map(row => Object.fromEntries(report.history_columns.map((key, i) => [key, row[i]])));
   return report;
 }
 

@@ -213,7 +213,9 @@ export function tuningPage() {
     element: h(".stack", h(".title", title("Tuning")), notices, table.element),
     update(snapshot) {
       const reports = snapshot.nodes.map(node => node.report).filter(report => report?.version);
-      fill(notices, reports.filter(report => report.advice_error).map(report => notice("warn", `Node ${report.node} was not checked.`, report.advice_error)));
+      fill(notices, reports.filter(report => report.advice_error).map(report => notice("warn", `Node ${report.node} was not checked.`, report.advice_error)),
+        reports.filter(report => report.advice_omitted).map(report =>
+          notice("", `Node ${report.node} has ${report.advice_omitted} more findings.`, "Run ringmain tune check there.")));
       table.emptyText = !reports.length ? RESTRICTED : reports.every(report => report.advice) ? "Nothing needs to be changed." : "Checking…";
       if (snapshot.isComplete) table.setRows(mergeAdvice(snapshot.advice));
     },

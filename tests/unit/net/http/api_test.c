@@ -1,0 +1,251 @@
+/* The console's routes on a simulated broker: ACLs, text from clients, want of memory, and a stop at any moment. */
+#include "net/http/api.h"
+
+#include "core/wire/batch.h"
+#include "core/wire/error.h"
+#include "net/client/client.h"
+#include "tests/support/sim_broker.h"
+#include "tests/support/test.h"
+
+#include <jansson.h>
+
+enum { TIMEOUT_MS = 60000, ARENA_BYTES = 64 << 20 };
+
+static struct sim_broker host;
+static struct client client;
+static struct arena arena;
+static struct monitor *monitor;
+static struct viewer viewer;
+static struct api_query query;
+static bool is_finished;
+static json_t *document;
+
+static void turn(struct client *unused)
+{
+    sim_broker_turn(&host);
+}
+
+static void create_topic_with_record(const char *name)
+{
+    struct create_topics_request_creatable_topic topic = {
+        .name = slice_from_string(name), .num_partitions = 1, .replication_factor = 1};
+    struct create_topics_request create = {.topics = {&topic, 1}, .timeout_ms = TIMEOUT_MS};
+    struct create_topics_response created;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &create, &created, &arena), ERR_OK);
+    static uint8_t bytes[16384], value[10000];
+    struct batch_builder builder;
+    batch_builder_init(&builder, bytes, sizeof bytes);
+    assert_true(batch_builder_add(&builder, 1000, SLICE_LITERAL("key"), slice_of(value, sizeof value), SLICE_NULL, 0));
+    struct produce_request_partition_produce_data partition = {.records.data = batch_builder_finish(&builder, NULL)};
+    struct produce_request_topic_produce_data data = {
+        .name = topic.name, .topic_id = created.topics.items[0].topic_id, .partition_data = {&partition, 1}};
+    struct produce_request produce = {.acks = -1, .timeout_ms = TIMEOUT_MS, .topic_data = {&data, 1}};
+    struct produce_response produced;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_PRODUCE, &produce, &produced, &arena), ERR_OK);
+    assert_int_equal(produced.responses.items[0].partition_responses.items[0].error_code, 0);
+}
+
+/* The monitor has to be closed between the end of the loops and broker_free, which sim_broker_stop does in one. */
+static void close_monitor(void)
+{
+    monitor->hooks.stop(&monitor->hooks);
+    while (!monitor->hooks.is_idle(&monitor->hooks) || !scrape_is_idle(monitor->scrape) ||
+           history_is_sampling(monitor->history))
+        turn(NULL);
+    monitor_close(monitor);
+}
+
+static int set_up(void **state)
+{
+    sim_broker_open(&host, 3, NULL, 0);
+    assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, TIMEOUT_MS), ERR_OK);
+    arena_init(&arena, host.mem, ARENA_BYTES);
+    assert_int_equal(monitor_open(broker_control(host.broker)->control, &monitor), ERR_OK);
+    advice_stop(&monitor->advice); /* it would read the real machine */
+    create_topic_with_record("open");
+    create_topic_with_record("secret");
+    viewer = (struct viewer){.session.principal = PRINCIPAL_ANONYMOUS, .is_local = true};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    json_decref(document);
+    document = NULL;
+    close_monitor();
+    client_close(&client);
+    arena_fini(&arena);
+    sim_broker_close(&host);
+    return 0;
+}
+
+static void query_done(struct api_query *finished)
+{
+    is_finished = true;
+}
+
+static void start(const char *path, const char *name)
+{
+    query = (struct api_query){.done = query_done,
+                               .monitor = monitor,
+                               .viewer = &viewer,
+                               .path = path,
+                               .name = slice_from_string(name),
+                               .partition = "0"};
+    is_finished = api_start(&query);
+    sim_node_wake(host.node);
+}
+
+/* Returns the status, and leaves the body in `document`. */
+static unsigned finish(void)
+{
+    for (int turns = 0; !is_finished; turns++) {
+        assert_true(turns < 100000);
+        turn(NULL);
+    }
+    json_decref(document);
+    document = json_loadb((const char *)query.body.data, query.body.length, JSON_ALLOW_NUL, NULL);
+    assert_non_null(document);
+    api_fini(&query);
+    return query.status;
+}
+
+static unsigned get(const char *path, const char *name)
+{
+    start(path, name);
+    return finish();
+}
+
+static size_t count_of(const char *key)
+{
+    return json_array_size(json_object_get(document, key));
+}
+
+/* Anybody may describe the topic "open", and the user "admin" may do everything. */
+static bool authorize(const struct request *request, const struct acl_action *action)
+{
+    return slice_equal_string(request->session->principal.name, "admin") ||
+           (action->operation == ACL_DESCRIBE && slice_equal_string(action->name, "open"));
+}
+
+static void a_viewer_sees_only_what_the_acls_allow(void **state)
+{
+    host.broker->hooks.authorize = authorize;
+    assert_int_equal(get("/api/cluster", NULL), 200);
+    assert_int_equal(count_of("topics"), 1);
+    assert_null(json_object_get(document, "quorum"));
+    assert_int_equal(get("/api/node", NULL), 200);
+    assert_int_equal(count_of("topics"), 1);
+    assert_int_equal(count_of("directories") + count_of("shards"), 0);
+    assert_int_equal(get("/api/topic", "open"), 200);
+    assert_null(json_object_get(document, "settings"));
+    assert_int_equal(get("/api/topic", "secret"), 403);
+    assert_int_equal(get("/api/topic", "missing"), 403);
+    assert_int_equal(get("/api/partitions", "secret"), 403);
+    assert_int_equal(get("/api/group", "any"), 403);
+    assert_int_equal(get("/api/records", "open"), 403);
+    assert_int_equal(get("/slow", NULL), 403);
+    viewer.session.principal.name = SLICE_LITERAL("admin");
+    assert_int_equal(get("/api/node", NULL), 200);
+    assert_int_equal(count_of("topics"), 2);
+    assert_int_equal(count_of("directories"), 1);
+    assert_int_equal(get("/api/records", "secret"), 200);
+    assert_int_equal(count_of("records"), 1);
+}
+
+static int16_t ask_for_report(const struct describe_cluster_request *request)
+{
+    struct describe_cluster_response response;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, request, &response, &arena), ERR_OK);
+    assert_int_equal(slice_is_null(response.ringmain_report), response.error_code != KAFKA_ERROR_NONE);
+    return response.error_code;
+}
+
+static void a_client_cannot_ask_for_a_report_as_somebody_else(void **state)
+{
+    struct describe_cluster_request request = {.endpoint_type = 1, .ringmain_view = SLICE_LITERAL("metrics")};
+    assert_int_equal(ask_for_report(&request), KAFKA_ERROR_NONE);
+    host.broker->hooks.authorize = authorize;
+    assert_int_equal(ask_for_report(&request), KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED);
+    request.ringmain_principal_type = SLICE_LITERAL("User");
+    request.ringmain_principal_name = SLICE_LITERAL("admin");
+    request.ringmain_client_host = SLICE_LITERAL("10.0.0.2");
+    assert_int_equal(ask_for_report(&request), KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED);
+    host.broker->hooks.authorize = NULL;
+    assert_int_equal(ask_for_report(&request), KAFKA_ERROR_NONE);
+    request.ringmain_view = SLICE_LITERAL("unknown");
+    assert_int_equal(ask_for_report(&request), KAFKA_ERROR_INVALID_REQUEST);
+}
+
+static void records_need_loopback_or_a_login_and_long_ones_are_cut(void **state)
+{
+    viewer.is_local = false;
+    assert_int_equal(get("/api/records", "open"), 403);
+    viewer.has_logged_in = true;
+    assert_int_equal(get("/api/records", "open"), 200);
+    const json_t *record = json_array_get(json_object_get(document, "records"), 0);
+    assert_string_equal(json_string_value(json_object_get(record, "key")), "a2V5");
+    assert_int_equal(json_integer_value(json_object_get(record, "value_bytes")), 10000);
+    assert_int_equal(json_string_length(json_object_get(record, "value")), (4096 + 2) / 3 * 4);
+}
+
+static void any_bytes_make_a_valid_json_string(void **state)
+{
+    static const char text[] = "\"\\\0\n</script>\xff\xc3\xa9", expected[] = "\"\\\0\n</script>\xef\xbf\xbd\xc3\xa9";
+    struct emit emit;
+    emit_init(&emit, host.mem);
+    emit_text(&emit, NULL, SLICE_LITERAL(text));
+    assert_null(memchr(emit.out.data, '<', emit.out.length));
+    document = json_loadb((const char *)emit.out.data, emit.out.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    assert_int_equal(json_string_length(document), sizeof expected - 1);
+    assert_memory_equal(json_string_value(document), expected, sizeof expected);
+    emit_fini(&emit);
+}
+
+static void a_failed_allocation_fails_one_query_and_leaks_nothing(void **state)
+{
+    static const char *const paths[] = {"/api/cluster", "/api/topic", "/api/node", "/api/partitions", "/api/records"};
+    for (size_t i = 0; i < COUNT_OF(paths); i++) {
+        for (uint64_t n = 1, made = 1; n <= made; n++) {
+            sim_node_fail_allocation(host.node, n, false);
+            unsigned status = get(paths[i], "open");
+            assert_true(status == 200 || status >= 500);
+            made = sim_node_allocations(host.node) + (status != 200);
+        }
+        sim_node_fail_allocation(host.node, 0, false);
+        assert_int_equal(get(paths[i], "open"), 200);
+    }
+}
+
+static void a_query_ends_when_the_node_stops(void **state)
+{
+    start("/api/records", "open");
+    monitor->hooks.stop(&monitor->hooks);
+    assert_false(monitor->hooks.is_idle(&monitor->hooks));
+    assert_int_equal(finish(), 502);
+    assert_true(monitor->hooks.is_idle(&monitor->hooks));
+}
+
+static void the_history_keeps_fifteen_minutes(void **state)
+{
+    client_pause(&client, 16 * 60 * 1000);
+    assert_int_equal(history_count(monitor->history), HISTORY_POINTS);
+    for (int i = 1; i < HISTORY_POINTS; i++)
+        assert_int_equal(history_point(monitor->history, i)->wall_ms - history_point(monitor->history, i - 1)->wall_ms,
+                         HISTORY_INTERVAL_MS);
+    assert_int_equal(history_stuck_shard(monitor->history), -1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_viewer_sees_only_what_the_acls_allow, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_client_cannot_ask_for_a_report_as_somebody_else, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(records_need_loopback_or_a_login_and_long_ones_are_cut, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(any_bytes_make_a_valid_json_string, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failed_allocation_fails_one_query_and_leaks_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_query_ends_when_the_node_stops, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_history_keeps_fifteen_minutes, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
