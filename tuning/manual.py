@@ -40,6 +40,7 @@ CLOSING_SECTIONS = {
 
 def escape(text: str) -> str:
     text = text.replace("\\", "\\e").replace("-", "\\-").replace("'", "\\(aq")
+    text = re.sub(r"\[([^]]+)]\(([^)#]+\.md)[^)]*\)", r"\1 (docs/\2)", text)
     text = re.sub(r"`([^`]*)`", r"\\fB\1\\fR", text)
     return "\\&" + text if text.startswith(".") else text
 

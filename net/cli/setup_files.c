@@ -64,9 +64,10 @@ static size_t setup_entry_length(const char *entry)
 {
     const char *end = entry;
     bool is_comment = strchr("#!", entry[strspn(entry, " \t")]) != NULL;
-    for (; *end != '\0' && *end != '\n'; end++)
+    for (; *end != '\0' && *end != '\n' && *end != '\r'; end++)
         if (*end == '\\' && end[1] != '\0' && !is_comment)
             end += end[1] == '\r' && end[2] == '\n' ? 2 : 1;
+    end += *end == '\r';
     return (size_t)(end - entry) + (*end == '\n');
 }
 
@@ -93,8 +94,8 @@ static const char *setup_set_key(struct arena *arena, const char *text, const ch
             end = mempcpy(end, text, length);
         }
     }
-    if (line[0] != '\0' && end > edited && end[-1] != '\n')
-        *end++ = '\n';
+    if (line[0] != '\0' && end > edited) /* an empty line, in case the last one ends with a backslash */
+        end = stpcpy(end, end[-1] == '\n' ? "\n" : "\n\n");
     stpcpy(end, line);
     return edited;
 }

@@ -14,32 +14,19 @@ from tests.harness.network import NET, Network, enter
 from tests.harness.nodes import TOP, wait_for
 from tests.harness.results import Results
 from tests.harness.runner import Tier
+from tests.packaging import seccomp
 from tests.packaging.support import (WAIT_SECONDS, Process, enter_private_mounts, kcat_consume, kcat_round_trip, mount, require,
                                      run, test)
 
 CONTAINER = TOP / "tuning/container"
-SCMP_ACT_ALLOW, SCMP_ACT_ERRNO, SCMP_CMP_MASKED_EQ, CLONE_NEWUTS = 0x7FFF0000, 0x00050000, 7, 0x04000000
+CLONE_NEWUTS = 0x04000000
 CLUSTER_ID = "RingmainTestCluster00A"
 
 
-class Comparison(ctypes.Structure):  # struct scmp_arg_cmp
-    _fields_ = [("index", ctypes.c_uint), ("operator", ctypes.c_int), ("mask", ctypes.c_uint64), ("value", ctypes.c_uint64)]
-
-
 def load_seccomp_profile(without: str = "") -> None:
-    """Applies the shipped profile with libseccomp, as runc does, leaving out the calls that start with `without`."""
-    profile, library = json.loads((CONTAINER / "seccomp.json").read_text()), ctypes.CDLL("libseccomp.so.2")
-    library.seccomp_init.restype = ctypes.c_void_p
-    context = ctypes.c_void_p(library.seccomp_init(SCMP_ACT_ERRNO | profile["defaultErrnoRet"]))
-    for rule in profile["syscalls"]:
-        action = SCMP_ACT_ALLOW if rule["action"] == "SCMP_ACT_ALLOW" else SCMP_ACT_ERRNO | rule["errnoRet"]
-        comparisons = [Comparison(a["index"], SCMP_CMP_MASKED_EQ, a["value"], a["valueTwo"]) for a in rule.get("args", [])]
-        for name in rule["names"]:
-            number = library.seccomp_syscall_resolve_name(name.encode())
-            if number >= 0 and not (without and name.startswith(without)):
-                array = (Comparison * len(comparisons))(*comparisons)
-                assert library.seccomp_rule_add_array(context, action, number, len(comparisons), array) == 0, name
-    assert library.seccomp_load(context) == 0
+    """Applies the shipped profile, leaving out the rule that has the call `without`."""
+    profile = json.loads((CONTAINER / "seccomp.json").read_text())
+    seccomp.load([rule for rule in profile["syscalls"] if without not in rule["names"]], profile["defaultErrnoRet"])
 
 
 def container(binary: str, folder: Path, variables: Mapping[str, str]) -> Process:
@@ -171,7 +158,7 @@ def invalid_variables_are_refused(checks: Results, binary: str, work: Path) -> N
 @test(Tier.CI)
 def error_without_the_profile_says_what_to_do(checks: Results, binary: str, work: Path) -> None:
     broker = container(binary, work, {})
-    broker.prepare = lambda: load_seccomp_profile(without="io_uring")
+    broker.prepare = lambda: load_seccomp_profile(without="io_uring_setup")
     checks.check("it exits with code 1", broker.exit_code() == 1)
     for text in ("io_uring is not permitted", "/usr/share/ringmain/seccomp.json", "--security-opt seccomp=", "security_opt:"):
         checks.check(f"the error has '{text}'", broker.logged(text), broker.log())

@@ -4,6 +4,7 @@ A datagram socket of the test takes the place of systemd."""
 from __future__ import annotations
 
 import ctypes
+import errno
 import fcntl
 import json
 import os
@@ -14,14 +15,16 @@ import signal
 import socket
 import termios
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 from tests.harness.broker import Broker
+from tests.harness.nodes import TOP
 from tests.harness.results import Results
 from tests.harness.runner import Tier
-from tests.packaging.support import WAIT_SECONDS, Process, run, test
+from tests.packaging import seccomp
+from tests.packaging.support import WAIT_SECONDS, Process, kcat_round_trip, require, run, test
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 17, 0x4206, 0x4207, 0x40000000
 SETTINGS = "listeners=PLAINTEXT://127.0.0.1:9092\nlog.dirs=data\nringmain.shards=2\nringmain.pin.threads=false\n"
@@ -111,6 +114,31 @@ def first_node_of_a_cluster_does_not_block_systemctl(checks: Results, binary: st
     checks.check("it is ready, and waiting", "Waiting for the controller quorum" in manager.receive("READY=1"), broker.log_tail())
     checks.check("the watchdog is fed meanwhile", manager.receive("WATCHDOG=1"))
     broker.kill()
+
+
+def system_calls(words: Iterable[str]) -> set[str]:
+    """With systemd's groups, such as @aio, expanded."""
+    calls = set()
+    for word in words:
+        listing = run("systemd-analyze", "syscall-filter", word).stdout if word.startswith("@") else ""
+        calls |= system_calls(re.findall(r"^ +([@\w-]+)$", listing, re.M)) if listing else {word}
+    return calls
+
+
+@test(Tier.CI)
+def broker_works_under_the_system_call_filter_of_the_unit(checks: Results, binary: str, work: Path) -> None:
+    require("systemd-analyze")
+    allowed: set[str] = set()
+    for line in re.findall(r"^SystemCallFilter=(.*)", (TOP / "tuning/ringmain.service").read_text(), re.M):
+        calls = system_calls(line.lstrip("~").split())
+        allowed = allowed - calls if line.startswith("~") else allowed | calls
+    manager = ServiceManager("@ringmain-filtered")
+    broker = configured(binary, work, SETTINGS.replace("ringmain.pin.threads=false\n", ""), manager.variables)
+    broker.prepare = lambda: seccomp.load([{"action": "SCMP_ACT_ALLOW", "names": allowed}], errno.EPERM)
+    with broker:
+        checks.check("it notifies systemd", manager.receive("READY=1"))
+        checks.check("kcat produces and consumes", kcat_round_trip("127.0.0.1:9092", "orders"))
+        checks.check("it stops cleanly and logs no error", broker.stop() and not broker.logged("level=error"), broker.log())
 
 
 @test(Tier.CI)

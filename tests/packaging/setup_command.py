@@ -70,6 +70,16 @@ def second_run_keeps_the_cluster_and_the_user(checks: Results, binary: str, work
 
 
 @test(Tier.CI)
+def other_keys_survive_any_line_ends(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    for end in ("\n", "\r\n", "\r"):
+        CONFIG.write_bytes(end.join(["log.dirs=/old,\\", " /older", "# a comment \\", "num.partitions=3", "broker.rack=a\\"]).encode())
+        done = setup("--log-dirs", "/srv/data", "--user", "nobody")
+        expected = "log.dirs=/srv/data\n# a comment \\\nnum.partitions=3\nbroker.rack=a\\\n\nlisteners=PLAINTEXT://127.0.0.1:9092\n"
+        checks.check(f"with {end!r}", done.returncode == 0 and CONFIG.read_text() == expected, (done.stderr, CONFIG.read_text()))
+
+
+@test(Tier.CI)
 def invalid_answers_change_nothing(checks: Results, binary: str, work: Path) -> None:
     def refuses(words: list[str], reason: str) -> None:
         before, done = CONFIG.read_text(), setup("--user", "nobody", *words)
