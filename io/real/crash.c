@@ -106,17 +106,31 @@ static void crash_dump_threads(void)
     }
 }
 
+/* The kernel discards a signal with the default action if it is sent to process 1, as the broker is in a container. */
+static void crash_end_process(int number)
+{
+    enum { EXIT_BY_SIGNAL = 128 }; /* as a shell reports it */
+    sigset_t one;
+    sigemptyset(&one);
+    sigaddset(&one, number);
+    signal(number, SIG_DFL);
+    pthread_sigmask(SIG_UNBLOCK, &one, NULL);
+    raise(number);
+    _exit(EXIT_BY_SIGNAL + number);
+}
+
 static void crash_on_signal(int number, siginfo_t *info, void *context)
 {
     while (atomic_exchange(&crash_is_reporting, true))
-        pause();                 /* another thread has crashed first, and ends the process */
-    alarm(CRASH_REPORT_SECONDS); /* the unwinder takes locks, and standard error may be a full pipe */
+        pause(); /* another thread has crashed first, and ends the process */
+    /* The report can hang: the unwinder takes locks, and standard error may be a full pipe. */
+    signal(SIGALRM, crash_end_process);
+    alarm(CRASH_REPORT_SECONDS);
     crash_log_signal(number, info);
     crash_log_backtrace();
     if (number == SIGABRT && info->si_pid != getpid())
         crash_dump_threads();
-    signal(number, SIG_DFL);
-    raise(number); /* delivered when this handler returns */
+    crash_end_process(number);
 }
 
 void crash_install(void)

@@ -222,7 +222,8 @@ static void setup_print_advice(void)
     const char *check[] = {"tune", "check", "--quiet", "--open-files", "1048576", "--locked-memory", "unlimited"};
     puts("\nThe result of `ringmain tune check`:");
     tune_command(COUNT_OF(check), (char **)check);
-    puts("\nTo start the broker, or to apply the change:\n"
+    puts("\nTo apply the kernel settings now and at every boot:\n  systemctl enable --now ringmain-tune");
+    puts("To start the broker, or to apply the change:\n"
          "  systemctl daemon-reload && systemctl enable ringmain && systemctl restart ringmain");
 }
 

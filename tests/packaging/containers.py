@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import ctypes
 import json
+import os
+import signal
 import socket
 from collections.abc import Mapping
 from pathlib import Path
@@ -153,6 +155,16 @@ def invalid_variables_are_refused(checks: Results, binary: str, work: Path) -> N
         broker = container(binary, work, variables)
         checks.check(text, broker.exit_code() == code and broker.logged(text), broker.log())
     checks.check("no directory was created", not (work / "data").exists())
+
+
+@test(Tier.CI)
+def crash_ends_the_first_process_of_a_container(checks: Results, binary: str, work: Path) -> None:
+    """The kernel ignores the default action of a signal that is sent to process 1."""
+    require("ps")
+    with Process(["unshare", "--pid", "--kill-child", binary, "start", "--env"], work) as broker:
+        os.kill(int(run("ps", "-o", "pid=", "--ppid", str(broker.process.pid)).stdout), signal.SIGABRT)
+        checks.check("it ends", wait_for(lambda: not broker.is_running(), WAIT_SECONDS) and broker.process.returncode != 0)
+        checks.check("the crash is logged", broker.logged('msg="crashed" signal=SIGABRT'), broker.log_tail())
 
 
 @test(Tier.CI)
