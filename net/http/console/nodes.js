@@ -206,7 +206,7 @@ export function tuningPage() {
   const table = new Table({heading: "Findings", note: "what ringmain tune check reports on each node", columns: [
     {title: "Kind", value: row => levels[row.level][0], show: (_, row) => badge(...levels[row.level].slice(1))},
     {title: "Finding", value: row => row.message, kind: "wrap", show: (message, row) => [message, row.reason && h(".muted", row.reason)]},
-    {title: "Remedy", value: row => row.fix, show: fix => h("code", fix), kind: "wrap"},
+    {title: "Remedy", value: row => row.fix, show: fix => (fix.endsWith(".") ? fix : h("code", fix)), kind: "wrap"},
     {title: "Nodes", value: row => row.nodes.join(", ")},
   ]});
   return {

@@ -134,7 +134,7 @@ const partitionTable = () => new Table({heading: "Partitions", pageSize: 12, col
     show: (_, row) => row.replicas.map(id => (row.isr.includes(id) ? badge(String(id)) : badge(`${id} out of sync`, "warn")))},
   numberColumn("Start offset", "start_offset", format.count, "optional"),
   numberColumn("End offset", "end_offset"),
-  numberColumn("Size", "size_bytes", format.bytes),
+  numberColumn("Size", "size_bytes", format.bytes, "optional"),
 ]});
 
 async function loadTopic(name) {

@@ -1,0 +1,186 @@
+# Prometheus alert rules for Ringmain. They assume one scrape job per cluster.
+# docs/monitoring.md says what to do about each alert; alerts_test.yml tests them.
+groups:
+  - name: ringmain-availability
+    rules:
+      - alert: RingmainNodeDown
+        expr: up == 0 and on (job, instance) max_over_time(ringmain_ready[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainNodeNotReady
+        expr: ringmain_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} is not ready.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainNoActiveController
+        expr: sum by (job) (ringmain_active_controller) != 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has {{ $value }} active controllers.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainOfflinePartitions
+        expr: max by (job) (ringmain_leaderless_partitions) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has {{ $value }} partitions without a leader.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainUnderMinIsr
+        expr: sum without (shard) (ringmain_under_min_isr_partitions) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} partitions on {{ $labels.instance }} refuse acks=all.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainUnderReplicated
+        expr: sum without (shard) (ringmain_under_replicated_partitions) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} leads {{ $value }} under-replicated partitions.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainBrokerFenced
+        expr: max by (job) (ringmain_fenced_brokers) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has {{ $value }} fenced brokers.'
+          runbook: docs/monitoring.md#availability
+      - alert: RingmainIsrFlapping
+        expr: sum without (shard) (increase(ringmain_isr_shrinks_total[5m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The ISRs of {{ $labels.instance }} keep shrinking.'
+          runbook: docs/monitoring.md#availability
+  - name: ringmain-data
+    rules:
+      - alert: RingmainUncleanElection
+        expr: sum without (shard) (increase(ringmain_unclean_elections_total[1h])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} may have lost acknowledged records.'
+          runbook: docs/monitoring.md#data
+      - alert: RingmainDirectoryOffline
+        expr: ringmain_offline_log_directories > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'A log directory of {{ $labels.instance }} has failed.'
+          runbook: docs/monitoring.md#data
+      - alert: RingmainMetadataLogFailed
+        expr: ringmain_metadata_failed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot write its metadata log.'
+          runbook: docs/monitoring.md#data
+      - alert: RingmainDamagedPartitions
+        expr: sum without (shard) (ringmain_damaged_partitions + ringmain_uncleanable_partitions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has corrupt records.'
+          runbook: docs/monitoring.md#data
+      - alert: RingmainDirectoryFullIn24Hours
+        expr: ringmain_directory_full_seconds < 24 * 3600
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.directory }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}.'
+          runbook: docs/monitoring.md#data
+      - alert: RingmainDirectoryFullIn4Hours
+        expr: ringmain_directory_full_seconds < 4 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.directory }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}.'
+          runbook: docs/monitoring.md#data
+      - alert: RingmainDirectoryLowOnSpace
+        expr: ringmain_directory_free_bytes / ringmain_directory_total_bytes < 0.15
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
+          runbook: docs/monitoring.md#data
+  - name: ringmain-clients
+    rules:
+      - alert: RingmainGroupFallingBehind
+        expr: >-
+          max by (job, group, topic) (ringmain_group_lag_seconds) > 300
+          and sum by (job, group, topic) (deriv(ringmain_group_lag_records[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}.'
+          runbook: docs/monitoring.md#clients
+      - alert: RingmainHangingTransaction
+        expr: ringmain_late_transactions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} transactions past their timeout.'
+          runbook: docs/monitoring.md#clients
+      - alert: RingmainSlowRequests
+        expr: >-
+          sum by (job, instance) (rate(ringmain_slow_requests_total[5m]))
+          > 0.05 * sum by (job, instance) (rate(ringmain_request_seconds_count{stage="total"}[5m]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'More than 5% of the requests to {{ $labels.instance }} are slow.'
+          runbook: docs/monitoring.md#clients
+      - alert: RingmainCertificateExpiring
+        expr: (ringmain_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} expires within 14 days.'
+          runbook: docs/monitoring.md#clients
+  - name: ringmain-resources
+    rules:
+      - alert: RingmainShardBusy
+        expr: rate(ringmain_loop_busy_seconds_total[5m]) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy.'
+          runbook: docs/monitoring.md#resources
+      - alert: RingmainSlowEventLoop
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, shard, le) (rate(ringmain_loop_turn_seconds_bucket[5m]))) > 0.02
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} has iterations of {{ $value | humanizeDuration }}.'
+          runbook: docs/monitoring.md#resources
+      - alert: RingmainSlowFsync
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(ringmain_flush_seconds_bucket[5m]))) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An fsync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}.'
+          runbook: docs/monitoring.md#resources
+      - alert: RingmainMemoryRunningOut
+        expr: ringmain_memory_used_bytes / ringmain_memory_limit_bytes > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory.'
+          runbook: docs/monitoring.md#resources
+      - alert: RingmainDescriptorsRunningOut
+        expr: ringmain_descriptors_open / ringmain_descriptors_limit > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.'
+          runbook: docs/monitoring.md#resources
+      - alert: RingmainTuningDrift
+        expr: ringmain_tuning_drift > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} kernel settings of {{ $labels.instance }} have changed since they were tuned.'
+          runbook: docs/monitoring.md#resources

@@ -1,0 +1,121 @@
+# promtool test rules alerts_test.yml
+# Cluster "good" stays just on the safe side of every rule, and cluster "bad" breaks all of them.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="good",instance="n1"}', values: '1+0x60'}
+      - {series: 'up{job="bad",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_ready{job="good",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_ready{job="bad",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_active_controller{job="good",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_active_controller{job="bad",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_leaderless_partitions{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_leaderless_partitions{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_under_min_isr_partitions{job="good",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_under_min_isr_partitions{job="bad",instance="n1",shard="0"}', values: '1+0x60'}
+      - {series: 'ringmain_under_replicated_partitions{job="good",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_under_replicated_partitions{job="bad",instance="n1",shard="0"}', values: '1+0x60'}
+      - {series: 'ringmain_fenced_brokers{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_fenced_brokers{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_isr_shrinks_total{job="good",instance="n1",shard="0"}', values: '0 500+0x59'}
+      - {series: 'ringmain_isr_shrinks_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
+      - {series: 'ringmain_unclean_elections_total{job="good",instance="n1",shard="0"}', values: '3+0x60'}
+      - {series: 'ringmain_unclean_elections_total{job="bad",instance="n1",shard="0"}', values: '0+0x10 1+0x49'}
+      - {series: 'ringmain_offline_log_directories{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_offline_log_directories{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_metadata_failed{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_metadata_failed{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_damaged_partitions{job="good",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_damaged_partitions{job="bad",instance="n1",shard="0"}', values: '1+0x60'}
+      - {series: 'ringmain_uncleanable_partitions{job="good",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_uncleanable_partitions{job="bad",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_directory_full_seconds{job="good",instance="n1",directory="/data"}', values: '90000+0x60'}
+      - {series: 'ringmain_directory_full_seconds{job="bad",instance="n1",directory="/data"}', values: '14000+0x60'}
+      - {series: 'ringmain_directory_free_bytes{job="good",instance="n1",directory="/data"}', values: '16+0x60'}
+      - {series: 'ringmain_directory_free_bytes{job="bad",instance="n1",directory="/data"}', values: '14+0x60'}
+      - {series: 'ringmain_directory_total_bytes{job="good",instance="n1",directory="/data"}', values: '100+0x60'}
+      - {series: 'ringmain_directory_total_bytes{job="bad",instance="n1",directory="/data"}', values: '100+0x60'}
+      - {series: 'ringmain_group_lag_seconds{job="good",instance="n1",group="g",topic="t",partition="0"}', values: '900+0x60'}
+      - {series: 'ringmain_group_lag_seconds{job="bad",instance="n1",group="g",topic="t",partition="0"}', values: '900+0x60'}
+      - {series: 'ringmain_group_lag_records{job="good",instance="n1",group="g",topic="t",partition="0"}', values: '9000-100x60'}
+      - {series: 'ringmain_group_lag_records{job="bad",instance="n1",group="g",topic="t",partition="0"}', values: '9000+100x60'}
+      - {series: 'ringmain_late_transactions{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_late_transactions{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_slow_requests_total{job="good",instance="n1",api="Produce",stage="wait"}', values: '0+4x60'}
+      - {series: 'ringmain_slow_requests_total{job="bad",instance="n1",api="Produce",stage="wait"}', values: '0+6x60'}
+      - {series: 'ringmain_request_seconds_count{job="good",instance="n1",api="Produce",stage="total"}', values: '0+100x60'}
+      - {series: 'ringmain_request_seconds_count{job="bad",instance="n1",api="Produce",stage="total"}', values: '0+100x60'}
+      - {series: 'ringmain_tls_certificate_expiry_timestamp_seconds{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_tls_certificate_expiry_timestamp_seconds{job="bad",instance="n1"}', values: '86400+0x60'}
+      - {series: 'ringmain_loop_busy_seconds_total{job="good",instance="n1",shard="0"}', values: '0+45x60'}
+      - {series: 'ringmain_loop_busy_seconds_total{job="bad",instance="n1",shard="0"}', values: '0+54x60'}
+      - {series: 'ringmain_loop_turn_seconds_bucket{job="good",instance="n1",shard="0",le="0.01"}', values: '0+100x60'}
+      - {series: 'ringmain_loop_turn_seconds_bucket{job="bad",instance="n1",shard="0",le="0.01"}', values: '0+50x60'}
+      - {series: 'ringmain_loop_turn_seconds_bucket{job="good",instance="n1",shard="0",le="0.05"}', values: '0+100x60'}
+      - {series: 'ringmain_loop_turn_seconds_bucket{job="bad",instance="n1",shard="0",le="0.05"}', values: '0+100x60'}
+      - {series: 'ringmain_loop_turn_seconds_bucket{job="good",instance="n1",shard="0",le="+Inf"}', values: '0+100x60'}
+      - {series: 'ringmain_loop_turn_seconds_bucket{job="bad",instance="n1",shard="0",le="+Inf"}', values: '0+100x60'}
+      - {series: 'ringmain_flush_seconds_bucket{job="good",instance="n1",shard="0",le="0.1"}', values: '0+100x60'}
+      - {series: 'ringmain_flush_seconds_bucket{job="bad",instance="n1",shard="0",le="0.1"}', values: '0+50x60'}
+      - {series: 'ringmain_flush_seconds_bucket{job="good",instance="n1",shard="0",le="0.5"}', values: '0+100x60'}
+      - {series: 'ringmain_flush_seconds_bucket{job="bad",instance="n1",shard="0",le="0.5"}', values: '0+100x60'}
+      - {series: 'ringmain_flush_seconds_bucket{job="good",instance="n1",shard="0",le="+Inf"}', values: '0+100x60'}
+      - {series: 'ringmain_flush_seconds_bucket{job="bad",instance="n1",shard="0",le="+Inf"}', values: '0+100x60'}
+      - {series: 'ringmain_memory_used_bytes{job="good",instance="n1",shard="0"}', values: '79+0x60'}
+      - {series: 'ringmain_memory_used_bytes{job="bad",instance="n1",shard="0"}', values: '81+0x60'}
+      - {series: 'ringmain_memory_limit_bytes{job="good",instance="n1",shard="0"}', values: '100+0x60'}
+      - {series: 'ringmain_memory_limit_bytes{job="bad",instance="n1",shard="0"}', values: '100+0x60'}
+      - {series: 'ringmain_descriptors_open{job="good",instance="n1"}', values: '79+0x60'}
+      - {series: 'ringmain_descriptors_open{job="bad",instance="n1"}', values: '81+0x60'}
+      - {series: 'ringmain_descriptors_limit{job="good",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_descriptors_limit{job="bad",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_tuning_drift{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_tuning_drift{job="bad",instance="n1"}', values: '1+0x60'}
+      # Not a Ringmain node.
+      - {series: 'up{job="other",instance="n1"}', values: '0+0x60'}
+    promql_expr_test:
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 0m
+        exp_samples:
+          - {labels: '{job="bad",alertname="RingmainDirectoryOffline"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainMetadataLogFailed"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDamagedPartitions"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainCertificateExpiring"}', value: 1}
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{job="bad",alertname="RingmainNodeDown"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainNodeNotReady"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainNoActiveController"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainOfflinePartitions"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainUnderMinIsr"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainUnderReplicated"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainBrokerFenced"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainIsrFlapping"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainUncleanElection"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDirectoryOffline"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainMetadataLogFailed"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDamagedPartitions"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDirectoryFullIn24Hours"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDirectoryFullIn4Hours"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDirectoryLowOnSpace"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainGroupFallingBehind"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainHangingTransaction"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainSlowRequests"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainCertificateExpiring"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainShardBusy"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainSlowEventLoop"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainSlowFsync"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainMemoryRunningOut"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDescriptorsRunningOut"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTuningDrift"}', value: 1}
+    alert_rule_test:
+      - alertname: RingmainDirectoryFullIn4Hours
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: bad, instance: n1, directory: /data}
+            exp_annotations:
+              summary: /data on n1 will be full in 3h 53m 20s.
+              runbook: docs/monitoring.md#data
