@@ -486,7 +486,7 @@ int group_command(int argc, char **argv)
                           "ringmain group list|describe|lag|reset-offsets|delete|delete-offsets [GROUP]... [OPTION]...",
                       .examples = "  ringmain group list --state Stable\n"
                                   "  ringmain group describe billing --json\n"
-                                  "  ringmain group lag billing --watch\n"
+                                  "  ringmain group lag billing --count 2 --interval 500\n"
                                   "  ringmain group reset-offsets billing --topic orders --to-earliest --dry-run\n"
                                   "  ringmain group reset-offsets billing --by-duration 3600000\n"
                                   "  ringmain group delete-offsets billing --topic orders --partition 3\n"

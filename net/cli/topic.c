@@ -401,8 +401,8 @@ int topic_command(int argc, char **argv)
                       .examples = "  ringmain topic create orders --partitions 12 --config retention.ms=86400000\n"
                                   "  ringmain topic describe orders --json\n"
                                   "  ringmain topic alter orders --partitions 24\n"
-                                  "  ringmain topic alter orders --replication-factor 3 --throttle 50\n"
-                                  "  ringmain topic delete-records orders --partition 0 --before-offset 1000\n",
+                                  "  ringmain topic alter orders --replication-factor 1 --validate\n"
+                                  "  ringmain topic delete-records orders --partition 0 --before-offset 100 --dry-run\n",
                       .options = list_of_options,
                       .option_count = COUNT_OF(list_of_options)};
     int code = cli_parse(&cli, argc, argv);
