@@ -47,7 +47,7 @@ static struct verdict quotas_read_entity(struct arena *arena, const quotas_entry
 /* As Java prints it. */
 static struct verdict quotas_refuse_duplicate(struct arena *arena, const struct quota_entity *entity)
 {
-    static const enum quota_part order[] = {QUOTA_IP, QUOTA_USER, QUOTA_CLIENT_ID};
+    static const enum quota_part order[] = {QUOTA_IP, QUOTA_CLIENT_ID, QUOTA_USER};
     const char *text = "";
     for (size_t i = 0; i < COUNT_OF(order) && text != NULL; i++) {
         struct slice name = slice_is_null(entity->names[order[i]]) ? SLICE_LITERAL("null") : entity->names[order[i]];
@@ -288,7 +288,7 @@ struct verdict controller_charge(struct controller *controller, int32_t partitio
 {
     if (controller->quota == NULL || controller->quota->admit(controller->quota, partitions))
         return GOOD;
-    return (struct verdict){KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED, "The throttling quota has been exceeded."};
+    return (struct verdict){KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED, NULL};
 }
 
 int32_t controller_throttle_ms(const struct controller *controller)

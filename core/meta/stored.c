@@ -6,6 +6,7 @@
  * a `copy` of its own, which builds its typed index after table_copy. */
 #include "core/meta/credentials.h"
 #include "core/meta/internal.h"
+#include "core/meta/quotas.h"
 
 #include <stdlib.h>
 
@@ -74,6 +75,22 @@ static enum err quotas_fold(struct image_builder *builder, const struct meta_rec
     return table_fold(builder, IMAGE_CLIENT_QUOTAS, &key, quota->remove ? NULL : record);
 }
 
+static enum err quotas_copy(struct image_builder *builder, struct image *image)
+{
+    enum err err = table_copy(builder, IMAGE_CLIENT_QUOTAS, image);
+    struct image_table *table = image->tables[IMAGE_CLIENT_QUOTAS];
+    if (err != ERR_OK || table == NULL || table->index != NULL)
+        return err;
+    return quota_rules_build(table, builder->mem, &builder->_arena);
+}
+
+static bool quotas_write(const struct image *image, struct image_writer *writer)
+{
+    return table_write(image, IMAGE_CLIENT_QUOTAS, writer);
+}
+
+const struct image_entity image_entity_quotas = {.fold = quotas_fold, .copy = quotas_copy, .write = quotas_write};
+
 static enum err tokens_fold(struct image_builder *builder, const struct meta_record *record)
 {
     bool is_removal = record->type == META_REMOVE_DELEGATION_TOKEN;
@@ -119,5 +136,4 @@ static enum err zk_migration_fold(struct image_builder *builder, const struct me
     const struct image_entity image_entity_##name = {.fold = name##_fold, .copy = name##_copy, .write = name##_write};
 
 STORED_ENTITY(scram, IMAGE_SCRAM_CREDENTIALS)
-STORED_ENTITY(quotas, IMAGE_CLIENT_QUOTAS)
 STORED_ENTITY(zk_migration, IMAGE_ZK_MIGRATION)

@@ -81,6 +81,19 @@ static void answered(struct channel_call *call)
     create_next(creation); /* whoever asked looks for it, whatever was said */
 }
 
+/* Counts the next topic against the client's quota. A client that is over it sees an unknown topic and asks again. */
+static bool creation_is_throttled(const struct creation *creation)
+{
+    const struct auto_create *asked = creation->asked;
+    const struct image *image = metadata_latest(creation->control->metadata);
+    struct quota_mutations mutations;
+    if (asked->request == NULL || creation->next == asked->count ||
+        image_topic_by_name(image, asked->names[creation->next]) != NULL)
+        return false;
+    quota_mutations_init(&mutations, creation->control, asked->request);
+    return !mutations.quota.admit(&mutations.quota, image->config->num_partitions);
+}
+
 /* Another node decides: with the settings that this one has for such a topic. */
 static void ask_next(struct creation *creation)
 {
@@ -88,7 +101,7 @@ static void ask_next(struct creation *creation)
     struct control *control = creation->control;
     arena_reset(&creation->arena);
     struct controller controller = {.image = metadata_latest(control->metadata), .arena = &creation->arena};
-    if (creation->next == creation->asked->count ||
+    if (creation->next == creation->asked->count || creation_is_throttled(creation) ||
         controller_auto_request(&controller, creation->asked->names[creation->next++], &creation->request) != ERR_OK) {
         finish(creation);
         return;
@@ -114,7 +127,7 @@ static void create_next(struct creation *creation)
         ask_next(creation);
         return;
     }
-    while (creation->next < creation->asked->count) {
+    while (creation->next < creation->asked->count && !creation_is_throttled(creation)) {
         struct topic_ids ids;
         struct create_topics_response response;
         arena_reset(&creation->arena);

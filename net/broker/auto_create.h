@@ -10,12 +10,14 @@
 #include "io/reactor/io.h"
 
 struct creation;
+struct request;
 struct shard;
 
 struct auto_create {
     void (*done)(struct auto_create *create);
     const struct slice *names;
     int count;
+    const struct request *request; /* whose controller_mutation_rate the topics count against; NULL: nobody's */
     struct shard *shard;
     struct io_msg _msg, _cancel;
     struct creation *_creation; /* the control shard's; NULL: it is not at work */

@@ -87,6 +87,7 @@ static void control_publish(struct metadata_publisher *publisher, struct metadat
     ASSERT(control->publishing == NULL);
     control->publishing = image;
     control->shard->image = image;
+    quotas_publish(control, image);
     io_scatter_begin(&control->publishes, control_published);
     for (int i = 0; i < control->shard->broker->data_shards; i++) {
         struct publication *publication = &control->publications[i];
@@ -102,6 +103,7 @@ static void publication_applied(struct shard_data_apply *apply)
     struct publication *publication = CONTAINER_OF(apply, struct publication, apply);
     struct shard *shard = publication->shard;
     shard->image = publication->image; /* only now: what handlers see is there */
+    quotas_apply(shard);
     conn_server_configure(&shard->server, shard->image->config);
     io_call_release(&publication->call);
 }
@@ -127,6 +129,7 @@ static void control_published(struct io_scatter *scatter)
     txns_apply(control->txns, image);
     broker_sender_apply(&control->txn_asks.away, image);
     conn_gate_configure(&control->gate, image->config);
+    quotas_published(control, image);
     node_tls_apply(control->shard->broker->tls);
     cluster_member_apply(&control->member, image);
     metadata_published(control->metadata, image);
@@ -144,7 +147,7 @@ enum err control_init(struct control *control, struct shard *shard)
         control->publications[i].control = control;
         control->publications[i].shard = &broker->shards[i];
     }
-    return ERR_OK;
+    return quotas_init(control);
 }
 
 static void control_lost_broker(struct conn_gate *gate, int32_t broker_id)
@@ -190,6 +193,7 @@ void control_stop(struct control *control)
 bool control_is_stopped(const struct control *control)
 {
     return cluster_member_is_stopped(&control->member) && forwardable_is_idle(&control->forwardable) &&
+           quotas_is_idle(control) &&
            node_tls_is_idle(control->shard->broker->tls);
 }
 
@@ -200,6 +204,7 @@ void control_fini(struct control *control)
         broker_sender_fini(&control->txn_asks.away);
     }
     conn_gate_fini(&control->gate);
+    quotas_fini(control);
     mem_free(io_mem(control->shard->io), control->publications,
              (size_t)control->shard->broker->data_shards * sizeof *control->publications);
     control->publications = NULL;

@@ -11,6 +11,7 @@
 
 #include "io/reactor/scatter.h"
 #include "replication/cluster/member.h"
+#include "net/broker/quotas.h"
 #include "net/broker/shard.h"
 #include "net/broker/txn_ask.h"
 #include "replication/quorum/metadata.h"
@@ -36,6 +37,7 @@ struct control {
     struct io_scatter publishes;      /* to every shard, which keeps its call when it stops meanwhile */
     struct publication *publications; /* one per data shard */
     struct conn_gate gate;
+    struct quotas quotas;
     struct cluster_member member;
     struct forwardable forwardable;
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */

@@ -7,13 +7,22 @@ struct control_change {
     struct controller_call call;
     struct request *request;
     struct forward forward;
+    struct quota_mutations mutations;
 };
+
+/* Only a decision that takes effect counts against the client's quota, not one that builds an error response. */
+static void control_change_start(struct control_change *change)
+{
+    quota_mutations_init(&change->mutations, change->request->shard->control, change->request);
+    change->call.quota = &change->mutations.quota;
+    controller_call_start(&change->call);
+}
 
 static void control_change_not_forwarded(struct forward *forward, int16_t code)
 {
     struct control_change *change = CONTAINER_OF(forward, struct control_change, forward);
     if (code == KAFKA_ERROR_NONE) /* this node is the controller by now */
-        controller_call_start(&change->call);
+        control_change_start(change);
     else if (controller_call_refuse_all(&change->call, code, SLICE_NULL))
         request_answer(change->request, change->call.response);
     else
@@ -72,5 +81,5 @@ void control_change_handle(struct request *request, const struct controller_api 
     else if (is_client && control_is_elsewhere(control))
         forward_request(&change->forward, request, control_change_not_forwarded);
     else
-        controller_call_start(&change->call);
+        control_change_start(change);
 }

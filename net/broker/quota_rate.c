@@ -29,7 +29,8 @@ void quota_rate_add(const struct quota_rate *rate, int64_t now_ns, uint64_t amou
     _Atomic(uint64_t) *sample = &rate->samples[number % (uint64_t)rate->count];
     uint64_t old = atomic_load_explicit(sample, memory_order_relaxed), word;
     do {
-        word = quota_rate_covers(rate, old, number) ? old : number << QUOTA_AMOUNT_BITS;
+        int64_t age = quota_rate_age(old, number);
+        word = age <= 0 && age >= -rate->count ? old : number << QUOTA_AMOUNT_BITS;
         uint64_t room = QUOTA_AMOUNT_MAX - (word & QUOTA_AMOUNT_MAX);
         word += amount < room ? amount : room;
     } while (!atomic_compare_exchange_weak_explicit(sample, &old, word, memory_order_relaxed, memory_order_relaxed));

@@ -125,27 +125,6 @@ static void preflight_check_groups(struct preflight *preflight, int32_t node)
     }
 }
 
-static void preflight_check_quotas(struct preflight *preflight)
-{
-    struct describe_client_quotas_request request = {0};
-    struct describe_client_quotas_response response = {0};
-    if (!preflight_call(preflight, CLIENT_ANY_BROKER, API_DESCRIBE_CLIENT_QUOTAS, &request, &response,
-                        &response.error_code))
-        return;
-    for (int32_t i = 0; i < response.entries.count; i++) {
-        const struct describe_client_quotas_response_entry *entry = &response.entries.items[i];
-        const char *name = "";
-        for (int32_t k = 0; name != NULL && k < entry->entity.count; k++) {
-            const struct describe_client_quotas_response_entity *part = &entry->entity.items[k];
-            struct slice value = slice_is_null(part->entity_name) ? SLICE_LITERAL("<default>") : part->entity_name;
-            name = arena_printf(&preflight->cli->arena, "%s%s%.*s=%.*s", name, k == 0 ? "" : ",",
-                                SLICE_ARG(part->entity_type), SLICE_ARG(value));
-        }
-        preflight_add(preflight, preflight->problems, "quota", slice_from_string(name),
-                      "The client quotas of this entity would be kept but not enforced.");
-    }
-}
-
 static void preflight_check_client_metrics(struct preflight *preflight)
 {
     int8_t type = CONFIG_RESOURCE_CLIENT_METRICS;
@@ -221,7 +200,6 @@ int cluster_preflight(struct cli *cli, const struct cluster_options *options)
     preflight_check_topic_configs(&preflight);
     for (int32_t i = 0; i < preflight.metadata.brokers.count; i++)
         preflight_check_groups(&preflight, preflight.metadata.brokers.items[i].node_id);
-    preflight_check_quotas(&preflight);
     preflight_check_client_metrics(&preflight);
     bool is_complete = (!preflight.is_out_of_memory && !cli->arena.failed) || cli_out_of_memory();
     if (is_complete)

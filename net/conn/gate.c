@@ -33,6 +33,7 @@ enum err conn_gate_init(struct conn_gate *gate, struct io *control, const struct
                                ._most = INT64_MAX,
                                ._timer.fire = on_turn};
     map_init(&gate->_by_ip, io_mem(control));
+    list_init(&gate->_throttled);
     ip_limits_open(&gate->_ip_limits, control, config->max_connections_per_ip_overrides);
     for (int i = 0; i < gate->_listener_count; i++)
         list_init(&listeners[i].queue);
@@ -74,7 +75,7 @@ static void note_crowd(struct conn_gate *gate)
 
 bool conn_gate_is_free(const struct conn_gate *gate, const struct broker_config *config, int listener)
 {
-    if (atomic_load_explicit(&gate->_is_crowded, memory_order_relaxed))
+    if (atomic_load_explicit(&gate->_is_crowded, memory_order_relaxed) || gate->_throttle != NULL)
         return false;
     const char *overrides = config->max_connections_per_ip_overrides;
     const struct config_listener *own = &config->listeners_parsed[listener];
@@ -242,6 +243,32 @@ static void wait_in_line(struct conn_gate *gate, struct conn_pass *pass)
         tell_waiting(gate, index, &peer);
 }
 
+static void gate_release_throttled(struct io_timer *timer)
+{
+    struct conn_pass *pass = CONTAINER_OF(timer, struct conn_pass, _throttle_timer);
+    io_timer_stop(pass->_gate->io, timer);
+    list_remove(&pass->_link);
+    pass->_gate->_throttled_count--;
+    refuse(pass->_gate, pass, "the connection_creation_rate quota of its address");
+}
+
+/* True: the connection is over its address's quota, and is being refused. Other brokers are never throttled. */
+static bool gate_throttles(struct conn_gate *gate, struct conn_pass *pass)
+{
+    conn_gate_throttle throttle = gate->_throttle;
+    bool is_exempt = throttle == NULL || gate->config->listeners_parsed[pass->listener].is_spared;
+    int64_t throttle_ms = is_exempt ? 0 : throttle(gate, &pass->peer);
+    if (throttle_ms == 0)
+        return false;
+    pass->_throttle_timer = (struct io_timer){.fire = gate_release_throttled};
+    list_push_back(&gate->_throttled, &pass->_link);
+    gate->_throttled_count++;
+    if (gate->_throttled_count > GATE_THROTTLED_MAX || is_full(gate, gate->_most / 8 + gate->_throttled_count) ||
+        io_timer_start(gate->io, &pass->_throttle_timer, io_now_ns(gate->io) + throttle_ms * 1000000) != ERR_OK)
+        gate_release_throttled(&pass->_throttle_timer);
+    return true;
+}
+
 static void on_asked(struct io_msg *msg, struct io *io)
 {
     struct conn_pass *pass = CONTAINER_OF(msg, struct conn_pass, _msg);
@@ -264,7 +291,7 @@ static void on_asked(struct io_msg *msg, struct io *io)
         refuse(gate, pass, "max.connections.per.ip");
     else if (gate->_waiting_count == GATE_WAITING_MAX)
         refuse(gate, pass, "too many connections wait for max.connections or max.connection.creation.rate");
-    else
+    else if (!gate_throttles(gate, pass))
         wait_in_line(gate, pass);
 }
 
@@ -298,6 +325,11 @@ void conn_gate_configure(struct conn_gate *gate, const struct broker_config *con
     serve_queues(gate);
 }
 
+void conn_gate_throttle_addresses(struct conn_gate *gate, conn_gate_throttle throttle)
+{
+    gate->_throttle = throttle;
+}
+
 bool conn_gate_is_idle(const struct conn_gate *gate)
 {
     return ip_limits_is_idle(&gate->_ip_limits);
@@ -312,6 +344,8 @@ void conn_gate_open(struct conn_gate *gate)
 void conn_gate_stop(struct conn_gate *gate)
 {
     gate->_stopping = true;
+    LIST_EACH(link, &gate->_throttled)
+    gate_release_throttled(&CONTAINER_OF(link, struct conn_pass, _link)->_throttle_timer);
     serve_queues(gate);
 }
 

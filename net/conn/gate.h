@@ -14,6 +14,9 @@
  * (listener.name.x.*), so each listener has a queue of its own: one that is full does not stop the others. The listener
  * between brokers, where it is not the only one, minds its own limits alone.
  *
+ * connection_creation_rate of an address: a connection above it is held unread for its throttle time, so that its client
+ * cannot retry at once, and is then closed. At most GATE_THROTTLED_MAX are held, and they take no place in the queues.
+ *
  * Invariants: a granted pass is counted until it is returned; every pass comes back from each of its two journeys.
  * Core: the gate belongs to the control shard; other shards only keep its address. A pass belongs to its shard but
  * while it travels. Memory: of the control shard. Without it a connection is refused. Source: Kafka's ConnectionQuotas,
@@ -30,7 +33,11 @@
 
 #include <stdatomic.h>
 
-enum { GATE_WAITING_MAX = 4096 };
+enum { GATE_WAITING_MAX = 4096, GATE_THROTTLED_MAX = 1024 };
+
+struct conn_gate;
+/* Counts a new connection against its address's quota. Returns 0, or how long to hold it before it is closed. */
+typedef int32_t (*conn_gate_throttle)(struct conn_gate *gate, const struct io_address *peer);
 
 struct gate_listener {
     int count;
@@ -50,6 +57,9 @@ struct conn_gate {
     int _waiting_count;
     int64_t _most; /* connections that descriptors allow */
     _Atomic(bool) _is_crowded; /* nearly so many: read by every shard */
+    _Atomic(conn_gate_throttle) _throttle; /* NULL: no address has a quota. Read by every shard */
+    struct list _throttled;                /* passes that are held */
+    int _throttled_count;
     int64_t _turn_ns; /* as a listener's, of the node */
     struct io_timer _timer;
     bool _open, _stopping;
@@ -72,6 +82,7 @@ struct conn_pass {
     int _home;
     struct ip_count *_ip;
     struct io_msg _msg;
+    struct io_timer _throttle_timer;
     struct list _link;
 };
 
@@ -79,6 +90,7 @@ enum err conn_gate_init(struct conn_gate *gate, struct io *control, const struct
 void conn_gate_fini(struct conn_gate *gate); /* every pass is back, and it is idle */
 bool conn_gate_is_idle(const struct conn_gate *gate); /* no job of it runs */
 void conn_gate_configure(struct conn_gate *gate, const struct broker_config *config);
+void conn_gate_throttle_addresses(struct conn_gate *gate, conn_gate_throttle throttle); /* NULL: none */
 /* So many files and sockets the process may have open; 0: no limit is known. Before anybody connects. */
 void conn_gate_share_descriptors(struct conn_gate *gate, int64_t descriptors);
 /* The broker is ready: until then everybody waits, so that the first request finds a broker that is registered. */

@@ -61,8 +61,8 @@ static void look_up(struct ip_lookup *lookup)
 static void take_over(struct ip_limits *limits, struct ip_lookup *lookup)
 {
     if (lookup->unknown != NULL)
-        DIAG(limits->io, DIAG_WARN, "cannot resolve a host in max.connections.per.ip.overrides; its limit is ignored",
-             "entry=\"%.*s\"", (int)strcspn(lookup->unknown, ","), lookup->unknown);
+        DIAG(limits->io, DIAG_WARN, "cannot resolve a host; its limit is ignored", "setting=%s entry=\"%.*s\"",
+             limits->key, (int)strcspn(lookup->unknown, ","), lookup->unknown);
     free_lookup(limits, limits->_known);
     limits->_known = lookup;
 }
@@ -83,7 +83,7 @@ static void done(struct io_job *job)
 
 void ip_limits_open(struct ip_limits *limits, struct io *io, const char *setting)
 {
-    *limits = (struct ip_limits){.io = io, ._wanted = setting};
+    *limits = (struct ip_limits){.io = io, .key = "max.connections.per.ip.overrides", ._wanted = setting};
     struct ip_lookup *lookup = new_lookup(limits, setting);
     if (lookup == NULL)
         return;
@@ -99,7 +99,7 @@ void ip_limits_set(struct ip_limits *limits, const char *setting)
         return;
     struct ip_lookup *lookup = new_lookup(limits, setting);
     if (lookup == NULL) {
-        DIAG_EVENT(limits->io, DIAG_WARN, "out of memory; max.connections.per.ip.overrides keeps its previous value");
+        DIAG(limits->io, DIAG_WARN, "out of memory; a setting keeps its previous value", "setting=%s", limits->key);
         return;
     }
     struct config_ip_limit entry;

@@ -23,8 +23,12 @@ struct request_hooks {
     bool (*authorize)(const struct request *request, const struct acl_action *action);
     /* The completion hook: called exactly once for every request, on the shard where it arrived, when its handler has
      * finished. Returns the throttle time in ms, or 0. The pipeline writes that time into the response and mutes the
-     * connection for as long. An Envelope and the request inside it are two requests. */
-    int32_t (*throttle)(const struct request *request, const struct request_usage *usage);
+     * connection for as long. An Envelope and the request inside it are two requests. The control shard sets the
+     * hook while the cluster has quotas (net/broker/quotas.h). */
+    int32_t (*_Atomic throttle)(const struct request *request, const struct request_usage *usage);
 };
+
+/* Mutes the connection of a running request now, so that the requests behind it do not start. */
+void request_mute(struct request *request, int32_t throttle_ms);
 
 #endif

@@ -53,7 +53,8 @@ int32_t request_throttle(struct request *request)
     bool has_response = request->_outcome == OUTCOME_ANSWER;
     struct request_usage usage = {.request_bytes = request->body.length,
                                   .response_bytes = has_response ? wire_writer_total(out) : 0};
-    int32_t throttle_ms = request->hooks->throttle(request, &usage);
+    int32_t (*hook)(const struct request *, const struct request_usage *) = request->hooks->throttle;
+    int32_t throttle_ms = hook == NULL ? 0 : hook(request, &usage); /* it may have been removed just now */
     const struct wire_field *field = has_response ? throttle_field(request) : NULL;
     if (field == NULL)
         return throttle_ms;
@@ -89,6 +90,12 @@ bool conn_mute(struct conn *conn, int32_t throttle_ms)
         return false;
     conn->muted_until_ns = until_ns;
     return true;
+}
+
+void request_mute(struct request *request, int32_t throttle_ms)
+{
+    bool is_muted = request->_conn != NULL && conn_mute(request->_conn, throttle_ms);
+    MAYBE(is_muted); /* without memory, the request's completion tries again */
 }
 
 void conn_unmute(struct conn *conn)

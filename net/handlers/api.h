@@ -98,5 +98,7 @@ void handle_describe_configs(struct request *request);
 void handle_alter_configs(struct request *request);
 void handle_incremental_alter_configs(struct request *request);
 void handle_list_config_resources(struct request *request);
+void handle_describe_client_quotas(struct request *request);
+void handle_alter_client_quotas(struct request *request);
 
 #endif

@@ -1,15 +1,23 @@
 #include "net/handlers/pipeline.h"
 
 #include "core/wire/error.h"
-#include "net/broker/shard.h"
+#include "net/broker/quotas.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
 
-static void pipeline_handle(struct request *request)
+static void pipeline_execute(struct request *request)
 {
     request->streaks = &request->shard->refusal_streaks;
     if (!authorize_is_on(request) || authorize_request(request))
         request->handler->handle(request);
+}
+
+static void pipeline_handle(struct request *request)
+{
+    if (quotas_are_set(request))
+        quotas_run(request, pipeline_execute);
+    else
+        pipeline_execute(request);
 }
 
 /* Kafka closes the connection too; the log tells the owner of an old client what is wrong. */

@@ -5,6 +5,7 @@
  *   this process (internal_request.c)   /
  *     -> pipeline_dispatch   the API's row in table.c; the version check; administration from a client that has
  *                            gone is dropped; the move to the control shard, if the row says so
+ *     -> quotas_run          counts bytes and request time, if the cluster has quotas (net/broker/quotas.h)
  *     -> authorize_request   the row's ACL rules, if there is an authorizer (authorize.c)
  *     -> the row's handler   request_answer, request_drop or request_close (net/conn/request.c)
  *     -> request_complete    the completion hook, if there is one: throttle time and muting (net/conn/throttle.c)

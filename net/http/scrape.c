@@ -4,6 +4,7 @@
 #include "core/wire/api.h"
 #include "core/wire/error.h"
 #include "net/http/advice.h"
+#include "net/broker/quota_metrics.h"
 #include "net/http/gauges.h"
 #include "net/http/history.h"
 #include "net/http/lag.h"
@@ -47,6 +48,7 @@ struct scrape {
     struct scrape_text *text;
     size_t length; /* that the text wants */
     struct metrics_view view;
+    struct quota_metrics quotas;
     struct arena names;
     struct metrics_group *groups; /* in it, like all of the view */
     struct metrics_lag *lags;
@@ -383,6 +385,8 @@ static void write_text(struct io_job *job, struct fs *fs)
     find_lags(scrape);
     process_stats_read(fs, scrape->reading.shards[scrape->reading.shard_count - 1].values);
     scrape->length = metrics_text(&scrape->view, scrape->text->data, scrape->text->capacity);
+    size_t pos = size_min(scrape->length, scrape->text->capacity);
+    scrape->length += quota_metrics_text(&scrape->quotas, scrape->text->data + pos, scrape->text->capacity - pos);
 }
 
 static bool make_text(struct scrape *scrape, size_t capacity)
@@ -515,6 +519,7 @@ static void home(struct io_msg *msg, struct io *io)
         scrape->view.group_count = scrape->view.lag_count = 0;
     scrape->view.groups = scrape->groups;
     scrape->view.lags = scrape->lags;
+    quota_metrics_copy(&scrape->quotas, scrape->control, &scrape->names);
     size_t capacity = scrape->length + scrape->length / 8;
     if (copy_names(scrape, image) && make_text(scrape, size_max(capacity, TEXT_FIRST_BYTES)))
         io_job_start(scrape->io, &scrape->job);

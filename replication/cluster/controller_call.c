@@ -20,6 +20,7 @@ static enum err controller_call_decide(struct controller_call *call, const struc
     struct topic_ids ids;
     struct controller controller = {.image = image,
                                     .arena = call->arena,
+                                    .quota = call->quota,
                                     .any_broker = call->is_forwarded,
                                     .sessions = call->active->_has_sessions ? &call->active->_sessions : NULL,
                                     .recovery = &call->active->recovery.reports,

@@ -173,7 +173,7 @@ def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
     client = Client(cluster, sasl_address)
     node.wait_until_ready()
     fill(client, level)
-    expected = {"quota": ["not enforced"]}
+    expected: dict[str, list[str]] = {}
     if level == "modern":
         client.run(f"config BROKER 1 cordoned.log.dirs {directories[1]}")
         expected |= {"group": ["moved", "shared", "streamed"], "client-metrics": ["subscription"]}

@@ -305,6 +305,7 @@ void handle_metadata(struct request *request)
             request->abandoned = on_abandoned;
             waiting->request = request;
             waiting->create.done = on_created;
+            waiting->create.request = request;
             auto_create_topics(request->shard, &waiting->create);
             return;
         }

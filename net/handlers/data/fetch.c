@@ -4,6 +4,7 @@
 #include "core/wire/error.h"
 #include "core/wire/fetch_codec.h"
 #include "net/broker/endpoints.h"
+#include "net/broker/quotas.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
 
@@ -400,12 +401,16 @@ void handle_fetch(struct request *request)
         return;
     struct fetch_request *message = &fetch->message;
     int32_t most = request->shard->image->config->fetch_max_bytes;
+    fetch->replica_id =
+        request->header.version >= VERSION_REPLICA_STATE ? message->replica_state.replica_id : message->replica_id;
+    if (quotas_are_set(request) && fetch->replica_id >= 0)
+        quotas_exempt_follower(request);
+    else if (quotas_are_set(request))
+        most = quotas_fetch_max_bytes(request, most);
     message->max_bytes = message->max_bytes < most ? message->max_bytes : most;
     message->min_bytes = message->min_bytes < message->max_bytes ? message->min_bytes : message->max_bytes;
     int64_t wait_ms = message->max_wait_ms > 0 ? message->max_wait_ms : 0;
     fetch->deadline_ns = io_now_ns(request->io) + wait_ms * 1000000;
-    fetch->replica_id =
-        request->header.version >= VERSION_REPLICA_STATE ? message->replica_state.replica_id : message->replica_id;
     if (!make_parts(fetch) || (fetch->error == KAFKA_ERROR_NONE && !fetch_make_slices(fetch))) {
         give_up(fetch);
         return;

@@ -3,6 +3,7 @@
 #include "core/wire/fetch_codec.h"
 #include "net/conn/refusals.h"
 #include "net/broker/endpoints.h"
+#include "net/broker/quotas.h"
 #include "net/handlers/data/fetch.h"
 
 typedef struct fetch_response_partition_data partition_answer;
@@ -189,16 +190,35 @@ static bool fetch_is_stranded(const struct fetch *fetch)
     return false;
 }
 
+/* A throttled consumer gets no partitions, and its session notes nothing as sent. The session must not be changed before
+ * that is decided, so the size of the headers is an estimate. */
+static bool fetch_is_throttled(struct fetch *fetch, int32_t *throttle_ms)
+{
+    enum { RESPONSE_BYTES = 20, PARTITION_BYTES = 56 };
+    uint64_t bytes = RESPONSE_BYTES;
+    for (int32_t i = 0; i < fetch->count && fetch->error == KAFKA_ERROR_NONE; i++)
+        if (!fetch->incremental || fetch->parts[i].take > 0)
+            bytes += PARTITION_BYTES + fetch->parts[i].take;
+    if (quotas_admit_fetch(fetch->request, bytes, throttle_ms))
+        return false;
+    for (int32_t i = 0; i < fetch->count; i++)
+        fetch->parts[i].take = 0;
+    fetch->total_bytes = 0;
+    return true;
+}
+
 void fetch_answer(struct fetch *fetch)
 {
     struct request *request = fetch->request;
     struct fetch_response response = {.error_code = fetch->error};
-    if (fetch->error == KAFKA_ERROR_NONE && fetch->creates_session)
+    bool is_throttled =
+        quotas_are_set(request) && fetch->replica_id < 0 && fetch_is_throttled(fetch, &response.throttle_time_ms);
+    if (fetch->error == KAFKA_ERROR_NONE && fetch->creates_session && !is_throttled)
         create_session(fetch);
     /* Somebody used the session while this request waited: its picture of what was sent is not ours any more. */
     if (fetch->incremental && fetch->session != NULL && fetch->session->epoch != fetch->session_epoch)
         response.error_code = fetch->error = KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH;
-    bool filled = fetch->error != KAFKA_ERROR_NONE || fill_topics(fetch, &response);
+    bool filled = fetch->error != KAFKA_ERROR_NONE || is_throttled || fill_topics(fetch, &response);
     tell_refusals(fetch);
     if (fetch->session != NULL) {
         response.session_id = fetch->session->id;
