@@ -1,6 +1,7 @@
 /* The one binary: `ringmain COMMAND`. */
 #include "io/real/build_info.h"
 #include "net/cli/access.h"
+#include "net/cli/admin_commands.h"
 #include "net/cli/cli.h"
 #include "net/cli/setup.h"
 #include "net/cli/tune.h"
@@ -21,20 +22,24 @@ static const char usage[] =
     "  setup           Configure the drives and the address of the systemd service.\n"
     "  demo            Run a three-node demo cluster on this machine.\n"
     "  format          Format the log directories of a cluster node.\n"
-    "  topic           Create, list, describe, alter and delete topics.\n"
+    "  topic           Create, list, describe, alter and delete topics, and delete records.\n"
     "  config          Describe and alter the configuration of topics and brokers.\n"
     "  produce         Write lines of text to a topic, one record per line.\n"
     "  consume         Print the records of a topic.\n"
-    "  group           List, describe and delete consumer groups, and reset their offsets.\n"
+    "  group           List, describe and delete consumer groups, watch their lag, reset their offsets.\n"
     "  txn             List and describe transactions, and abort hanging ones.\n"
     "  user            List, set and delete the passwords of SCRAM users.\n"
     "  acl             List, add and remove ACLs.\n"
     "  token           List, create, renew and expire delegation tokens.\n"
     "  cluster         Check the cluster, manage brokers and voters, and reassign partitions.\n"
+    "  log-dirs        Show the log directories, and move replicas between them.\n"
+    "  features        Show, upgrade and downgrade the feature levels of the cluster.\n"
+    "  quota           Describe, alter and delete client quotas.\n"
     "  top             Show the live activity of a broker.\n"
     "  tune            Check and tune the kernel settings of this machine.\n"
     "  bench           Generate load and measure throughput and latency.\n"
     "  dump            Print and verify the files of a log directory.\n"
+    "  bundle          Collect logs, metrics and the state of this machine for a bug report.\n"
     "  recover         Replay the journal into the log segments after a crash.\n"
     "  recover-quorum  Restore the metadata quorum after a majority of the controllers was lost.\n"
     "  version         Print the version, the source revision and the build id.\n"
@@ -45,6 +50,8 @@ static const struct {
     const char *name;
     int (*run)(int argc, char **argv);
 } commands[] = {
+    {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
+    {"log-dirs", log_dirs_command},
     {"setup", setup_command},
     {"top", top_command},         {"start", start_command},     {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},

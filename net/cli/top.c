@@ -4,7 +4,6 @@
 #include "net/cli/cli.h"
 #include "net/cli/top_health.h"
 #include "net/cli/top_node.h"
-#include "net/client/http.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -287,7 +286,7 @@ static enum err take(struct top *top, int which)
     struct slice text;
     top_sample_fini(&top->samples[which]);
     arena_reset(&top->text[which]);
-    enum err err = http_get(client, top->place, "/metrics", &top->text[which], &text);
+    enum err err = top_node_read(&top->node, client, top->place, &top->text[which], &text);
     if (err == ERR_OK) {
         err = top_sample_read(&top->samples[which], client->mem, text, io_now_ns(client->io));
         if (err != ERR_OK)

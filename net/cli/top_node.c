@@ -1,6 +1,7 @@
 #include "net/cli/top_node.h"
 
 #include "core/wire/error.h"
+#include "net/client/http.h"
 
 typedef struct describe_configs_request_describe_configs_resource top_resource;
 typedef struct describe_configs_response_describe_configs_result top_configs;
@@ -87,6 +88,28 @@ static const char *top_node_endpoint(const struct top_node *node, struct cli *cl
     return place;
 }
 
+/* ERR_UNSUPPORTED: the node has responded, but without its metrics. */
+static enum err top_node_ask(struct client *client, struct arena *arena, struct slice *text)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.ringmain_view = SLICE_LITERAL("metrics");
+    enum err err = client_call(client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response, arena);
+    if (err != ERR_OK)
+        return err;
+    *text = response.ringmain_report;
+    snprintf(client->why, sizeof client->why, "The node did not send its metrics: %s.",
+             kafka_error_name(response.error_code));
+    return response.error_code == KAFKA_ERROR_NONE && !slice_is_null(*text) ? ERR_OK : ERR_UNSUPPORTED;
+}
+
+enum err top_node_read(const struct top_node *node, struct client *client, const char *place, struct arena *arena,
+                       struct slice *text)
+{
+    return node->is_direct ? top_node_ask(client, arena, text) : http_get(client, place, "/metrics", arena, text);
+}
+
 const char *top_node_find(struct top_node *node, struct cli *cli, const char *metrics)
 {
     *node = (struct top_node){.id = -1, .is_overridden = metrics != NULL};
@@ -99,7 +122,12 @@ const char *top_node_find(struct top_node *node, struct cli *cli, const char *me
         cli->client.timeout_ms = timeout_ms;
         return metrics;
     }
-    const top_configs *configs = top_node_identify(node, cli);
+    struct slice text;
+    enum err err = top_node_ask(&cli->client, &cli->arena, &text);
+    node->is_direct = err == ERR_OK;
+    if (node->is_direct)
+        return cli->bootstrap;
+    const top_configs *configs = err == ERR_UNSUPPORTED ? top_node_identify(node, cli) : NULL;
     if (configs != NULL)
         return top_node_endpoint(node, cli, configs);
     cli_error("%s", cli->client.why);

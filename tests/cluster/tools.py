@@ -168,7 +168,7 @@ def tools_notice_shared_addresses(cluster: Cluster) -> list[str]:
     done = tools.run("cluster describe", first)
     tools.check("a duplicate address is an error", done.returncode == 1 and f"same address, {first.address}" in done.stdout, done)
     done = tools.run("top --count 1 --interval 10 --timeout 10000", second)
-    tools.check("top refuses another node's metrics", done.returncode == 1 and not done.stdout and "node 1" in done.stderr, done)
+    tools.check("top shows the node that was named", done.returncode == 0 and "node 2 " in done.stdout, done)
     return tools.problems
 
 
