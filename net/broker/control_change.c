@@ -41,9 +41,8 @@ static void control_change_done(struct controller_call *call)
 }
 
 /* Deciding says what is wrong with each part; the rest is not done either. */
-static void control_change_misplaced(struct control_change *change)
+static void control_change_refuse(struct control_change *change, struct slice why)
 {
-    static const struct slice why = SLICE_LITERAL("No changes were made: part of the request is for another broker.");
     struct controller_call *call = &change->call;
     if (controller_call_refuse_valid(call, KAFKA_ERROR_INVALID_REQUEST, why))
         request_answer(change->request, call->response);
@@ -51,7 +50,8 @@ static void control_change_misplaced(struct control_change *change)
         request_close(change->request);
 }
 
-void control_change_handle(struct request *request, const struct controller_api *api)
+/* NULL: the request has been finished. */
+static struct control_change *control_change_new(struct request *request, const struct controller_api *api)
 {
     struct control *control = request->shard->control;
     struct arena *arena = &request->arena;
@@ -60,10 +60,10 @@ void control_change_handle(struct request *request, const struct controller_api 
     void *answer = arena_alloc(arena, request->api->response->root->size);
     if (change == NULL || asked == NULL || answer == NULL) {
         request_close(request);
-        return;
+        return NULL;
     }
     if (!request_decode(request, asked))
-        return;
+        return NULL;
     *change = (struct control_change){.request = request,
                                       .call = {.done = control_change_done,
                                                .api = api,
@@ -75,9 +75,27 @@ void control_change_handle(struct request *request, const struct controller_api 
                                                .request = asked,
                                                .response = answer,
                                                .arena = arena}};
+    return change;
+}
+
+void control_change_reject(struct request *request, const struct controller_api *api, struct slice why)
+{
+    struct control_change *change = control_change_new(request, api);
+    if (change != NULL)
+        control_change_refuse(change, why);
+}
+
+void control_change_handle(struct request *request, const struct controller_api *api)
+{
+    struct control *control = request->shard->control;
+    struct control_change *change = control_change_new(request, api);
+    if (change == NULL)
+        return;
+    const void *asked = change->call.request;
     bool is_client = !request_is_for_controller(request);
     if (is_client && api->is_misplaced != NULL && api->is_misplaced(metadata_latest(control->metadata), asked))
-        control_change_misplaced(change);
+        control_change_refuse(change,
+                              SLICE_LITERAL("No changes were made: part of the request is for another broker."));
     else if (is_client && control_is_elsewhere(control))
         forward_request(&change->forward, request, control_change_not_forwarded);
     else

@@ -12,5 +12,7 @@
 #include "net/conn/request.h"
 
 void control_change_handle(struct request *request, const struct controller_api *api);
+/* Changes nothing, and responds with INVALID_REQUEST for each part that has no error of its own. */
+void control_change_reject(struct request *request, const struct controller_api *api, struct slice why);
 
 #endif
