@@ -38,7 +38,8 @@ static void subjects_are_mapped_as_by_kafka(void **state)
 
 static void a_rule_that_is_not_valid_is_quoted(void **state)
 {
-    static const char *const texts[] = {"default", "DEFAULT x", "RULE:a/b", "RULE:a/b/L/", "RULE:a\\/b/", "RULE:(/b/", "RULE:a/$/"};
+    static const char *const texts[] = {"default",     "DEFAULT x", "RULE:a/b", "RULE:a/b/L/",
+                                        "RULE:a\\/b/", "RULE:(/b/", "RULE:a/$/"};
     for (size_t i = 0; i < COUNT_OF(texts); i++) {
         char why[TLS_WHY_SIZE];
         assert_null(principal_rules_parse(texts[i], why));

@@ -1,0 +1,438 @@
+"""TLS listeners of a single broker, with real clients and the stores that Java and OpenSSL write. docs/tls.md has the rules."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import resource
+import signal
+import socket
+import ssl
+import subprocess
+import urllib.request
+import warnings
+from collections.abc import Iterator
+from pathlib import Path
+
+from tests.cluster.migration import compile_java
+from tests.harness import frames
+from tests.harness.broker import Broker
+from tests.harness.certificates import Identity, issue, openssl
+from tests.harness.nodes import JAVA, TOP, Cluster, free_port, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+HOST, PASSWORD, KEY_PASSWORD, PATIENCE = "127.0.0.1", "store-Secret-1", "key-Secret-2", 90
+API_VERSIONS = 18
+AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+KAFKA_PYTHON = """
+import kafka, sys
+common = dict(bootstrap_servers=sys.argv[1], security_protocol="SSL", ssl_cafile=sys.argv[2], ssl_certfile=sys.argv[3])
+values = [bytes([i % 256]) * 100 * i for i in range(500)]
+producer = kafka.KafkaProducer(**common)
+for sent in [producer.send("kafka-python", value) for value in values]:
+    sent.get(90)
+consumer = kafka.KafkaConsumer("kafka-python", auto_offset_reset="earliest", consumer_timeout_ms=90000, **common)
+assert [record.value for _, record in zip(values, consumer)] == values
+"""
+
+
+class Site:
+    """An authority, a certificate each for a broker and a client, and the problems that were found."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.binary, self.folder = cluster.binary, cluster.folder
+        self.authority = issue(self.folder / "ca", "/CN=authority")
+        self.own = self.issue_own("own")
+        self.alice = issue(self.folder / "alice", "/O=Example/CN=Alice", self.authority, "DNS:alice")
+        self.ports: dict[str, int] = {}
+        self.problems: list[str] = []
+
+    def issue_own(self, name: str, days: int = 2) -> Identity:
+        return issue(self.folder / name, "/CN=broker", self.authority, f"IP:{HOST}", days=days)
+
+    def broker(self, *settings: str, **listeners: list[str]) -> Broker:
+        """Each keyword is an SSL listener with its own settings. All have the common stores."""
+        self.ports = {name: free_port(HOST) for name in listeners}
+        return Broker(
+            self.binary,
+            self.folder / "broker",
+            "listeners=" + ",".join(f"{name}://{HOST}:{port}" for name, port in self.ports.items()),
+            "listener.security.protocol.map=" + ",".join(f"{name}:SSL" for name in listeners),
+            f"ssl.keystore.location={self.own.store}",
+            f"ssl.truststore.location={self.authority.certificate}",
+            *(f"listener.name.{name}.{setting}" for name, own in listeners.items() for setting in own),
+            *settings,
+        )
+
+    def context(self, client: Identity | None = None, version: ssl.TLSVersion = ssl.TLSVersion.TLSv1_3) -> ssl.SSLContext:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(self.authority.certificate)
+        context.set_ciphers("DEFAULT:@SECLEVEL=0")
+        with warnings.catch_warnings(action="ignore"):  # about the old versions
+            context.minimum_version = context.maximum_version = version
+        if client:
+            context.load_cert_chain(client.store)
+        return context
+
+    def dial(self, listener: str) -> socket.socket:
+        return socket.create_connection((HOST, self.ports[listener]), PATIENCE)
+
+    def connect(self, listener: str, context: ssl.SSLContext | None = None, session: ssl.SSLSession | None = None) -> ssl.SSLSocket:
+        """A connection on which one request has had its response."""
+        connection = (context or self.context()).wrap_socket(self.dial(listener), server_hostname=HOST, session=session)
+        frames.call(connection, API_VERSIONS, 0, b"")
+        return connection
+
+    def outcome(self, listener: str, context: ssl.SSLContext) -> str:
+        try:
+            self.connect(listener, context).close()
+        except (OSError, EOFError) as error:
+            return repr(error)
+        return "ok"
+
+    def served(self, listener: str) -> bytes | None:
+        with self.connect(listener) as connection:
+            return connection.getpeercert(binary_form=True)
+
+    def check(self, what: str, is_good: object) -> None:
+        if not is_good:
+            self.problems.append(what)
+
+    def expect(self, what: str, text: str, pattern: str) -> None:
+        self.check(f"{what}: expected /{pattern}/ in: {text[-700:]}", re.search(pattern, text))
+
+    def expect_logged(self, broker: Broker, pattern: str) -> None:
+        wait_for(lambda: re.search(pattern, broker.log()) is not None, PATIENCE)
+        self.expect("the log", broker.log(), pattern)
+
+
+def metric(broker: Broker, name: str) -> float:
+    with urllib.request.urlopen(broker.metrics_url(), timeout=PATIENCE) as response:
+        return sum(float(value) for value in re.findall(rf"^{name}(?:{{.*}})? (\S+)$", response.read().decode(), re.MULTILINE))
+
+
+# ---- starting ----------------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="")
+def tls_settings_that_cannot_work_are_named_at_the_start(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    folder, location = site.folder, "ssl.keystore.location="
+    openssl("pkcs12", "-export", "-in", site.own.store, "-out", folder / "own.p12", "-passout", f"pass:{PASSWORD}")
+    (folder / "cut.p12").write_bytes((folder / "own.p12").read_bytes()[:-40])
+    (folder / "mixed.pem").write_text(site.alice.key.read_text() + site.own.certificate.read_text())
+    locked = openssl("pkcs8", "-topk8", "-in", site.own.key, "-passout", f"pass:{KEY_PASSWORD}")
+    (folder / "locked.pem").write_bytes(locked + site.own.certificate.read_bytes())
+    weak = issue(folder / "weak", "/CN=broker", site.authority, f"IP:{HOST}", key=("rsa:1024",))
+    cases = {
+        "TLS needs a certificate: set ssl.keystore.location": [location],
+        "absent.jks: cannot read the file: no such file": [f"{location}{folder}/absent.jks"],
+        "own.p12: the password in ssl.keystore.password is wrong": [f"{location}{folder}/own.p12", f"ssl.keystore.password={KEY_PASSWORD}"],
+        "cut.p12: it is a damaged PKCS12 store": [f"{location}{folder}/cut.p12", f"ssl.keystore.password={PASSWORD}"],
+        "locked.pem: .* but ssl.key.password is not set": [f"{location}{folder}/locked.pem"],
+        "locked.pem: the password in ssl.key.password is wrong": [f"{location}{folder}/locked.pem", f"ssl.key.password={PASSWORD}"],
+        "mixed.pem: it has no certificate that matches": [f"{location}{folder}/mixed.pem"],
+        "own.crt: it contains no private key": [f"{location}{site.own.certificate}"],
+        "old.pem: the certificate of CN=broker expired at 20": [f"{location}{site.issue_own('old', days=0).store}"],
+        "weak.pem: .*ringmain.ssl.allow.weak.certificates": [f"{location}{weak.store}"],
+        "own.key: it contains no trusted certificate": [f"ssl.truststore.location={site.own.key}"],
+        "ssl.keystore.type=PKCS11": ["ssl.keystore.type=PKCS11"],
+        "ssl.cipher.suites: 'TLS_ROT13'": ["ssl.cipher.suites=TLS_AES_128_GCM_SHA256,TLS_ROT13"],
+        "ssl.cipher.suites has no cipher suite": ["ssl.cipher.suites=TLS_AES_128_GCM_SHA256", "ssl.enabled.protocols=TLSv1.2"],
+        "ssl.enabled.protocols: only TLSv1.2 and TLSv1.3": ["ssl.enabled.protocols=TLSv1.1"],
+        r"listener.name.one.ssl.principal.mapping.rules: the rule at 'RULE:\(": ["listener.name.one.ssl.principal.mapping.rules=RULE:(/x/"],
+    }
+    for pattern, settings in cases.items():
+        broker = site.broker(*settings, one=[])
+        site.check(f"{settings} did not end with status 2", broker.refuses_to_start() and broker.process.returncode == 2)
+        site.expect(str(settings), broker.log(), pattern)
+        site.check(f"{settings} revealed a password", "Secret" not in broker.log())
+    return site.problems
+
+
+# ---- connections -------------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="")
+def tls_listeners_admit_whom_their_settings_name(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    stranger = issue(site.folder / "stranger", "/CN=stranger", None, "DNS:stranger")
+    middle = issue(site.folder / "middle", "/CN=middle", site.authority)
+    below = issue(site.folder / "below", "/CN=below", middle, "DNS:below")
+    old_root = issue(site.folder / "old_root", "/CN=old root", days=0)
+    heir = issue(site.folder / "heir", "/CN=heir", old_root, "DNS:heir")
+    sha1 = issue(site.folder / "sha1", "/CN=sha1", site.authority, "DNS:sha1", digest="sha1")
+    (site.folder / "anchors.pem").write_text("".join(each.certificate.read_text() for each in (middle, old_root, stranger)))
+    chained = site.folder / "chained.p12"  # as in Java, the issuer of a key entry is not a trusted entry
+    openssl("pkcs12", "-export", "-in", site.own.store, "-certfile", site.authority.certificate, "-out", chained, "-passout", "pass:")
+    required = ["ssl.client.auth=required"]
+    with site.broker(
+        required=required,
+        requested=["ssl.client.auth=requested"],
+        anchors=[*required, f"ssl.truststore.location={site.folder}/anchors.pem"],
+        chained=[*required, f"ssl.truststore.location={chained}"],
+        weak=[*required, "ringmain.ssl.allow.weak.certificates=true"],
+        mapped=[*required, "ssl.principal.mapping.rules=RULE:^CN=(.*),O=Other$/$1/"],
+        modern=["ssl.enabled.protocols=TLSv1.3"],
+        expired=[f"ssl.keystore.location={site.issue_own('old', days=0).store}"],
+    ) as broker:
+        for listener, client, pattern in [
+            ("required", site.alice, "^ok"),
+            ("required", None, "alert (certificate required|handshake failure)"),
+            ("required", stranger, "alert unknown ca"),
+            ("required", sha1, "alert"),
+            ("requested", None, "^ok"),
+            ("requested", stranger, "alert unknown ca"),
+            ("anchors", below, "^ok"),
+            ("anchors", heir, "^ok"),
+            ("anchors", stranger, "^ok"),
+            ("anchors", site.alice, "alert unknown ca"),
+            ("chained", site.own, "^ok"),
+            ("chained", site.alice, "alert unknown ca"),
+            ("weak", sha1, "^ok"),
+            ("mapped", site.alice, "Error"),
+            ("expired", None, "certificate has expired"),
+        ]:
+            for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+                site.expect(f"{client} on {listener} with {version}", site.outcome(listener, site.context(client, version)), pattern)
+        site.expect("TLS 1.2", site.outcome("modern", site.context(None, ssl.TLSVersion.TLSv1_2)), "alert protocol version")
+        site.expect("TLS 1.1", site.outcome("requested", site.context(None, ssl.TLSVersion.TLSv1_1)), "alert protocol version")
+        site.expect_logged(broker, "level=error .*old.pem: the certificate of CN=broker expired")
+        site.expect_logged(broker, rf"peer={HOST} .*listener=REQUIRED .*self-signed certificate \(CN=stranger\)")
+        site.check("the broker did not stop cleanly", broker.stop())
+    return site.problems
+
+
+@scenario(Tier.CI, nodes="")
+def unfinished_tls_handshakes_keep_nobody_out(cluster: Cluster) -> list[str]:
+    count = 2000
+    site = Site(cluster)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    outgoing = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        site.context().wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname=HOST).do_handshake()
+    hello = outgoing.read()
+    with site.broker(one=[]) as broker, contextlib.ExitStack() as sockets:
+        site.connect("one").close()
+        before = broker.resident_bytes()
+        for i in range(count):
+            connection = sockets.enter_context(site.dial("one"))
+            connection.sendall((b"", hello[:40], hello)[i % 3])
+            if i % 30 == 2:  # so that the backlog does not overflow
+                connection.recv(1)
+        with site.connect("one") as connection:
+            site.check("the close was not clean", connection.unwrap())
+        each = (broker.resident_bytes() - before) // count
+        site.check(f"an unfinished handshake takes {each} bytes", each < 64 * 1024)
+        for greeting, pattern in [
+            (frames.request(API_VERSIONS, 0, b""), "using plaintext on a TLS listener"),
+            (b"GET / HTTP/1.1\r\n\r\n", "plain HTTP on a TLS listener"),
+            (b"\x16\x03\x01\x40\x00\x01\x01\xff\xff", "hello is larger than 32 KiB"),
+        ]:
+            with site.dial("one") as plain:
+                plain.sendall(greeting)
+                site.check(f"{greeting!r} got a response", plain.recv(1) == b"")
+            site.expect_logged(broker, pattern)
+        site.check("the failures were not counted", metric(broker, "ringmain_tls_handshake_failures_total") >= 3)
+        site.check("the broker did not stop cleanly", broker.stop())
+    return site.problems
+
+
+@scenario(Tier.CI, nodes="")
+def tls_sessions_resume_until_the_stores_change(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    with site.broker("ssl.client.auth=required", one=[], other=[]) as broker:
+
+        def resumes(listener: str, context: ssl.SSLContext, session: ssl.SSLSession | None) -> bool:
+            with site.connect(listener, context, session) as connection:
+                return bool(connection.session_reused)
+
+        sessions = []
+        without_tickets = site.context(site.alice, ssl.TLSVersion.TLSv1_2)
+        without_tickets.options |= ssl.OP_NO_TICKET
+        for context in (site.context(site.alice), site.context(site.alice, ssl.TLSVersion.TLSv1_2), without_tickets):
+            with site.connect("one", context) as first:
+                sessions.append((context, first.session))
+                first.unwrap()
+            site.check("a session was not resumed", resumes("one", *sessions[-1]))
+            site.check("a session was resumed on another listener", not resumes("other", *sessions[-1]))
+        site.check("resumptions were not counted", metric(broker, "ringmain_tls_resumptions_total") == len(sessions))
+        with site.authority.certificate.open("a") as trusted:
+            trusted.write(issue(site.folder / "second", "/CN=second authority").certificate.read_text())
+        broker.process.send_signal(signal.SIGHUP)
+        site.expect_logged(broker, r"(?s)msg=.ready.*certificates were loaded. listener=ONE")
+        site.check("a session outlived its trust store", not any(resumes("one", *each) for each in sessions))
+    return site.problems
+
+
+@scenario(Tier.CI, nodes="")
+def sighup_replaces_tls_certificates_that_pass_the_checks(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    with site.broker(one=[]) as broker, site.connect("one") as early:
+        for content, pattern in [
+            (site.own.store.read_text()[:-50], "PEM text is damaged"),
+            (site.issue_own("old", days=0).store.read_text(), "expired at"),
+            (site.alice.store.read_text(), "does not have the subject .*ssl.allow.dn.changes"),
+            (issue(site.folder / "moved", "/CN=broker", site.authority, "DNS:moved").store.read_text(), "ssl.allow.san.changes"),
+        ]:
+            site.own.store.write_text(content)
+            broker.process.send_signal(signal.SIGHUP)
+            site.expect_logged(broker, f"level=error .*were not reloaded.*own.pem: .*{pattern}")
+            site.check(f"the certificate was replaced despite {pattern}", site.served("one") == site.own.der())
+        expiry = metric(broker, "ringmain_tls_certificate_expiry_timestamp_seconds")
+        renewed = site.issue_own("renewed", days=30)
+        renewed.store.replace(site.own.store)
+        broker.process.send_signal(signal.SIGHUP)
+        site.check("the new certificate is not served", wait_for(lambda: site.served("one") == renewed.der(), PATIENCE))
+        days = (metric(broker, "ringmain_tls_certificate_expiry_timestamp_seconds") - expiry) / 86400
+        site.check(f"the expiry moved by {days} days", round(days) == 28)
+        site.check("an open connection ended", frames.call(early, API_VERSIONS, 0, b""))
+        site.check("the broker did not stop cleanly", broker.stop())
+    return site.problems
+
+
+# ---- clients -----------------------------------------------------------------------------------------------------------
+
+
+@scenario(Tier.CI, nodes="", needs=[Need.KCAT])
+def kcat_reads_over_tls_what_is_not_in_the_page_cache(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    lines = b"".join(os.urandom(i % 1000).hex().encode() + b".\n" for i in range(20000))
+    with site.broker(one=["ssl.client.auth=required"]) as broker:
+        untrusting = ["kcat", "-b", f"{HOST}:{site.ports['one']}", "-X", "security.protocol=ssl"]
+        own = ["-X", f"ssl.key.location={site.alice.key}", "-X", f"ssl.certificate.location={site.alice.certificate}"]
+        kcat = [*untrusting, *own, "-X", f"ssl.ca.location={site.authority.certificate}", "-t", "lines"]
+        subprocess.run([*kcat, "-P"], input=lines, check=True, timeout=PATIENCE)
+        for segment in broker.data.glob("lines-0/*.log"):
+            with segment.open("rb") as file:
+                os.fsync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        read = subprocess.run([*kcat, "-C", "-q", "-c", "20000"], capture_output=True, timeout=PATIENCE)
+        site.check(f"kcat read other bytes: {read.stderr[-300:]!r}", read.stdout == lines)
+        with subprocess.Popen([*untrusting, "-L", "-m", str(PATIENCE)], stderr=subprocess.PIPE, text=True) as refused:
+            assert refused.stderr
+            site.check("kcat accepted an unknown authority", any("certificate verify failed" in line for line in refused.stderr))
+            refused.kill()
+        site.expect_logged(broker, "a TLS handshake failed.*unknown ca")
+    return site.problems
+
+
+class Java:
+    """Tls.java."""
+
+    def __init__(self, process: subprocess.Popen[str]) -> None:
+        self.process = process
+
+    def ask(self, *words: str | Path) -> str:
+        assert self.process.stdin and self.process.stdout
+        print(*words, sep="\t", file=self.process.stdin, flush=True)
+        return self.process.stdout.readline().strip()
+
+
+@contextlib.contextmanager
+def java_client(cluster: Cluster) -> Iterator[Java]:
+    command = [*JAVA[:-1], f"{JAVA[-1]}:{compile_java(cluster, 'Tls')}", "Tls"]
+    with (cluster.folder / "java.log").open("w") as log:
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8")
+    cluster.loads.append(process)
+    yield Java(process)
+
+
+def java_properties(site: Site, listener: str, client: Identity | None = None, host: str = HOST) -> list[str]:
+    common = [f"bootstrap.servers={host}:{site.ports[listener]}", "security.protocol=SSL", "ssl.truststore.type=PEM"]
+    own = ["ssl.keystore.type=PEM", f"ssl.keystore.location={client.store}"] if client else []
+    return [*common, f"ssl.truststore.location={site.authority.certificate}", *own]
+
+
+def write_stores(site: Site, java: Java, own: Identity) -> dict[str, list[str]]:
+    """The settings of a listener for each way to store the same key."""
+    folder, password = site.folder, f"ssl.keystore.password={PASSWORD}"
+    listeners = {}
+    for kind in ("JKS", "PKCS12", "OLD"):
+        words = (folder / kind, kind, PASSWORD, KEY_PASSWORD, own.key.with_suffix(""), site.authority.certificate)
+        site.expect(kind, java.ask("store", *words), "^ok")
+        trust = [f"ssl.truststore.location={folder / kind}", f"ssl.truststore.password={PASSWORD}", "ssl.client.auth=requested"]
+        listeners[kind.lower()] = [f"ssl.keystore.location={folder / kind}", password, f"ssl.key.password={KEY_PASSWORD}", *trust]
+    openssl("pkcs12", "-export", "-in", own.store, "-out", folder / "openssl.p12", "-passout", f"pass:{PASSWORD}")
+    listeners["openssl"] = [f"ssl.keystore.location={folder}/openssl.p12", password, "ssl.keystore.type=PKCS12"]
+    traditional = openssl("rsa", "-traditional", "-aes128", "-in", own.key, "-passout", f"pass:{KEY_PASSWORD}")
+    (folder / "traditional.pem").write_bytes(own.certificate.read_bytes() + traditional)
+    listeners["traditional"] = [f"ssl.keystore.location={folder}/traditional.pem", f"ssl.key.password={KEY_PASSWORD}"]
+    return listeners
+
+
+def check_damaged_java_stores(site: Site) -> None:
+    whole, path = (site.folder / "JKS").read_bytes(), site.folder / "tried.jks"
+    for content, passwords, pattern in [
+        (whole, (KEY_PASSWORD, KEY_PASSWORD), "ssl.keystore.password is wrong"),
+        (whole, (PASSWORD, PASSWORD), "ssl.key.password is wrong"),
+        (whole[: len(whole) // 2], (PASSWORD, KEY_PASSWORD), "damaged: it ends within an entry"),
+        (b"\xce\xce\xce\xce" + whole[4:], (PASSWORD, KEY_PASSWORD), "JCEKS"),
+    ]:
+        path.write_bytes(content)
+        settings = (f"ssl.keystore.location={path}", f"ssl.keystore.password={passwords[0]}", f"ssl.key.password={passwords[1]}")
+        broker = site.broker(*settings, one=[])
+        site.check(f"it started despite: {pattern}", broker.refuses_to_start())
+        site.expect("a JKS store", broker.log(), f"tried.jks: .*{pattern}")
+
+
+def check_java_reconfiguration(site: Site, java: Java, broker: Broker, admin: list[str]) -> None:
+    key, moved = "listener.name.pem.ssl.keystore.location", site.folder / "moved.pem"
+    site.expect("a missing file", java.ask("set", key, moved, *admin), "InvalidRequestException.*moved.pem: cannot read")
+    for name in ("second", "third"):  # the second time only the file changes
+        renewed = site.issue_own(name)
+        renewed.store.replace(moved)
+        site.expect("a new key store", java.ask("set", key, moved, *admin), "^ok")
+        wanted = renewed.der()
+        site.check(f"the {name} certificate is not served", wait_for(lambda: site.served("pem") == wanted, PATIENCE))  # noqa: B023
+    site.check("the broker did not stop cleanly", broker.stop())
+    site.own.store.unlink()
+    site.check("the dynamic key store was not used after a restart", broker.try_start() and site.served("pem") == wanted)
+
+
+@scenario(Tier.CI, nodes="", needs=[Need.KAFKA])
+def java_clients_and_stores_work_with_tls(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    own = issue(site.folder / "rsa", "/CN=broker", site.authority, f"IP:{HOST}", key=("rsa:2048",))
+    odd = issue(site.folder / "odd", r"/C=DE/O=Müller\, a=b #1 /OU=x+UID=7/CN=Jörg/emailAddress=j@example.org", site.authority, "DNS:j")
+    rules = "RULE:^CN=(.*?),O=Example$/$1/L,DEFAULT"
+    with java_client(cluster) as java:
+        stores = write_stores(site, java, own)
+        check_damaged_java_stores(site)
+        users = ";".join("User:" + java.ask("principal", each.certificate, rules) for each in (site.alice, odd))
+        strict = ["ssl.client.auth=required", f"ssl.keystore.location={own.store}"]
+        settings = (AUTHORIZER, f"super.users={users}", f"ssl.principal.mapping.rules={rules}")
+        with site.broker(*settings, strict=strict, pem=[], **stores) as broker:
+            for listener in stores:
+                site.check(f"{listener} serves another certificate", site.served(listener) == own.der())
+            site.expect("the subject as Java prints it", java.ask("transfer", *java_properties(site, "jks", odd)), "^ok")
+            site.expect("TLS 1.2", java.ask("transfer", *java_properties(site, "old", site.alice), "ssl.enabled.protocols=TLSv1.2"), "^ok")
+            site.check("Java resumed no session", metric(broker, "ringmain_tls_resumptions_total") > 0)
+            site.expect("no certificate", java.ask("secrets", *java_properties(site, "pkcs12")), "ClusterAuthorizationException")
+            site.expect("another name", java.ask("list", *java_properties(site, "pem", host="localhost")), "SslAuth.*No name matching")
+            for version in ("TLSv1.2", "TLSv1.3"):
+                refused = java.ask("list", *java_properties(site, "strict"), f"ssl.enabled.protocols={version}")
+                site.expect(f"no certificate with {version}", refused, "^SslAuthenticationException")
+            site.check("a Java client's close was logged as a failure", not broker.logged("TLS failed"))
+            admin = java_properties(site, "pkcs12", site.alice)
+            described = java.ask("secrets", *admin)
+            site.expect("DescribeConfigs", described, "openssl.p12")
+            check_java_reconfiguration(site, java, broker, admin)
+            site.check("a password was revealed", "Secret" not in described + broker.log_path.read_text())
+    return site.problems
+
+
+@scenario(Tier.ALL, nodes="", needs=[Need.GO])
+def franz_go_and_kafka_python_work_with_mutual_tls(cluster: Cluster) -> list[str]:
+    site = Site(cluster)
+    python = TOP / "build/interop/venv/bin/python"
+    if not python.exists():
+        subprocess.run([TOP / "tests/interop/setup.sh"], check=True)
+    subprocess.run(["go", "build", "-o", site.folder / "go", "./tls"], cwd=TOP / "tests/interop/clients/go", check=True)
+    with site.broker(AUTHORIZER, "super.users=User:CN=Alice,O=Example", one=["ssl.client.auth=required"]):
+        arguments = [f"{HOST}:{site.ports['one']}", str(site.authority.certificate), str(site.alice.store)]
+        for name, command in {"franz-go": [str(site.folder / "go")], "kafka-python": [str(python), "-c", KAFKA_PYTHON]}.items():
+            done = subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=2 * PATIENCE)
+            site.check(f"{name} failed: {done.stderr[-500:]}", done.returncode == 0)
+    return site.problems
