@@ -142,6 +142,9 @@ static const char *plan_find_owner(struct tune_host *host, const struct tune_ste
         return "It is 0 because the corresponding _bytes setting is in use.";
     if (step->rule->target == TUNE_TARGET_NIC_IRQ && host->has_irqbalance)
         return "irqbalance is running and would move the interrupts again. Stop it to have them placed.";
+    if (step->rule->is_optional && tune_ends_with(step->path, "/rps_sock_flow_entries") &&
+        plan_find_devices(host, TUNE_TARGET_FEW_QUEUE_NIC).count == 0)
+        return "Every NIC has enough queues, so flow steering is not needed.";
     return NULL;
 }
 

@@ -289,5 +289,7 @@ bool tune_profile_load(struct arena *arena, const char *name, const char *fittin
         .files = {.root = "", .arena = arena}, .profile = profile, .fitting = fitting, .why = why};
     *profile = (struct tune_profile){.description = ""};
     bool is_read = profile_read(&reader, name, NULL);
-    return arena->failed ? tune_fail(why, "Out of memory.") : is_read;
+    if (arena->failed)
+        return tune_fail(why, "Out of memory.");
+    return is_read && (profile->rule_count > 0 || tune_fail(why, "The profile %s has no settings.", name));
 }

@@ -153,6 +153,8 @@ def cloud_instances_steer_packets(folder: Path) -> None:
                             "/sys/class/net/ens5/queues/rx-7/rps_flow_cnt": "4096",
                             "/sys/class/net/ens5/queues/tx-1/xps_cpus": "20202020202"})
     check("a mask has a comma every 32 CPUs", machine.path("/sys/class/net/ens5/queues/rx-0/rps_cpus").read_text() == "ffff,ffffffff\n")
+    machine = machines.google_cloud(folder / "google")
+    expect(machine, 0, "flow steering is not needed", "apply")
     machine = machines.small_guest(folder / "guest")
     expect(machine, 0, "current_clocksource: hpet -> kvm-clock", "apply")
 
@@ -198,6 +200,7 @@ def a_bad_profile_changes_nothing(folder: Path) -> None:
     }.items():
         expect(machine, 2, message, "apply", "--profile", profile_file(machine, f"include vm\n{line}\n"))
     expect(machine, 2, "UTF-16", "apply", "--profile", profile_file(machine, "vm.swappiness = 1".encode("utf-16")))
+    expect(machine, 2, "has no settings", "apply", "--profile", profile_file(machine, ""))
     expect(machine, 64, "Cannot read the profile", "check", "--profile", "/nowhere.profile")
     expect(machine, 64, "unknown option", "check", "--nonsense")
     expect(machine, 2, "Only apply has --dry-run", "undo", "--dry-run")

@@ -8,6 +8,7 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static char described_root[64];
 
@@ -27,11 +28,9 @@ static inline void described_put(const char *path, const char *text)
 /* In memory if possible, because the code under test calls fsync. */
 static inline int described_open(void **state)
 {
-    snprintf(described_root, sizeof described_root, "/dev/shm/ringmain-described-XXXXXX");
-    if (mkdtemp(described_root) != NULL)
-        return 0;
-    snprintf(described_root, sizeof described_root, "/tmp/ringmain-described-XXXXXX");
-    return mkdtemp(described_root) == NULL;
+    const char *parent = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
+    snprintf(described_root, sizeof described_root, "%s/ringmain-described-%d", parent, (int)getpid());
+    return mkdir(described_root, 0700);
 }
 
 static inline int described_remove(const char *path, const struct stat *info, int type, struct FTW *walk)
