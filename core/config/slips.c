@@ -1,3 +1,5 @@
+#include "core/config/slips.h"
+
 #include "core/config/internal.h"
 
 #include <ctype.h>
@@ -65,16 +67,16 @@ static bool is_within(const char *a, const char *b, int slips, bool may_differ)
            (a[0] == b[1] && a[1] == b[0] && is_within(a + 2, b + 2, slips, may_differ));
 }
 
-static const char *nearest_key(const char *letters)
+static const char *nearest_key(const struct config_key *keys, int key_count, const char *letters)
 {
     enum { SHORT = 5, MIDDLE = 7, LONG = 14 }; /* in a short name another letter makes another name: node.ip */
     size_t length = strlen(letters);
     int most = length < SHORT ? 0 : length < LONG ? 1 : 2;
     char known[LETTERS_MAX];
     for (int slips = 0; slips <= most; slips++)
-        for (int i = 0; i < config_broker_key_count; i++)
-            if (letters_of(config_broker_keys[i].name, known) && is_within(letters, known, slips, length >= MIDDLE))
-                return config_broker_keys[i].name;
+        for (int i = 0; i < key_count; i++)
+            if (letters_of(keys[i].name, known) && is_within(letters, known, slips, length >= MIDDLE))
+                return keys[i].name;
     return NULL;
 }
 
@@ -87,10 +89,10 @@ const char *config_meant_key(const char *name)
         return topic->twin;
     if (!letters_of(name, letters))
         return NULL;
-    const char *found = nearest_key(letters);
+    const char *found = nearest_key(config_broker_keys, config_broker_key_count, letters);
     for (size_t i = 0; i < COUNT_OF(prefixes) && found == NULL; i++)
         if (strncmp(letters, prefixes[i], strlen(prefixes[i])) == 0)
-            found = nearest_key(letters + strlen(prefixes[i]));
+            found = nearest_key(config_broker_keys, config_broker_key_count, letters + strlen(prefixes[i]));
     return found;
 }
 
@@ -101,6 +103,15 @@ static const char *meant_listener_key(const char *name, struct arena *arena)
     const char *dot = strncmp(name, prefix, sizeof prefix - 1) == 0 ? strchr(name + sizeof prefix - 1, '.') : NULL;
     const char *meant = dot == NULL ? NULL : config_meant_key(dot + 1);
     return meant == NULL ? NULL : arena_printf(arena, "%.*s.%s", (int)(dot - name), name, meant);
+}
+
+const char *config_meant_topic_key(const char *name)
+{
+    char letters[LETTERS_MAX];
+    for (int i = 0; i < config_topic_key_count; i++)
+        if (config_topic_keys[i].twin != NULL && strcmp(config_topic_keys[i].twin, name) == 0)
+            return config_topic_keys[i].name;
+    return letters_of(name, letters) ? nearest_key(config_topic_keys, config_topic_key_count, letters) : NULL;
 }
 
 static bool is_vital(const char *name)

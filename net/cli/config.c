@@ -1,6 +1,7 @@
 /* ringmain config describe|alter topic|broker NAME */
 #include "core/wire/error.h"
 #include "net/cli/cli.h"
+#include "net/cli/key_hints.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,6 +109,10 @@ static int alter(struct cli *cli, int8_t type, const char *name, const char **se
     alterable *changes = ARENA_ARRAY(&cli->arena, alterable, (size_t)(set_count + delete_count) + 1);
     if (changes == NULL)
         return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
+    if (type == RESOURCE_TOPIC)
+        key_hints_for_topic(sets, set_count);
+    else
+        key_hints_for_broker(sets, set_count);
     int count = 0;
     for (int i = 0; i < set_count; i++) {
         const char *equals = strchr(sets[i], '=');
