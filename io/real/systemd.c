@@ -66,13 +66,10 @@ bool systemd_is_supervised(void)
     return systemd_socket >= 0;
 }
 
-void systemd_notify(const char *state)
+bool systemd_notify(const char *state)
 {
-    if (systemd_socket < 0)
-        return;
-    ssize_t sent = sendto(systemd_socket, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&systemd_address,
-                          systemd_address_length);
-    MAYBE(sent < 0); /* systemd is busy or is restarting; the watchdog is fed several times in each period */
+    return systemd_socket >= 0 && sendto(systemd_socket, state, strlen(state), MSG_NOSIGNAL,
+                                         (struct sockaddr *)&systemd_address, systemd_address_length) >= 0;
 }
 
 int64_t systemd_watchdog_ns(void)

@@ -4,7 +4,7 @@
  * notifications do nothing and log lines are written unchanged.
  *
  * Core: systemd_init before other threads exist; the others on any thread. Nothing blocks but the write of a log line.
- * Errors: a notification or a line that cannot be sent is lost.
+ * Errors: a line that cannot be written is lost.
  * Rules: sd_notify(3), sd_watchdog_enabled(3), and $JOURNAL_STREAM and SyslogLevelPrefix= in systemd.exec(5).
  */
 #ifndef RINGMAIN_IO_REAL_SYSTEMD_H
@@ -18,8 +18,9 @@
 void systemd_init(void);
 /* Whether a service manager waits for notifications. */
 bool systemd_is_supervised(void);
-/* Sends assignments such as "READY=1", separated by newlines. */
-void systemd_notify(const char *state);
+/* Sends assignments such as "READY=1", separated by newlines. False: they were not sent, for example because systemd's
+ * queue is full. */
+bool systemd_notify(const char *state);
 /* The service is aborted if "WATCHDOG=1" is not sent for this long. 0: there is no watchdog. */
 int64_t systemd_watchdog_ns(void);
 /* Writes the start of a log line, or all of it, to standard error in one call. For the journal it is prefixed with the

@@ -58,6 +58,20 @@ static void supervisor_feed_watchdog(struct supervisor *supervisor)
         supervisor_log_stalled(supervisor);
 }
 
+static void supervisor_send_state(struct supervisor *supervisor)
+{
+    if (supervisor->_unsent_state[0] != '\0' && systemd_notify(supervisor->_unsent_state))
+        supervisor->_unsent_state[0] = '\0';
+}
+
+/* systemd would wait forever for a READY=1 that was lost. */
+static void supervisor_send_ready(struct supervisor *supervisor, const char *status, const char *detail)
+{
+    supervisor->_is_starting = false;
+    snprintf(supervisor->_unsent_state, sizeof supervisor->_unsent_state, "READY=1\nSTATUS=%s%s", status, detail);
+    supervisor_send_state(supervisor);
+}
+
 static bool supervisor_waits_for_quorum(const struct supervisor *supervisor)
 {
     struct boot *boot = boot_of(supervisor->_broker);
@@ -69,10 +83,9 @@ static bool supervisor_waits_for_quorum(const struct supervisor *supervisor)
 static void supervisor_tick(struct io_timer *timer)
 {
     struct supervisor *supervisor = CONTAINER_OF(timer, struct supervisor, _timer);
-    if (supervisor->_is_starting && supervisor_waits_for_quorum(supervisor)) {
-        supervisor->_is_starting = false;
-        systemd_notify("READY=1\nSTATUS=Waiting for the controller quorum; start the other nodes");
-    }
+    supervisor_send_state(supervisor);
+    if (supervisor->_is_starting && supervisor_waits_for_quorum(supervisor))
+        supervisor_send_ready(supervisor, "Waiting for the controller quorum; start the other nodes", "");
     int64_t interval_ns = SUPERVISOR_INTERVAL_MAX_NS;
     if (supervisor->_watchdog_ns > 0) {
         supervisor_feed_watchdog(supervisor);
@@ -106,10 +119,7 @@ void supervisor_start(struct supervisor *supervisor, struct broker *broker)
 
 void supervisor_report_ready(struct supervisor *supervisor, const char *address)
 {
-    char state[400];
-    supervisor->_is_starting = false;
-    snprintf(state, sizeof state, "READY=1\nSTATUS=Listening on %s", address);
-    systemd_notify(state);
+    supervisor_send_ready(supervisor, "Listening on ", address);
 }
 
 void supervisor_report_stopping(struct supervisor *supervisor)

@@ -33,6 +33,7 @@ struct supervisor {
     int64_t _watchdog_ns; /* 0: there is none */
     int64_t _started_ns, _probed_ns;
     bool _is_starting;
+    char _unsent_state[400]; /* is sent again at each tick; empty: none */
 };
 
 /* After broker_boot and before the shards run. */

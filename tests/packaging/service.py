@@ -16,7 +16,7 @@ import socket
 import termios
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from tests.harness.broker import Broker
@@ -93,6 +93,18 @@ def watchdog_is_fed_only_while_every_shard_responds(checks: Results, binary: str
     broker.process.terminate()
     checks.check("STOPPING=1 is sent", manager.receive("STOPPING=1"))
     checks.check("the stop is clean", broker.process.wait(WAIT_SECONDS) == 0, broker.log_tail())
+
+
+@test(Tier.CI)
+def ready_is_sent_again_after_a_full_queue(checks: Results, binary: str, work: Path) -> None:
+    Path("/proc/sys/net/unix/max_dgram_qlen").write_text("2")  # of the test's network namespace
+    manager = ServiceManager(str(work / "notify"))
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as other, suppress(BlockingIOError):
+        other.setblocking(False)
+        while True:
+            other.sendto(b"STATUS=another service", str(work / "notify"))
+    with configured(binary, work, variables=manager.variables):
+        checks.check("READY=1 arrives", manager.receive("READY=1"))
 
 
 @test(Tier.CI)
@@ -231,3 +243,14 @@ def check_validates_and_starts_nothing(checks: Results, binary: str, work: Path)
     checks.check("--cluster is checked", cluster.exit_code() == 0, cluster.log())
     checks.check("--join is refused", run(binary, "start", "--check", "--join", "127.0.0.1:9092").returncode == 2)
     checks.check("nothing was created", sorted(os.listdir(work)) == ["log", "node.properties"], os.listdir(work))
+
+
+@test(Tier.CI)
+def commands_suggest_the_key_that_was_meant(checks: Results, binary: str, work: Path) -> None:
+    with configured(binary, work):
+        run(binary, "topic", "create", "orders").check_returncode()
+        for words, meant in (("config alter topic orders --set retension.ms=5", "retention.ms"),
+                             ("config alter topic orders --set log.segment.bytes=2000000", "segment.bytes"),
+                             ("config alter broker 1 --set log.retension.ms=5", "log.retention.ms")):
+            checks.check(words, f"Did you mean {meant}?" in run(binary, *words.split()).stderr)
+        checks.check("a valid key gets no hint", run(binary, *"config alter topic orders --set retention.ms=5".split()).stderr == "")
