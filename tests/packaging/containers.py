@@ -17,18 +17,18 @@ from tests.harness.nodes import TOP, wait_for
 from tests.harness.results import Results
 from tests.harness.runner import Tier
 from tests.packaging import seccomp
-from tests.packaging.support import (WAIT_SECONDS, Process, enter_private_mounts, kcat_consume, kcat_round_trip, mount, require,
-                                     run, test)
+from tests.packaging.support import (WAIT_SECONDS, Process, enter_overlay_root, enter_private_mounts, kcat_consume, kcat_round_trip,
+                                     mount, require, run, test)
 
 CONTAINER = TOP / "tuning/container"
+PROFILE = json.loads((CONTAINER / "seccomp.json").read_text())
 CLONE_NEWUTS = 0x04000000
 CLUSTER_ID = "RingmainTestCluster00A"
 
 
 def load_seccomp_profile(without: str = "") -> None:
     """Applies the shipped profile, leaving out the rule that has the call `without`."""
-    profile = json.loads((CONTAINER / "seccomp.json").read_text())
-    seccomp.load([rule for rule in profile["syscalls"] if without not in rule["names"]], profile["defaultErrnoRet"])
+    seccomp.load([rule for rule in PROFILE["syscalls"] if without not in rule["names"]], PROFILE["defaultErrnoRet"])
 
 
 def container(binary: str, folder: Path, variables: Mapping[str, str]) -> Process:
@@ -131,6 +131,26 @@ def variables_become_keys(checks: Results, binary: str, work: Path) -> None:
         checks.check("the cluster has the given id", broker.logged(f"cluster={CLUSTER_ID} listen="), broker.log())
     broker.variables["CLUSTER_ID"] = "AnotherTestCluster000A"
     checks.check("another id is refused", broker.exit_code() == 1 and broker.logged("is formatted for cluster"), broker.log())
+
+
+@test(Tier.CI)
+def key_store_and_passwords_come_from_the_secrets_folder(checks: Results, binary: str, work: Path) -> None:
+    require("openssl")
+    enter_overlay_root(work, Path(binary))
+    secrets = Path("/etc/kafka/secrets")
+    secrets.mkdir(parents=True, exist_ok=True)
+    (secrets / "password").write_text("pass word\n")
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
+        "-keyout", "/tmp/key.pem", "-out", "/tmp/certificate.pem").check_returncode()
+    run("openssl", "pkcs12", "-export", "-inkey", "/tmp/key.pem", "-in", "/tmp/certificate.pem", "-passout", "pass:pass word",
+        "-out", secrets / "store.p12").check_returncode()
+    variables = {"KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092,SSL://localhost:9093", "KAFKA_SSL_KEYSTORE_TYPE": "PKCS12",
+                 "KAFKA_SSL_KEYSTORE_FILENAME": "store.p12", "KAFKA_SSL_KEYSTORE_CREDENTIALS": "password",
+                 "KAFKA_SSL_KEY_CREDENTIALS": "password"}
+    with container(f"/tmp/{Path(binary).name}", Path("/tmp/node"), variables) as broker:
+        listed = run("kcat", "-L", "-m", "60", "-b", "localhost:9093", "-X", "security.protocol=ssl", "-X", "ssl.ca.location=/tmp/certificate.pem")
+        checks.check("kcat connects with TLS", "broker 1 at localhost:9093" in listed.stdout, listed.stderr)
+        checks.check("the password is not logged", not broker.logged("pass word"))
 
 
 @test(Tier.CI)
