@@ -3,6 +3,7 @@
 #include "net/cli/admin_commands.h"
 #include "net/cli/cluster.h"
 #include "net/cli/cluster_health.h"
+#include "net/cli/key_hints.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +85,7 @@ static int create(struct cli *cli, const struct topic_options *options)
     for (int i = 0; i < options->config_count; i++)
         if (!split_pair(options->configs[i], &configs[i].name, &configs[i].value))
             return CLI_USAGE;
+    key_hints_for_topic(options->configs, options->config_count);
     for (int i = 0; i < count; i++) {
         struct create_topics_request_creatable_topic *topic = &request.topics.items[i];
         wire_set_defaults(&create_topics_request_creatable_topic_struct, topic);

@@ -249,7 +249,8 @@ def check_validates_and_starts_nothing(checks: Results, binary: str, work: Path)
 def commands_suggest_the_key_that_was_meant(checks: Results, binary: str, work: Path) -> None:
     with configured(binary, work):
         run(binary, "topic", "create", "orders").check_returncode()
-        for words, meant in (("config alter topic orders --set retension.ms=5", "retention.ms"),
+        for words, meant in (("topic create other --config cleanup.polcy=compact", "cleanup.policy"),
+                             ("config alter topic orders --set retension.ms=5", "retention.ms"),
                              ("config alter topic orders --set log.segment.bytes=2000000", "segment.bytes"),
                              ("config alter broker 1 --set log.retension.ms=5", "log.retention.ms")):
             checks.check(words, f"Did you mean {meant}?" in run(binary, *words.split()).stderr)
