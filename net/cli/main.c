@@ -3,6 +3,7 @@
 #include "net/cli/access.h"
 #include "net/cli/admin_commands.h"
 #include "net/cli/cli.h"
+#include "net/cli/slow.h"
 #include "net/cli/setup.h"
 #include "net/cli/tune.h"
 #include "net/start/start.h"
@@ -37,6 +38,7 @@ static const char usage[] =
     "  quota           Describe, alter and delete client quotas.\n"
     "  top             Show the live activity of a broker.\n"
     "  tune            Check and tune the kernel settings of this machine.\n"
+    "  slow            Show the slowest recent requests and what they waited for.\n"
     "  bench           Generate load and measure throughput and latency.\n"
     "  dump            Print and verify the files of a log directory.\n"
     "  bundle          Collect logs, metrics and the state of this machine for a bug report.\n"
@@ -50,6 +52,7 @@ static const struct {
     const char *name;
     int (*run)(int argc, char **argv);
 } commands[] = {
+    {"slow", slow_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command},
     {"setup", setup_command},

@@ -18,6 +18,8 @@ class Need(enum.Enum):
     LIBRDKAFKA = "librdkafka-dev"
     KCAT = "kcat"
     GO = "go"
+    CHROMIUM = "chromium"
+    PROMTOOL = "promtool"
     NFTABLES = "nft"
     NAMESPACES = "network namespaces (root and iproute2)"
     PREVIOUS_RELEASE = f"commit {PREVIOUS_RELEASE} in the git history"
@@ -40,7 +42,7 @@ def is_met(need: Need) -> bool:
             return succeeds("unshare", "-n", "ip", "link", "add", "probe", "type", "bridge")
         case Need.PREVIOUS_RELEASE:
             return "RINGMAIN_PREVIOUS" in os.environ or succeeds("git", "cat-file", "-e", PREVIOUS_RELEASE + "^{commit}")
-        case Need.KCAT | Need.GO | Need.NFTABLES:
+        case Need.KCAT | Need.GO | Need.NFTABLES | Need.CHROMIUM | Need.PROMTOOL:
             return shutil.which(need.value) is not None
 
 

@@ -1,0 +1,204 @@
+"""The metrics port of real nodes: health checks in every state, consumer lag, slow requests, and the shipped rules and dashboard."""
+
+from __future__ import annotations
+
+import ctypes
+import fcntl
+import http.client
+import json
+import re
+import signal
+import socket
+import struct
+import subprocess
+import time
+from pathlib import Path
+
+from tests.harness import frames
+from tests.harness.nodes import TOP, Cluster, Node, free_port, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+SMALL = {
+    "ringmain.shards": "1",
+    "ringmain.journal.bytes": "0",
+    "offsets.topic.num.partitions": "1",
+    "offsets.topic.replication.factor": "1",
+    "group.initial.rebalance.delay.ms": "0",
+}
+PATIENCE_S = 60
+
+
+def open_metrics_ports(cluster: Cluster) -> None:
+    for node in cluster.nodes:
+        node.settings |= {"ringmain.metrics.host": node.host, "ringmain.metrics.port": str(free_port(node.host))}
+
+
+def get(node: Node, path: str, headers: dict[str, str] | None = None) -> tuple[int, str]:
+    """Status and body; 0 if the port does not respond."""
+    host, port = node.settings["ringmain.metrics.host"], int(node.settings["ringmain.metrics.port"])
+    connection = http.client.HTTPConnection(host, port, timeout=PATIENCE_S)
+    try:
+        connection.request("GET", path, headers=headers or {})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    except (OSError, http.client.HTTPException) as error:
+        return 0, str(error)
+    finally:
+        connection.close()
+
+
+def metrics(node: Node) -> dict[str, float]:
+    status, text = get(node, "/metrics")
+    return {name: float(value) for name, value in re.findall(r"^([^#].*) (\S+)$", text, re.M)} if status == 200 else {}
+
+
+def expect_state(node: Node, ready: str, health: int, broker_state: int) -> list[str]:
+    """ready: how the body of /ready begins."""
+
+    def state() -> tuple[object, ...]:
+        status, body = get(node, "/ready")
+        shown = metrics(node)
+        return (
+            get(node, "/live")[0],
+            status,
+            body[: len(ready)],
+            get(node, "/health")[0],
+            shown.get("kafka_server_kafkaserver_brokerstate"),
+            shown.get("ringmain_ready"),
+        )
+
+    wanted = (200, 200 if ready == "ok" else 503, ready, health, broker_state, ready == "ok")
+    return [] if wait_for(lambda: state() == wanted, PATIENCE_S, 0.1) else [f"node {node.id} reports {state()}, not {wanted}"]
+
+
+@scenario(Tier.CI, nodes="Rc,Rb", start=False, settings=SMALL | {"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"})
+def health_checks_follow_the_state_of_a_broker(cluster: Cluster) -> list[str]:
+    controller, broker = cluster.nodes
+    open_metrics_ports(cluster)
+    for node in cluster.nodes:
+        node.format()
+    broker.launch()
+    problems = expect_state(broker, "starting", 503, 1)
+    controller.launch()
+    problems += expect_state(broker, "ok", 200, 3) + expect_state(controller, "ok", 200, 0)
+    controller.pause()
+    problems += expect_state(broker, "fenced", 200, 2)
+    controller.resume()
+    return problems + expect_state(broker, "ok", 200, 3)
+
+
+@scenario(Tier.CI, nodes="Rbc", start=False, settings=SMALL)
+def health_checks_respond_while_the_start_blocks_on_a_disk(cluster: Cluster) -> list[str]:
+    """A lease makes the node's open() of a file wait, as a slow recovery would, before any event loop runs."""
+    node = cluster.nodes[0]
+    open_metrics_ports(cluster)
+    node.format()
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    with (node.data / "meta.properties").open() as file:
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        node.launch()
+        problems = expect_state(node, "recovering", 503, 2)
+    return problems + expect_state(node, "ok", 200, 3)
+
+
+@scenario(Tier.ALL, nodes="Rbc", start=False, settings=SMALL)
+def a_stuck_shard_fails_the_liveness_check(cluster: Cluster) -> list[str]:
+    ptrace_seize, ptrace_interrupt, ptrace_detach = 0x4206, 0x4207, 17
+    node, libc = cluster.nodes[0], ctypes.CDLL(None)
+    open_metrics_ports(cluster)
+    cluster.start()
+    assert node.process is not None
+    names = {int(path.parent.name): path.read_text().strip() for path in Path(f"/proc/{node.process.pid}/task").glob("*/comm")}
+    thread = next(thread for thread, name in names.items() if name.endswith("shard-0"))
+    if libc.ptrace(ptrace_seize, thread, None, None) != 0 or libc.ptrace(ptrace_interrupt, thread, None, None) != 0:
+        return ["the shard's thread cannot be stopped"]
+    is_reported = wait_for(lambda: get(node, "/live") == (503, "stuck: shard 0 has not responded for 10 seconds\n"), PATIENCE_S, 0.5)
+    libc.ptrace(ptrace_detach, thread, None, None)
+    return ([] if is_reported else ["/live does not report the shard"]) + expect_state(node, "ok", 200, 3)
+
+
+def commit_offset(cluster: Cluster, group: str, topic: str, offset: int) -> None:
+    """The first attempt may find the coordinator still loading."""
+    words = ["group", "reset-offsets", group, "--topic", topic, "--to-offset", str(offset)]
+    if not wait_for(lambda: cluster.run(*words).returncode == 0, PATIENCE_S, 0.2):
+        raise RuntimeError(f"the offset was not committed: {cluster.run(*words)}")
+
+
+def old_batch(age_s: int) -> bytes:
+    batch = bytearray(frames.batch())
+    struct.pack_into(">qq", batch, 27, *[int((time.time() - age_s) * 1000)] * 2)
+    struct.pack_into(">I", batch, 17, frames.crc32c(bytes(batch[21:])))
+    return bytes(batch)
+
+
+def check_lag(cluster: Cluster) -> list[str]:
+    """Each broker has one of the partitions, so the coordinator has to ask the other one."""
+    cluster.run("topic", "create", "events", "--replica-assignment", "1,2")
+    for partition, node in enumerate(cluster.nodes):
+        with socket.create_connection((node.host, node.port)) as connection:
+            for age_s in (7200, 3600, 60):
+                wait_for(lambda: frames.produce(connection, "events", [partition], old_batch(age_s), -1) == [0], PATIENCE_S)  # noqa: B023
+    commit_offset(cluster, "late", "events", 1)
+
+    def lags(unit: str) -> list[float]:
+        found = metrics(cluster.nodes[0]) | metrics(cluster.nodes[1])
+        return [found.get(f'ringmain_group_lag_{unit}{{group="late",topic="events",partition="{index}"}}', -1) for index in (0, 1)]
+
+    if wait_for(lambda: lags("records") == [2, 2] and all(3600 <= lag < 4000 for lag in lags("seconds")), PATIENCE_S, 0.2):
+        return []
+    return [f"the lag is {lags('records')} records and {lags('seconds')} s, not 2 records and an hour"]
+
+
+def check_slow_request(cluster: Cluster) -> list[str]:
+    leader, follower = cluster.nodes
+    cluster.assign("mirrored", [1, 2])
+    with socket.create_connection((leader.host, leader.port)) as connection:
+        wait_for(lambda: frames.produce(connection, "mirrored", [0], frames.batch(), -1) == [0], PATIENCE_S)
+        follower.pause()
+        body = struct.pack(">hhii", -1, -1, 60000, 1) + frames.string("mirrored") + struct.pack(">iii", 1, 0, len(frames.batch()))
+        connection.sendall(frames.request(frames.PRODUCE, 7, body + frames.batch()))
+        wait_for(lambda: metrics(leader).get('ringmain_partition_durable_offset{topic="mirrored",partition="0"}', 0) >= 2, PATIENCE_S)
+        time.sleep(0.2)
+        follower.resume()
+        frames.receive(connection)
+
+    def is_listed() -> bool:
+        line = r"^[\d:]+ +1 +Produce +[\d.]+ +x +[\d.]+ +the followers of mirrored-0$"
+        return re.search(line, cluster.run("slow", "--count", "128").stdout, re.M) is not None
+
+    if not wait_for(is_listed, PATIENCE_S, 0.2):
+        return [f"`ringmain slow` lacks the produce that waited for its follower: {cluster.run('slow')}"]
+    problems = []
+    if not any(each["waited_for"] == "the followers of mirrored-0" for each in json.loads(get(follower, "/slow?node=1")[1])["slow_requests"]):
+        problems.append("/slow of the other node lacks it")
+    if not metrics(leader)['ringmain_slow_requests_total{api="Produce",stage="wait"}'] >= 1:
+        problems.append("it was not counted")
+    return problems
+
+
+def check_shipped_queries(cluster: Cluster) -> list[str]:
+    exported = {name.split("{")[0] for node in cluster.nodes for name in metrics(node)}
+    exported.add("ringmain_directory_full_seconds")  # needs five minutes of history
+    used = {name for file in ("alerts.yml", "dashboard.json") for name in re.findall(r"ringmain_\w+", (TOP / "tuning/monitoring" / file).read_text())}
+    return [f"the rules or the dashboard use {name}, which is not exported" for name in sorted(used - exported)]
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL | {"ringmain.session.timeout.ms": "60000", "ringmain.replica.stall.time.max.ms": "0"})
+def lag_and_slow_requests_are_reported(cluster: Cluster) -> list[str]:
+    open_metrics_ports(cluster)
+    cluster.start()
+    problems = check_lag(cluster) + check_slow_request(cluster) + check_shipped_queries(cluster)
+    return problems + [f"node {node.id} did not stop cleanly" for node in reversed(cluster.nodes) if not node.stop()]
+
+
+@scenario(Tier.CI, needs=[Need.PROMTOOL], nodes="")
+def every_alert_rule_is_tested_and_in_the_runbook(_cluster: Cluster) -> list[str]:
+    folder = TOP / "tuning/monitoring"
+    problems = []
+    for words in (["check", "rules", "alerts.yml"], ["test", "rules", "alerts_test.yml"]):
+        done = subprocess.run(["promtool", *words], cwd=folder, capture_output=True, text=True, timeout=300)
+        problems += [done.stdout + done.stderr] if done.returncode != 0 else []
+    alerts = set(re.findall(r"alert: (\w+)", (folder / "alerts.yml").read_text()))
+    for path in (folder / "alerts_test.yml", TOP / "docs/monitoring.md"):
+        problems += [f"{name} is not both in alerts.yml and in {path.name}" for name in alerts ^ set(re.findall(r"Ringmain\w+", path.read_text()))]
+    return problems
