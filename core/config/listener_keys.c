@@ -163,10 +163,25 @@ static void listener_check_prefixed(struct listener_check *check, const struct c
         listener_check_report(check, true, setting, why);
 }
 
+/* Apache Kafka's controller may commit these. Sockets are opened only at the start, and a connection must get the
+ * protocol that its socket was opened for. */
+static void listener_check_unchanged(struct listener_check *check, const char *name)
+{
+    enum config_source source;
+    const char *dynamic = config_setting(check->layers->broker, name);
+    const char *opened = config_effective(&(struct config_layers){.node = check->layers->node},
+                                          config_broker_key(slice_from_string(name)), &source);
+    if (dynamic != NULL && strcmp(dynamic, opened) != 0)
+        listener_check_report(check, true, &(struct config_setting){.name = name},
+                              "listeners cannot be changed dynamically; set the key in the configuration file");
+}
+
 enum err config_check_listener_keys(const struct broker_config *config, struct arena *arena,
                                     struct config_problems *problems, const struct config_layers *layers)
 {
     struct listener_check check = {config, layers, arena, problems, ERR_OK};
+    listener_check_unchanged(&check, "listeners");
+    listener_check_unchanged(&check, "listener.security.protocol.map");
     for (int i = 0; i < config->listener_count; i++)
         listener_check_security(&check, config->listeners_parsed[i].name, config->listeners_parsed[i].security);
     for (int i = 0; i < layers->node->count; i++)

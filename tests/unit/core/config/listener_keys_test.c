@@ -8,6 +8,7 @@ static struct config_problems problems;
 static struct config_settings *parse(const char *text)
 {
     struct config_settings *settings = ARENA_NEW(&arena, struct config_settings);
+    problems = (struct config_problems){0};
     assert_int_equal(config_parse_properties(slice_from_string(text), &arena, settings, &problems), ERR_OK);
     return settings;
 }
@@ -17,7 +18,6 @@ static const char *problems_of(const char *text)
 {
     const struct broker_config *config;
     const char *all = "";
-    problems = (struct config_problems){0};
     enum err err = config_load(&(struct config_layers){.node = parse(text)}, &arena, &problems, &config);
     assert_int_equal(err, problems.error_count > 0 ? ERR_INVALID : ERR_OK);
     for (int i = 0; i < problems.count; i++)
@@ -73,6 +73,20 @@ static void a_setting_that_would_be_misread_is_an_error_that_names_its_key(void 
     }
 }
 
+static void a_committed_setting_does_not_change_the_protocol_of_a_listener(void **state)
+{
+    static const char *const settings[] = {"listeners=PLAINTEXT://:9093",
+                                           "listener.security.protocol.map=SSL:PLAINTEXT"};
+    for (size_t i = 0; i < COUNT_OF(settings); i++) {
+        const struct broker_config *config;
+        struct config_problems skipped;
+        struct config_layers layers = {.node = parse("listeners=SSL://:9093"), .broker = parse(settings[i])};
+        assert_int_equal(config_load_committed(&layers, &arena, &skipped, &config), ERR_OK);
+        assert_int_equal(config->listeners_parsed[0].security, CONFIG_SSL);
+        assert_int_equal(skipped.count, 1);
+    }
+}
+
 static void secrets_are_not_repeated_in_problems(void **state)
 {
     const char *all = problems_of("listener.name.plaintext.ssl.keystore.pasword=hunter2\n");
@@ -89,6 +103,7 @@ int main(void)
         cmocka_unit_test(the_most_specific_name_wins),
         cmocka_unit_test(a_dynamic_setting_wins_only_if_its_key_may_change),
         cmocka_unit_test(a_setting_that_would_be_misread_is_an_error_that_names_its_key),
+        cmocka_unit_test(a_committed_setting_does_not_change_the_protocol_of_a_listener),
         cmocka_unit_test(secrets_are_not_repeated_in_problems),
     };
     arena_init(&arena, test_mem(), 64 << 20);
