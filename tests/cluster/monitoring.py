@@ -183,11 +183,30 @@ def check_shipped_queries(cluster: Cluster) -> list[str]:
     return [f"the rules or the dashboard use {name}, which is not exported" for name in sorted(used - exported)]
 
 
+def check_dashboard_names(cluster: Cluster) -> list[str]:
+    """Broker 1 has Confluent's names. Sums over the nodes must count each topic and partition once."""
+    first, second = (metrics(node) for node in cluster.nodes)
+    sums = {
+        "kafka_brokers": 2,
+        'kafka_topic_partitions{topic="events"}': 2,
+        'kafka_topic_partition_current_offset{topic="mirrored",partition="0"}': 2,
+        'kafka_topic_partition_replicas{topic="mirrored",partition="0"}': 2,
+        'kafka_consumergroup_lag_sum{consumergroup="late",topic="events"}': 4,
+        'kafka_server_brokertopicmetrics_totalproducerequests_total{topic="events"}': 6,
+        'kafka_server_brokertopicmetrics_messagesinpersec{topic="events"}': 3,
+    }
+    found = {name: first.get(name, 0) + second.get(name, 0) for name in sums}
+    positive = ["process_open_fds", "process_max_fds", "process_resident_memory_bytes", "kafka_server_raftmetrics_high_watermark"]
+    problems = [f"{name} is {found[name]}, not {sums[name]}" for name in sums if found[name] != sums[name]]
+    return problems + [f"{name} is {second.get(name)}" for name in positive if not second.get(name)]
+
+
 @scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL | {"ringmain.session.timeout.ms": "60000", "ringmain.replica.stall.time.max.ms": "0"})
 def lag_and_slow_requests_are_reported(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
+    cluster.nodes[0].settings["ringmain.metrics.names"] = "confluent"
     cluster.start()
-    problems = check_lag(cluster) + check_slow_request(cluster) + check_shipped_queries(cluster)
+    problems = check_lag(cluster) + check_slow_request(cluster) + check_dashboard_names(cluster) + check_shipped_queries(cluster)
     return problems + [f"node {node.id} did not stop cleanly" for node in reversed(cluster.nodes) if not node.stop()]
 
 
