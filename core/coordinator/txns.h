@@ -19,6 +19,7 @@
 #define RINGMAIN_CORE_COORDINATOR_TXNS_H
 
 #include "core/coordinator/coordinator.h"
+#include "core/peer/peer_security.h"
 #include "core/txn/txn.h"
 
 struct groups;
@@ -36,6 +37,7 @@ struct txns_options {
     int32_t node_id;
     struct groups *groups;
     struct txns_needs *needs;
+    const struct peer_security *security; /* of the connections to other brokers */
 };
 
 enum err txns_open(struct io *io, const struct txns_options *options, struct txns **txns) MUST_CHECK;

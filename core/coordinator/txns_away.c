@@ -204,5 +204,5 @@ void txns_away_init(struct txns *txns)
 {
     txns->away = (struct broker_sender){
         .api_key = API_WRITE_TXN_MARKERS, .version_min = 1, .build = away_ask, .responded = away_told};
-    broker_sender_init(&txns->away, txns->io, txns->options.node_id);
+    broker_sender_init(&txns->away, txns->io, txns->options.node_id, txns->options.security);
 }

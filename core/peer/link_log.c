@@ -43,9 +43,7 @@ static void link_log_print(const struct link_log *log, const struct peer *peer, 
     char link[LINK_LOG_TEXT_SIZE];
     enum err lookup_err = peer->dialer.lookup_err;
     bool is_stale = lookup_err != ERR_OK && peer->dialer.addresses.count > 0;
-    const char *reason = stream_supports(peer->endpoint.security)
-                             ? err_text(why)
-                             : "its listener's security protocol is not supported; only PLAINTEXT is";
+    const char *reason = peer_failure_text(peer, why);
     link_log_describe(peer, purpose, link);
     diag_say_of(peer->_io, site, link_log_subject(peer), "%s reason=\"%s%s%s\" failing_ms=%lld", link, reason,
                 is_stale ? "; this is the last known address, since " : "", is_stale ? err_text(lookup_err) : "",
@@ -56,7 +54,8 @@ static void link_log_print(const struct link_log *log, const struct peer *peer, 
 static bool link_log_is_routine(const struct link_log *log, enum err why)
 {
     int64_t failing_ns = log->last_failure_ns - log->first_failure_ns;
-    if (failing_ns >= LINK_LOG_WARN_SECONDS * SECOND_NS || why == ERR_STALLED || why == ERR_WRONG_NODE)
+    if (failing_ns >= LINK_LOG_WARN_SECONDS * SECOND_NS || why == ERR_STALLED || why == ERR_WRONG_NODE ||
+        why == ERR_TLS || why == ERR_AUTHENTICATION)
         return false;
     bool has_waited = log->last_failure_ns - log->attempt_ns >= SECOND_NS;
     return !(why == ERR_TIMEOUT && has_waited && log->has_worked && !log->is_reported);

@@ -1,9 +1,10 @@
 /* core/peer/link_log.h -- the log lines about one link to another node.
  *
  * A node that is starting or restarting refuses connections, or has no name or route yet. Such failures are logged at
- * level info after one second, and as a warning after eight. A link whose packets are lost, whose requests time out or
- * that reaches the wrong node is a warning at once. The warning is repeated once a minute, and one line follows when
- * the link works again. Links of one shard to the same node share their lines (io/reactor/diag.h).
+ * level info after one second, and as a warning after eight. A link whose packets are lost, whose requests time out,
+ * whose TLS handshake or login fails, or that reaches the wrong node is a warning at once. The warning is repeated once
+ * a minute, and one line follows when the link works again. Links of one shard to the same node share their lines
+ * (io/reactor/diag.h).
  *
  * Core: the shard that owns the io. Memory: none.
  */

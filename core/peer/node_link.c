@@ -63,6 +63,7 @@ static void node_link_connect(struct node_link *link)
 {
     link->_log.attempt_ns = link->_name_checked_ns = io_now_ns(link->_io);
     link->_peer.endpoint = link->_endpoint;
+    link->_peer.security = link->security;
     link->_peer.node_id = link->_node_id;
     link->_peer.cluster_id = link->_cluster_id;
     link->_peer.detects_stalls = link->detects_stalls;

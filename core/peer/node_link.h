@@ -43,13 +43,14 @@ struct node_target {
     const char *cluster_id; /* outlives the link; NULL: not known yet */
     struct slice host;      /* copied; empty: there is no target */
     uint16_t port;
-    enum stream_security security;
+    enum stream_security security; /* as that node has registered it */
 };
 
 struct node_link {
     struct slice client_id;
     int32_t connect_timeout_ms;
     const char *purpose;               /* for the log, such as "replica-fetcher" */
+    const struct peer_security *security; /* as a peer's */
     bool drops_unsent, detects_stalls; /* as a peer's; both are on after node_link_init */
 
     struct io *_io;
@@ -72,7 +73,7 @@ struct node_link {
 void node_link_init(struct node_link *link, struct io *io);
 /* Who is asked from now on; at another address the connection to the old one ends, and with it what was on its way. */
 void node_link_set_target(struct node_link *link, const struct node_target *target);
-/* The same for any node at a plaintext endpoint. */
+/* The same for any node. */
 void node_link_aim(struct node_link *link, struct slice host, uint16_t port);
 /* A response has shown that the connection leads to another node or cluster: it is closed, and the next one prefers
  * another address of the name. */

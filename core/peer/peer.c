@@ -1,7 +1,11 @@
 #include "core/peer/peer.h"
 
+#include "core/peer/peer_login.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+
+#include <stdarg.h>
+#include <stdio.h>
 
 enum { HELLO_VERSION = 3, HELLO_VERIFYING_VERSION = 5, HELLO_BYTES = 1 << 20, KEPT_BYTES = 512 << 10 };
 
@@ -22,13 +26,40 @@ static void peer_end(struct peer *peer, enum err why)
     ASSERT(why != ERR_OK);
     if (peer->state == PEER_OFF || peer->state == PEER_CLOSING)
         return;
-    peer->_was_agreeing = peer->state == PEER_AGREEING;
+    peer->_was_agreeing = peer->state == PEER_AGREEING && peer->_login == NULL;
     peer->_why = why;
     peer->state = PEER_CLOSING;
     dialer_stop(&peer->dialer);
     if (!stream_is_open(&peer->_stream))
         return;
     stream_shutdown(&peer->_stream);
+}
+
+void peer_fail_because(struct peer *peer, enum err why, const char *format, ...)
+{
+    if (peer->state == PEER_OFF || peer->state == PEER_CLOSING)
+        return;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(peer->_failure, sizeof peer->_failure, format, arguments);
+    va_end(arguments);
+    for (char *c = peer->_failure; *c != '\0'; c++) /* parts of it come from the other side */
+        if (*c < ' ' || *c > '~' || *c == '"' || *c == '\\')
+            *c = *c == '"' ? '\'' : '?';
+    peer_end(peer, why);
+}
+
+static void peer_end_after_stream_error(struct peer *peer, enum err why)
+{
+    if (why == ERR_TLS)
+        peer_fail_because(peer, why, "TLS failed: %s", stream_failure(&peer->_stream));
+    else
+        peer_end(peer, why);
+}
+
+const char *peer_failure_text(const struct peer *peer, enum err why)
+{
+    return why == peer->_why && peer->_failure[0] != '\0' ? peer->_failure : err_text(why);
 }
 
 static void peer_tell(struct list *calls, enum err err)
@@ -48,14 +79,16 @@ static void peer_tell_all(struct peer *peer, enum err err)
     list_splice(&calls, &peer->_silent_out);
     list_splice(&calls, &peer->_silent_next);
     list_splice(&calls, &peer->_calls);
+    list_splice(&calls, &peer->_held_silent);
+    list_splice(&calls, &peer->_held_calls);
     peer_tell(&calls, err);
 }
 
 /* Called by each operation that comes back; the last one finds nothing left in the ring. */
-static void peer_finish_closing(struct peer *peer)
+void peer_finish_closing(struct peer *peer)
 {
     ASSERT(peer->state == PEER_CLOSING);
-    if (dialer_is_busy(&peer->dialer) || peer->_receiving || peer->_sending)
+    if (dialer_is_busy(&peer->dialer) || peer->_receiving || peer->_sending || peer_login_is_working(peer))
         return;
     bool was_connected = stream_is_open(&peer->_stream);
     stream_close(&peer->_stream);
@@ -63,6 +96,7 @@ static void peer_finish_closing(struct peer *peer)
     peer->_head_length = 0;
     wire_writer_clear(&peer->_out);
     wire_writer_clear(&peer->_next);
+    wire_writer_clear(&peer->_held);
     /* Some servers close the connection at an ApiVersions that they do not know. No node of a KRaft cluster does, and
      * the oldest version would skip the check of its id. */
     bool is_lost = peer->_why == ERR_CLOSED || peer->_why == ERR_RESET;
@@ -80,6 +114,7 @@ static void peer_finish_closing(struct peer *peer)
     }
     io_timer_stop(peer->_io, &peer->_timer);
     peer_tell_all(peer, peer->_why);
+    peer_login_free(peer);
     arena_fini(&peer->_arena);
     peer->state = PEER_OFF;
     peer->down(peer, peer->_why);
@@ -112,7 +147,8 @@ static int64_t peer_deadline_ns(const struct peer *peer)
 {
     if (peer->state == PEER_CONNECTING || peer->state == PEER_AGREEING)
         return peer->_open_until_ns;
-    const struct list *const lists[] = {&peer->_calls, &peer->_silent_out, &peer->_silent_next};
+    const struct list *const lists[] = {&peer->_calls, &peer->_silent_out, &peer->_silent_next, &peer->_held_calls,
+                                        &peer->_held_silent};
     int64_t first_ns = INT64_MAX;
     for (size_t i = 0; i < COUNT_OF(lists); i++) {
         int64_t one_ns = peer_patience_ends_ns(peer, lists[i]);
@@ -123,7 +159,7 @@ static int64_t peer_deadline_ns(const struct peer *peer)
 
 bool peer_awaits_response(const struct peer *peer)
 {
-    return !list_empty(&peer->_calls);
+    return !list_empty(&peer->_calls) || !list_empty(&peer->_held_calls);
 }
 
 int64_t peer_round_trip_ms(const struct peer *peer)
@@ -133,7 +169,7 @@ int64_t peer_round_trip_ms(const struct peer *peer)
 
 static int64_t peer_stall_check_ns(const struct peer *peer)
 {
-    if (!peer->detects_stalls || !peer_awaits_response(peer))
+    if (!peer->detects_stalls || list_empty(&peer->_calls))
         return INT64_MAX;
     int64_t sent_ns = CONTAINER_OF(peer->_calls.next, struct peer_call, _link)->_sent_ns;
     int64_t first_ns = (sent_ns > peer->_heard_ns ? sent_ns : peer->_heard_ns) + STALL_FIRST_CHECK_NS;
@@ -203,7 +239,7 @@ static void peer_sent(struct io_send *send)
     list_init(&silent);
     peer->_sending = false;
     if (send->err != ERR_OK)
-        peer_end(peer, send->err);
+        peer_end_after_stream_error(peer, send->err);
     if (peer->state == PEER_CLOSING) {
         peer_finish_closing(peer);
         return;
@@ -215,13 +251,14 @@ static void peer_sent(struct io_send *send)
 
 bool peer_is_sending(const struct peer *peer)
 {
-    return peer->_sending;
+    return peer->_sending || peer->_held.length > 0;
 }
 
-static enum err peer_encode(struct peer *peer, const struct peer_call *call, const void *request)
+static enum err peer_encode(struct peer *peer, struct wire_writer *out, struct peer_call *call, const void *request)
 {
-    struct wire_writer *out = &peer->_next;
     size_t start = out->length;
+    call->_correlation_id = peer->_next_id;
+    call->_sent_ns = io_now_ns(peer->_io);
     struct wire_request_header header = {.api_key = call->api_key,
                                          .version = call->version,
                                          .correlation_id = call->_correlation_id,
@@ -238,6 +275,7 @@ static enum err peer_encode(struct peer *peer, const struct peer_call *call, con
     }
     ASSERT(out->splice_count == 0); /* requests are memory only */
     put_i32(out->data + start, (int32_t)(out->length - start - 4));
+    peer->_next_id = peer->_next_id == INT32_MAX ? 0 : peer->_next_id + 1;
     return ERR_OK;
 }
 
@@ -252,22 +290,52 @@ static enum err peer_put(struct peer *peer, struct peer_call *call, int16_t api_
 {
     call->api_key = api_key;
     call->version = version;
-    call->_correlation_id = peer->_next_id;
-    call->_sent_ns = io_now_ns(peer->_io);
-    enum err err = peer_encode(peer, call, request);
+    enum err err = peer_encode(peer, &peer->_next, call, request);
     if (err != ERR_OK)
         return err;
-    peer->_next_id = peer->_next_id == INT32_MAX ? 0 : peer->_next_id + 1;
     list_push_back(peer_expects_answer(api_key, request) ? &peer->_calls : &peer->_silent_next, &call->_link);
     peer_send_next(peer);
     peer_watch(peer);
     return ERR_OK;
 }
 
+/* A broker closes the connection if another request arrives in the middle of a re-authentication. */
+static enum err peer_hold(struct peer *peer, struct peer_call *call, int16_t api_key, int16_t version,
+                          const void *request)
+{
+    call->api_key = api_key;
+    call->version = version;
+    enum err err = peer->_login == NULL ? peer_login_start(peer) : ERR_OK;
+    if (err == ERR_OK)
+        err = peer_encode(peer, &peer->_held, call, request);
+    if (err != ERR_OK)
+        return err;
+    list_push_back(peer_expects_answer(api_key, request) ? &peer->_held_calls : &peer->_held_silent, &call->_link);
+    peer_watch(peer);
+    return ERR_OK;
+}
+
+static void peer_release_held(struct peer *peer)
+{
+    if (peer->_held.length > 0)
+        wire_put(&peer->_next, peer->_held.data, peer->_held.length);
+    wire_writer_fini(&peer->_held);
+    wire_writer_init(&peer->_held, io_mem(peer->_io));
+    list_splice(&peer->_calls, &peer->_held_calls);
+    list_splice(&peer->_silent_next, &peer->_held_silent);
+    if (peer->_next.failed)
+        peer_end(peer, ERR_NO_MEMORY);
+    peer_send_next(peer);
+}
+
 enum err peer_send(struct peer *peer, struct peer_call *call, int16_t api_key, int16_t version, const void *request)
 {
     ASSERT(call->done != NULL && call->arena != NULL);
-    return peer->state == PEER_UP ? peer_put(peer, call, api_key, version, request) : ERR_CLOSED;
+    if (peer->state != PEER_UP)
+        return ERR_CLOSED;
+    if (peer->_reauthenticate_ns != 0 && io_now_ns(peer->_io) >= peer->_reauthenticate_ns)
+        return peer_hold(peer, call, api_key, version, request);
+    return peer_put(peer, call, api_key, version, request);
 }
 
 /* ---- answers ---------------------------------------------------------------------------------------------------- */
@@ -361,7 +429,7 @@ static void peer_received(struct io_op *op)
     struct peer *peer = CONTAINER_OF(op, struct peer, _receive);
     peer->_receiving = false;
     if (op->err != ERR_OK || op->result == 0) {
-        peer_end(peer, op->err == ERR_OK ? ERR_CLOSED : op->err);
+        peer_end_after_stream_error(peer, op->err == ERR_OK ? ERR_CLOSED : op->err);
     } else if (peer->state != PEER_CLOSING) {
         *(peer->_frame != NULL ? &peer->_frame_got : &peer->_head_length) += (size_t)op->result;
         peer->_heard_ns = io_now_ns(peer->_io);
@@ -437,31 +505,75 @@ static void peer_agreed(struct peer_call *hello)
     }
     peer_keep_versions(peer, &response);
     arena_fini(&peer->_arena);
+    if (!peer_protocol_uses_sasl(peer->endpoint.security) || peer->skips_login)
+        peer_logged_in(peer, 0);
+    else if ((err = peer_login_start(peer)) != ERR_OK)
+        peer_end(peer, err);
+}
+
+void peer_logged_in(struct peer *peer, int64_t reauthenticate_ns)
+{
+    peer->_reauthenticate_ns = reauthenticate_ns;
+    if (peer->state == PEER_UP) {
+        peer_release_held(peer);
+        return;
+    }
     peer->state = PEER_UP;
     peer->up(peer);
 }
 
-int peer_version(const struct peer *peer, int16_t api_key)
+static int peer_common_version(const struct peer *peer, int16_t api_key)
 {
     const struct wire_api *api = wire_api_find(api_key);
     ASSERT(api != NULL && api_key < PEER_APIS);
     int theirs = peer->_highest[api_key], highest = theirs < api->highest ? theirs : api->highest;
-    bool has_one = peer->state == PEER_UP && highest >= api->lowest && highest >= peer->_lowest[api_key];
-    return has_one ? highest : -1;
+    return highest >= api->lowest && highest >= peer->_lowest[api_key] ? highest : -1;
+}
+
+int peer_version(const struct peer *peer, int16_t api_key)
+{
+    return peer->state == PEER_UP ? peer_common_version(peer, api_key) : -1;
+}
+
+enum err peer_send_login(struct peer *peer, struct peer_call *call, int16_t api_key, const void *request)
+{
+    if (peer_common_version(peer, API_SASL_AUTHENTICATE) < 0) /* Kafka before 1.0 */
+        return ERR_UNSUPPORTED;
+    int version = peer_common_version(peer, api_key);
+    return version < 0 ? ERR_UNSUPPORTED : peer_put(peer, call, api_key, (int16_t)version, request);
 }
 
 /* ---- opening ---------------------------------------------------------------------------------------------------- */
 
+/* NULL: the peer has what the protocol of its endpoint needs. */
+static const char *peer_missing_credentials(const struct peer *peer)
+{
+    const struct peer_security *security = peer->security;
+    bool needs_login = peer_protocol_uses_sasl(peer->endpoint.security) && !peer->skips_login;
+    if ((!stream_uses_tls(peer->endpoint.security) || peer->endpoint.tls != NULL) &&
+        (!needs_login || (security != NULL && security->login != NULL)))
+        return NULL;
+    return security != NULL && security->problem != NULL
+               ? security->problem
+               : "its listener uses TLS or SASL, but listener.security.protocol.map of this node does not say so";
+}
+
 static void peer_connect(struct peer *peer)
 {
+    const char *missing = peer_missing_credentials(peer);
     peer->state = PEER_CONNECTING;
+    peer->_failure[0] = '\0';
     dialer_start(&peer->dialer, &peer->endpoint, &peer->_stream);
+    if (missing != NULL)
+        peer_fail_because(peer, ERR_UNSUPPORTED, "%s", missing);
 }
 
 static void peer_connected(struct dialer *dialer, enum err err)
 {
     struct peer *peer = CONTAINER_OF(dialer, struct peer, dialer);
-    if (err != ERR_OK)
+    if (err == ERR_TLS)
+        peer_fail_because(peer, err, "the TLS handshake failed: %s", dialer->tls_failure);
+    else if (err != ERR_OK)
         peer_end(peer, err);
     if (peer->state == PEER_CLOSING) {
         peer_finish_closing(peer);
@@ -495,6 +607,10 @@ enum err peer_open(struct peer *peer)
     peer->_hello_version = peer_expects_node(peer) ? HELLO_VERIFYING_VERSION : HELLO_VERSION;
     peer->_was_agreeing = false;
     peer->_wrong_node_count = 0;
+    if (peer->security != NULL && peer->security->protocol != STREAM_PLAINTEXT) {
+        peer->endpoint.security = peer->security->protocol;
+        peer->endpoint.tls = peer->security->tls;
+    }
     if (peer->address.port != 0) {
         io_address_format(&peer->address, peer->endpoint.host);
         peer->endpoint.port = peer->address.port;
@@ -515,6 +631,9 @@ void peer_init(struct peer *peer, struct io *io)
     arena_init(&peer->_arena, io_mem(io), HELLO_BYTES);
     wire_writer_init(&peer->_out, io_mem(io));
     wire_writer_init(&peer->_next, io_mem(io));
+    wire_writer_init(&peer->_held, io_mem(io));
+    list_init(&peer->_held_calls);
+    list_init(&peer->_held_silent);
     list_init(&peer->_calls);
     list_init(&peer->_silent_out);
     list_init(&peer->_silent_next);
@@ -527,9 +646,12 @@ void peer_fini(struct peer *peer)
         io_timer_stop(peer->_io, &peer->_timer);
         dialer_fini(&peer->dialer);
         peer_tell_all(peer, ERR_CLOSED);
+        if (!peer_login_is_working(peer)) /* a job's thread may still use it */
+            peer_login_free(peer);
     }
     arena_fini(&peer->_arena);
     wire_writer_fini(&peer->_out);
     wire_writer_fini(&peer->_next);
+    wire_writer_fini(&peer->_held);
     peer->state = PEER_OFF;
 }

@@ -1,6 +1,6 @@
 /* core/peer/peer.h -- one connection to another node as a client of Kafka's protocol: requests out, answers in order.
  *
- *        peer_open              connected               versions agreed, up()
+ *        peer_open              connected, TLS        versions agreed, SASL, up()
  *   OFF -----------> CONNECTING ---------> AGREEING --------------------------> UP
  *    ^                   |                     |                                 |
  *    |  down()           v                     v                                 v
@@ -15,17 +15,19 @@
  * after peer_send; struct peer must stay until down(). Errors: no memory for an answer ends the connection.
  * Connecting (io/stream/dialer.h) tries all addresses of the endpoint. With a node id and a cluster id, the handshake
  * names the node that is expected; another one refuses, and the next address is tried (in the end: ERR_WRONG_NODE).
+ * Before a SASL session expires, the next request starts a new login and is held back until that has succeeded.
  * Source: KIP-35 and KIP-511 (ApiVersions: a node that does not know our version of it answers in its oldest), KIP-1242
  * (the check of node and cluster; Apache Kafka before 4.4 does not have it).
  */
 #ifndef RINGMAIN_CORE_PEER_PEER_H
 #define RINGMAIN_CORE_PEER_PEER_H
 
+#include "core/peer/peer_security.h"
 #include "core/wire/api.h"
 #include "io/base/arena.h"
 #include "io/stream/dialer.h"
 
-enum { PEER_HEAD_BYTES = 4096, PEER_APIS = 96, PEER_ANSWER_MAX = 256 << 20 };
+enum { PEER_HEAD_BYTES = 4096, PEER_APIS = 96, PEER_ANSWER_MAX = 256 << 20, PEER_FAILURE_SIZE = 384 };
 
 enum peer_state { PEER_OFF, PEER_CONNECTING, PEER_AGREEING, PEER_UP, PEER_CLOSING };
 
@@ -55,6 +57,8 @@ struct peer {
     struct io_address address; /* if it has a port, peer_open makes it the endpoint */
     int32_t node_id;           /* expected there; negative: any */
     const char *cluster_id;    /* likewise; NULL: any. Stays until down() */
+    const struct peer_security *security; /* NULL: only a PLAINTEXT endpoint can be reached */
+    bool skips_login;                     /* it is up after ApiVersions, and will send no request */
 
     enum peer_state state; /* to be read, as are the next two */
     bool is_verified;      /* while it is up: the node has confirmed its id and cluster */
@@ -74,6 +78,11 @@ struct peer {
     struct wire_writer _out, _next;        /* bytes that are being sent, and those behind them */
     struct list _calls;                    /* in the order of their answers */
     struct list _silent_out, _silent_next; /* those without an answer, by the buffer they are in */
+    struct peer_login *_login;             /* during a SASL exchange */
+    int64_t _reauthenticate_ns;            /* 0: never */
+    struct wire_writer _held;              /* requests that wait for the end of a re-authentication */
+    struct list _held_calls, _held_silent;
+    char _failure[PEER_FAILURE_SIZE];
     struct peer_call _hello;
     struct arena _arena; /* for the answer to it */
     int16_t _lowest[PEER_APIS], _highest[PEER_APIS];
@@ -92,6 +101,9 @@ enum err peer_open(struct peer *peer) MUST_CHECK;
 void peer_close(struct peer *peer);
 /* The same with a reason of the caller's, such as ERR_WRONG_NODE. The next peer_open prefers another address. */
 void peer_fail(struct peer *peer, enum err why);
+/* The reason for an error of the newest connection, as a phrase. After ERR_TLS and ERR_AUTHENTICATION it has the
+ * details, in printable ASCII without double quotes or backslashes. */
+const char *peer_failure_text(const struct peer *peer, enum err why);
 bool peer_awaits_response(const struct peer *peer);
 int64_t peer_round_trip_ms(const struct peer *peer); /* of the network, while it is up */
 /* The highest version of an API that both sides know, while it is up; -1: there is none. */

@@ -107,6 +107,7 @@ static struct broker_queue *broker_queue_new(struct broker_sender *sender, int32
     arena_init(&queue->arena, io_mem(sender->_io), ARENA_BYTES);
     node_link_init(&queue->_link, sender->_io);
     queue->_link.client_id = slice_from_string(sender->_client_name);
+    queue->_link.security = sender->_security;
     queue->_link.connect_timeout_ms = CONNECT_MS;
     list_push_back(&sender->_list, &queue->_in_all);
     return queue;
@@ -136,10 +137,12 @@ void broker_sender_apply(struct broker_sender *sender, const struct image *image
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
-void broker_sender_init(struct broker_sender *sender, struct io *io, int32_t own_id)
+void broker_sender_init(struct broker_sender *sender, struct io *io, int32_t own_id,
+                        const struct peer_security *security)
 {
     ASSERT(sender->build != NULL && sender->responded != NULL);
     sender->_io = io;
+    sender->_security = security;
     sender->_hook.run = broker_sender_run;
     snprintf(sender->_client_name, sizeof sender->_client_name, "%d", (int)own_id);
     list_init(&sender->_list);

@@ -42,13 +42,15 @@ struct broker_sender {
     void (*responded)(struct broker_queue *queue, enum err err); /* never inside broker_sender_add */
 
     struct io *_io;
+    const struct peer_security *_security;
     char _client_name[12];
     struct list _list;
     struct io_hook _hook;
     bool _is_stopping;
 };
 
-void broker_sender_init(struct broker_sender *sender, struct io *io, int32_t own_id);
+void broker_sender_init(struct broker_sender *sender, struct io *io, int32_t own_id,
+                        const struct peer_security *security);
 /* False: the image has no endpoint of that broker, this node stops, or no memory; nothing was taken. */
 bool broker_sender_add(struct broker_sender *sender, const struct image *image, int32_t node_id,
                        struct list *item) MUST_CHECK;

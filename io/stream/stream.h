@@ -35,11 +35,6 @@ static inline bool stream_uses_tls(enum stream_security security)
     return security == STREAM_SSL || security == STREAM_SASL_SSL;
 }
 
-static inline bool stream_supports(enum stream_security security)
-{
-    return security == STREAM_PLAINTEXT;
-}
-
 /* Takes over a connected socket. */
 void stream_open(struct stream *stream, struct io *io, io_socket socket);
 /* Only when no operation is in flight. Harmless when it is not open. */

@@ -176,7 +176,9 @@ void control_begin(struct control *control, struct shard_data *const *shards)
                                 .dirs = shard->broker->dirs,
                                 .metrics = &shard->metrics,
                                 .shards = shards,
-                                .shard_count = shard->broker->data_shards};
+                                .shard_count = shard->broker->data_shards,
+                                .to_brokers = &shard->broker->to_brokers,
+                                .to_controllers = &shard->broker->to_controllers};
     cluster_member_init(&control->member, &node);
     control->member.channel.responded = control_controller_responded;
     control->forwardable.control = control;

@@ -8,6 +8,7 @@
 #define RINGMAIN_NET_BROKER_SHARD_H
 
 #include "core/meta/image.h"
+#include "core/peer/peer_security.h"
 #include "core/shard/shard_data.h"
 #include "net/conn/refusals.h"
 #include "net/conn/server.h"
@@ -60,6 +61,7 @@ struct broker {
     struct log_dirs *dirs;
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */
     struct authenticator *authenticator; /* NULL: no SASL listener; net/sasl/authenticator.h */
+    struct peer_security to_brokers, to_controllers; /* of its connections to other nodes */
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */
     struct request_hooks hooks; /* the authorizer and the quota; none by default */

@@ -235,5 +235,6 @@ void txn_asks_init(struct txn_asks *asks, struct control *control)
                                        .version_min = FIRST_OF_BROKERS,
                                        .build = asks_write,
                                        .responded = asks_told}};
-    broker_sender_init(&asks->away, control->shard->io, control->shard->broker->node_id);
+    const struct broker *broker = control->shard->broker;
+    broker_sender_init(&asks->away, control->shard->io, broker->node_id, &broker->to_brokers);
 }

@@ -2,12 +2,15 @@
 
 #include "core/wire/error.h"
 #include "io/real/console.h"
+#include "net/cli/command_config.h"
 #include "net/handlers/api.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+enum { COMMON_OPTIONS = 3 };
 
 static bool cli_lost_document; /* a JSON document that could not be printed */
 
@@ -37,6 +40,8 @@ static void print_help(const struct cli *cli)
     if (!cli->local) {
         printf("  %-28s %s\n", "--bootstrap HOST:PORT",
                "Connect to one of these brokers, separated by commas (default 127.0.0.1:9092).");
+        printf("  %-28s %s\n", "--command-config FILE",
+               "Read TLS and SASL settings and bootstrap.servers from Kafka client properties.");
         printf("  %-28s %s\n", "--timeout MS",
                cli->timeout_help == NULL ? "Wait at most MS milliseconds for each response (default 30000)."
                                          : cli->timeout_help);
@@ -54,11 +59,12 @@ static bool is_called(const struct cli_option *option, const char *name)
            (long_name > option->name && strlen(name) == 2 && strncmp(option->name, name, 2) == 0);
 }
 
-static const struct cli_option *find_option(struct cli *cli, struct cli_option of_all[2], const char *name)
+static const struct cli_option *find_option(struct cli *cli, struct cli_option of_all[COMMON_OPTIONS], const char *name)
 {
     of_all[0] = (struct cli_option){.name = "--bootstrap", .value = "", .texts = &cli->bootstrap};
     of_all[1] = (struct cli_option){.name = "--timeout", .value = "", .texts = &cli->timeout};
-    for (int i = 0; i < 2 && !cli->local; i++)
+    of_all[2] = (struct cli_option){.name = "--command-config", .value = "", .texts = &cli->command_config};
+    for (int i = 0; i < COMMON_OPTIONS && !cli->local; i++)
         if (strcmp(of_all[i].name, name) == 0)
             return &of_all[i];
     for (int i = 0; i < cli->option_count; i++)
@@ -113,7 +119,7 @@ int cli_parse(struct cli *cli, int argc, char **argv)
             cli->json = true;
             continue;
         }
-        struct cli_option of_all[2];
+        struct cli_option of_all[COMMON_OPTIONS];
         const struct cli_option *option = find_option(cli, of_all, argument);
         if (option == NULL)
             return wrong(cli, "is an unknown option.", argument);
@@ -221,8 +227,9 @@ bool cli_connect(struct cli *cli)
                                                        (int)timeout)
                    : cli->catch_signals ? client_open_catching(&cli->client, cli->bootstrap, (int)timeout)
                                         : client_open(&cli->client, cli->bootstrap, (int)timeout);
-    if (err != ERR_OK) {
+    if (err != ERR_OK)
         fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (err != ERR_OK || (cli->command_config != NULL && !command_config_apply(cli, cli->command_config))) {
         client_close(&cli->client);
         return false;
     }

@@ -35,7 +35,8 @@ struct cli {
     /* Options of every command that talks to a broker: */
     const char *bootstrap;
     const char *timeout;
-    bool has_bootstrap; /* --bootstrap was given */
+    const char *command_config;
+    bool has_bootstrap; /* --bootstrap was given, or after cli_connect, bootstrap.servers */
     bool json;
     bool local;            /* talks to no broker: has no such options; prints no JSON */
     const char *json_help; /* what --json does; NULL: one document */
@@ -100,6 +101,7 @@ int recover_command(int argc, char **argv);
 int recover_quorum_command(int argc, char **argv);
 int format_command(int argc, char **argv);
 int demo_command(int argc, char **argv);
+int secure_command(int argc, char **argv);
 int bench_command(int argc, char **argv);
 
 #endif

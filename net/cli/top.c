@@ -290,7 +290,7 @@ static enum err take(struct top *top, int which)
     if (err == ERR_OK) {
         err = top_sample_read(&top->samples[which], client->mem, text, io_now_ns(client->io));
         if (err != ERR_OK)
-            snprintf(client->why, sizeof client->why, "Cannot parse http://%s/metrics: %s.", top->place, err_text(err));
+            snprintf(client->why, sizeof client->why, "Cannot parse the metrics at %s: %s.", top->place, err_text(err));
     }
     if (err != ERR_OK)
         cli_error("%s%s", client->why,
@@ -375,7 +375,8 @@ int top_command(int argc, char **argv)
     struct top top = {0};
     const struct cli_option options[] = {
         {"--metrics", "HOST:PORT",
-         "Read the metrics at this address (default: those of the --bootstrap broker,\nor 127.0.0.1:9404).",
+         "Read the metrics at this address (default: those of the --bootstrap broker,\nor 127.0.0.1:9404). If "
+         "--command-config has TLS, so has this request, unless\nthe address begins with http://.",
          .texts = &top.place},
         {"--interval", "MS", "Refresh every MS milliseconds (default 1000).", .texts = &interval},
         {"--count", "N", "Exit after N screens (default: run until interrupted).", .texts = &count},

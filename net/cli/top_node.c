@@ -22,7 +22,8 @@ static const top_configs *top_node_identify(struct top_node *node, struct cli *c
 {
     enum { FIRST_WITH_FENCED = 2 };
     static const struct slice keys[] = {SLICE_LITERAL("ringmain.metrics.enable"),
-                                        SLICE_LITERAL("ringmain.metrics.host"), SLICE_LITERAL("ringmain.metrics.port")};
+                                        SLICE_LITERAL("ringmain.metrics.host"), SLICE_LITERAL("ringmain.metrics.port"),
+                                        SLICE_LITERAL("ringmain.http.listener.name")};
     struct client *client = &cli->client;
     struct describe_cluster_request request;
     struct describe_cluster_response cluster;
@@ -82,7 +83,9 @@ static const char *top_node_endpoint(const struct top_node *node, struct cli *cl
         cli_error("%s", cli->client.why);
         return NULL;
     }
-    const char *place = arena_printf(&cli->arena, "%.*s:%.*s", SLICE_ARG(host), SLICE_ARG(port));
+    bool is_open = top_node_setting(configs, "ringmain.http.listener.name").length == 0;
+    const char *scheme = is_open && cli->client.security.tls != NULL ? "http://" : "";
+    const char *place = arena_printf(&cli->arena, "%s%.*s:%.*s", scheme, SLICE_ARG(host), SLICE_ARG(port));
     if (place == NULL)
         cli_out_of_memory();
     return place;

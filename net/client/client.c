@@ -2,11 +2,12 @@
 
 #include "core/wire/api.h"
 #include "core/wire/error.h"
+#include "io/stream/tls_context.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HOST_MAX = 256, ANSWER_ARENA_BYTES = 64 << 20, NEXT_BOOTSTRAP_MS = 250 };
+enum { HOST_MAX = 256, ANSWER_ARENA_BYTES = 64 << 20, SECURITY_ARENA_BYTES = 16 << 20, NEXT_BOOTSTRAP_MS = 250 };
 
 struct client_request {
     struct peer_call call;
@@ -22,12 +23,25 @@ struct client_link {
     enum err why;                                         /* it went down */
     struct client_request requests[CLIENT_IN_FLIGHT_MAX]; /* a ring: those whose answers nobody has taken yet */
     uint32_t first, in_flight;
+    bool has_responded; /* to a request of the user's, ever */
 };
+
+/* A listener with another security protocol closes the connection without a response. */
+static const char *client_protocol_hint(const struct client *client, const struct client_link *link, enum err err)
+{
+    bool is_cut = err == ERR_CLOSED || err == ERR_RESET;
+    if (!is_cut || link->has_responded || client->security.protocol == STREAM_SASL_SSL)
+        return "";
+    return client->security.protocol == STREAM_PLAINTEXT ? " If the listener uses TLS or SASL, use --command-config."
+                                                         : " Check that security.protocol matches the listener.";
+}
 
 static enum err complain(struct client *client, const struct client_link *link, enum err err, const char *what)
 {
-    snprintf(client->why, sizeof client->why, "The %s request to %s:%u failed: %s.", what, link->host,
-             (unsigned)link->port, err == ERR_UNSUPPORTED ? "the broker does not support it" : err_text(err));
+    snprintf(client->why, sizeof client->why, "The %s request to %s:%u failed: %s.%s", what, link->host,
+             (unsigned)link->port,
+             err == ERR_UNSUPPORTED ? "the broker does not support it" : peer_failure_text(&link->peer, err),
+             client_protocol_hint(client, link, err));
     return err;
 }
 
@@ -35,14 +49,20 @@ static enum err complain(struct client *client, const struct client_link *link, 
 static void complain_of_connections(struct client *client, int32_t node)
 {
     size_t length = 0;
+    const char *hint = "";
     for (int i = 0; i < client->_link_count && length < sizeof client->why; i++) {
         const struct client_link *link = client->_links[i];
-        if (link->node == node)
-            length +=
-                (size_t)snprintf(client->why + length, sizeof client->why - length, "%sCannot connect to %s:%u: %s.",
-                                 length == 0 ? "" : " ", link->host, (unsigned)link->port,
-                                 link->why == ERR_TIMEOUT ? "no response in time" : err_text(link->why));
+        if (link->node != node)
+            continue;
+        length += (size_t)snprintf(client->why + length, sizeof client->why - length, "%sCannot connect to %s:%u: %s.",
+                                   length == 0 ? "" : " ", link->host, (unsigned)link->port,
+                                   link->why == ERR_TIMEOUT ? "no response in time"
+                                                            : peer_failure_text(&link->peer, link->why));
+        client->is_rejected |= link->why == ERR_TLS || link->why == ERR_AUTHENTICATION;
+        hint = hint[0] != '\0' ? hint : client_protocol_hint(client, link, link->why);
     }
+    if (length < sizeof client->why)
+        snprintf(client->why + length, sizeof client->why - length, "%s", hint);
 }
 
 static enum err client_out_of_memory(struct client *client)
@@ -95,6 +115,7 @@ static void client_await_answer(struct client *client, struct client_link *link,
     while (!one->is_done)
         client->turn(client);
     client->_awaited = NULL;
+    link->has_responded |= one->call.err == ERR_OK;
     io_timer_stop(client->io, &watch.timer);
 }
 
@@ -132,7 +153,7 @@ void client_retry(struct client *client, int ms, int64_t until_ns, int16_t error
 
 bool client_gives_up(const struct client *client, int64_t until_ns)
 {
-    return client->interrupts > 0 || io_now_ns(client->io) >= until_ns;
+    return client->interrupts > 0 || client->is_rejected || io_now_ns(client->io) >= until_ns;
 }
 
 bool client_is_interrupted(struct client *client)
@@ -209,6 +230,7 @@ static struct client_link *link_connect(struct client *client, int32_t node, con
     int interrupts = client->interrupts, left = 0;
     for (int i = 0; i < client->_link_count; i++)
         left += client->_links[i]->node == node;
+    client->is_rejected = false;
     client_watch_start(&watch, client, first, -1);
     for (int i = 0; left > 0 && link == NULL && client->interrupts == interrupts; i++)
         if (client->_links[i]->node == node) {
@@ -272,6 +294,7 @@ static struct client_link *add_link(struct client *client, int32_t node, struct 
     memcpy(link->host, host.data, host.length);
     peer_init(&link->peer, client->io);
     link->peer.client_id = SLICE_LITERAL("ringmain");
+    link->peer.security = &client->security;
     link->peer.up = link_up;
     link->peer.down = link_down;
     for (int i = 0; i < CLIENT_IN_FLIGHT_MAX; i++)
@@ -347,11 +370,12 @@ enum err client_open_on(struct client *client, struct io *io, void (*turn)(struc
                         const char *bootstrap, int timeout_ms)
 {
     *client =
-        (struct client){.io = io, .mem = io_mem(io), .turn = turn, .timeout_ms = timeout_ms, ._bootstrap = bootstrap};
+        (struct client){.io = io, .mem = io_mem(io), .turn = turn, .timeout_ms = timeout_ms, .bootstrap = bootstrap};
+    arena_init(&client->_security_arena, client->mem, SECURITY_ARENA_BYTES);
     return add_bootstrap(client, bootstrap);
 }
 
-void client_close(struct client *client)
+static void client_free_links(struct client *client)
 {
     for (int i = 0; i < client->_link_count; i++) {
         struct client_link *link = client->_links[i];
@@ -361,6 +385,34 @@ void client_close(struct client *client)
             arena_fini(&link->requests[k].arena);
         MEM_DELETE(client->mem, link);
     }
+    client->_link_count = 0;
+}
+
+enum err client_set_bootstrap(struct client *client, const char *servers)
+{
+    char *list = arena_alloc(&client->_security_arena, strlen(servers) + 1), *end = list;
+    if (list == NULL)
+        return client_out_of_memory(client);
+    for (const char *at = servers + strspn(servers, ", \t"); *at != '\0'; at += strspn(at, ", \t")) {
+        size_t length = strcspn(at, ", \t");
+        const char *scheme = memmem(at, length, "://", 3), *address = scheme == NULL ? at : scheme + 3;
+        at += length;
+        if (end > list)
+            *end++ = ',';
+        end = mempcpy(end, address, (size_t)(at - address));
+    }
+    client_free_links(client);
+    client->bootstrap = list;
+    return add_bootstrap(client, list);
+}
+
+void client_close(struct client *client)
+{
+    client_free_links(client);
+    if (client->security.tls != NULL)
+        tls_context_close(client->security.tls);
+    if (client->mem != NULL)
+        arena_fini(&client->_security_arena);
     if (client->machine != NULL)
         machine_close(client->machine);
     *client = (struct client){0};

@@ -26,15 +26,19 @@ struct client {
     void (*turn)(struct client *client); /* lets the loop run until something has happened */
     struct io *io;
     struct mem *mem;
+    const char *bootstrap;
     int timeout_ms; /* of connecting, and of each call without a byte of its answer */
     int interrupts; /* client_open_catching: signals that have come since client_go_on */
-    char why[512];
+    char why[1024];
     /* Optional. Called once, when a connection (api_key -1) or a response has taken CLIENT_SLOW_MS. */
     void (*on_slow)(const char *host, uint16_t port, int16_t api_key);
     /* Optional. Called once, when client_retry has gone on for CLIENT_SLOW_MS. */
     void (*on_retrying)(const char *reason);
+    struct peer_security security; /* of all connections; set by net/client/security.h */
+    bool is_rejected;              /* the last connection failed in the TLS handshake or the login */
+    struct arena _security_arena;
+    bool _sends_http_login;       /* an HTTP server has asked for it */
     struct client_link *_awaited; /* whose answer is waited for: a signal closes it */
-    const char *_bootstrap;
     struct client_link *_links[CLIENT_LINKS_MAX];
     int _link_count;
 };
@@ -48,6 +52,9 @@ enum err client_open_catching(struct client *client, const char *bootstrap, int 
 enum err client_open_on(struct client *client, struct io *io, void (*turn)(struct client *client),
                         const char *bootstrap, int timeout_ms) MUST_CHECK;
 void client_close(struct client *client);
+/* Replaces the bootstrap addresses, before the first call. It takes the forms of Kafka's bootstrap.servers: blanks
+ * around the commas, and a prefix such as SASL_SSL://. */
+enum err client_set_bootstrap(struct client *client, const char *servers) MUST_CHECK;
 /* Tells where a broker is, as Metadata answers it. */
 enum err client_know(struct client *client, int32_t node, struct slice host, int32_t port) MUST_CHECK;
 /* node: CLIENT_ANY_BROKER or one that was made known. request and response are the API's structs. */
@@ -67,7 +74,7 @@ void client_pause(struct client *client, int ms);
 /* The pause of a retry loop that ends at until_ns, timeout_ms after it began. error: the Kafka error code of the last
  * try, or KAFKA_ERROR_NONE if client->why has the reason. */
 void client_retry(struct client *client, int ms, int64_t until_ns, int16_t error);
-/* No more tries: a signal has come, or it is later than until_ns. */
+/* No more tries: a signal has come, authentication has failed, or it is later than until_ns. */
 bool client_gives_up(const struct client *client, int64_t until_ns);
 /* For whoever does other things than calls for long: has a signal come? */
 bool client_is_interrupted(struct client *client);

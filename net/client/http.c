@@ -1,6 +1,7 @@
 #include "net/client/http.h"
 
 #include "io/stream/dialer.h"
+#include "net/client/http_authorization.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@ struct get {
     struct dialer dialer;
     enum err dial_err;
     struct stream stream;
+    const char *authorization; /* a header line, or empty */
     int64_t deadline_ns;
     bool done, given_up;
 };
@@ -78,10 +80,8 @@ static void dial_done(struct dialer *dialer, enum err err)
     get->done = true;
 }
 
-static enum err connect_to(struct get *get, const char *host, uint16_t port)
+static enum err connect_to(struct get *get)
 {
-    if (!stream_endpoint_set(&get->endpoint, slice_from_string(host), port))
-        return ERR_UNKNOWN_HOST;
     dialer_init(&get->dialer, get->client->io, dial_done);
     dialer_start(&get->dialer, &get->endpoint, &get->stream);
     enum err err = wait_for(get);
@@ -89,15 +89,14 @@ static enum err connect_to(struct get *get, const char *host, uint16_t port)
     return err != ERR_OK ? err : get->dial_err;
 }
 
-static enum err ask(struct get *get, const char *place, const char *path)
+static enum err ask(struct get *get, const char *place, const char *path, struct arena *arena)
 {
-    char text[HOST_BYTES + 256];
-    int length =
-        snprintf(text, sizeof text, "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: ringmain\r\nConnection: close\r\n\r\n",
-                 path, place);
-    struct io_piece piece = {.data = (const uint8_t *)text, .length = (size_t)length};
-    if (length < 0 || (size_t)length >= sizeof text)
-        return ERR_INVALID;
+    const char *text =
+        arena_printf(arena, "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: ringmain\r\n%sConnection: close\r\n\r\n", path,
+                     place, get->authorization);
+    if (text == NULL)
+        return ERR_NO_MEMORY;
+    struct io_piece piece = {.data = (const uint8_t *)text, .length = strlen(text)};
     get->send = (struct io_send){.done = send_done, .pieces = &piece, .count = 1};
     stream_send(&get->stream, &get->send);
     enum err err = wait_for(get);
@@ -158,29 +157,46 @@ enum err http_parse(struct slice answer, struct slice *body)
     int64_t length = number_in(head, "Content-Length");
     if (length >= 0 && (uint64_t)length != body->length)
         return ERR_CORRUPT;
-    return memcmp(answer.data + sizeof version - 1, "200", 3) == 0 ? ERR_OK : ERR_NOT_FOUND;
+    const uint8_t *status = answer.data + sizeof version - 1;
+    if (memcmp(status, "200", 3) == 0)
+        return ERR_OK;
+    if (memcmp(status, "401", 3) == 0)
+        return ERR_AUTHENTICATION;
+    return memcmp(status, "403", 3) == 0 ? ERR_ACCESS : ERR_NOT_FOUND;
 }
 
-enum err http_get(struct client *client, const char *place, const char *path, struct arena *arena, struct slice *body)
+static const char *http_failure_text(const struct get *get, enum err err)
 {
-    struct get get = {.client = client, .op.done = op_done, .timer.fire = look};
-    char host[HOST_BYTES];
-    uint16_t port;
+    switch (err) {
+    case ERR_NOT_FOUND:
+        return "the HTTP status is not 200";
+    case ERR_TIMEOUT:
+        return "no response in time";
+    case ERR_AUTHENTICATION:
+        return get->authorization[0] != '\0' ? "the login was refused" : "it needs a login; use --command-config";
+    case ERR_ACCESS:
+        return "access is denied; it needs the permission to describe the cluster";
+    case ERR_TLS:
+        return stream_is_open(&get->stream) ? stream_failure(&get->stream) : get->dialer.tls_failure;
+    default:
+        return err_text(err);
+    }
+}
+
+static enum err http_exchange(struct get *get, const char *place, const char *path, struct arena *arena,
+                              struct slice *body)
+{
+    struct client *client = get->client;
     uint8_t *data = NULL;
     size_t capacity = 0, length = 0;
-    *body = SLICE_NULL;
-    if (!split_place(place, host, &port)) {
-        snprintf(client->why, sizeof client->why, "The address '%s' is not of the form HOST:PORT.", place);
-        return ERR_INVALID;
-    }
-    get.deadline_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
-    enum err err = io_timer_start(client->io, &get.timer, io_now_ns(client->io) + POLL_NS);
+    get->deadline_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
+    enum err err = io_timer_start(client->io, &get->timer, io_now_ns(client->io) + POLL_NS);
     if (err == ERR_OK)
-        err = connect_to(&get, host, port);
+        err = connect_to(get);
     if (err == ERR_OK)
-        err = ask(&get, place, path);
+        err = ask(get, place, path, arena);
     if (err == ERR_OK)
-        err = receive_all(&get, &data, &capacity, &length);
+        err = receive_all(get, &data, &capacity, &length);
     if (err == ERR_OK)
         err = http_parse(slice_of(data, length), body);
     if (err == ERR_OK) {
@@ -188,13 +204,52 @@ enum err http_get(struct client *client, const char *place, const char *path, st
         *body = slice_of(copy, body->length);
         err = copy == NULL ? ERR_NO_MEMORY : ERR_OK;
     }
-    mem_free(client->mem, data, capacity);
-    stream_close(&get.stream);
-    io_timer_stop(client->io, &get.timer);
     if (err != ERR_OK)
-        snprintf(client->why, sizeof client->why, "Cannot read http://%s%s: %s.", place, path,
-                 err == ERR_NOT_FOUND ? "the HTTP status is not 200"
-                 : err == ERR_TIMEOUT ? "no response in time"
-                                      : err_text(err));
+        snprintf(client->why, sizeof client->why, "Cannot read %s://%s%s: %s.",
+                 get->endpoint.tls != NULL ? "https" : "http", place, path, http_failure_text(get, err));
+    mem_free(client->mem, data, capacity);
+    stream_close(&get->stream);
+    io_timer_stop(client->io, &get->timer);
     return err;
+}
+
+/* Returns the place without its scheme; NULL: see client->why. */
+static const char *http_choose_endpoint(struct get *get, const char *place)
+{
+    struct client *client = get->client;
+    char host[HOST_BYTES];
+    uint16_t port;
+    bool is_plain = strncmp(place, "http://", strlen("http://")) == 0;
+    bool is_secure = strncmp(place, "https://", strlen("https://")) == 0;
+    const char *address = is_plain || is_secure ? strstr(place, "//") + 2 : place;
+    if (!split_place(address, host, &port) || !stream_endpoint_set(&get->endpoint, slice_from_string(host), port)) {
+        snprintf(client->why, sizeof client->why, "The address '%s' is not of the form HOST:PORT.", place);
+        return NULL;
+    }
+    if (is_secure && client->security.tls == NULL) {
+        snprintf(client->why, sizeof client->why, "%s needs --command-config with security.protocol=SSL or SASL_SSL.",
+                 place);
+        return NULL;
+    }
+    get->endpoint.tls = is_plain ? NULL : client->security.tls;
+    get->endpoint.security = get->endpoint.tls != NULL ? STREAM_SSL : STREAM_PLAINTEXT;
+    return address;
+}
+
+enum err http_get(struct client *client, const char *place, const char *path, struct arena *arena, struct slice *body)
+{
+    struct get get = {.client = client, .op.done = op_done, .timer.fire = look, .authorization = ""};
+    *body = SLICE_NULL;
+    const char *address = http_choose_endpoint(&get, place);
+    if (address == NULL)
+        return ERR_INVALID;
+    bool may_log_in = client->security.login != NULL && get.endpoint.tls == client->security.tls;
+    if (!may_log_in || !client->_sends_http_login) {
+        enum err err = http_exchange(&get, address, path, arena, body);
+        if (err != ERR_AUTHENTICATION || !may_log_in)
+            return err;
+    }
+    client->_sends_http_login = true;
+    get.authorization = http_authorization(client, arena);
+    return get.authorization == NULL ? ERR_AUTHENTICATION : http_exchange(&get, address, path, arena, body);
 }

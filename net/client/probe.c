@@ -47,6 +47,7 @@ struct client_probe *client_probes_start(struct client_probes *probes, struct sl
     probes->_first = probe;
     peer_init(&probe->_peer, probes->client->io);
     probe->_peer.client_id = SLICE_LITERAL("ringmain");
+    probe->_peer.security = &probes->client->security;
     probe->_peer.connect_timeout_ms = INT32_MAX;
     probe->_peer.up = client_probe_connected;
     probe->_peer.down = client_probe_disconnected;
@@ -76,5 +77,5 @@ const char *client_probe_failure(const struct client_probe *probe)
 {
     if (!probe->is_done || probe->err == ERR_TIMEOUT)
         return "no response in time";
-    return err_text(probe->err);
+    return peer_failure_text(&probe->_peer, probe->err);
 }

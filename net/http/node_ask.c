@@ -87,6 +87,8 @@ static enum err node_ask_other(struct node_ask *ask, const struct image *image)
     struct node_link *link = node_asker_link(ask->_asker, ask->node_id);
     if (link == NULL)
         return ERR_NO_MEMORY;
+    const struct broker *broker = ask->_asker->control->shard->broker;
+    link->security = image_broker_by_id(image, ask->node_id) != NULL ? &broker->to_brokers : &broker->to_controllers;
     node_link_set_target(link, &(struct node_target){.node_id = ask->node_id,
                                                      .cluster_id = image->cluster_id,
                                                      .host = slice_from_string(endpoint->host),

@@ -60,6 +60,8 @@ struct boot {
     int level_count;
     struct meta_records credentials; /* SCRAM credentials that formatting left for a fresh cluster */
     struct arena formatted;          /* holds them */
+    struct meta_records initial_users; /* ringmain.initial.scram.users */
+    struct arena secrets; /* holds those, and the credentials of broker.to_brokers and broker.to_controllers */
     struct metadata_change change;
     struct controller_places places;
     int32_t lost_count;        /* partitions of directories that are missing */

@@ -2,6 +2,7 @@
 #include "net/start/bootstrap_internal.h"
 
 #include "core/wire/error.h"
+#include "net/client/security.h"
 #include "net/start/format_dirs.h"
 
 #include <stdio.h>
@@ -172,6 +173,32 @@ enum err bootstrap_connect(const struct bootstrap_run *run, struct bootstrap_cli
     client->machine = run->bootstrap->machine;
     machine_turn(client->machine, false); /* updates the loop's clock */
     return client_open_on(&client->client, run->io, bootstrap_poll, address, timeout_ms);
+}
+
+/* `names`: a list, of which the first counts. */
+static enum err bootstrap_use_listener(const struct bootstrap_run *run, struct client *client, const char *names,
+                                       const char *mechanism_key)
+{
+    char name[256];
+    if (names == NULL)
+        return ERR_OK;
+    names += strspn(names, " \t");
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(names, ", \t"), names);
+    return client_use_listener(client, run->settings, name, mechanism_key);
+}
+
+enum err bootstrap_use_controller_listener(const struct bootstrap_run *run, struct client *client)
+{
+    return bootstrap_use_listener(run, client, config_setting(run->settings, "controller.listener.names"),
+                                  "sasl.mechanism.controller.protocol");
+}
+
+enum err bootstrap_use_inter_broker_listener(const struct bootstrap_run *run, struct client *client)
+{
+    const char *name = config_setting(run->settings, "inter.broker.listener.name");
+    name = name != NULL ? name : config_setting(run->settings, "security.inter.broker.protocol");
+    return bootstrap_use_listener(run, client, name != NULL ? name : "PLAINTEXT",
+                                  "sasl.mechanism.inter.broker.protocol");
 }
 
 const struct describe_quorum_response_partition_data *

@@ -6,6 +6,9 @@
  *   --join HOST:PORT           bootstrap_join.c. A broker of the cluster supplies the cluster id, the controllers, the
  *       listener names and a candidate node id. They are saved in `joined.properties` for later starts.
  *
+ * These requests use the node's own TLS and SASL settings: those of the controller listener for --cluster, and those of
+ * the inter-broker listener for --join.
+ *
  * The identity of a new node is provisional: the cluster id until the node has metadata, the node id until the
  * controller has registered it. If the cluster rejects it, the start is repeated and meta.properties is rewritten.
  *
@@ -16,6 +19,16 @@
 
 #include "core/config/config.h"
 #include "io/real/machine.h"
+#include "io/real/own_name.h"
+
+enum { BOOTSTRAP_PORT = 9092 };
+
+/* An item of the --cluster list. */
+struct bootstrap_host {
+    char name[OWN_NAME_SIZE];
+    bool is_address; /* not a name */
+    uint16_t port;   /* of clients; controllers use the next one */
+};
 
 struct bootstrap {
     const char *cluster, *join; /* the arguments; NULL: not given */
@@ -36,5 +49,8 @@ bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct a
                       const struct broker_config *config) MUST_CHECK;
 /* The node is ready, so its identity is final. */
 void bootstrap_confirm(struct io *io, const struct broker_config *config);
+
+bool bootstrap_parse_host(const char *text, size_t length, struct bootstrap_host *host) MUST_CHECK;
+const char *bootstrap_address(struct arena *arena, struct slice host, int port); /* host:port, [v6]:port */
 
 #endif

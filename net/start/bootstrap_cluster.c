@@ -15,13 +15,7 @@ enum { HOSTS_MAX = 16, PROBE_TIMEOUT_MS = 1000 };
 
 /* ---- the list ---------------------------------------------------------------------------------------------------- */
 
-struct host {
-    char name[OWN_NAME_SIZE];
-    bool is_address; /* no name */
-    uint16_t port;   /* of clients; controllers use the next one */
-};
-
-static bool host_parse(const char *text, size_t length, struct host *host)
+bool bootstrap_parse_host(const char *text, size_t length, struct bootstrap_host *host)
 {
     char item[OWN_NAME_SIZE], *end;
     struct io_address address;
@@ -51,7 +45,7 @@ static bool host_parse(const char *text, size_t length, struct host *host)
     return name[0] != '\0';
 }
 
-static bool host_is_this_machine(struct io *io, const struct host *host)
+static bool host_is_this_machine(struct io *io, const struct bootstrap_host *host)
 {
     char own[OWN_NAME_SIZE];
     struct io_address address;
@@ -65,8 +59,8 @@ static bool host_is_this_machine(struct io *io, const struct host *host)
 }
 
 /* node.id, by the place of this machine in the list. */
-static int host_find_self(struct io *io, const struct config_settings *settings, const struct host *hosts, int count,
-                          char why[512])
+static int host_find_self(struct io *io, const struct config_settings *settings, const struct bootstrap_host *hosts,
+                          int count, char why[512])
 {
     const char *id = config_setting(settings, "node.id");
     char own[OWN_NAME_SIZE];
@@ -95,15 +89,16 @@ static int host_find_self(struct io *io, const struct config_settings *settings,
     return 0;
 }
 
-static const char *host_address(struct arena *arena, const struct host *host, int port)
+static const char *host_address(struct arena *arena, const struct bootstrap_host *host, int port)
 {
     return bootstrap_address(arena, slice_from_string(host->name), port);
 }
 
-static enum err hosts_configure(const struct bootstrap_run *run, const struct host *hosts, int count, int self)
+static enum err hosts_configure(const struct bootstrap_run *run, const struct bootstrap_host *hosts, int count,
+                                int self)
 {
     struct arena *arena = run->arena;
-    const struct host *own = &hosts[self - 1];
+    const struct bootstrap_host *own = &hosts[self - 1];
     const char *voters = "", *all = "ringmain";
     for (int i = 0; i < count && voters != NULL && all != NULL; i++) {
         const char *address = host_address(arena, &hosts[i], hosts[i].port + 1);
@@ -194,13 +189,14 @@ static void probe_controller(struct client *client, struct arena *arena, struct 
         probe->voters.ids[probe->voters.count++] = quorum->current_voters.items[i].replica_id;
 }
 
-static struct probe probe_host(const struct bootstrap_run *run, const struct host *host)
+static struct probe probe_host(const struct bootstrap_run *run, const struct bootstrap_host *host)
 {
     struct bootstrap_client client;
     struct probe probe = {.address = host_address(run->arena, host, host->port + 1)};
     if (probe.address == NULL)
         return probe;
-    if (bootstrap_connect(run, &client, probe.address, PROBE_TIMEOUT_MS) == ERR_OK)
+    if (bootstrap_connect(run, &client, probe.address, PROBE_TIMEOUT_MS) == ERR_OK &&
+        bootstrap_use_controller_listener(run, &client.client) == ERR_OK)
         probe_controller(&client.client, run->arena, &probe);
     client_close(&client.client);
     return probe;
@@ -225,7 +221,7 @@ static enum err probe_check_voters(const struct bootstrap_run *run, const struct
                                                        "the new list before you start it.");
 }
 
-static enum err hosts_discover(const struct bootstrap_run *run, const struct host *hosts, int count, int self)
+static enum err hosts_discover(const struct bootstrap_run *run, const struct bootstrap_host *hosts, int count, int self)
 {
     struct bootstrap *bootstrap = run->bootstrap;
     struct probe found = {0}, other_list = {0};
@@ -252,7 +248,8 @@ static enum err hosts_discover(const struct bootstrap_run *run, const struct hos
 }
 
 /* A cluster id that `ringmain format` has written is never replaced. */
-static enum err hosts_choose_identity(const struct bootstrap_run *run, const struct host *hosts, int count, int self)
+static enum err hosts_choose_identity(const struct bootstrap_run *run, const struct bootstrap_host *hosts, int count,
+                                      int self)
 {
     struct bootstrap *bootstrap = run->bootstrap;
     struct checkpoint_meta meta;
@@ -277,12 +274,12 @@ static enum err hosts_choose_identity(const struct bootstrap_run *run, const str
 enum err bootstrap_settle_cluster(const struct bootstrap_run *run)
 {
     struct bootstrap *bootstrap = run->bootstrap;
-    struct host hosts[HOSTS_MAX];
+    struct bootstrap_host hosts[HOSTS_MAX];
     char why[512] = "";
     int count = 0;
     for (const char *at = bootstrap->cluster; at != NULL;) {
         size_t length = strcspn(at, ",");
-        if (count == HOSTS_MAX || !host_parse(at, length, &hosts[count++]))
+        if (count == HOSTS_MAX || !bootstrap_parse_host(at, length, &hosts[count++]))
             return BOOTSTRAP_REFUSE(run,
                                     "--cluster %s: list the hosts of the cluster, at most %d, as HOST or HOST:PORT, "
                                     "with commas between them",

@@ -8,7 +8,7 @@
 
 #define BOOTSTRAP_PROVISIONAL "identity-provisional" /* an empty file in the first log directory */
 
-enum { BOOTSTRAP_PORT = 9092, BOOTSTRAP_FILE_LIMIT = 1 << 20 };
+enum { BOOTSTRAP_FILE_LIMIT = 1 << 20 };
 
 /* The arguments of bootstrap_settle. */
 struct bootstrap_run {
@@ -35,10 +35,12 @@ bool bootstrap_has_partitions(const struct bootstrap_run *run); /* in any log di
 bool bootstrap_has_metadata(const struct bootstrap_run *run);   /* a record or a snapshot */
 bool bootstrap_has_epoch(const struct bootstrap_run *run);      /* it has taken part in an election */
 bool bootstrap_is_provisional(struct io *io, const char *directory);
-const char *bootstrap_address(struct arena *arena, struct slice host, int port); /* host:port, [v6]:port */
 /* The client must be closed afterwards, also after an error. */
 enum err bootstrap_connect(const struct bootstrap_run *run, struct bootstrap_client *client, const char *address,
                            int timeout_ms) MUST_CHECK;
+/* After bootstrap_connect: the client authenticates as this node. The reason for an error is in client->why. */
+enum err bootstrap_use_controller_listener(const struct bootstrap_run *run, struct client *client) MUST_CHECK;
+enum err bootstrap_use_inter_broker_listener(const struct bootstrap_run *run, struct client *client) MUST_CHECK;
 /* Returns the metadata partition, or NULL with the reason in client->why. */
 const struct describe_quorum_response_partition_data *
 bootstrap_describe_quorum(struct client *client, struct describe_quorum_response *response, struct arena *arena);
@@ -56,7 +58,7 @@ struct bootstrap_listeners {
     const char *properties; /* lines for joined.properties; empty if the cluster has only PLAINTEXT */
     const char *plaintext;  /* the names that this node has to serve, separated by commas */
     const char *secure;     /* the names that need TLS or SASL; may be empty */
-    bool is_inter_broker_secure;
+    const char *secure_inter_broker; /* the name of the inter-broker listener, if it is one of those; else NULL */
 };
 /* Reads the configuration of one broker. ERR_NOT_FOUND: it did not respond. */
 enum err bootstrap_read_listeners(struct client *client, int32_t broker, struct arena *arena,

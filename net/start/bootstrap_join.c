@@ -251,6 +251,8 @@ enum err bootstrap_settle_join(const struct bootstrap_run *run)
         !bootstrap_has_partitions(run) && (is_provisional || (!is_formatted && !bootstrap_has_metadata(run)));
     snprintf(path, sizeof path, "%.900s/joined.properties", directory);
     enum err err = bootstrap_connect(run, &connection, bootstrap->join, JOIN_TIMEOUT_MS);
+    if (err == ERR_OK)
+        err = bootstrap_use_inter_broker_listener(run, client);
     if (err != ERR_OK || !join_describe_cluster(client, run->arena, &view) ||
         !join_describe_quorum(client, run->arena, &view)) {
         err = join_recall(run, path, client->why);

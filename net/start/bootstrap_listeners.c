@@ -120,7 +120,11 @@ enum err bootstrap_read_listeners(struct client *client, int32_t broker, struct 
     if (own == NULL)
         return ERR_NO_MEMORY;
     struct slice inter = slice_from_string(config.inter_name[0] != '\0' ? config.inter_name : config.inter_protocol);
-    found.is_inter_broker_secure = listeners_find(found.secure, inter, &unused);
+    if (listeners_find(found.secure, inter, &unused)) { /* this node needs listeners and credentials of its own */
+        found.secure_inter_broker = (const char *)inter.data;
+        *listeners = found;
+        return ERR_OK;
+    }
     if (!listeners_find(found.plaintext, inter, &unused)) /* a single node uses its first listener */
         inter = slice_of(found.plaintext, strcspn(found.plaintext, ","));
     bool has_default = listeners_find(config.map, SLICE_LITERAL("PLAINTEXT"), &unused);
@@ -164,12 +168,15 @@ enum err bootstrap_check_listeners(const struct bootstrap_run *run, const struct
 {
     struct slice name, unused;
     bool is_new = run->bootstrap->is_new;
-    if (listeners->secure[0] != '\0') {
-        enum err err = config_problem_add(run->problems, run->arena, is_new && listeners->is_inter_broker_secure, 0,
-                                          "--join %s: the cluster's listeners %s need TLS or SASL, which this version "
-                                          "does not support; %s that use them cannot reach this broker",
-                                          run->bootstrap->join, listeners->secure,
-                                          listeners->is_inter_broker_secure ? "the brokers and clients" : "clients");
+    for (const char *rest = listeners->secure; listeners_next(&rest, &name, &unused);) {
+        if (listeners_find(config_setting(run->settings, "listeners"), name, &unused))
+            continue;
+        bool is_inter_broker = listeners_is_named(name, slice_from_string(listeners->secure_inter_broker));
+        enum err err = config_problem_add(
+            run->problems, run->arena, is_new && is_inter_broker, 0,
+            "--join %s: the cluster's listener %.*s needs TLS or SASL, so add it and its "
+            "settings to this node's configuration; %s that use it cannot reach this broker",
+            run->bootstrap->join, SLICE_ARG(name), is_inter_broker ? "the brokers and clients" : "clients");
         if (err != ERR_OK)
             return err;
     }

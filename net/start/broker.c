@@ -11,6 +11,8 @@
 #include "net/broker/features.h"
 #include "net/broker/node_tls.h"
 #include "net/sasl/authenticator.h"
+#include "net/start/initial_users.h"
+#include "net/start/link_security.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
 
@@ -386,6 +388,11 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
     control_begin(&boot->control, boot->datas);
     boot->control.member.channel.find_api = handler_controller_api;
     read_levels(boot, io);
+    if (metadata_latest(boot->control.metadata)->feature_count == 0) { /* the users of formatting come last, and win */
+        if (meta_records_append(&boot->initial_users, &boot->secrets, &boot->credentials) != ERR_OK)
+            return ERR_NO_MEMORY;
+        boot->credentials = boot->initial_users;
+    }
     return boot->config->is_controller ? check_levels(boot, why) : ERR_OK;
 }
 
@@ -479,7 +486,8 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         struct fetchers_options fetchers = {.data = shard->data,
                                             .node_id = broker->node_id,
                                             .broker_epoch = &broker->epoch,
-                                            .cluster_id = broker->cluster_id};
+                                            .cluster_id = broker->cluster_id,
+                                            .security = &broker->to_brokers};
         err = fetchers_open(shard->io, &fetchers, &shard->fetchers);
         if (err != ERR_OK)
             return err;
@@ -510,7 +518,8 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
                                 .data_shards = broker->data_shards,
                                 .node_id = broker->node_id,
                                 .groups = boot->control.groups,
-                                .needs = &boot->txn_ids.needs};
+                                .needs = &boot->txn_ids.needs,
+                                .security = &broker->to_brokers};
     return txns_open(control->io, &txns, &boot->control.txns);
 }
 
@@ -529,6 +538,7 @@ static void free_boot(struct boot *boot, struct mem *mem)
         arena_fini(&boot->join.arena);
     mem_free(mem, broker->shards, shards * sizeof *broker->shards);
     arena_fini(&boot->formatted);
+    arena_fini(&boot->secrets);
     MEM_DELETE(mem, boot);
 }
 
@@ -557,6 +567,10 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
     struct broker *broker = &boot->broker;
     struct io *io = boot_io(boot);
     enum err err = node_tls_open(broker_control(broker), boot->config, &broker->tls);
+    if (err == ERR_OK)
+        err = link_security_open(broker, boot->config, options->settings, &boot->secrets, why);
+    if (err == ERR_OK)
+        err = initial_users_read(io, boot->config, &boot->secrets, &boot->initial_users, why);
     if (err == ERR_OK)
         err = open_dirs(boot, io, why);
     if (err == ERR_OK)

@@ -43,6 +43,7 @@ const struct quorum_options *join_options(struct boot *boot)
         .servers = addresses_of(servers, config->bootstrap_servers, config->bootstrap_server_count),
         .listener = slice_of(names, strcspn(names, ", \t")),
         .own.id = config->node,
+        .security = &boot->broker.to_controllers,
     };
     if (config->controller_listener >= 0) {
         join->quorum.own.host = slice_from_string(broker_told_host(&boot->broker, config->controller_listener));

@@ -26,6 +26,7 @@ struct probe {
     bool has_response;     /* in this attempt */
     bool is_reachable;     /* a failure counts */
     bool is_ringmain;      /* it has confirmed its node id, which Apache Kafka 4.3 cannot */
+    bool has_logged_tls;   /* that TLS fails, or that this node has no settings for it */
     bool is_obsolete;      /* it is freed when its connection has closed */
     int32_t round_trip_ms; /* of the network, at the last response */
     int failure_count;     /* in a row */
@@ -92,12 +93,13 @@ static bool probe_is_suspect(const struct probe *probe)
 }
 
 /* A fifth of the short session timeout. A node that has just lost the quorum's leadership because it did not respond
- * gets the minimum. Connecting and the request take one round trip each on top. */
+ * gets the minimum. Connecting and the request take one round trip each on top, and TLS up to two. */
 static int32_t probe_timeout_ms(const struct probe *probe)
 {
     int32_t ms = (int32_t)(probe->all->_active->_sessions.quick_timeout_ms / 5);
     bool was_missed = quorum_missed(metadata_quorum(probe_node(probe)->metadata)) == probe->broker_id;
-    return (ms < PROBE_TIMEOUT_MIN_MS || was_missed ? PROBE_TIMEOUT_MIN_MS : ms) + 2 * probe->round_trip_ms;
+    int round_trips = stream_uses_tls(probe->peer.endpoint.security) ? 4 : 2;
+    return (ms < PROBE_TIMEOUT_MIN_MS || was_missed ? PROBE_TIMEOUT_MIN_MS : ms) + round_trips * probe->round_trip_ms;
 }
 
 static void probe_suspect(struct probe *probe, int64_t grace_ms)
@@ -196,6 +198,18 @@ static int64_t probe_routine_pause_ms(const struct probe *probe)
     return is_retry ? (int64_t)PROBE_PAUSE_MS << probe->failure_count : PROBE_ROUTINE_INTERVAL_MS;
 }
 
+/* Apache Kafka's controllers need no TLS settings for brokers, so a configuration that comes from there may lack them.
+ * */
+static void probe_log_tls(struct probe *probe, enum err why)
+{
+    if ((why != ERR_TLS && why != ERR_UNSUPPORTED) || probe->has_logged_tls)
+        return;
+    probe->has_logged_tls = true;
+    DIAG(probe_node(probe)->io, DIAG_INFO, "a broker cannot be probed, so only its session timeout detects its failure",
+         "broker=%d at=%s:%u reason=\"%s\"", (int)probe->broker_id, probe->peer.endpoint.host,
+         (unsigned)probe->peer.endpoint.port, peer_failure_text(&probe->peer, why));
+}
+
 static void probe_closed(struct peer *peer, enum err why)
 {
     struct probe *probe = CONTAINER_OF(peer, struct probe, peer);
@@ -203,6 +217,7 @@ static void probe_closed(struct peer *peer, enum err why)
         probe_free(probe);
         return;
     }
+    probe_log_tls(probe, why);
     probe->suspicion.is_open = probe_is_suspect(probe);
     if (probe->suspicion.is_open) {
         probe_evaluate(probe, why);
@@ -246,6 +261,8 @@ static void broker_probes_add(struct broker_probes *probes, const struct image *
     probe->peer.client_id = slice_from_string(node->client_id);
     probe->peer.endpoint = target;
     probe->peer.endpoint.security = (enum stream_security)endpoint->security;
+    probe->peer.security = node->to_brokers;
+    probe->peer.skips_login = true;
     probe->peer.node_id = broker->id;
     probe->peer.cluster_id = image->cluster_id;
     list_push_back(&probes->_list, &probe->link);

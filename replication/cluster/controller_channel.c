@@ -314,6 +314,7 @@ void controller_channel_init(struct controller_channel *channel, const struct cl
         struct channel_queue *queue = &channel->queues[i];
         queue->channel = channel;
         node_link_init(&queue->link, io);
+        queue->link.security = node->to_controllers;
         queue->link.purpose = "controller-channel";
         queue->link.client_id = slice_from_string(node->client_id);
         list_init(&queue->waiting);

@@ -241,7 +241,7 @@ void leader_recovery_init(struct leader_recovery *recovery, const struct cluster
                                          ._change = {.done = recovery_elect_done, .is_early = true}};
     recovery_init(&recovery->reports, io_mem(node->io));
     list_init(&recovery->_queries);
-    broker_sender_init(&recovery->_sender, node->io, node->id);
+    broker_sender_init(&recovery->_sender, node->io, node->id, node->to_brokers);
     metadata_watch(node->metadata, &recovery->_watcher);
 }
 

@@ -97,7 +97,7 @@ void liveness_init(struct liveness *liveness, const struct cluster_node *node)
                                   ._timer.fire = liveness_query};
     for (int i = 0; i < LIVENESS_BROKERS_MAX; i++)
         list_init(&liveness->_request_slots[i]);
-    broker_sender_init(&liveness->others, node->io, node->id);
+    broker_sender_init(&liveness->others, node->io, node->id, node->to_brokers);
 }
 
 void liveness_stop(struct liveness *liveness)

@@ -20,6 +20,7 @@ struct cluster_node {
     struct metrics *metrics;          /* of the control shard */
     struct shard_data *const *shards; /* each may be used on its own shard only */
     int shard_count;
+    const struct peer_security *to_brokers, *to_controllers;
 };
 
 /* Another node is the active controller, or there is none at the moment. */

@@ -84,6 +84,7 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     node_link_init(&leader->node, fetchers->io);
     snprintf(leader->client_id, sizeof leader->client_id, "broker-%d-fetcher-%d", fetchers->options.node_id,
              io_shard(fetchers->io));
+    leader->node.security = fetchers->options.security;
     leader->node.purpose = "replica-fetcher";
     leader->node.client_id = slice_from_string(leader->client_id);
     list_push_back(&fetchers->leaders, &leader->link);

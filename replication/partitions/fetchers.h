@@ -21,6 +21,7 @@
 #ifndef RINGMAIN_REPLICATION_PARTITIONS_FETCHERS_H
 #define RINGMAIN_REPLICATION_PARTITIONS_FETCHERS_H
 
+#include "core/peer/peer_security.h"
 #include "core/shard/shard_data.h"
 
 struct fetchers;
@@ -30,6 +31,7 @@ struct fetchers_options {
     int32_t node_id;
     const int64_t *broker_epoch; /* of this process, once it has logs; the image may know of one that has replaced it */
     const char *cluster_id;
+    const struct peer_security *security; /* of the connections to leaders */
 };
 
 enum err fetchers_open(struct io *io, const struct fetchers_options *options, struct fetchers **fetchers) MUST_CHECK;

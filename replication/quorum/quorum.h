@@ -77,6 +77,7 @@ struct quorum_options {
     struct quorum_addresses servers; /* controller.quorum.bootstrap.servers */
     struct slice listener;           /* the first name in controller.listener.names */
     struct quorum_address own;       /* how others reach this controller */
+    const struct peer_security *security; /* of the connections to controllers */
 };
 
 /* On failure says in `why` what is wrong and where. What the options point to must outlive the quorum. */

@@ -132,6 +132,7 @@ struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_ad
         for (size_t i = 0; i < COUNT_OF(node->links); i++) {
             node_link_init(&node->links[i], quorum->io);
             node->links[i].client_id = SLICE_LITERAL("raft-client");
+            node->links[i].security = quorum->options.security;
             node->links[i].purpose = "quorum";
             node->links[i].connect_timeout_ms = quorum->raft.settings.request_timeout_ms;
         }

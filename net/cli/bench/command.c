@@ -260,6 +260,8 @@ static int bench_run(struct cli *cli, const struct settings *settings)
     report->workload = cli->words[0];
     if (!cli_connect(cli))
         return CLI_FAILED;
+    load->security = &cli->client.security;
+    load->fs = io_fs(cli->client.io);
     run(cli, load, report, settings);
     report_print(load, report, cli->json);
     cli_disconnect(cli);

@@ -1,5 +1,6 @@
 /* An epoll loop of its own and not core/peer: it measures the broker from outside, with nothing of io/ in between. */
 #include "net/cli/bench/load.h"
+#include "net/cli/bench/secured.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -16,6 +17,7 @@ void link_open(struct load_link *link)
     if (connect(link->fd, (const struct sockaddr *)&link->leader->address, sizeof(link->leader->address)) != 0)
         load_fail("Cannot connect to the broker at %s:%u: %s", link->leader->host, link->leader->port, strerror(errno));
     setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    secured_open(link);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = link};
     if (epoll_ctl(link->worker->poller, EPOLL_CTL_ADD, link->fd, &event) != 0)
         load_fail("An epoll call failed: %s", strerror(errno));
@@ -38,6 +40,15 @@ void link_flush(struct load_link *link)
     const struct iovec parts[3] = {{link->head, template->head_length},
                                    {(void *)batch, template->batch.length},
                                    {(void *)template->tail, template->tail_length}};
+    if (link->ssl != NULL && link->sent < link->to_send) {
+        if (link->sent == 0)
+            secured_encrypt(link, parts, COUNT_OF(parts));
+        link->sent = secured_flush(link) ? link->to_send : link->to_send - 1; /* the rest is in the TLS output */
+        if (link->sent < link->to_send) {
+            want_writable(link, true);
+            return;
+        }
+    }
     while (link->sent < link->to_send) {
         struct iovec left[3];
         int count = 0;
@@ -72,6 +83,11 @@ void link_send_due(struct load_link *link, int64_t now_ns)
     while (link->sent == link->to_send && (int)link->flight_count < group->depth) {
         if (atomic_load_explicit(&load->phase, memory_order_relaxed) >= PHASE_DRAIN || group->role == ROLE_IDLE)
             return;
+        if (link->reauthenticate_ns != 0 && now_ns >= link->reauthenticate_ns) {
+            if (link->flight_count > 0)
+                return;
+            secured_log_in(link);
+        }
         int64_t intended_ns = now_ns;
         if (group->rate > 0 || group->bytes_rate > 0) {
             if (link->next_ns > now_ns)
@@ -91,7 +107,9 @@ void link_send_due(struct load_link *link, int64_t now_ns)
 void link_receive(struct load_link *link)
 {
     for (;;) {
-        ssize_t n = recv(link->fd, link->frame + link->received, link->frame_capacity - link->received, MSG_DONTWAIT);
+        uint8_t *to = link->frame + link->received;
+        size_t room = link->frame_capacity - link->received;
+        ssize_t n = link->ssl != NULL ? secured_receive(link, to, room) : recv(link->fd, to, room, MSG_DONTWAIT);
         if (n < 0 && errno == EAGAIN)
             return;
         if (n <= 0)

@@ -86,6 +86,9 @@ struct load_link {
     bool writable_wanted;
     struct load_worker *worker;
     const struct load_leader *leader;
+    struct ssl_st *ssl;        /* NULL: no TLS */
+    size_t encrypted_sent;     /* of what waits in its output */
+    int64_t reauthenticate_ns; /* 0: never */
     /* sending */
     uint8_t head[256];
     uint8_t *own_batch; /* of a stamped group */
@@ -104,6 +107,8 @@ struct load_link {
 };
 
 struct load {
+    const struct peer_security *security; /* NULL: none */
+    struct fs *fs;                        /* for an OAuth token in a file */
     bool spin; /* threads look for answers all the time: a sleeping peer's wake-up is paid by who sends to it */
     bool raw;  /* the limit server: answers are the correlation id and what was asked for, no schema */
     struct load_group groups[LOAD_GROUPS_MAX];
