@@ -1,6 +1,7 @@
 /* ringmain demo [DIRECTORY]: a cluster of three on this machine, for trying; Ctrl-C ends it. */
 #include "io/real/children.h"
-#include "net/cli/cli.h"
+#include "net/cli/command_config.h"
+#include "net/cli/secure.h"
 
 #include <errno.h>
 
@@ -11,14 +12,26 @@ struct demo {
     const char *directory;
     int port;
     char hosts[128];
+    bool is_secure;
+    char security[FS_PATH_MAX]; /* the directory of `ringmain secure` */
     int processes[NODES];     /* -1: none runs */
     int rest_ms[NODES];       /* until one that ended starts again */
     struct io_listener probe; /* binds each port once, to see that it is free */
     bool is_probing;
 };
 
+static const char *demo_node_file(struct demo *demo, int node)
+{
+    struct bootstrap_host host = {.port = (uint16_t)demo->port};
+    snprintf(host.name, sizeof host.name, "127.0.0.%d", node + 1);
+    return secure_node_file(&demo->cli.arena, demo->security, &host);
+}
+
 static bool start_node(struct demo *demo, int node)
 {
+    const char *file = demo->is_secure ? demo_node_file(demo, node) : NULL;
+    if (demo->is_secure && file == NULL)
+        return cli_out_of_memory();
     char id[32], dirs[FS_PATH_MAX + 16], metrics[64], log[FS_PATH_MAX];
     snprintf(id, sizeof id, "node.id=%d", node + 1);
     snprintf(dirs, sizeof dirs, "log.dirs=%s/%d", demo->directory, node + 1);
@@ -41,6 +54,7 @@ static bool start_node(struct demo *demo, int node)
                            "ringmain.memory.bytes=536870912",
                            "--override",
                            "ringmain.journal.bytes=67108864",
+                           file,
                            NULL};
     errno = ENAMETOOLONG;
     demo->processes[node] = length >= (int)sizeof log ? -1 : child_start(words, log);
@@ -119,16 +133,23 @@ static bool end_nodes(struct demo *demo)
 
 static void say_what_to_try(const struct demo *demo)
 {
-    char option[48] = "";
-    if (demo->port != DEFAULT_PORT)
+    char option[FS_PATH_MAX + 48] = "";
+    if (demo->is_secure)
+        snprintf(option, sizeof option, " --command-config %s/admin.properties", demo->security);
+    else if (demo->port != DEFAULT_PORT)
         snprintf(option, sizeof option, " --bootstrap 127.0.0.1:%d", demo->port);
     printf("A cluster of %d nodes is running on %s, with its data in %s. Try this in another terminal:\n"
            "  ringmain topic create greetings --partitions 3%s\n"
            "  echo 'hello' | ringmain produce greetings%s\n"
            "  ringmain cluster describe%s\n"
-           "  kill -9 %d           (kills node 2 to show a failover; it restarts after %d seconds)\n"
-           "Press Ctrl-C to stop the cluster.\n",
+           "  kill -9 %d           (kills node 2 to show a failover; it restarts after %d seconds)\n",
            NODES, demo->hosts, demo->directory, option, option, option, demo->processes[1], REST_MS / 1000);
+    if (demo->is_secure)
+        printf(
+            "It requires TLS and a login. Without --command-config these commands are refused. The user is admin, its\n"
+            "password is in %s/admin.password, and the CA's certificate is %s/ca.pem.\n",
+            demo->security, demo->security);
+    printf("Press Ctrl-C to stop the cluster.\n");
     fflush(stdout);
 }
 
@@ -146,25 +167,46 @@ static void probe_stopped(struct io_listener *listener)
 static bool ports_are_free(struct demo *demo)
 {
     struct client *client = &demo->cli.client;
-    for (int i = 0; i < 2 * NODES; i++) {
+    int ports = demo->is_secure ? 3 : 2;
+    for (int i = 0; i < ports * NODES; i++) {
         char host[24];
         struct io_address address;
-        int port = demo->port + i % 2;
-        snprintf(host, sizeof host, "127.0.0.%d", i / 2 + 1);
+        int port = demo->port + i % ports;
+        snprintf(host, sizeof host, "127.0.0.%d", i / ports + 1);
         demo->probe = (struct io_listener){.accepted = probe_accepted, .stopped = probe_stopped};
         enum err err = io_address_parse(host, (uint16_t)port, &address)
                            ? io_listen(client->io, &demo->probe, &address, &(struct io_listen_options){.backlog = 1})
                            : ERR_INVALID;
         if (err != ERR_OK)
-            return cli_error(
-                "The demo cannot listen on %s:%d: %s. It needs ports %d and %d; choose others with --port.", host, port,
-                err == ERR_BUSY ? "the port is already in use" : err_text(err), demo->port, demo->port + 1);
+            return cli_error("The demo cannot listen on %s:%d: %s. It needs ports %d %s %d; choose others with --port.",
+                             host, port, err == ERR_BUSY ? "the port is already in use" : err_text(err), demo->port,
+                             demo->is_secure ? "to" : "and", demo->port + ports - 1);
         demo->is_probing = true;
         io_listen_stop(client->io, &demo->probe);
         while (demo->is_probing)
             client->turn(client);
     }
     return true;
+}
+
+/* The admin user is created with the cluster, so data of a demo without --secure cannot be used, nor the reverse. */
+static bool demo_prepare_security(struct demo *demo)
+{
+    char path[FS_PATH_MAX + 32];
+    struct fs_info info;
+    struct fs *fs = io_fs(demo->cli.client.io);
+    snprintf(demo->security, sizeof demo->security, "%.900s/security", demo->directory);
+    bool was_secure = fs_info(fs, demo->security, &info) == ERR_OK;
+    snprintf(path, sizeof path, "%.900s/1", demo->directory);
+    if (was_secure != demo->is_secure && fs_info(fs, path, &info) == ERR_OK)
+        return cli_error("The demo in %s was created %s --secure. Run it that way, or choose another directory.",
+                         demo->directory, was_secure ? "with" : "without");
+    if (!demo->is_secure)
+        return true;
+    struct secure_plan plan = {
+        .directory = demo->security, .hosts = demo->hosts, .days = SECURE_DAYS, .is_quiet = true};
+    snprintf(path, sizeof path, "%s/admin.properties", demo->security);
+    return secure_write(&demo->cli, &plan) && command_config_apply(&demo->cli, path);
 }
 
 static int run(struct demo *demo)
@@ -175,6 +217,7 @@ static int run(struct demo *demo)
     bool ok = err == ERR_OK;
     if (!ok)
         fprintf(stderr, "ringmain: Cannot create the directory %s: %s.\n", demo->directory, err_text(err));
+    ok = ok && demo_prepare_security(demo);
     for (int i = 0; i < NODES; i++)
         demo->processes[i] = -1;
     for (int i = 0; i < NODES && ok; i++)
@@ -194,12 +237,14 @@ int demo_command(int argc, char **argv)
     int64_t number = DEFAULT_PORT;
     struct demo demo = {.directory = "./ringmain-demo"};
     const struct cli_option options[] = {
-        {"--port", "N", "Listen on port N for clients and N+1 for controllers (default 9092).", .texts = &port}};
+        {"--port", "N", "Listen on port N for clients and N+1 for controllers (default 9092).", .texts = &port},
+        {"--secure", NULL, "Require TLS, a login and ACLs, as `ringmain secure` sets them up. Also uses port N+2.",
+         .flag = &demo.is_secure}};
     demo.cli =
         (struct cli){.usage = "ringmain demo [DIRECTORY] [OPTION]...\n\n"
                               "Starts a three-node cluster on 127.0.0.1, 127.0.0.2 and 127.0.0.3. Its data is kept in\n"
                               "DIRECTORY (default ./ringmain-demo).",
-                     .examples = "  ringmain demo\n",
+                     .examples = "  ringmain demo\n  ringmain demo --secure\n",
                      .options = options,
                      .option_count = COUNT_OF(options),
                      .local = true,
@@ -214,6 +259,7 @@ int demo_command(int argc, char **argv)
     demo.port = (int)number;
     snprintf(demo.hosts, sizeof demo.hosts, "127.0.0.1:%d,127.0.0.2:%d,127.0.0.3:%d", demo.port, demo.port, demo.port);
     demo.cli.bootstrap = demo.hosts;
+    demo.cli.has_bootstrap = true;
     demo.cli.timeout = "2000";
     if (!cli_connect(&demo.cli))
         return CLI_FAILED;

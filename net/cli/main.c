@@ -22,6 +22,7 @@ static const char usage[] =
     "  start           Run a broker, a controller or both.\n"
     "  setup           Configure the drives and the address of the systemd service.\n"
     "  demo            Run a three-node demo cluster on this machine.\n"
+    "  secure          Create the certificates, the admin user and the settings of a secured cluster.\n"
     "  format          Format the log directories of a cluster node.\n"
     "  topic           Create, list, describe, alter and delete topics, and delete records.\n"
     "  config          Describe and alter the configuration of topics and brokers.\n"
@@ -55,7 +56,7 @@ static const struct {
     {"slow", slow_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command},
-    {"setup", setup_command},
+    {"setup", setup_command},     {"secure", secure_command},
     {"top", top_command},         {"start", start_command},     {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},
     {"consume", consume_command}, {"group", group_command},     {"dump", dump_command},
