@@ -36,6 +36,7 @@ int main(int argc, char **argv)
     add(wire_micros);
     add(log_micros);
     add(metrics_micros);
+    add(acl_micros);
     benchmark::Initialize(&argc, argv);
     benchmark::RunSpecifiedBenchmarks();
     return 0;

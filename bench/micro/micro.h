@@ -23,6 +23,7 @@ struct micro {
 };
 
 /* Each ends with NULL. */
+extern const struct micro *const acl_micros[];     /* acls.c */
 extern const struct micro *const base_micros[];    /* micro.c */
 extern const struct micro *const wire_micros[];    /* wire.c */
 extern const struct micro *const log_micros[];     /* log.c */

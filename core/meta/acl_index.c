@@ -7,28 +7,32 @@
 
 #define NONE UINT32_MAX
 
-enum { RESOURCE_TYPES = ACL_USER + 1, HASH_SEED = 0x61636c };
+enum { RESOURCE_TYPES = ACL_USER + 1, PREFIX_FILTER_BITS = 4096 };
 
 /* The ACLs of one resource pattern. */
 struct acl_pattern_node {
     struct slice name; /* empty for the wildcard */
     uint32_t first, end;
-    uint32_t parent;         /* the longest other prefix that covers it */
-    uint32_t next_in_bucket; /* literal patterns only */
+    uint32_t parent; /* the longest other prefix that covers it */
+    uint32_t next_in_bucket;
     int8_t resource;
     bool is_prefix;
+};
+
+/* The prefixes of one resource type. */
+struct acl_prefixes {
+    uint64_t filter[PREFIX_FILTER_BITS / 64]; /* a bit for the length and the last byte of each */
+    size_t length_end;                        /* one more than the greatest length; 0: there are none */
+    uint32_t last;                            /* while the index is built */
 };
 
 /* One block: the arrays follow the struct. */
 struct acl_index {
     struct image_acl *acls;
     struct acl_pattern_node *patterns;
-    uint32_t *prefixes; /* places of the prefix patterns, in their order */
-    uint32_t *literal_buckets, *principal_buckets;
+    uint32_t *pattern_buckets, *principal_buckets;
     uint32_t acl_count, pattern_count, bucket_mask;
-    struct {
-        uint32_t first, end;
-    } prefixes_of[RESOURCE_TYPES];
+    struct acl_prefixes prefixes[RESOURCE_TYPES];
 };
 
 /* ---- order ------------------------------------------------------------------------------------------------------- */
@@ -76,7 +80,7 @@ static bool acl_starts_with(struct slice name, struct slice prefix)
 
 static uint64_t acl_principal_hash(struct slice name)
 {
-    return hash_bytes(name.data, name.length, HASH_SEED) | 1;
+    return hash_bytes(name.data, name.length, 0) | 1;
 }
 
 static uint32_t acl_principal_bucket(const struct acl_index *index, uint64_t hash)
@@ -84,9 +88,14 @@ static uint32_t acl_principal_bucket(const struct acl_index *index, uint64_t has
     return (uint32_t)(hash >> 1) & index->bucket_mask;
 }
 
-static uint32_t acl_literal_bucket(const struct acl_index *index, int resource, struct slice name)
+static uint32_t acl_pattern_bucket(const struct acl_index *index, int resource, struct slice name, bool is_prefix)
 {
-    return (uint32_t)hash_bytes(name.data, name.length, HASH_SEED + (uint64_t)resource) & index->bucket_mask;
+    return (uint32_t)hash_bytes(name.data, name.length, (uint64_t)resource << 1 | is_prefix) & index->bucket_mask;
+}
+
+static size_t acl_prefix_bit(struct slice prefix)
+{
+    return prefix.length == 0 ? 0 : (prefix.length * 251 + prefix.data[prefix.length - 1]) % PREFIX_FILTER_BITS;
 }
 
 /* ---- one ACL ----------------------------------------------------------------------------------------------------- */
@@ -159,7 +168,7 @@ static struct acl_index *acl_index_allocate(struct mem *mem, struct image_table 
     while (buckets < count * 2)
         buckets *= 2;
     size_t bytes = sizeof(struct acl_index) + count * (sizeof(struct image_acl) + sizeof(struct acl_pattern_node)) +
-                   (count + 2 * buckets) * sizeof(uint32_t);
+                   2 * buckets * sizeof(uint32_t);
     struct acl_index *index = count < NONE / 4 ? mem_alloc(mem, bytes) : NULL;
     if (index == NULL)
         return NULL;
@@ -167,10 +176,9 @@ static struct acl_index *acl_index_allocate(struct mem *mem, struct image_table 
     table->index_bytes = bytes;
     *index = (struct acl_index){.acls = (struct image_acl *)(index + 1), .bucket_mask = (uint32_t)buckets - 1};
     index->patterns = (struct acl_pattern_node *)(index->acls + count);
-    index->prefixes = (uint32_t *)(index->patterns + count);
-    index->literal_buckets = index->prefixes + count;
-    index->principal_buckets = index->literal_buckets + buckets;
-    memset(index->literal_buckets, 0xff, 2 * buckets * sizeof(uint32_t));
+    index->pattern_buckets = (uint32_t *)(index->patterns + count);
+    index->principal_buckets = index->pattern_buckets + buckets;
+    memset(index->pattern_buckets, 0xff, 2 * buckets * sizeof(uint32_t));
     return index;
 }
 
@@ -226,7 +234,7 @@ static uint32_t acl_index_longest_prefix(const struct acl_index *index, uint32_t
     return place;
 }
 
-static void acl_index_add_pattern(struct acl_index *index, uint32_t first, uint32_t *prefix_count)
+static void acl_index_add_pattern(struct acl_index *index, uint32_t first)
 {
     const struct acl_binding *acl = &index->acls[first].binding;
     uint32_t place = index->pattern_count++;
@@ -238,28 +246,27 @@ static void acl_index_add_pattern(struct acl_index *index, uint32_t first, uint3
                                          .is_prefix = acl_is_prefix(acl)};
     if (acl->resource < 0 || acl->resource >= RESOURCE_TYPES) /* of a later Kafka release */
         return;
-    bool type_has_prefixes = index->prefixes_of[acl->resource].end > 0;
-    if (type_has_prefixes)
-        pattern->parent = acl_index_longest_prefix(index, index->prefixes[*prefix_count - 1], pattern->name);
-    if (!pattern->is_prefix) {
-        uint32_t *bucket = &index->literal_buckets[acl_literal_bucket(index, acl->resource, pattern->name)];
-        pattern->next_in_bucket = *bucket;
-        *bucket = place;
+    struct acl_prefixes *prefixes = &index->prefixes[acl->resource];
+    if (prefixes->length_end > 0)
+        pattern->parent = acl_index_longest_prefix(index, prefixes->last, pattern->name);
+    uint32_t *bucket =
+        &index->pattern_buckets[acl_pattern_bucket(index, acl->resource, pattern->name, pattern->is_prefix)];
+    pattern->next_in_bucket = *bucket;
+    *bucket = place;
+    if (!pattern->is_prefix)
         return;
-    }
-    if (!type_has_prefixes)
-        index->prefixes_of[acl->resource].first = *prefix_count;
-    index->prefixes[(*prefix_count)++] = place;
-    index->prefixes_of[acl->resource].end = *prefix_count;
+    size_t bit = acl_prefix_bit(pattern->name);
+    prefixes->filter[bit / 64] |= (uint64_t)1 << bit % 64;
+    prefixes->length_end = size_max(prefixes->length_end, pattern->name.length + 1);
+    prefixes->last = place;
 }
 
 static void acl_index_link(struct acl_index *index)
 {
-    uint32_t prefix_count = 0;
     for (uint32_t i = 0; i < index->acl_count; i++) {
         struct image_acl *acl = &index->acls[i];
         if (i == 0 || acl_compare_patterns(&acl[-1].binding, &acl->binding) != 0)
-            acl_index_add_pattern(index, i, &prefix_count);
+            acl_index_add_pattern(index, i);
         acl->_pattern = index->pattern_count - 1;
         index->patterns[acl->_pattern].end = i + 1;
         uint32_t *bucket = &index->principal_buckets[acl_principal_bucket(index, acl->_principal_hash)];
@@ -292,23 +299,29 @@ struct acl_query {
     enum acl_operation operation;
 };
 
+static uint32_t acl_index_lookup(const struct acl_index *index, int resource, struct slice name, bool is_prefix)
+{
+    uint32_t place = index->pattern_buckets[acl_pattern_bucket(index, resource, name, is_prefix)];
+    for (; place != NONE; place = index->patterns[place].next_in_bucket) {
+        const struct acl_pattern_node *pattern = &index->patterns[place];
+        if (pattern->resource == resource && pattern->is_prefix == is_prefix && slice_equal(pattern->name, name))
+            break;
+    }
+    return place;
+}
+
 /* The most specific pattern that covers the resource. Its parents are all the others. */
 static uint32_t acl_index_find(const struct acl_index *index, enum acl_resource resource, struct slice name)
 {
-    uint32_t place = index->literal_buckets[acl_literal_bucket(index, (int)resource, name)];
-    for (; place != NONE; place = index->patterns[place].next_in_bucket)
-        if (index->patterns[place].resource == (int8_t)resource && slice_equal(index->patterns[place].name, name))
-            return place;
-    for (uint32_t low = index->prefixes_of[resource].first, high = index->prefixes_of[resource].end; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (slice_compare(index->patterns[index->prefixes[middle]].name, name) <= 0) {
-            place = index->prefixes[middle];
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+    const struct acl_prefixes *prefixes = &index->prefixes[resource];
+    uint32_t place = acl_index_lookup(index, (int)resource, name, false);
+    for (size_t end = size_min(prefixes->length_end, name.length + 1); place == NONE && end > 0; end--) {
+        struct slice prefix = slice_of(name.data, end - 1);
+        size_t bit = acl_prefix_bit(prefix);
+        if ((prefixes->filter[bit / 64] >> bit % 64 & 1) != 0)
+            place = acl_index_lookup(index, (int)resource, prefix, true);
     }
-    return acl_index_longest_prefix(index, place, name);
+    return place;
 }
 
 /* Reads the pattern's ACLs with this principal hash. A denial ends the search. */

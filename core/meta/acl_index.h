@@ -1,8 +1,9 @@
 /* core/meta/acl_index.h -- the ACLs of an image, indexed for the decisions of Kafka's StandardAuthorizer.
  *
- * The ACLs are sorted by resource pattern and, within a pattern, by principal. A literal name is found in a hash table,
- * and any other name by a binary search among the prefixes. Each pattern points to the longest prefix that covers it,
- * so a decision reads only the ACLs that apply to its resource and its principal. The wildcard * is the empty prefix.
+ * The ACLs are sorted by resource pattern and, within a pattern, by principal. A hash table finds the pattern of the
+ * literal name, or else the longest prefix; a bit filter rules out most lengths without a lookup. Each pattern points
+ * to the longest prefix that covers it, so a decision reads only the ACLs that apply to its resource and its principal.
+ * The wildcard * is the empty prefix.
  *
  * The index is part of the image's table of ACLs. A change merges the new ACLs into the previous order, in linear time.
  *
