@@ -121,6 +121,8 @@ enum err controller_create_token(struct controller *controller, const struct tok
     response->error_code = tokens_check_principals(request, response);
     if (response->error_code == KAFKA_ERROR_NONE)
         response->error_code = tokens_check_support(controller->image);
+    else
+        response->issue_timestamp_ms = response->expiry_timestamp_ms = response->max_timestamp_ms = -1;
     if (response->error_code != KAFKA_ERROR_NONE)
         return ERR_OK;
     int64_t lifetime_ms = tokens_period(config->delegation_token_max_lifetime_ms, request->max_lifetime_ms);

@@ -128,6 +128,10 @@ bool message_set_error(struct message_node node, int16_t error)
     const struct wire_field *field = message_field(node, "error_message");
     if (field != NULL)
         *(struct slice *)message_value(node, field) = slice_from_string(kafka_error_text(error));
+    if ((field = message_field(node, "protocol_name")) != NULL) /* JoinGroup's default is empty */
+        *(struct slice *)message_value(node, field) = SLICE_NULL;
+    if ((field = message_field(node, "records")) != NULL)
+        ((struct wire_records *)message_value(node, field))->data = SLICE_LITERAL("");
     for (size_t i = 0; i < COUNT_OF(unknown); i++)
         if ((field = message_field(node, unknown[i])) != NULL)
             memset(message_value(node, field), 0xff, message_number_size(field));
