@@ -164,6 +164,7 @@ conformance: all
 	$(Q)tests/conformance/compaction.sh $(BUILD)/ringmain
 	$(Q)python3 tests/conformance/cluster.py $(BUILD)/ringmain
 	$(Q)python3 tests/conformance/decisions.py $(BUILD)/ringmain
+	$(Q)python3 tests/conformance/acls.py $(BUILD)/ringmain
 
 fuzz:
 	$(Q)tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)

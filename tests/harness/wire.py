@@ -82,7 +82,7 @@ class Codec:
         ends = [int(end) for end in re.findall(r"\d+", versions)]
         return bool(ends) and ends[0] <= self.version and (versions.endswith("+") or self.version <= ends[-1])
 
-    def _members(self, field: Fields, kind: str) -> list[Fields]:
+    def members(self, field: Fields, kind: str) -> list[Fields]:
         return [m for m in field.get("fields", self.common.get(kind, [])) if self._has(m.get("versions", "0+"))]
 
     def _may_be_null(self, field: Fields, kind: str) -> bool:
@@ -101,7 +101,7 @@ class Codec:
         if kind in NUMBERS:
             return text == "true" if kind == "bool" else int(text or "0", 0)
         if kind[0].isupper():
-            return {member["name"]: self._default(member) for member in self._members(field, kind)}
+            return {member["name"]: self._default(member) for member in self.members(field, kind)}
         return {"string": text, "uuid": bytes(16), "bytes": b"", "records": b""}.get(kind, [])
 
     def _write(self, field: Fields, kind: str, value: Any) -> bytes:
@@ -112,7 +112,7 @@ class Codec:
         if kind[0].isupper():
             if value is None:
                 return b"\xff"
-            return b"\1" * self._may_be_null(field, kind) + self._write_struct(self._members(field, kind), value)
+            return b"\1" * self._may_be_null(field, kind) + self._write_struct(self.members(field, kind), value)
         value = value.encode() if isinstance(value, str) else value
         form, length = self._length_form(field, kind), -1 if value is None else len(value)
         if kind.startswith("[]"):
@@ -138,7 +138,7 @@ class Codec:
         if kind[0].isupper():
             if self._may_be_null(field, kind) and source.read(1) == b"\xff":
                 return None
-            return self._read_struct(self._members(field, kind), source)
+            return self._read_struct(self.members(field, kind), source)
         form = self._length_form(field, kind)
         length = struct.unpack(form, source.read(struct.calcsize(form)))[0] if form else read_varint(source) - 1
         if length < 0:
@@ -157,10 +157,10 @@ class Codec:
 
     def encode(self, values: Fields) -> bytes:
         """What is not given has its default; what the message does not have is passed over."""
-        return self._write_struct(self._members(self.schema, ""), values)
+        return self._write_struct(self.members(self.schema, ""), values)
 
     def decode(self, source: io.BytesIO) -> Fields:
-        return self._read_struct(self._members(self.schema, ""), source)
+        return self._read_struct(self.members(self.schema, ""), source)
 
 
 def one(**fields: Any) -> Fields:

@@ -39,7 +39,10 @@ part_tuning() { run tune 600 python3 tests/tuning/tune.py "$binary"; }
 part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
 
-part_more_conformance() { run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"; }
+part_more_conformance() {
+    run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"
+    run "differential test of ACLs" 600 python3 tests/conformance/acls.py "$binary"
+}
 part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
 part_more_packaging() { run "packaging, lintian" 900 python3 tests/packaging/run.py "$binary" --tier all; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
