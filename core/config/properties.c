@@ -243,7 +243,8 @@ enum err config_add_override(const char *text, struct arena *arena, struct confi
 {
     const char *equals = strchr(text, '=');
     if (equals == NULL || equals == text) {
-        enum err err = config_problem_add(problems, arena, true, 0, "--override %s: expected key=value", text);
+        int shown = (int)strcspn(text, " \t:"); /* what follows another separator may be a password */
+        enum err err = config_problem_add(problems, arena, true, 0, "--override %.*s: expected key=value", shown, text);
         return err != ERR_OK ? err : ERR_INVALID;
     }
     struct slice key = config_trim(slice_of(text, (size_t)(equals - text)));

@@ -1,3 +1,4 @@
+#include "net/sasl/authenticator.h"
 #include "net/start/start.h"
 
 #include "io/real/build_info.h"
@@ -17,6 +18,7 @@
 #include "net/start/placement.h"
 #include "net/start/quorum_check.h"
 #include "net/start/reload.h"
+#include "net/start/secret_arguments.h"
 #include "net/start/settings.h"
 #include "net/start/supervisor.h"
 
@@ -92,7 +94,9 @@ static int read_arguments(struct process *process, int argc, char **argv)
         } else if (strcmp(argv[i], "--check") == 0) {
             process->only_checks = true;
         } else if (argv[i][0] == '-' || source->file != NULL) {
-            fprintf(stderr, "ringmain start: unexpected argument '%s'\n%s", argv[i], usage);
+            int shown = (int)strcspn(argv[i], "="); /* the rest may be a password */
+            fprintf(stderr, "ringmain start: unexpected argument '%.*s%s'\n%s", shown, argv[i],
+                    argv[i][shown] != '\0' ? "=..." : "", usage);
             return EXIT_USAGE;
         } else {
             source->file = argv[i];
@@ -104,13 +108,18 @@ static int read_arguments(struct process *process, int argc, char **argv)
     return EXIT_USAGE;
 }
 
-static int check_certificates(const struct process *process, struct io *io)
+static int check_security(const struct process *process, struct io *io)
 {
     char why[TLS_WHY_SIZE];
-    enum err err = node_tls_check(io, process->config, &(struct config_layers){.node = &process->settings}, why);
+    struct config_layers layers = {.node = &process->settings};
+    struct authenticator *authenticator = NULL;
+    enum err err = node_tls_check(io, process->config, &layers, why);
+    if (err == ERR_OK)
+        err = authenticator_open(io, process->config, &layers, "", &authenticator, why);
+    authenticator_close(authenticator);
     if (err != ERR_OK)
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
-    return err == ERR_OK ? 0 : err == ERR_TLS ? EXIT_USAGE : 1;
+    return err == ERR_OK ? 0 : err == ERR_TLS || err == ERR_AUTHENTICATION ? EXIT_USAGE : 1;
 }
 
 static int configure(struct process *process, struct io *io)
@@ -123,7 +132,7 @@ static int configure(struct process *process, struct io *io)
         return EXIT_USAGE;
     }
     if (process->only_checks)
-        return check_certificates(process, io);
+        return check_security(process, io);
     bool finds_own_id = process->bootstrap.cluster != NULL || process->bootstrap.join != NULL;
     if (source->environment != NULL && !finds_own_id &&
         !environment_format(source->environment, io, &process->arena, process->config))
@@ -320,7 +329,7 @@ static int run(struct process *process)
     if (err != ERR_OK) {
         http_close(process->http);
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
-        return err == ERR_TLS ? EXIT_USAGE : 1;
+        return err == ERR_TLS || err == ERR_AUTHENTICATION ? EXIT_USAGE : 1;
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
          build_info_revision(), build_info_id(), machine_features(process->machine));
@@ -455,6 +464,8 @@ int start_command(int argc, char **argv)
 {
     enum { CLUSTER_ID_ATTEMPTS = 5 }; /* node ids need no limit: each rejection means that another broker has joined */
     int32_t rejected_node_id = 0;
+    if (!secret_arguments_hide(argc, argv))
+        return 1;
     systemd_init();
     crash_install();
     for (int attempt = 0; attempt < CLUSTER_ID_ATTEMPTS || rejected_node_id > 0; attempt++) {

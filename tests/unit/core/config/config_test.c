@@ -239,7 +239,6 @@ static void what_cannot_be_honoured_does_not_start(void **state)
         {"max.connections.per.ip.overrides=127.0.0.1", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides=a:1,b:many", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides= a : 1 , ::1:2 , [::2]:3 ,", NULL, 0},
-        {"listeners=SASL_PLAINTEXT://:9092", "'SASL_PLAINTEXT' needs SASL", 1},
         {"advertised.listeners=PLAINTEXT://${HOSTNAME}:9092",
          "'PLAINTEXT://${HOSTNAME}:9092' has an unresolved placeholder", 1},
         {"advertised.listeners=PLAINTEXT://<host>:9092", "has an unresolved placeholder", 1},
