@@ -197,6 +197,18 @@ static bool authenticator_load_secrets(struct authenticator *authenticator, cons
                       authenticator->salt_secret);
 }
 
+/* Other brokers with the same setting could not log in here, so Kafka refuses it too. */
+static void authenticator_check_inter_broker(const struct sasl_listener *listener, struct sasl_settings *settings)
+{
+    static const char key[] = "sasl.mechanism.inter.broker.protocol";
+    const char *name = sasl_settings_text(settings, key);
+    enum sasl_mechanism mechanism;
+    if (listener->mechanism_count > 0 &&
+        (!sasl_mechanism_parse(slice_from_string(name), &mechanism) || !sasl_listener_enables(listener, mechanism)))
+        sasl_settings_fail(settings, key, "'%s' is not in sasl.enabled.mechanisms of the listener between brokers",
+                           name != NULL ? name : "");
+}
+
 static enum err authenticator_load(struct authenticator *authenticator, const struct broker_config *config,
                                    struct sasl_settings *settings)
 {
@@ -212,6 +224,8 @@ static enum err authenticator_load(struct authenticator *authenticator, const st
         if (config_security_uses_sasl(listener->security) && sasl_settings_are_valid(settings))
             authenticator_load_listener(&(struct listener_load){
                 .authenticator = authenticator, .listener = &authenticator->listeners[i], .settings = settings});
+        if (i == config->inter_broker_listener && config->names_others && sasl_settings_are_valid(settings))
+            authenticator_check_inter_broker(&authenticator->listeners[i], settings);
     }
     return sasl_settings_are_valid(settings) ? ERR_OK : settings->err;
 }

@@ -49,7 +49,8 @@ static void exchange_work_done(struct verifier_task *task)
 static enum sasl_status exchange_work(struct sasl_exchange *exchange,
                                       void (*work)(struct verifier_task *task, struct fs *fs, struct mem *mem))
 {
-    exchange->_task = (struct verifier_task){.work = work, .done = exchange_work_done};
+    exchange->_task = (struct verifier_task){
+        .work = work, .done = exchange_work_done, .reads_files = exchange->mechanism == SASL_GSSAPI};
     verifier_run(&exchange->_authenticator->verifier, exchange->_io, &exchange->_task);
     return SASL_WORK;
 }

@@ -173,7 +173,7 @@ bool key_source_load(struct key_source *source, struct sasl_settings *settings, 
 {
     source->_listener = settings->listener;
     source->_verifier = verifier;
-    source->_task = (struct verifier_task){.work = key_source_work, .done = key_source_work_done};
+    source->_task = (struct verifier_task){.work = key_source_work, .done = key_source_work_done, .reads_files = true};
     source->_timer.fire = key_source_fire;
     list_init(&source->_waiters);
     source->_refresh_ms =

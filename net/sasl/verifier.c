@@ -34,7 +34,9 @@ static void verifier_start_next(struct verifier *verifier)
     if (verifier->_running != NULL || list_empty(&verifier->_queue))
         return;
     verifier->_running = CONTAINER_OF(list_pop_front(&verifier->_queue), struct verifier_task, _link);
-    verifier->_job = (struct io_job){.work = verifier_work, .done = verifier_work_done};
+    verifier->_job = (struct io_job){.kind = verifier->_running->reads_files ? IO_JOB_GENERAL : IO_JOB_AUTHENTICATION,
+                                     .work = verifier_work,
+                                     .done = verifier_work_done};
     io_job_start(verifier->io, &verifier->_job);
 }
 

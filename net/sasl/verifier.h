@@ -20,6 +20,7 @@ struct verifier;
 struct verifier_task {
     void (*work)(struct verifier_task *task, struct fs *fs, struct mem *mem);
     void (*done)(struct verifier_task *task);
+    bool reads_files; /* it must then not hold up the thread that TLS handshakes share */
     bool is_canceled; /* in done(): the node is stopping, and work() has not run */
     struct verifier *verifier;
     struct io_call _call;

@@ -297,6 +297,28 @@ static void a_connection_may_end_at_any_byte_of_a_login_or_renewal(void **state)
     assert_int_equal(sim_node_open_sockets(handler.host.node), socket_count);
 }
 
+static void random_frames_never_open_a_session(void **state)
+{
+    static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"};
+    struct prng *prng = sim_prng(handler.host.sim);
+    restart_with_all_mechanisms(NULL);
+    sim_network(handler.host.sim)->dribble_ppm = 300000;
+    for (int i = 0; i < 150; i++) {
+        connect_to(SECURE_PORT);
+        if (i % 3 != 2)
+            assert_int_equal(handshake((int16_t)(i % 3), mechanisms[i / 3 % 3]), 0);
+        for (int frame = 0; frame < 3; frame++) {
+            uint8_t bytes[3000];
+            for (size_t k = 0; k < sizeof bytes; k++)
+                bytes[k] = (uint8_t) "\0\0\0\0\1\21\22\44n,="[prng_below(prng, 11)];
+            send_frame(slice_of(bytes, prng_below(prng, i % 2 == 0 ? 20 : sizeof bytes)));
+        }
+        while (!slice_is_null(receive_frame()))
+            continue;
+    }
+    assert_int_equal(metric(METRIC_AUTHENTICATIONS), 0);
+}
+
 static void a_shortage_of_memory_closes_but_never_refuses_or_admits(void **state)
 {
     restart_with_all_mechanisms(NULL);
@@ -375,6 +397,7 @@ int main(void)
         SASL_TEST(unfinished_logins_hold_little_memory_and_keep_nobody_out),
         SASL_TEST(a_large_message_passes_if_the_limit_is_raised),
         SASL_TEST(a_connection_may_end_at_any_byte_of_a_login_or_renewal),
+        SASL_TEST(random_frames_never_open_a_session),
         SASL_TEST(a_shortage_of_memory_closes_but_never_refuses_or_admits),
         SASL_TEST(the_broker_stops_cleanly_during_logins),
         SASL_TEST(a_password_or_token_can_be_checked_without_an_exchange),
