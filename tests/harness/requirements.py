@@ -8,6 +8,7 @@ import os
 import shutil
 import subprocess
 from collections.abc import Iterable
+from pathlib import Path
 
 from tests.harness.nodes import KAFKA, TOP
 from tests.harness.programs import PREVIOUS_RELEASE
@@ -16,6 +17,7 @@ from tests.harness.programs import PREVIOUS_RELEASE
 class Need(enum.Enum):
     KAFKA = "java and Apache Kafka's jars (tests/support/kafka_jars.sh)"
     LIBRDKAFKA = "librdkafka-dev"
+    KERBEROS = "krb5-kdc, krb5-admin-server, krb5-user and libsasl2-modules-gssapi-mit"
     KCAT = "kcat"
     GO = "go"
     CHROMIUM = "chromium"
@@ -36,6 +38,9 @@ def is_met(need: Need) -> bool:
     match need:
         case Need.KAFKA:
             return succeeds("java", "-version") and ((KAFKA / ".complete").exists() or succeeds(str(TOP / "tests/support/kafka_jars.sh")))
+        case Need.KERBEROS:
+            has_plugin = any(Path("/usr/lib").glob("*/sasl2/libgssapiv2.so*"))
+            return has_plugin and all(shutil.which(tool) for tool in ("krb5kdc", "kadmin.local", "kinit"))
         case Need.LIBRDKAFKA:
             return succeeds("gcc", "-E", "-", text="#include <librdkafka/rdkafka.h>\n")
         case Need.NAMESPACES:
