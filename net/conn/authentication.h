@@ -5,8 +5,8 @@
  *    '------------------------SaslHandshake----------------^   ^----------SaslHandshake-------'
  *
  * Anything else leads to FAILED, and so does a failed exchange: the response, if there is one, and the close come after
- * connection.failed.authentication.delay.ms. After SaslHandshake version 0 the messages of the exchange are bare frames;
- * they become requests of SaslAuthenticate version 0, whose body has the same bytes.
+ * connection.failed.authentication.delay.ms. After SaslHandshake version 0 the messages of the exchange are bare
+ * frames; they become requests of SaslAuthenticate version 0, whose body has the same bytes.
  *
  * Until its first login a connection reads one frame at a time, of bounded size, and has AUTHENTICATION_TIMEOUT_MS. Its
  * requests pass neither the authorizer nor the quotas.

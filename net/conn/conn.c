@@ -145,7 +145,7 @@ static bool make_room(struct conn *conn, size_t need)
     if (UNLIKELY(conn->awaits_login) && wanted > CONN_LOGIN_BYTES && server->frame_used > server->frame_limit / 2)
         return false;
     struct conn_block *block = conn_block_take(server, wanted);
-    if (block == NULL && !conn->awaits_login) { /* without its neighbours, but no less: a part would be of no use to anybody */
+    if (block == NULL && !conn->awaits_login) { /* without its neighbours, but no less: a part would be of no use */
         wanted = size_max(need, size_min(conn->frame_size, CONN_FRAME_STEP));
         block = conn_block_take(server, wanted);
     }
