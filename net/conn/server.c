@@ -358,14 +358,15 @@ static void sweep_conn(struct conn_server *server, struct conn *conn, int64_t no
     int64_t quiet_ms = (now - conn->active_ns) / 1000000;
     int64_t idle_ms = server->config->connections_max_idle_ms;
     bool half_a_frame = conn->block != NULL;
-    bool busy = conn->running_count > 0 || conn_is_muted(conn); /* a fetch may wait longer than the idle limit */
+    bool is_idle = idle_ms >= 0 && quiet_ms > idle_ms && conn->running_count == 0; /* a fetch may wait longer */
     if (half_a_frame && !list_empty(&server->_starved) && (quiet_ms > CONN_STALL_MS || is_dripping(conn, now))) {
         conn_complain(conn, CONN_GIVEN_UP, "the request is arriving too slowly, and other connections need its memory");
         conn_close(conn);
     } else if (conn->reading == CONN_HANDSHAKE && quiet_ms > CONN_STALL_MS && !conn->closing) {
         conn_report_handshake(conn, "the client did not complete it within 30 s", SLICE_LITERAL(""));
         conn_close(conn);
-    } else if (idle_ms >= 0 && quiet_ms > idle_ms && !busy) {
+    } else if (is_idle && (!conn_is_muted(conn) || stream_peer_has_closed(&conn->stream))) {
+        /* A throttle time may last for days, and a muted connection does not read its client's close. */
         conn_close(conn);
     }
 }

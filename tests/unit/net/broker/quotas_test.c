@@ -195,6 +195,20 @@ static void a_pipeline_stops_at_the_first_request_over_the_quota(void **state)
     assert_int_equal(response->responses.items[0].partitions.items[0].high_watermark, 1);
 }
 
+static void a_muted_connection_does_not_outlive_its_client_for_long(void **state)
+{
+    const struct conn_gate *gate = &broker_control(handler.host.broker)->control->gate;
+    set(NULL, "ringmain", QUOTA_PRODUCE, 1);
+    handler_produce(&topics[0], 0, batch_of(100000), 1);
+    fixture_wait_ms(700000);
+    assert_int_equal(gate->count, 1);
+    client_close(&handler.client);
+    sim_node_wake(handler.host.other);
+    fixture_wait_ms(60000);
+    assert_int_equal(gate->count, 0);
+    handler_connect();
+}
+
 /* Fetches in a session until `end`, checks that no record is skipped, and returns the number of empty responses. */
 static int consume(int64_t end, int32_t max_bytes)
 {
@@ -393,6 +407,7 @@ int main(void)
         PIPELINE_TEST(quotas_survive_a_restart),
         PIPELINE_TEST(a_producer_gets_its_rate_and_delays_nobody_else),
         PIPELINE_TEST(a_pipeline_stops_at_the_first_request_over_the_quota),
+        PIPELINE_TEST(a_muted_connection_does_not_outlive_its_client_for_long),
         PIPELINE_TEST(a_throttled_consumer_gets_empty_responses_and_its_rate),
         PIPELINE_TEST(a_batch_larger_than_the_window_is_still_delivered),
         PIPELINE_TEST(a_follower_is_not_throttled),
