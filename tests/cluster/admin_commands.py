@@ -55,7 +55,7 @@ def check_records_and_lag(commands: Commands) -> None:
 
 
 def check_replication_factor(commands: Commands) -> None:
-    def has(factor: int) -> bool:
+    def has_factor() -> bool:
         partitions = commands.run("topic describe orders")[0]["partitions"]
         return all(len(p["replicas"]) == len(p["isr"]) == factor for p in partitions)
 
@@ -64,7 +64,7 @@ def check_replication_factor(commands: Commands) -> None:
     commands.shows("topic alter orders --replication-factor 2 --validate", r"reassigns 2 of [\s\S]*Nothing was changed")
     for factor in (2, 1):
         commands.expect("moves", len(commands.run(f"topic alter orders --replication-factor {factor} --throttle 10")["moves"]), 2)
-        commands.expect(f"replication factor {factor}", wait_for(lambda n=factor: has(n), 60), True)  # type: ignore[misc]
+        commands.expect(f"replication factor {factor}", wait_for(has_factor, 60), True)
 
 
 def check_log_dirs(commands: Commands) -> None:
@@ -106,8 +106,10 @@ def administration_needs_no_kafka_scripts(cluster: Cluster) -> list[str]:
     commands.run("produce orders --partition 0", text="record\n" * 10)
     for check in (check_log_dirs, check_replication_factor, check_records_and_lag, check_features):
         check(commands)
-    for node in cluster.nodes:  # their metrics ports are random, so these arrive through the brokers' ports
-        done = subprocess.run([cluster.binary, "top", "--count", "1", "--interval", "10", "--timeout", "30000", "--bootstrap", node.address], capture_output=True, text=True)
+    for node in cluster.nodes:  # their metrics ports are random, so these arrive through their Kafka ports
+        address = f"{node.host}:{node.controller_port if node.is_controller else node.port}"
+        words = ["top", "--count", "1", "--interval", "10", "--timeout", "30000", "--bootstrap", address]
+        done = subprocess.run([cluster.binary, *words], capture_output=True, text=True, timeout=200)
         commands.expect(f"top shows node {node.id} {done.stderr}", f"node {node.id} " in done.stdout, True)
     return commands.problems
 
@@ -128,7 +130,7 @@ def a_bundle_has_no_secrets_and_needs_no_broker(cluster: Cluster) -> list[str]:
     cluster.start()
     cluster.create("orders", "--config", "retention.ms=7654321", replicas=1)
     commands.run("produce orders", text="secret-record\n")
-    commands.run("config alter broker 1 --set ssl.key.password=secret-dynamic")
+    commands.run("config alter broker 1 --set listener.name.plaintext.ssl.key.password=secret-dynamic")
     with (node.folder / "server.properties").open("a") as file:
         file.write('ssl.keystore.password=secret-store\nsasl.jaas.config=a.Module required username="admin" password="secret-jaas";\n')
         file.write('plugin.api.token=secret-plugin\nplugin.url=https://me:secret-url@example.invalid\nuser_bob="secret-stray";\n')
@@ -146,7 +148,7 @@ def a_bundle_has_no_secrets_and_needs_no_broker(cluster: Cluster) -> list[str]:
         "system/kernel.txt": "MemTotal",
     }
     live = {"broker/metrics-2.txt": "ringmain_build_info", "broker/slow.json": "", "cluster/topics.json": "orders"}
-    for files, wanted in ((running, expected | live), (stopped, expected | {"summary.json": "Cannot connect"})):
+    for files, wanted in ((running, expected | live), (stopped, expected | {"summary.json": "does not respond"})):
         commands.expect("missing", [name for name, text in wanted.items() if name not in files or text not in files[name]], [])
         commands.expect("secrets", [(name, s) for name, text in files.items() for s in re.findall(r"secret-[a-z]+", text)], [])
     return commands.problems

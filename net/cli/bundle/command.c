@@ -4,6 +4,7 @@
 #include "net/cli/bundle/bundle.h"
 #include "net/client/http.h"
 
+#include <sys/stat.h>
 #include <time.h>
 
 #define BUNDLE_DEFAULT_CONFIG "/etc/ringmain/ringmain.properties"
@@ -22,6 +23,17 @@ struct bundle_options {
 static void bundle_add_output(struct bundle *bundle, const char *name, const char *const *words)
 {
     bundle_run(bundle, words, BUNDLE_RUN_TIMEOUT_MS);
+    bundle_finish_entry(bundle, name);
+}
+
+/* For a command that exits with 1 when its JSON document has findings, which is no failure here. */
+static void bundle_add_findings(struct bundle *bundle, const char *name, const char *const *words)
+{
+    bundle_run(bundle, words, BUNDLE_RUN_TIMEOUT_MS);
+    json_t *document = json_loadb(bundle->data, bundle->length, 0, NULL);
+    if (document != NULL)
+        bundle->note[0] = '\0';
+    json_decref(document);
     bundle_finish_entry(bundle, name);
 }
 
@@ -77,6 +89,9 @@ static void bundle_add_cluster(struct bundle *bundle)
                                 "--bootstrap", cli->bootstrap),
                    BUNDLE_RUN_TIMEOUT_MS);
         bool is_unreachable = i == 0 && bundle->note[0] != '\0';
+        if (is_unreachable)
+            snprintf(bundle->note, sizeof bundle->note,
+                     "The broker at %.300s does not respond, so cluster/ has nothing else.", cli->bootstrap);
         bundle_finish_entry(bundle, commands[i][0]);
         if (is_unreachable)
             return;
@@ -113,10 +128,11 @@ static void bundle_add_storage(struct bundle *bundle, const struct bundle_option
 static void bundle_add_machine(struct bundle *bundle)
 {
     const char *file = bundle->config_file;
-    bundle_add_output(
+    bundle_add_findings(
         bundle, "system/tune-check.json",
         BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "check", "--json", file == NULL ? NULL : "--config", file));
-    bundle_add_output(bundle, "system/tune-drift.json", BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "drift", "--json"));
+    bundle_add_findings(bundle, "system/tune-drift.json",
+                        BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "drift", "--json"));
     bundle_add_output(
         bundle, "system/drives.txt",
         BUNDLE_WORDS("lsblk", "--output", "NAME,TYPE,SIZE,ROTA,SCHED,RQ-SIZE,MODEL,REV,FSTYPE,MOUNTPOINT"));
@@ -178,6 +194,7 @@ static bool bundle_write(struct bundle *bundle, struct bundle_options *options)
     if (!bundle_read_config(bundle, &settings, &problems))
         return false;
     bundle_fill_in(bundle, options);
+    umask(077); /* the journal and the kernel log are not for every user of the machine */
     enum err err = bundle_open(bundle, options->output);
     if (err != ERR_OK)
         return cli_error("Cannot create %s: %s.", options->output, err_text(err));

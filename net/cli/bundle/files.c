@@ -207,11 +207,11 @@ static void bundle_print_record(struct bundle *bundle, int64_t offset, struct sl
     const struct wire_schema *schema = bundle_schema_of(record.type);
     bool is_secret = record.type == META_SCRAM_CREDENTIAL || record.type == META_DELEGATION_TOKEN ||
                      record.type == META_REMOVE_DELEGATION_TOKEN;
-    struct slice text =
-        is_secret ? SLICE_LITERAL("[hidden]") : wire_print(schema, record.version, &record.topic, scratch);
+    struct slice text = is_secret ? SLICE_NULL : wire_print(schema, record.version, &record.topic, scratch);
     if (slice_is_null(text))
-        text = SLICE_LITERAL("(out of memory)");
-    bundle_printf(bundle, "%lld %s %.*s\n", (long long)offset, schema->name, SLICE_ARG(text));
+        bundle_printf(bundle, "%lld %s [hidden]\n", (long long)offset, schema->name);
+    else
+        bundle_printf(bundle, "%lld %.*s\n", (long long)offset, SLICE_ARG(text));
 }
 
 /* False: it is corrupt. */
