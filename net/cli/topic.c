@@ -313,7 +313,7 @@ static int alter(struct cli *cli, const struct topic_options *options)
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
         return CLI_USAGE;
     if (options->replication != NULL)
-        cli_error("Warning: --replication-factor is ignored together with --partitions. Change it in a second command.");
+        cli_error("Warning: --replication-factor is ignored with --partitions. Change it in a second command.");
     struct create_partitions_request_create_partitions_topic topic;
     struct create_partitions_request request;
     struct create_partitions_response response;
@@ -391,7 +391,8 @@ int topic_command(int argc, char **argv)
          .texts = &options.replicas},
         {"--config", "KEY=VALUE", "Create the topic with this configuration. May be repeated.",
          .texts = options.configs, .count = &options.config_count},
-        {"--validate", NULL, "Validate create, alter or delete-records without changing anything.", .flag = &options.validate},
+        {"--validate", NULL, "Validate create, alter or delete-records without changing anything.",
+         .flag = &options.validate},
         {"--before-offset", "N", "Delete the records before offset N.", .texts = &options.records.offset},
         {"--before-timestamp", "MS", "Delete up to the first record at or after this time (milliseconds since 1970).",
          .texts = &options.records.timestamp},
@@ -404,7 +405,7 @@ int topic_command(int argc, char **argv)
                                   "  ringmain topic describe orders --json\n"
                                   "  ringmain topic alter orders --partitions 24\n"
                                   "  ringmain topic alter orders --replication-factor 1 --validate\n"
-                                  "  ringmain topic delete-records orders --partition 0 --before-offset 100 --dry-run\n",
+                                  "  ringmain topic delete-records orders --partition 0 --all --dry-run\n",
                       .options = list_of_options,
                       .option_count = COUNT_OF(list_of_options)};
     int code = cli_parse(&cli, argc, argv);

@@ -14,8 +14,8 @@
  * (listener.name.x.*), so each listener has a queue of its own: one that is full does not stop the others. The listener
  * between brokers, where it is not the only one, minds its own limits alone.
  *
- * connection_creation_rate of an address: a connection above it is held unread for its throttle time, so that its client
- * cannot retry at once, and is then closed. At most GATE_THROTTLED_MAX are held, and they take no place in the queues.
+ * connection_creation_rate of an address: a connection above it is held unread for its throttle time, so that its
+ * client cannot retry at once, and is then closed. At most GATE_THROTTLED_MAX are held, outside the queues.
  *
  * Invariants: a granted pass is counted until it is returned; every pass comes back from each of its two journeys.
  * Core: the gate belongs to the control shard; other shards only keep its address. A pass belongs to its shard but

@@ -18,7 +18,7 @@ struct ip_lookup;
 
 struct ip_limits {
     struct io *io;
-    const char *key; /* the name of the setting, for the log */
+    const char *key;          /* the name of the setting, for the log */
     struct ip_lookup *_known; /* what stands; NULL: nothing */
     struct ip_lookup *_running;
     const char *_wanted; /* the newest setting */

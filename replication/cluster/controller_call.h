@@ -45,7 +45,7 @@ struct controller_call {
     bool is_own;                                    /* from the broker in this process */
     bool is_forwarded;                              /* by another broker, for its client */
     const struct default_principal_data *principal; /* of the client; NULL if is_own */
-    struct controller_quota *quota; /* of the client; NULL: none */
+    struct controller_quota *quota;                 /* of the client; NULL: none */
     const void *request;
     void *response;      /* all zeros; may point into an image that is released after done() */
     struct arena *arena; /* takes everything else */

@@ -15,6 +15,7 @@ from tests.harness.nodes import Cluster, Node, Plan, free_port, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
 Entity = list[tuple[str, str | None]]
+Component = tuple[str, int, str | None]
 ALICE: Entity = [("user", "alice")]
 PRODUCE, FETCH, MUTATE = "producer_byte_rate", "consumer_byte_rate", "controller_mutation_rate"
 SHORT_WINDOW = {"quota.window.num": "2", "ringmain.shards": "2"}
@@ -45,7 +46,7 @@ def ordered(value: Any) -> Any:
     return {key: ordered(item) for key, item in value.items()} if isinstance(value, dict) else value
 
 
-def describe(node: Node, *components: tuple[str, int, str | None], strict: bool = False, version: int = 1) -> Any:
+def describe(node: Node, *components: Component, strict: bool = False, version: int = 1) -> Any:
     parts = [{"EntityType": kind, "MatchType": match, "Match": name} for kind, match, name in components]
     return ordered(call(node, "DescribeClientQuotas", {"Components": parts, "Strict": strict}, version))
 
@@ -77,9 +78,10 @@ ALTERATIONS: list[list[wire.Fields]] = [
     [entry([("user", "same"), ("client-id", None)]), entry([("client-id", None), ("user", "same")])],
     [entry([("user", "last")], (PRODUCE, 1))],
 ]
-FILTERS: list[list[tuple[str, int, str | None]]] = [
+UNNAMED: list[Component] = [(kind, match, None) for kind in ("user", "client-id", "ip") for match in (1, 2)]
+FILTERS: list[list[Component]] = [
     [],
-    *([(kind, match, None)] for kind in ("user", "client-id", "ip") for match in (1, 2)),
+    *([component] for component in UNNAMED),
     [("user", 0, "alice")],
     [("user", 0, "alice"), ("client-id", 1, None)],
     [("user", 2, None), ("client-id", 2, None)],

@@ -190,8 +190,8 @@ static bool fetch_is_stranded(const struct fetch *fetch)
     return false;
 }
 
-/* A throttled consumer gets no partitions, and its session notes nothing as sent. The session must not be changed before
- * that is decided, so the size of the headers is an estimate. */
+/* A throttled consumer gets no partitions, and its session notes nothing as sent. The session must not change
+ * before that is decided, so the size of the headers is an estimate. */
 static bool fetch_is_throttled(struct fetch *fetch, int32_t *throttle_ms)
 {
     enum { RESPONSE_BYTES = 20, PARTITION_BYTES = 56 };
