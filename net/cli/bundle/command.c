@@ -86,7 +86,8 @@ static void bundle_add_cluster(struct bundle *bundle)
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
         bundle_run(bundle,
                    BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, commands[i][1], commands[i][2], "--json", "--timeout", timeout,
-                                "--bootstrap", cli->bootstrap),
+                                "--bootstrap", cli->bootstrap, cli->command_config == NULL ? NULL : "--command-config",
+                                cli->command_config),
                    BUNDLE_RUN_TIMEOUT_MS);
         bool is_unreachable = i == 0 && bundle->note[0] != '\0';
         if (is_unreachable)
@@ -142,10 +143,10 @@ static void bundle_add_machine(struct bundle *bundle)
     bundle_add_system(bundle);
 }
 
-static const char *bundle_address(const char *host, int port, char text[BUNDLE_ADDRESS_BYTES])
+static const char *bundle_address(const char *scheme, const char *host, int port, char text[BUNDLE_ADDRESS_BYTES])
 {
     host = host == NULL || config_is_any_host(host) ? "127.0.0.1" : host;
-    snprintf(text, BUNDLE_ADDRESS_BYTES, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, port);
+    snprintf(text, BUNDLE_ADDRESS_BYTES, strchr(host, ':') != NULL ? "%s[%s]:%d" : "%s%s:%d", scheme, host, port);
     return text;
 }
 
@@ -158,14 +159,18 @@ static void bundle_fill_in(struct bundle *bundle, struct bundle_options *options
     strftime(options->output_text, sizeof options->output_text, "ringmain-bundle-%Y%m%dT%H%M%SZ.tar.gz",
              gmtime_r(&now, &utc));
     options->output = options->output != NULL ? options->output : options->output_text;
-    if (options->metrics == NULL)
-        options->metrics = config == NULL ? "127.0.0.1:9404"
-                                          : bundle_address(config->ringmain_metrics_host, config->ringmain_metrics_port,
-                                                           options->metrics_text);
+    if (options->metrics == NULL && config == NULL) {
+        options->metrics = "http://127.0.0.1:9404";
+    } else if (options->metrics == NULL) {
+        const char *secured_as = config->ringmain_http_listener_name;
+        options->metrics =
+            bundle_address(secured_as == NULL || secured_as[0] == '\0' ? "http://" : "", config->ringmain_metrics_host,
+                           config->ringmain_metrics_port, options->metrics_text);
+    }
     if (bundle->cli->has_bootstrap || config == NULL || config->inter_broker_listener < 0)
         return;
     const struct config_listener *listener = &config->listeners_parsed[config->inter_broker_listener];
-    bundle->cli->bootstrap = bundle_address(listener->host, listener->port, options->bootstrap_text);
+    bundle->cli->bootstrap = bundle_address("", listener->host, listener->port, options->bootstrap_text);
 }
 
 static void bundle_report(const struct bundle *bundle, const char *path)
