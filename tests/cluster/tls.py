@@ -1,4 +1,4 @@
-"""TLS listeners of a single broker, with real clients and the stores that Java and OpenSSL write. docs/tls.md has the rules."""
+"""TLS listeners, with real clients and the stores that Java and OpenSSL write. docs/tls.md has the rules."""
 
 from __future__ import annotations
 
@@ -68,6 +68,7 @@ class Site:
     def context(self, client: Identity | None = None, version: ssl.TLSVersion = ssl.TLSVersion.TLSv1_3) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(self.authority.certificate)
+        context.set_ecdh_curve("prime256v1")  # the system may prefer a slow one
         context.set_ciphers("DEFAULT:@SECLEVEL=0")
         with warnings.catch_warnings(action="ignore"):  # about the old versions
             context.minimum_version = context.maximum_version = version
@@ -289,6 +290,44 @@ def sighup_replaces_tls_certificates_that_pass_the_checks(cluster: Cluster) -> l
         site.check(f"the expiry moved by {days} days", round(days) == 28)
         site.check("an open connection ended", frames.call(early, API_VERSIONS, 0, b""))
         site.check("the broker did not stop cleanly", broker.stop())
+    return site.problems
+
+
+@scenario(Tier.CI, nodes="Rb,Rc", start=False)
+def inter_broker_tls_stores_must_accept_each_other(cluster: Cluster) -> list[str]:
+    site, node = Site(cluster), cluster.node(1)
+    site.ports["inner"] = free_port(HOST)
+    second = issue(site.folder / "second", "/CN=second authority")
+    moved = issue(site.folder / "moved", "/CN=broker", second, f"IP:{HOST}")
+    first_text, second_text = site.authority.certificate.read_text(), second.certificate.read_text()
+    trusted = site.folder / "trusted.pem"
+    trusted.write_text(second_text)
+    listeners = f"PLAINTEXT://{node.address},INNER://{HOST}:{site.ports['inner']}"
+    node.settings = {
+        "listeners": listeners,
+        "advertised.listeners": listeners,
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INNER:SSL,CONTROLLER:PLAINTEXT",
+        "inter.broker.listener.name": "INNER",
+        "ssl.keystore.location": str(site.own.store),
+        "ssl.truststore.location": str(trusted),
+    }
+    checked = subprocess.run([site.binary, "start", "--check", node.write_properties()], capture_output=True, text=True)
+    site.expect("--check", f"{checked.returncode} {checked.stderr}", "(?s)^2 .*own.pem: brokers with this key store and trust store")
+    trusted.write_text(first_text)
+    cluster.start()
+
+    def reload(store: Identity, authorities: str, outcome: str) -> None:
+        site.own.store.write_text(store.key.read_text() + store.certificate.read_text())
+        trusted.write_text(authorities)
+        before = len(node.log())
+        node.signal(signal.SIGHUP)
+        wait_for(lambda: "TLS certificates were" in node.log()[before:], PATIENCE)
+        site.expect("a reload", node.log()[before:], outcome)
+
+    reload(moved, first_text + second_text, "the current and the new stores could not connect")
+    reload(site.own, first_text + second_text, "were loaded")
+    reload(moved, first_text + second_text, "were loaded")
+    reload(moved, second_text, "were loaded")
     return site.problems
 
 

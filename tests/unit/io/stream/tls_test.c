@@ -272,6 +272,9 @@ static void use_contexts(const char *server_more, const struct test_identity *ow
                                       NULL, why);
     client_context = test_tls_context(&arena, TLS_CLIENT, test_tls_properties(&arena, own, trusted), NULL, why);
     assert_true(server_context != NULL && client_context != NULL);
+    struct tls_profile *profile = tls_context_acquire(client_context);
+    assert_int_equal(SSL_CTX_set1_groups_list(profile->ssl_ctx, "X25519"), 1); /* the system may prefer a slow one */
+    tls_profile_release(profile);
     renews_keys = false;
 }
 
