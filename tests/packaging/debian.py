@@ -24,7 +24,6 @@ def make(*words: str, source: Path = TOP) -> None:
 
 def build_package(binary: str, work: Path, source: Path = TOP) -> Path:
     require("dh")
-    os.environ["DPKG_DEB_COMPRESSOR_TYPE"] = "none"  # saves seconds
     make("deb", f"BINARY={binary}", f"DEBDIR={work}", source=source)
     return next(work.glob("ringmain_*.deb"))
 
@@ -64,7 +63,9 @@ def fingerprint(directory: Path) -> dict[Path, tuple[object, ...]]:
 def check_contents(checks: Results) -> None:
     for path in ("/usr/share/man/man1/ringmain.1.gz", "/usr/share/man/man5/ringmain.properties.5.gz", "/usr/share/ringmain/seccomp.json",
                  "/usr/share/bash-completion/completions/ringmain", "/usr/share/doc/ringmain/docs/install.md",
-                 "/lib/systemd/system/ringmain@.service"):
+                 "/lib/systemd/system/ringmain@.service", "/lib/systemd/system/ringmain-tune.service",
+                 "/usr/share/ringmain/profiles/server.profile", "/usr/share/ringmain/monitoring/alerts.yml",
+                 "/usr/share/ringmain/monitoring/dashboard.json"):
         checks.check(f"{path} is in the package", path in dpkg("--listfiles", "ringmain").split())
     checks.check("no unit is enabled", not list(Path("/etc/systemd/system").glob("*/ringmain*.service")))
     units = [path.name.replace("@", "@0") for path in Path("/lib/systemd/system").glob("ringmain*")]
@@ -75,6 +76,7 @@ def check_contents(checks: Results) -> None:
 @test(Tier.CI)
 def package_runs_a_broker_and_never_touches_its_data(checks: Results, binary: str, work: Path) -> None:
     require("systemd-analyze", "numactl", "ps")
+    os.environ["DPKG_DEB_COMPRESSOR_TYPE"] = "none"  # saves seconds
     package = build_package(binary, work)
     newer = with_version(package, "999")
     enter_overlay_root(work, package, newer)
