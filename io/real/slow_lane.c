@@ -15,7 +15,7 @@ struct shard_jobs {
  * codec's working memory. */
 enum { LANE_MEMORY_BYTES = 256 << 20 };
 
-/* The general threads serve the first three queues, in this order. Each other queue has one thread of its own. */
+/* The general threads serve the first three queues, in this order. The other queues also have threads of their own. */
 enum lane_queue_kind { LANE_CONTROL, LANE_FSYNC, LANE_GENERAL, LANE_DELETE, LANE_AUTHENTICATION, LANE_QUEUES };
 
 struct lane_queue {
@@ -37,6 +37,7 @@ struct slow_lane {
     pthread_mutex_t mutex;
     struct lane_queue queues[LANE_QUEUES];
     int thread_count;
+    int deleter_count; /* that have been started */
     bool closing;
     struct shard_jobs *shards;
     struct lane_thread *threads;
@@ -102,9 +103,16 @@ static void *run(void *argument)
     return NULL;
 }
 
+static int first_deleter(const struct slow_lane *lane)
+{
+    return lane->thread_count - lane->options.threads;
+}
+
 static enum lane_queue_kind kind_of_thread(const struct slow_lane *lane, int index)
 {
-    static const enum lane_queue_kind reserved[] = {LANE_AUTHENTICATION, LANE_FSYNC, LANE_DELETE, LANE_CONTROL};
+    static const enum lane_queue_kind reserved[] = {LANE_AUTHENTICATION, LANE_FSYNC, LANE_CONTROL};
+    if (index >= first_deleter(lane))
+        return LANE_DELETE;
     return index < lane->options.threads ? LANE_GENERAL : reserved[index - lane->options.threads];
 }
 
@@ -133,7 +141,8 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    lane->thread_count = options->threads + 3 + options->serves_control;
+    lane->thread_count = 2 * options->threads + 2 + options->serves_control;
+    lane->deleter_count = 1;
     pthread_mutex_init(&lane->mutex, NULL);
     for (int kind = 0; kind < LANE_QUEUES; kind++) {
         list_init(&lane->queues[kind].jobs);
@@ -144,7 +153,7 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     bool ok = lane->shards != NULL && lane->threads != NULL;
     for (int i = 0; ok && i < options->shards; i++)
         list_init(&lane->shards[i].done);
-    for (int i = 0; ok && i < lane->thread_count; i++)
+    for (int i = 0; ok && i <= first_deleter(lane); i++)
         ok = kind_of_thread(lane, i) == LANE_AUTHENTICATION || start_thread(lane, i);
     if (!ok) {
         slow_lane_close(lane);
@@ -191,11 +200,22 @@ static enum lane_queue_kind queue_of(struct slow_lane *lane, const struct io_job
     return job->kind == IO_JOB_FSYNC ? LANE_FSYNC : LANE_GENERAL;
 }
 
+/* With the mutex held, before a deletion is queued. If no thread can be started, it waits for those that run. */
+static void add_deleter_if_needed(struct slow_lane *lane)
+{
+    const struct lane_queue *queue = &lane->queues[LANE_DELETE];
+    bool would_wait = queue->busy_count == lane->deleter_count || !list_empty(&queue->jobs);
+    if (would_wait && lane->deleter_count < lane->options.threads)
+        lane->deleter_count += start_thread(lane, first_deleter(lane) + lane->deleter_count);
+}
+
 void slow_lane_submit(struct slow_lane *lane, struct io_job *job)
 {
     pthread_mutex_lock(&lane->mutex);
     enum lane_queue_kind kind = queue_of(lane, job);
     struct lane_queue *queue = &lane->queues[kind];
+    if (kind == LANE_DELETE)
+        add_deleter_if_needed(lane);
     bool needs_help = kind < LANE_GENERAL && (queue->busy_count > 0 || !list_empty(&queue->jobs));
     list_push_back(&queue->jobs, &job->_link);
     pthread_cond_signal(needs_help ? &lane->queues[LANE_GENERAL].wake : &queue->wake);

@@ -2,9 +2,10 @@
  *
  * Those of the control shard go first, and have one more thread for themselves: a vote or a flush of the metadata log
  * behind thousands of partitions' jobs would cost the quorum its leader. The fsyncs of logs come next and also have a
- * thread, because acks=all waits for them. Deletions run only on a thread of their own: on a busy file system that is
- * mounted with `discard`, the unlink of one segment takes seconds. Handshakes and password checks also have a thread
- * of their own, which the first of them starts: a node must accept connections while it recovers logs or a disk hangs.
+ * thread, because acks=all waits for them. Deletions run only on threads of their own, which are started as needed up
+ * to the number of general ones: on a busy file system that is mounted with `discard`, the unlink of one segment takes
+ * seconds. Handshakes and password checks also have a thread of their own, which the first of them starts: a node must
+ * accept connections while it recovers logs or a disk hangs.
  *
  * A finished job waits in its shard's list until that shard takes it: `finished` is called on the slow-lane thread to
  * wake the shard. Closing waits for the jobs that run and forgets those that wait.

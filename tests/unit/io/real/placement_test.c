@@ -5,6 +5,7 @@
 #include "tests/unit/io/real/described.h"
 
 #include <linux/mempolicy.h>
+#include <stdatomic.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -123,11 +124,58 @@ static void the_data_shard_and_its_memory_are_on_the_node_of_the_drive(void **st
 #endif
 }
 
+enum { DELETIONS = 3 };
+
+static struct {
+    struct io *io;
+    struct io_msg start;
+    struct io_job jobs[DELETIONS];
+    atomic_int begun_count, met_count;
+    int done_count;
+} deletions;
+
+static void deletion_work(struct io_job *job, struct fs *fs)
+{
+    atomic_fetch_add(&deletions.begun_count, 1);
+    for (int waited_ms = 0; atomic_load(&deletions.begun_count) < DELETIONS && waited_ms < 30000; waited_ms++)
+        usleep(1000);
+    atomic_fetch_add(&deletions.met_count, atomic_load(&deletions.begun_count) == DELETIONS);
+}
+
+static void deletion_done(struct io_job *job)
+{
+    if (++deletions.done_count == DELETIONS)
+        io_stop(deletions.io);
+}
+
+static void start_deletions(struct io_msg *msg, struct io *io)
+{
+    for (int i = 0; i < DELETIONS; i++) {
+        deletions.jobs[i] = (struct io_job){.kind = IO_JOB_DELETE, .work = deletion_work, .done = deletion_done};
+        io_job_start(io, &deletions.jobs[i]);
+    }
+}
+
+static void as_many_deletions_run_at_once_as_there_are_job_threads(void **state)
+{
+    struct machine *machine;
+    char why[512];
+    if (machine_open(&(struct machine_options){.slow_lane_threads = DELETIONS}, &machine, why) != ERR_OK)
+        fail_msg("%s", why);
+    deletions.io = machine_io(machine, 0);
+    deletions.start.run = start_deletions;
+    io_post(deletions.io, 0, &deletions.start);
+    assert_int_equal(machine_run(machine), ERR_OK);
+    machine_close(machine);
+    assert_int_equal(atomic_load(&deletions.met_count), DELETIONS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_data_shard_and_its_memory_are_on_the_node_of_the_drive, described_open,
                                         described_close),
+        cmocka_unit_test(as_many_deletions_run_at_once_as_there_are_job_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
