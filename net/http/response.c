@@ -21,6 +21,9 @@ static enum MHD_Result response_queue(struct MHD_Connection *connection, unsigne
     enum MHD_Result result = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
     for (size_t i = 0; result == MHD_YES && i < COUNT_OF(headers); i++)
         result = MHD_add_response_header(response, headers[i][0], headers[i][1]);
+    if (result == MHD_YES && status == MHD_HTTP_UNAUTHORIZED)
+        result = MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
+                                         "Basic realm=\"Ringmain\", charset=\"UTF-8\"");
     if (result == MHD_YES)
         result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);

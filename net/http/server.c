@@ -1,7 +1,11 @@
 #include "net/http/server.h"
 
+#include "core/config/listener_keys.h"
+#include "net/broker/node_tls.h"
 #include "net/http/api.h"
 #include "net/http/assets.h"
+#include "net/http/http_login.h"
+#include "net/http/https.h"
 #include "net/http/probes.h"
 
 #include <netinet/in.h>
@@ -15,6 +19,7 @@ struct http {
     struct io_msg take_over;
     struct MHD_Daemon *early_daemon; /* has a thread of its own */
     struct MHD_Daemon *daemon;       /* runs on the loop */
+    struct tls_context *early_tls;   /* of the early daemon, since the node has not loaded its own yet */
     int epoll;
     uint16_t port;
     struct io_op watch;
@@ -29,6 +34,7 @@ struct http_request {
     struct MHD_Connection *connection;
     struct viewer viewer;
     struct list waiting; /* in http->requests */
+    struct http_login *login; /* NULL: the port has none */
     bool is_scraping;
     struct scrape_request scrape;
     struct api_query *query;
@@ -150,19 +156,64 @@ static const char *http_header(const struct http_request *request, const char *n
     return MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, name);
 }
 
-/* Sets the viewer, for every route but the health checks. False: a response has been queued, or the request has been
- * suspended. */
-static bool http_admit(struct http_request *request)
+static void http_identify(struct http_request *request, int listener)
 {
     struct viewer *viewer = &request->viewer;
     viewer->session = (struct request_session){.principal = PRINCIPAL_ANONYMOUS,
                                                .peer = http_peer(request->connection),
-                                               .listener = viewer_listener(request->http->node.config),
+                                               .listener = listener,
                                                .origin = SESSION_INTERNAL};
     viewer->is_local = viewer_is_loopback(&viewer->session.peer) &&
                        viewer_names_loopback(http_header(request, "Host")) &&
                        http_header(request, "Forwarded") == NULL && http_header(request, "X-Forwarded-For") == NULL;
-    return true;
+}
+
+static void http_login_done(struct http_login *login)
+{
+    http_resume(login->owner);
+}
+
+/* Sets the viewer, for every route but the health checks. False: on_request returns *result, because a response has
+ * been queued or the request has been suspended. */
+static bool http_admit(struct http_request *request, enum MHD_Result *result)
+{
+    struct http *http = request->http;
+    int listener = http_login_listener(http->node.config);
+    if (listener < 0) {
+        http_identify(request, viewer_listener(http->node.config));
+        return true;
+    }
+    *result = MHD_NO;
+    if (request->login == NULL) {
+        http_identify(request, listener);
+        request->login = MEM_NEW(io_mem(http->io), struct http_login);
+        if (request->login == NULL)
+            return false;
+        *request->login = (struct http_login){.done = http_login_done,
+                                              .owner = request,
+                                              .shard = http->control->shard,
+                                              .config = http->node.config,
+                                              .viewer = &request->viewer};
+        http_login_start(request->login, request->connection);
+    }
+    if (request->login->state == HTTP_LOGIN_PENDING) {
+        http_suspend(request);
+        *result = MHD_YES;
+    } else if (request->login->state != HTTP_LOGIN_ACCEPTED) {
+        *result = http_login_refuse(request->login, request->connection);
+    }
+    return request->login->state == HTTP_LOGIN_ACCEPTED;
+}
+
+/* NULL: the viewer may have the route. The metrics of a port without a login are open, as Kafka's are over JMX. */
+static const char *http_denial(const struct http_request *request, bool is_metrics)
+{
+    if (!is_metrics && http_login_is_missing(request->http->node.config))
+        return "This node has secured listeners, so the console needs a login. Set ringmain.http.listener.name.\n";
+    if (is_metrics && request->login != NULL &&
+        !viewer_may_describe_cluster(request->http->control->shard, &request->viewer))
+        return "The metrics need the permission to describe the cluster.\n";
+    return NULL;
 }
 
 /* ---- routes ------------------------------------------------------------------------------------------------------ */
@@ -238,8 +289,12 @@ static enum MHD_Result http_route(struct http_request *request, const char *path
         return probes_respond(&http->node, request->connection, path);
     if (!is_metrics && asset == NULL && !(has_console && api_has_route(path)))
         return response_text(request->connection, MHD_HTTP_NOT_FOUND, "Not found. Try /metrics, /live or /ready.\n");
-    if (!http_admit(request))
-        return MHD_YES;
+    enum MHD_Result result;
+    if (!http_admit(request, &result))
+        return result;
+    const char *denial = http_denial(request, is_metrics);
+    if (denial != NULL)
+        return response_text(request->connection, MHD_HTTP_FORBIDDEN, denial);
     if (asset != NULL)
         return response_borrow(request->connection, MHD_HTTP_OK, asset->content_type,
                                slice_of(asset->start, (size_t)(asset->end - asset->start)));
@@ -292,6 +347,7 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
         api_fini(request->query);
         MEM_DELETE(io_mem(http->io), request->query);
     }
+    http_login_free(request->login);
     MEM_DELETE(io_mem(http->io), request);
 }
 
@@ -301,17 +357,22 @@ static enum MHD_Result on_early_request(void *context, struct MHD_Connection *co
                                         size_t *upload_bytes, void **state)
 {
     const struct probes_node node = {.config = ((const struct http *)context)->node.config};
-    return probes_has_route(url) ? probes_respond(&node, connection, url)
-                                 : probes_respond_starting(&node, connection, url);
+    if (probes_has_route(url))
+        return probes_respond(&node, connection, url);
+    if (http_login_listener(node.config) >= 0) /* the users are not known yet */
+        return response_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "The node is starting.\n");
+    return probes_respond_starting(&node, connection, url);
 }
 
 /* ---- life -------------------------------------------------------------------------------------------------------- */
 
 /* listener: a listening socket to take over, or MHD_INVALID_SOCKET. NULL: most likely the port is in use. */
 static struct MHD_Daemon *http_start_daemon(struct http *http, unsigned flags, MHD_AccessHandlerCallback handler,
-                                            MHD_socket listener)
+                                            MHD_socket listener, struct tls_context *tls)
 {
     union http_address bound;
+    struct MHD_OptionItem tls_options[HTTPS_OPTIONS];
+    flags |= https_options(tls, tls_options);
     to_socket_address(&http->address, &bound);
     struct MHD_OptionItem options[] = {
         {MHD_OPTION_SOCK_ADDR, 0, &bound.any},
@@ -323,14 +384,44 @@ static struct MHD_Daemon *http_start_daemon(struct http *http, unsigned flags, M
     };
     if (listener != MHD_INVALID_SOCKET)
         options[0] = (struct MHD_OptionItem){MHD_OPTION_LISTEN_SOCKET, listener, NULL};
-    struct MHD_Daemon *daemon = MHD_start_daemon(flags | (http->address.is_ipv6 ? MHD_USE_IPv6 : 0), http->address.port,
-                                                 NULL, NULL, handler, http, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+    struct MHD_Daemon *daemon =
+        MHD_start_daemon(flags | (http->address.is_ipv6 ? MHD_USE_IPv6 : 0), http->address.port, NULL, NULL, handler,
+                         http, MHD_OPTION_ARRAY, options, MHD_OPTION_ARRAY, tls_options, MHD_OPTION_END);
     if (daemon != NULL && listener == MHD_INVALID_SOCKET)
         http->port = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
     return daemon;
 }
 
-enum err http_open(struct io *io, const struct broker_config *config, struct http **opened)
+static bool http_uses_tls(const struct broker_config *config)
+{
+    int listener = http_login_listener(config);
+    return listener >= 0 && config_security_uses_tls(config->listeners_parsed[listener].security);
+}
+
+/* If the stores of the file do not work, the node reports it or has dynamic ones; the port then opens with the loop. */
+static void http_start_early(struct http *http, const struct config_settings *settings)
+{
+    enum { SETTINGS_BYTES = 16 << 20 };
+    const struct broker_config *config = http->node.config;
+    enum err err = ERR_OK;
+    if (http_uses_tls(config)) {
+        char why[TLS_WHY_SIZE];
+        struct arena arena;
+        struct tls_settings tls;
+        arena_init(&arena, io_mem(http->io), SETTINGS_BYTES);
+        err = config_tls_settings(&(struct config_layers){.node = settings}, config->ringmain_http_listener_name,
+                                  &arena, &tls);
+        if (err == ERR_OK)
+            err = tls_context_open(TLS_SERVER, &tls, io_fs(http->io), io_mem(http->io), &http->early_tls, why);
+        arena_fini(&arena);
+    }
+    if (err == ERR_OK)
+        http->early_daemon = http_start_daemon(http, MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, on_early_request,
+                                               MHD_INVALID_SOCKET, http->early_tls);
+}
+
+enum err http_open(struct io *io, const struct broker_config *config, const struct config_settings *settings,
+                   struct http **opened)
 {
     struct io_address address;
     enum err err = io_resolve(io, config->ringmain_metrics_host, (uint16_t)config->ringmain_metrics_port, &address);
@@ -344,8 +435,7 @@ enum err http_open(struct io *io, const struct broker_config *config, struct htt
     http->node.config = config;
     http->timer.fire = fired;
     list_init(&http->requests);
-    http->early_daemon =
-        http_start_daemon(http, MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, on_early_request, MHD_INVALID_SOCKET);
+    http_start_early(http, settings);
     *opened = http;
     return ERR_OK;
 }
@@ -360,7 +450,10 @@ static void http_serve_on_loop(struct http *http)
         http->early_daemon = NULL;
     }
     http->node.control = http->control;
-    http->daemon = http_start_daemon(http, MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, on_request, listener);
+    struct tls_context *tls = http_uses_tls(http->node.config) ? node_tls_server(http->control->shard->broker->tls,
+                                                                                 http_login_listener(http->node.config))
+                                                               : NULL;
+    http->daemon = http_start_daemon(http, MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, on_request, listener, tls);
     if (http->daemon == NULL)
         return;
     http->epoll = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
@@ -389,6 +482,11 @@ enum err http_set_monitor(struct http *http, struct monitor *monitor)
     return http->daemon == NULL ? ERR_BUSY : ERR_OK;
 }
 
+const char *http_scheme(const struct broker_config *config)
+{
+    return http_uses_tls(config) ? "https" : "http";
+}
+
 uint16_t http_port(const struct http *http)
 {
     return http->port;
@@ -402,12 +500,14 @@ void http_close(struct http *http)
         struct http_request *request = CONTAINER_OF(link, struct http_request, waiting);
         if (request->is_scraping)
             scrape_cancel(&request->scrape);
-        request->query = NULL; /* a job may still be using it; the process is ending */
+        request->query = NULL; /* a job may still be using these two; the process is ending */
+        request->login = NULL;
         MHD_resume_connection(request->connection);
     }
     if (http->early_daemon != NULL)
         MHD_stop_daemon(http->early_daemon);
     if (http->daemon != NULL)
         MHD_stop_daemon(http->daemon);
+    tls_context_close(http->early_tls);
     MEM_DELETE(io_mem(http->io), http);
 }

@@ -15,6 +15,9 @@
  * iteration lets it do what does not wait. A request that waits for its response is suspended. So nothing here can
  * stop the loop (docs/decisions/metrics.md). Not for the simulated machine.
  *
+ * With ringmain.http.listener.name the port has that listener's TLS (https.h), and all routes but the health checks
+ * have its login (http_login.h).
+ *
  * Bounds: HTTP_CONNECTIONS connections, each with HTTP_CONNECTION_BYTES and HTTP_IDLE_SECONDS.
  * Threads: http_open and http_attach before the loops run, http_close after they have ended; the rest on the control
  * shard. Memory: io_mem of the control shard, and libmicrohttpd's own. Errors: a broker runs without the port.
@@ -29,10 +32,12 @@ enum { HTTP_CONNECTIONS = 64, HTTP_CONNECTION_BYTES = 32 * 1024, HTTP_IDLE_SECON
 struct http;
 
 /* io: the control shard's. A port that is in use is no error yet; http_set_monitor tries it again. */
-enum err http_open(struct io *io, const struct broker_config *config, struct http **http) MUST_CHECK;
+enum err http_open(struct io *io, const struct broker_config *config, const struct config_settings *settings,
+                   struct http **http) MUST_CHECK;
 void http_attach(struct http *http, struct control *control);
 /* ERR_BUSY: the port is not open. */
 enum err http_set_monitor(struct http *http, struct monitor *monitor) MUST_CHECK;
+const char *http_scheme(const struct broker_config *config); /* "http" or "https" */
 uint16_t http_port(const struct http *http);
 void http_close(struct http *http); /* NULL is allowed; before monitor_close */
 

@@ -150,8 +150,8 @@ static void serve_metrics(struct process *process, struct shard *control)
     if (err == ERR_OK)
         err = process->http == NULL ? process->http_err : http_set_monitor(process->http, process->monitor);
     if (err == ERR_OK)
-        DIAG(control->io, DIAG_INFO, "metrics are served", "url=http://%s:%u/metrics", config->ringmain_metrics_host,
-             (unsigned)http_port(process->http));
+        DIAG(control->io, DIAG_INFO, "metrics are served", "url=%s://%s:%u/metrics", http_scheme(config),
+             config->ringmain_metrics_host, (unsigned)http_port(process->http));
     else
         DIAG(control->io, DIAG_WARN, "metrics are not served: see ringmain.metrics.host and ringmain.metrics.port",
              "host=%s port=%d error=\"%s\"", config->ringmain_metrics_host, config->ringmain_metrics_port,
@@ -324,7 +324,7 @@ static int run(struct process *process)
                                      .dirty_room = dirty_room(),
                                      .events = &process->events};
     if (process->config->ringmain_metrics_enable)
-        process->http_err = http_open(ios[shards - 1], process->config, &process->http);
+        process->http_err = http_open(ios[shards - 1], process->config, &process->settings, &process->http);
     enum err err = broker_boot(&options, &process->broker, why);
     if (err != ERR_OK) {
         http_close(process->http);

@@ -1,0 +1,147 @@
+#include "net/http/http_login.h"
+
+#include "core/config/listener_keys.h"
+#include "io/reactor/diag.h"
+#include "net/broker/node_tls.h"
+#include "net/http/https.h"
+#include "net/http/response.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <strings.h>
+
+int http_login_listener(const struct broker_config *config)
+{
+    const char *name = config->ringmain_http_listener_name;
+    for (int i = 0; name != NULL && i < config->listener_count; i++)
+        if (strcasecmp(config->listeners_parsed[i].name, name) == 0)
+            return i;
+    return -1;
+}
+
+bool http_login_is_missing(const struct broker_config *config)
+{
+    for (int i = 0; i < config->listener_count; i++)
+        if (config->listeners_parsed[i].security != CONFIG_PLAINTEXT)
+            return http_login_listener(config) < 0;
+    return false;
+}
+
+/* ---- outcomes ---------------------------------------------------------------------------------------------------- */
+
+static void http_login_accept(struct http_login *login, const char *name)
+{
+    login->viewer->session.principal.name = slice_from_string(name);
+    login->viewer->has_logged_in = true;
+    login->state = HTTP_LOGIN_ACCEPTED;
+}
+
+/* The claimed user name is left out, since people type passwords into that field. */
+static void http_login_log(const struct http_login *login, const char *reason)
+{
+    char address[IO_ADDRESS_TEXT_SIZE];
+    io_address_format(&login->viewer->session.peer, address);
+    DIAG(login->shard->io, DIAG_INFO, "a login on the HTTP port failed", "client=%s reason=\"%s\"", address, reason);
+}
+
+static void http_login_delay_done(struct io_timer *timer)
+{
+    struct http_login *login = CONTAINER_OF(timer, struct http_login, _delay);
+    login->state = HTTP_LOGIN_UNAUTHORIZED;
+    login->done(login);
+}
+
+static void http_login_check_done(struct credential_check *check)
+{
+    struct http_login *login = CONTAINER_OF(check, struct http_login, _check);
+    struct io *io = login->shard->io;
+    if (check->is_valid) {
+        http_login_accept(login, check->result.user);
+        login->done(login);
+        return;
+    }
+    http_login_log(login, check->result.reason);
+    int64_t delay_ns = (int64_t)login->config->connection_failed_authentication_delay_ms * 1000000;
+    login->_delay.fire = http_login_delay_done;
+    if (io_timer_start(io, &login->_delay, io_now_ns(io) + delay_ns) != ERR_OK)
+        http_login_delay_done(&login->_delay);
+}
+
+/* ---- the Authorization header ------------------------------------------------------------------------------------ */
+
+/* What follows the name of the scheme; NULL: the header has another scheme. */
+static const char *http_login_credentials(const char *header, const char *scheme)
+{
+    size_t length = strlen(scheme);
+    if (header == NULL || strncasecmp(header, scheme, length) != 0 || header[length] != ' ')
+        return NULL;
+    return header + length + strspn(header + length, " ");
+}
+
+static bool http_login_check_basic(struct http_login *login, const char *text)
+{
+    size_t length = strlen(text);
+    if (length == 0 || length % 4 != 0 || length / 4 * 3 > sizeof login->_basic)
+        return false;
+    int padding = (text[length - 1] == '=') + (text[length - 2] == '=');
+    int decoded = EVP_DecodeBlock(login->_basic, (const unsigned char *)text, (int)length) - padding;
+    if (decoded <= 0)
+        return false;
+    struct slice password = slice_of(login->_basic, (size_t)decoded), user = sasl_cut(&password, ':');
+    if (slice_is_null(password))
+        return false;
+    credential_check_password(&login->_check, login->shard->image, user, password);
+    return true;
+}
+
+static void http_login_check_header(struct http_login *login, const char *header)
+{
+    const char *basic = http_login_credentials(header, "Basic"), *bearer = http_login_credentials(header, "Bearer");
+    login->_check.done = http_login_check_done;
+    login->_check.io = login->shard->io;
+    login->_check.authenticator = login->shard->broker->authenticator;
+    login->_check.listener = login->viewer->session.listener;
+    login->state = HTTP_LOGIN_PENDING;
+    if (bearer != NULL)
+        credential_check_bearer(&login->_check, slice_from_string(bearer));
+    else if (basic == NULL || !http_login_check_basic(login, basic))
+        login->state = HTTP_LOGIN_UNAUTHORIZED;
+}
+
+/* ---- interface --------------------------------------------------------------------------------------------------- */
+
+void http_login_start(struct http_login *login, struct MHD_Connection *connection)
+{
+    char why[TLS_WHY_SIZE];
+    int listener = login->viewer->session.listener;
+    enum config_security security = login->config->listeners_parsed[listener].security;
+    struct tls_context *tls = node_tls_server(login->shard->broker->tls, listener);
+    if (tls != NULL && !https_check_client(connection, tls, &login->_certificate_name, why)) {
+        http_login_log(login, why);
+        login->state = HTTP_LOGIN_BAD_CERTIFICATE;
+    } else if (config_security_uses_sasl(security)) {
+        http_login_check_header(
+            login, MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION));
+    } else if (login->_certificate_name != NULL) {
+        http_login_accept(login, login->_certificate_name);
+    } else {
+        login->state = HTTP_LOGIN_ACCEPTED;
+    }
+}
+
+enum MHD_Result http_login_refuse(const struct http_login *login, struct MHD_Connection *connection)
+{
+    if (login->state == HTTP_LOGIN_BAD_CERTIFICATE)
+        return response_text(connection, MHD_HTTP_FORBIDDEN, "The client certificate is not accepted.\n");
+    return response_text(connection, MHD_HTTP_UNAUTHORIZED, "Log in with the name and password of a Kafka user.\n");
+}
+
+void http_login_free(struct http_login *login)
+{
+    if (login == NULL)
+        return;
+    ASSERT(login->state != HTTP_LOGIN_PENDING);
+    OPENSSL_free(login->_certificate_name);
+    OPENSSL_cleanse(login->_basic, sizeof login->_basic);
+    MEM_DELETE(io_mem(login->shard->io), login);
+}
