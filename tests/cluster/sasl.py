@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import resource
 import socket
 import struct
 import subprocess
@@ -261,6 +262,25 @@ def tokens_are_verified_with_the_providers_keys(cluster: Cluster) -> list[str]:
         with site.configure("OAUTHBEARER", *settings, f"listener.name.open.oauthbearer.sasl.jaas.config={jaas('OAUTHBEARER')}") as broker:
             site.expect("a provider that is not trusted", site.presents(token), "closed")
             site.expect("its log line", broker.log(), "JWKS could not be fetched.*certificate")
+    return site.problems
+
+
+@scenario(Tier.CI, nodes="")
+def unfinished_logins_keep_nobody_out(cluster: Cluster) -> list[str]:
+    """Each connection stalls one byte before the end of the largest message that it may send."""
+    site, count = Site(cluster), 2000
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    handshake = struct.pack(">ihhihh", 25, 17, 1, 1, -1, 13) + b"SCRAM-SHA-512"
+    with site.configure("PLAIN,SCRAM-SHA-512") as broker, contextlib.ExitStack() as connections:
+        broker.run("topic", "create", "events").check_returncode()
+        before = broker.resident_bytes()
+        for _ in range(count):
+            connection = connections.enter_context(socket.create_connection((HOST, site.ports["OPEN"]), 60))
+            connection.sendall(handshake + struct.pack(">i", 32768) + bytes(32767))
+        module = jaas("PLAIN", username="alice", password=USERS["PLAIN"][1])
+        site.expect("a login", site.own_client("sasl.mechanism=PLAIN", f"sasl.jaas.config={module}"), "events")
+        each = (broker.resident_bytes() - before) // count
+        site.expect(f"{each} bytes for each connection are below 64 KiB", each < 65536, "True")
     return site.problems
 
 
