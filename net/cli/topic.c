@@ -107,9 +107,12 @@ static int create(struct cli *cli, const struct topic_options *options)
             ok = cli_refused("Cannot create topic", topic->name, topic->error_code, topic->error_message);
             continue;
         }
-        if (!cli->json)
-            printf("%s %.*s, %d partitions\n", options->validate ? "would create" : "created", SLICE_ARG(topic->name),
-                   topic->num_partitions);
+        if (!cli->json) {
+            printf("%s %.*s", options->validate ? "would create" : "created", SLICE_ARG(topic->name));
+            if (topic->num_partitions >= 0) /* it is hidden from a caller without DescribeConfigs on the topic */
+                printf(", %d partitions", topic->num_partitions);
+            putchar('\n');
+        }
         json_array_append_new(
             list, json_pack("{s:o,s:i}", "name", cli_json_text(topic->name), "partitions", topic->num_partitions));
     }

@@ -2,6 +2,7 @@
  * request of its own, because Apache Kafka refuses two changes of one user in a request. */
 #include "core/credential/scram_keys.h"
 #include "core/wire/error.h"
+#include "core/wire/text.h"
 #include "net/cli/access.h"
 #include "net/start/scram_argument.h"
 
@@ -71,8 +72,9 @@ static struct slice user_read_password(struct cli *cli, const char *path)
     if (file != stdin)
         cli_close_file(file);
     size_t line_length = why == NULL ? strcspn(text, "\r\n") : 0;
-    if (why == NULL && line_length < length && text[line_length] == '\0')
-        why = "it contains a NUL byte, so it is not UTF-8 text";
+    bool has_nul = line_length < length && text[line_length] == '\0';
+    if (why == NULL && (has_nul || !text_is_utf8(slice_of(text, line_length))))
+        why = "it is not UTF-8 text";
     else if (why == NULL && (line_length == 0 || line_length > USER_PASSWORD_BYTES_MAX))
         why = "its first line must have 1 to 4096 bytes";
     else if (why == NULL && line_length > 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) /* a byte-order mark */
