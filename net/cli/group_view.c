@@ -192,8 +192,16 @@ bool group_read_offsets(struct group_view *view)
         fprintf(stderr, "ringmain: %s\n", view->cli->client.why);
         return false;
     }
-    if (!cli_call(view->cli, view->coordinator, API_OFFSET_FETCH, &request, &response))
-        return false;
+    for (int waited_ms = 0;; waited_ms += PAUSE_MS) {
+        if (!cli_call(view->cli, view->coordinator, API_OFFSET_FETCH, &request, &response))
+            return false;
+        int16_t error = response.groups.count == 1 ? response.groups.items[0].error_code : response.error_code;
+        if (!kafka_error_retriable(error) || waited_ms > view->cli->client.timeout_ms)
+            break;
+        client_pause(&view->cli->client, PAUSE_MS); /* the coordinator is new, or has moved */
+        if (!cli_find_coordinator(view->cli, CLIENT_COORDINATOR_GROUP, view->id, &view->coordinator))
+            return false;
+    }
     if (version < FIRST_WITH_MANY_GROUPS)
         return take_topics(view, &response);
     return response.groups.count == 1 ? take_group(view, &response.groups.items[0]) : cli_unfit("OffsetFetch");
