@@ -52,9 +52,15 @@ def describe(node: Node, *components: Component, strict: bool = False, version: 
 
 
 def set_quota(node: Node, client_id: str, key: str, value: float) -> None:
-    call(node, "AlterClientQuotas", {"Entries": [entry([("client-id", client_id)], (key, value))]})
-    if not wait_for(lambda: key in repr(describe(node, ("client-id", 0, client_id))), 60):
-        raise RuntimeError(f"the quota of {client_id} does not appear")
+    """Kafka describes a quota a moment before it enforces it, so this also waits for a second change."""
+
+    def is_described() -> bool:
+        return key in repr(describe(node, ("client-id", 0, name)))
+
+    for name in (client_id, "after-" + client_id):
+        call(node, "AlterClientQuotas", {"Entries": [entry([("client-id", name)], (key, value))]})
+        if not wait_for(is_described, 60):
+            raise RuntimeError(f"the quota of {name} does not appear")
 
 
 # ---- compared with Apache Kafka ----------------------------------------------------------------------------------------
