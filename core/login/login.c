@@ -41,8 +41,7 @@ void login_end(struct login *login)
 {
     if (login->_options->mechanism == SASL_GSSAPI)
         kerberos_end(&login_state(login)->kerberos.exchange);
-    explicit_bzero(login->_state, sizeof login->_state);
-    explicit_bzero(login->_message, sizeof login->_message);
+    explicit_bzero((char *)login + offsetof(struct login, _state), sizeof *login - offsetof(struct login, _state));
 }
 
 static enum sasl_status login_fail(struct login *login, const char *why)

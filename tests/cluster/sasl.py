@@ -94,7 +94,9 @@ class Site:
         for mechanism, (user, password) in USERS.items():
             if mechanism != "PLAIN":
                 (self.folder / "password").write_text(password)
-                self.broker.run("user", "set", user, "--mechanism", mechanism, "--password-file", str(self.folder / "password")).check_returncode()
+                self.broker.run(
+                    "user", "set", user, "--mechanism", mechanism, "--password-file", str(self.folder / "password")
+                ).check_returncode()
         self.broker.run("topic", "create", "events").check_returncode()
 
     def expect(self, what: str, output: object, pattern: str) -> None:
@@ -159,7 +161,9 @@ class Site:
                 assert process.stdin is not None and process.stdout is not None
                 words = [verb, f"bootstrap.servers={self.address(listener)}", f"sasl.mechanism={mechanism}", f"sasl.jaas.config={module}"]
                 words += ["security.protocol=" + ("SASL_SSL" if listener == "TLS" else "SASL_PLAINTEXT"), "ssl.truststore.type=PEM"]
-                print(*words, f"ssl.truststore.location={self.authority.certificate}", *properties, sep="\t", file=process.stdin, flush=True)
+                print(
+                    *words, f"ssl.truststore.location={self.authority.certificate}", *properties, sep="\t", file=process.stdin, flush=True
+                )
                 return str(process.stdout.readline())
 
             yield ask
@@ -213,7 +217,11 @@ def java_logs_in_with_sasl(cluster: Cluster) -> list[str]:
             for audience, pattern in ((AUDIENCE, "^ok"), ("elsewhere", 'SaslAuthenticationException: {"status":"invalid_token"}')):
                 token_file.write_text(key.token("dave", aud=audience))
                 module = jaas("OAUTHBEARER", extension_audience=audience)
-                site.expect(audience, ask("describe", "TLS", "OAUTHBEARER", module, handler, f"sasl.oauthbearer.token.endpoint.url=file:{token_file}"), pattern)
+                site.expect(
+                    audience,
+                    ask("describe", "TLS", "OAUTHBEARER", module, handler, f"sasl.oauthbearer.token.endpoint.url=file:{token_file}"),
+                    pattern,
+                )
             unsecured = jaas("OAUTHBEARER", unsecuredLoginStringClaim_sub="admin")
             site.expect("an unsecured token", ask("describe", "OPEN", "OAUTHBEARER", unsecured), "invalid_token")
             site.check_secrets()
@@ -243,7 +251,10 @@ def tokens_are_verified_with_the_providers_keys(cluster: Cluster) -> list[str]:
     with IdentityProvider(site.identity, [rsa, *curves]) as provider:
         settings = [*site.oauth_settings(provider), "listener.name.tls.sasl.enabled.mechanisms=PLAIN"]
         with site.configure("OAUTHBEARER", *settings, "sasl.oauthbearer.jwks.endpoint.refresh.ms=1000"):
-            for key, algorithm in [*((rsa, kind + bits) for kind in ("RS", "PS") for bits in ("256", "384", "512")), *((each, "") for each in curves)]:
+            for key, algorithm in [
+                *((rsa, kind + bits) for kind in ("RS", "PS") for bits in ("256", "384", "512")),
+                *((each, "") for each in curves),
+            ]:
                 site.expect(algorithm or key.kind, site.presents(key.token("dave", algorithm)), "^in")
             site.expect("another issuer", site.presents(rsa.token("dave", iss="x")), "refused")
             site.expect("an unknown key", site.presents(successor.token("dave")), "refused")
@@ -286,8 +297,12 @@ def unfinished_logins_keep_nobody_out(cluster: Cluster) -> list[str]:
 
 def check_clients(site: Site, name: str, listener: str, command: list[str], secrets: dict[str, tuple[str, str]], refusal: str) -> None:
     for mechanism, (user, secret) in secrets.items():
-        site.expect(f"{name}, {mechanism}", output_of(*command, site.address(listener), mechanism, user, secret, site.authority.certificate), "^ok")
-    site.expect(f"{name}, a wrong password", output_of(*command, site.address(listener), "PLAIN", "alice", "x", site.authority.certificate), refusal)
+        site.expect(
+            f"{name}, {mechanism}", output_of(*command, site.address(listener), mechanism, user, secret, site.authority.certificate), "^ok"
+        )
+    site.expect(
+        f"{name}, a wrong password", output_of(*command, site.address(listener), "PLAIN", "alice", "x", site.authority.certificate), refusal
+    )
 
 
 @scenario(Tier.ALL, nodes="", needs=[Need.GO, Need.KAFKA])
@@ -299,7 +314,10 @@ def other_clients_log_in_with_sasl(cluster: Cluster) -> list[str]:
     os.environ["NODE_PATH"] = str(built / "js/node_modules")
     subprocess.run(["go", "build", "-o", site.folder / "go", "./sasl"], cwd=TOP / "tests/interop/clients/go", check=True)
     key = SigningKey(site.folder, "key", "ES256")
-    with IdentityProvider(site.identity, [key]) as provider, site.configure(",".join([*USERS, "OAUTHBEARER"]), *site.oauth_settings(provider)):
+    with (
+        IdentityProvider(site.identity, [key]) as provider,
+        site.configure(",".join([*USERS, "OAUTHBEARER"]), *site.oauth_settings(provider)),
+    ):
         site.add_users_and_topic()
         secrets = {**USERS, "OAUTHBEARER": ("", key.token("dave"))}
         with site.java() as ask:
@@ -359,5 +377,7 @@ def clients_log_in_with_kerberos(cluster: Cluster) -> list[str]:
             site.expect("its log line", broker.log(), 'user="frank@TEST" reason="no rule of')
             site.expect("the command line", site.own_client("sasl.mechanism=GSSAPI", "sasl.jaas.config=" + module("app-erin")), "events")
             subprocess.run(["kinit", "-k", "-t", site.folder / "app-erin.keytab", "app-erin"], check=True)
-            site.expect("kcat", site.kcat("OPEN", {"sasl_mechanism": "GSSAPI", "sasl_kerberos_min_time_before_relogin": 0}, "-L"), 'topic "events"')
+            site.expect(
+                "kcat", site.kcat("OPEN", {"sasl_mechanism": "GSSAPI", "sasl_kerberos_min_time_before_relogin": 0}, "-L"), 'topic "events"'
+            )
     return site.problems

@@ -320,7 +320,7 @@ static inline const char *make_token(char key_id, const char *user)
 static inline const char *const *with_token(char key_id, const char *user)
 {
     static const char *const lines[] = {"sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url=file:/token",
-                                        "sasl.jaas.config=" BEARER_MODULE ";", NULL};
+                                        ("sasl.jaas.config=" BEARER_MODULE ";"), NULL};
     write_file("/token", make_token(key_id, user));
     return lines;
 }

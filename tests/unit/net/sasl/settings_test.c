@@ -91,7 +91,7 @@ static void a_dynamic_setting_counts_from_the_next_start_and_cannot_prevent_it(v
     assert_int_equal(log_in(ALICE), 0);
 }
 
-/* The fixture checks every log line. */
+/* The fixture checks every log line. The static value has the form that ringmain.initial.scram.users needs. */
 static void no_password_key_is_shown_by_describe_configs_or_the_log(void **state)
 {
     const char *lines[64] = {PLAIN, PLAIN_USERS, "plugin.password=s3cret"};
@@ -104,7 +104,7 @@ static void no_password_key_is_shown_by_describe_configs_or_the_log(void **state
         if (!config_key_sensitive(&config_broker_keys[i]))
             continue;
         assert_true(count + 2 < COUNT_OF(lines));
-        lines[count++] = arena_printf(&handler.arena, "%s=static-s3cret", name);
+        lines[count++] = arena_printf(&handler.arena, "%s=SCRAM-SHA-256=[name=a,password=s3cret]", name);
         lines[count++] = arena_printf(&handler.arena, "listener.name.plaintext.%s=listener-s3cret", name);
         set_dynamically(name, "dynamic-s3cret");
     }
