@@ -449,6 +449,16 @@ static int64_t dirty_share(int64_t room, int data_shards)
     return (room / 2 < MOST ? room / 2 : MOST) / data_shards;
 }
 
+static void init_server(struct boot *boot, struct shard *shard)
+{
+    struct broker *broker = &boot->broker;
+    conn_server_init(&shard->server, shard->io, shard, pipeline_dispatch, boot->config, &boot->control.gate);
+    shard->server.hooks = &broker->hooks;
+    shard->server.metrics = &shard->metrics;
+    shard->server.authenticator = broker->authenticator;
+    shard->server.tls = node_tls_servers(broker->tls);
+}
+
 static enum err open_shards(struct boot *boot, const struct broker_options *options)
 {
     struct broker *broker = &boot->broker;
@@ -491,11 +501,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
         err = fetchers_open(shard->io, &fetchers, &shard->fetchers);
         if (err != ERR_OK)
             return err;
-        conn_server_init(&shard->server, shard->io, shard, pipeline_dispatch, boot->config, &boot->control.gate);
-        shard->server.hooks = &broker->hooks;
-        shard->server.metrics = &shard->metrics;
-        shard->server.authenticator = broker->authenticator;
-        shard->server.tls = node_tls_servers(broker->tls);
+        init_server(boot, shard);
         shard->image = metadata_latest(boot->control.metadata);
         boot->errands[i] = (struct errand){.boot = boot, .shard = shard};
     }

@@ -319,8 +319,9 @@ static inline const char *make_token(char key_id, const char *user)
 
 static inline const char *const *with_token(char key_id, const char *user)
 {
+    static const char module[] = "sasl.jaas.config=" BEARER_MODULE ";";
     static const char *const lines[] = {"sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url=file:/token",
-                                        ("sasl.jaas.config=" BEARER_MODULE ";"), NULL};
+                                        module, NULL};
     write_file("/token", make_token(key_id, user));
     return lines;
 }
@@ -329,8 +330,9 @@ static inline const char *const *with_token(char key_id, const char *user)
 
 static inline void restart_with_all_mechanisms(const char *setting)
 {
+    static const char users[] = PLAIN_USERS;
     write_file("/jwks", tokens_jwks('a'));
-    restart(LIST("sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER", PLAIN_USERS,
+    restart(LIST("sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER", users,
                  "sasl.oauthbearer.jwks.endpoint.url=file:///jwks", "delegation.token.secret.key=token-s3cret",
                  setting));
 }
