@@ -130,6 +130,8 @@ bool message_set_error(struct message_node node, int16_t error)
         *(struct slice *)message_value(node, field) = slice_from_string(kafka_error_text(error));
     if ((field = message_field(node, "protocol_name")) != NULL) /* JoinGroup's default is empty */
         *(struct slice *)message_value(node, field) = SLICE_NULL;
+    if ((field = message_field(node, "entries")) != NULL) /* of DescribeClientQuotas */
+        ((struct wire_array *)message_value(node, field))->count = -1;
     if ((field = message_field(node, "records")) != NULL)
         ((struct wire_records *)message_value(node, field))->data = SLICE_LITERAL("");
     for (size_t i = 0; i < COUNT_OF(unknown); i++)
