@@ -79,10 +79,24 @@ bool quorum_address_of(const struct quorum *quorum, int32_t id, struct quorum_ad
     return false;
 }
 
+/* While a static quorum moves to another controller listener, nodes differ in which one they use. The address that one
+ * of them reports may then need another security protocol than this node speaks. */
+static bool quorum_keeps_configured_address(const struct quorum *quorum, int32_t id)
+{
+    const char *names = quorum->options.config->controller_listener_names;
+    if (quorum->kraft_version > 0 || names == NULL || strchr(names, ',') == NULL)
+        return false;
+    for (int i = 0; i < quorum->options.voters.count; i++)
+        if (quorum->options.voters.items[i].id == id)
+            return true;
+    return false;
+}
+
 void quorum_hear_leader(struct quorum *quorum, const struct quorum_address *address)
 {
     if (address->id < 0 || address->id == quorum->node_id || address->host.length == 0 ||
-        address->host.length >= sizeof quorum->heard_host || address->port == 0)
+        address->host.length >= sizeof quorum->heard_host || address->port == 0 ||
+        quorum_keeps_configured_address(quorum, address->id))
         return;
     memmove(quorum->heard_host, address->host.data, address->host.length);
     quorum->heard_host[address->host.length] = '\0';
