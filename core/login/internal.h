@@ -22,6 +22,7 @@ struct login_options {
     /* PLAIN and SCRAM */
     const char *user, *password;
     bool is_token;
+    struct scram_cache *scram_cache; /* NULL: there was no memory for it */
     /* OAUTHBEARER */
     struct sasl_endpoint token_endpoint; /* no URL: the token is unsecured */
     struct access_token_cache *cache;

@@ -154,6 +154,7 @@ enum sasl_status login_work(struct login *login, struct fs *fs, struct mem *mem)
         return login_work_oauthbearer(login, fs, mem, &out);
     if (login->_options->mechanism == SASL_GSSAPI)
         return login_work_kerberos(login, &out);
+    login_state(login)->scram.cache = login->_options->scram_cache;
     const char *problem = scram_client_final(&login_state(login)->scram, login->_options->password, &out);
     return problem == NULL ? login_send(login, &out) : login_fail(login, problem);
 }

@@ -1,5 +1,6 @@
 /* Reads and checks the credentials with which a client or a node logs in. */
 #include "core/login/internal.h"
+#include "core/sasl/scram.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -11,6 +12,7 @@ static bool options_read_password(struct sasl_settings *settings, struct login_o
     const char *token = jaas_option(options->module, "tokenauth");
     options->user = jaas_option(options->module, "username");
     options->password = jaas_option(options->module, "password");
+    options->scram_cache = ARENA_NEW(settings->arena, struct scram_cache);
     options->is_token = token != NULL && strcasecmp(token, "true") == 0;
     if (options->user != NULL && options->user[0] != '\0' && options->password != NULL && options->password[0] != '\0')
         return true;

@@ -3,6 +3,7 @@
 #include "core/sasl/base64.h"
 
 #include <openssl/crypto.h>
+#include <stdatomic.h>
 #include <strings.h>
 
 enum { SCRAM_CLIENT_ITERATIONS_MAX = 1 << 20 }; /* a server cannot keep a client hashing for more than seconds */
@@ -215,6 +216,7 @@ const char *scram_client_first(struct scram_client *client, enum scram_mechanism
                                const char *nonce, const char *extensions, struct page *out)
 {
     struct scram_transcript *transcript = &client->_transcript;
+    client->cache = NULL;
     scram_begin(transcript, mechanism, strlen("n,,"));
     page_add(out, "n,,n=");
     sasl_name_encode(out, user);
@@ -258,6 +260,24 @@ const char *scram_client_read(struct scram_client *client, struct slice challeng
     return scram_record(transcript, challenge) ? NULL : scram_too_long;
 }
 
+static bool scram_client_salt(const struct scram_client *client, const char *password, uint8_t salted[SCRAM_DIGEST_MAX])
+{
+    enum scram_mechanism mechanism = client->_transcript.mechanism;
+    struct slice salt = slice_of(client->_salt, client->_salt_length);
+    struct scram_cache *cache = client->cache;
+    if (cache == NULL || atomic_exchange(&cache->_is_in_use, true))
+        return scram_salt_password(mechanism, slice_from_string(password), salt, client->_iterations, salted);
+    bool is_known =
+        (cache->_iterations == client->_iterations && slice_equal(salt, slice_of(cache->_salt, cache->_salt_length))) ||
+        scram_salt_password(mechanism, slice_from_string(password), salt, client->_iterations, cache->_salted);
+    cache->_iterations = is_known ? client->_iterations : 0;
+    cache->_salt_length = salt.length;
+    memcpy(cache->_salt, salt.data, salt.length);
+    memcpy(salted, cache->_salted, SCRAM_DIGEST_MAX);
+    atomic_store(&cache->_is_in_use, false);
+    return is_known;
+}
+
 static bool scram_make_proof(struct scram_client *client, const char *password, uint8_t proof[SCRAM_DIGEST_MAX])
 {
     const struct scram_transcript *transcript = &client->_transcript;
@@ -265,8 +285,7 @@ static bool scram_make_proof(struct scram_client *client, const char *password, 
     size_t size = scram_digest_bytes(mechanism);
     uint8_t salted[SCRAM_DIGEST_MAX], client_key[SCRAM_DIGEST_MAX];
     struct scram_keys keys;
-    bool is_made = scram_salt_password(mechanism, slice_from_string(password),
-                                       slice_of(client->_salt, client->_salt_length), client->_iterations, salted) &&
+    bool is_made = scram_client_salt(client, password, salted) &&
                    scram_derive_keys(mechanism, slice_of(salted, size), &keys) &&
                    scram_hmac(mechanism, slice_of(salted, size), SLICE_LITERAL("Client Key"), client_key) &&
                    scram_sign(transcript, keys.stored_key, proof) &&

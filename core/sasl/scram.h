@@ -35,7 +35,18 @@ struct scram_server {
     struct scram_transcript _transcript;
 };
 
+/* The newest salted form of one password, which RFC 5802 lets a client keep. It may be shared by threads: whoever finds
+ * it in use does without it. Zero-initialise. */
+struct scram_cache {
+    _Atomic(bool) _is_in_use;
+    int32_t _iterations;
+    size_t _salt_length;
+    uint8_t _salt[SCRAM_SALT_MAX];
+    uint8_t _salted[SCRAM_DIGEST_MAX];
+};
+
 struct scram_client {
+    struct scram_cache *cache; /* may be set after scram_client_first; always for the same mechanism and password */
     struct scram_transcript _transcript;
     int32_t _iterations;
     size_t _salt_length;
