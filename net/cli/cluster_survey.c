@@ -30,6 +30,7 @@ struct survey_route {
     int64_t sent_ns;
     bool has_responded;
     struct cluster_controller *controller; /* NULL: the address is a broker's */
+    bool is_refused; /* it is up but rejects our credentials, as a controller listener usually does; not tried again */
 };
 
 struct survey {
@@ -314,8 +315,9 @@ static void survey_take_route(struct survey *survey, struct survey_route *route)
     struct cluster_view *view = survey->view;
     const struct client_probe *probe = route->probe;
     bool is_bootstrap = route == survey->routes;
+    route->is_refused = probe->is_done && (probe->err == ERR_TLS || probe->err == ERR_AUTHENTICATION);
     if (route->controller != NULL && !route->has_responded)
-        route->controller->failure = probe->was_connected ? NULL : client_probe_failure(probe);
+        route->controller->failure = probe->was_connected || route->is_refused ? NULL : client_probe_failure(probe);
     route->has_responded |= probe->was_connected;
     if (!probe->is_done)
         return;
@@ -350,7 +352,7 @@ static void survey_poll_quorum(struct survey *survey)
     }
     for (int32_t i = 0; i < survey->route_count; i++) {
         struct survey_route *route = &survey->routes[i];
-        if (route->probe != NULL ||
+        if (route->probe != NULL || route->is_refused ||
             (route->sent_ns != 0 && survey_now_ns(survey) - route->sent_ns < SURVEY_RETRY_MS * (int64_t)1000000))
             continue;
         route->sent_ns = survey_now_ns(survey);
