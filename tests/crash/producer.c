@@ -1,6 +1,6 @@
 /* An idempotent librdkafka producer under fire: produces numbered records to PARTITIONS partitions until it is told to stop
  * (SIGTERM) and appends every acknowledged "partition id offset" to ACKED; retries for ever, so the broker may die and come back
- * at any moment. usage: producer BOOTSTRAP TOPIC PARTITIONS ACKED */
+ * at any moment. usage: producer BOOTSTRAP TOPIC PARTITIONS ACKED [KEY VALUE]... */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
 #include <stdint.h>
@@ -40,7 +40,7 @@ static void set(rd_kafka_conf_t *conf, const char *key, const char *value)
 
 int main(int argc, char **argv)
 {
-    if (argc != 5)
+    if (argc < 5 || argc % 2 == 0)
         return 2;
     int partitions = atoi(argv[3]);
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
@@ -53,6 +53,8 @@ int main(int argc, char **argv)
         set(conf, "socket.timeout.ms", "5000");
     }
     set(conf, "log_level", "0");
+    for (int i = 5; i < argc; i += 2)
+        set(conf, argv[i], argv[i + 1]);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     char why[256];
     rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);

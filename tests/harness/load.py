@@ -18,8 +18,9 @@ class Load:
         self.cluster, self.topic, self.partitions = cluster, topic, partitions
         self.acked = cluster.folder / f"{topic}.acked"
         self.acked.touch()
+        settings = [word for setting in cluster.client_settings.items() for word in setting]
         self.process = subprocess.Popen(
-            [compiled("tests/crash/producer.c", "-lrdkafka"), cluster.bootstrap, topic, str(partitions), str(self.acked)],
+            [compiled("tests/crash/producer.c", "-lrdkafka"), cluster.bootstrap, topic, str(partitions), str(self.acked), *settings],
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,
             text=True,

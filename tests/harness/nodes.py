@@ -12,6 +12,7 @@ import random
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import tempfile
 import threading
@@ -158,6 +159,7 @@ class Node:
     binary: str = ""  # another Ringmain binary than the cluster's
     options: list[str] | None = None  # see use_options
     environment: dict[str, str] = field(default_factory=dict)
+    tls: ssl.SSLContext | None = None  # for responds, if that port uses TLS
     prefix: list[str] = field(default_factory=list)  # a command that executes the node, such as prlimit
 
     @property
@@ -212,12 +214,12 @@ class Node:
 
     def format(self, *options: str) -> None:
         path = self.write_properties()
-        words = ["-t", self.cluster.id, "-c", str(path), *options]
+        words = ["-t", self.cluster.id, "-c", str(path), *self.cluster.format_options, *options]
         if self.plan.kind == "R":
             command = [self.binary or self.cluster.binary, "format", *words]
         else:
             command = [*JAVA, "kafka.tools.StorageTool", "format", *words]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60, env=os.environ | self.environment)
         if done.returncode != 0:
             raise RuntimeError(f"node {self.id} was not formatted: {done.stderr[-400:]}")
 
@@ -262,10 +264,11 @@ class Node:
     def responds(self) -> bool:
         """Whether the node responds to ApiVersions, on its broker port if it has one."""
         try:
-            with socket.create_connection((self.host, self.port if self.is_broker else self.controller_port), 1) as s:
-                s.settimeout(3)
-                s.sendall(bytes([0, 0, 0, 11, 0, 18, 0, 0, 0, 0, 0, 1, 0, 1, 120]))
-                return len(s.recv(4)) > 0
+            with socket.create_connection((self.host, self.port if self.is_broker else self.controller_port), 1) as plain:
+                plain.settimeout(3)
+                with self.tls.wrap_socket(plain, server_hostname=self.host) if self.tls else plain as s:
+                    s.sendall(bytes([0, 0, 0, 11, 0, 18, 0, 0, 0, 0, 0, 1, 0, 1, 120]))
+                    return len(s.recv(4)) > 0
         except OSError:
             return False
 
@@ -343,6 +346,9 @@ class Cluster:
             **(settings or {}),
         }
         self.id = "AAAAAAAAAAAAAAAAAAAAAg"
+        self.format_options: list[str] = []
+        self.client_options: list[str] = []  # of every command; Kafka's tools get the first two, --command-config FILE
+        self.client_settings: dict[str, str] = {}  # of librdkafka, for a Load
         self.keeps_folder = False  # it is also kept after an exception
         self.processes: list[tuple[int, subprocess.Popen[bytes]]] = []  # every process that a node has had, with the node's id
         self.excluded: list[Node] = []  # left out of `bootstrap`, because their metadata may be stale
@@ -450,9 +456,8 @@ class Cluster:
     # ---- commands ------------------------------------------------------------------------------------------------------
 
     def run(self, *words: str, text: str | None = None, seconds: float = 60) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
-            [self.binary, *words, "--bootstrap", self.bootstrap], input=text, capture_output=True, text=True, timeout=seconds
-        )
+        command = [self.binary, *words, "--bootstrap", self.bootstrap, *self.client_options]
+        return subprocess.run(command, input=text, capture_output=True, text=True, timeout=seconds)
 
     def query(self, *words: str) -> Any:
         """The JSON output of a command, even if its exit status reports a problem; None if it printed nothing."""
@@ -463,7 +468,7 @@ class Cluster:
         """One of Kafka's tools: "TopicCommand", "MetadataQuorumCommand"."""
         name = tool if tool.startswith("kafka.") else "org.apache.kafka.tools." + tool
         before = int(tool == "ClusterTool")  # its options belong to its commands
-        command = [*JAVA, name, *words[:before], "--bootstrap-server", self.bootstrap, *words[before:]]
+        command = [*JAVA, name, *words[:before], "--bootstrap-server", self.bootstrap, *self.client_options[:2], *words[before:]]
         return subprocess.run(command, capture_output=True, text=True, timeout=seconds)
 
     def alive(self) -> list[int]:
