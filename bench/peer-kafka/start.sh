@@ -1,7 +1,7 @@
 #!/bin/bash
 # Apache Kafka 4.3.1 from Maven Central as the other broker of `make bench`: one KRaft node on loopback, with the
 # settings that its own documentation and performance tests use. usage: start.sh DIR; prints HOST:PORT:PID and leaves it
-# running. HEAP (1g), CPUS (for taskset) and SETTINGS (key=value ...) may be given.
+# running. HEAP (1g), CPUS (for taskset), SETTINGS (key=value ...) and TLS_ADDRESS (of an SSL listener) may be given.
 #
 # Threads go by the number of cores: on one core one network and two I/O threads write as many bytes per CPU-second as
 # Kafka's default of 3 and 8, and 16 KiB batches one tenth more; heaps of 1 and 3 GiB are alike. G1, its pause goal and
@@ -20,10 +20,10 @@ cat >"$dir/server.properties" <<EOF
 process.roles=broker,controller
 node.id=1
 controller.quorum.voters=1@127.0.0.1:$controller
-listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$controller
-advertised.listeners=PLAINTEXT://127.0.0.1:$port
+listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$controller${TLS_ADDRESS:+,SSL://$TLS_ADDRESS}
+advertised.listeners=PLAINTEXT://127.0.0.1:$port${TLS_ADDRESS:+,SSL://$TLS_ADDRESS}
 controller.listener.names=CONTROLLER
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL
 log.dirs=$dir/data
 offsets.topic.replication.factor=1
 transaction.state.log.replication.factor=1

@@ -80,6 +80,7 @@ def wait_for_port(port, process, what):
 
 class Ringmain:
     name = "ringmain"
+    tls_address = None  # of a second listener
 
     def __init__(self, cores, directory, settings=(), cpus=None, binary=RINGMAIN):
         self.directory, self.settings, self.cpus = directory, list(settings), cpus or cores.broker
@@ -92,7 +93,8 @@ class Ringmain:
         port = free_port()
         self.address = f"127.0.0.1:{port}"
         command = Cores.pin(self.cpus) + [self.binary, "start"]
-        for setting in [f"listeners=PLAINTEXT://{self.address}", f"log.dirs={self.directory}/data",
+        listeners = f"PLAINTEXT://{self.address}" + (f",SSL://{self.tls_address}" if self.tls_address else "")
+        for setting in [f"listeners={listeners}", f"log.dirs={self.directory}/data",
                         "log.segment.delete.delay.ms=500"] + self.settings:
             command += ["--override", setting]
         began = time.monotonic()
@@ -116,13 +118,15 @@ class Ringmain:
 class Kafka:
     """Apache Kafka, by bench/peer-kafka."""
     name = "kafka"
+    tls_address = None
 
     def __init__(self, cores, directory, settings=()):
         self.cores, self.directory, self.settings = cores, directory, settings
         self.pid = None
 
     def start(self):
-        env = dict(os.environ, CPUS=",".join(map(str, self.cores.broker)), SETTINGS=" ".join(self.settings))
+        env = dict(os.environ, CPUS=",".join(map(str, self.cores.broker)), SETTINGS=" ".join(self.settings),
+                   TLS_ADDRESS=self.tls_address or "")
         began = time.monotonic()
         done = subprocess.run([os.path.join(ROOT, "bench", "peer-kafka", "start.sh"), self.directory], env=env,
                               stdout=subprocess.PIPE, text=True, check=True)

@@ -11,6 +11,7 @@ import curves
 import durability
 import replicated
 import resting
+import secure
 import table
 from servers import LIMIT, Cores, Ringmain, drop_cache, remove
 
@@ -174,9 +175,9 @@ def many_shards(bench, found, number):
 
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
-         "replicated": replicated.run}
+         "tls": secure.run, "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "replicated": 600}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "tls": 120, "replicated": 600}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -187,6 +188,7 @@ ROWS = {
     "durable-due": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99 since due, us", None, None),
     **durability.ROWS,
     **cluster_lines.ROWS,
+    **secure.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),
     "parts-many-rate": ("5,000 partitions, 16 KiB, same rate", "MB/s", None, None),
     "parts-few-p99": ("16 partitions, 16 KiB", "p99, us", None, None),
