@@ -88,6 +88,9 @@ $(BUILD)/net/http/assets.o: $(wildcard net/http/console/*)
 
 $(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
 
+# The unit tests' own code takes longer to optimize than to run.
+$(BUILD)/tests/unit/%.o: CFLAGS += -O0
+
 $(BUILD)/libringmain.a: $(OBJECTS)
 	@echo "  AR   $@"
 	$(Q)rm -f $@ && ar rcs $@ $^

@@ -2,8 +2,7 @@
 # Every header compiles alone.
 set -eu
 cd "$(dirname "$0")/../.."
-status=0
-for h in $(find io core replication net -name '*.h' | sort); do
-    printf '#include "%s"\n' "$h" | ${CC:-gcc} -std=gnu11 -D_GNU_SOURCE -DRINGMAIN_VERSION='"lint"' -I. -Wall -Wextra -Wno-unused-parameter -fsyntax-only -x c - || { echo "$h: does not compile alone"; status=1; }
-done
-exit $status
+# shellcheck disable=SC2086
+find io core replication net -name '*.h' | sort | sed 's|.*|#include "&"|' | xargs -d '\n' -n 1 -P "$(nproc)" sh -c '
+    echo "$1" | ${CC:-gcc} -std=gnu11 -D_GNU_SOURCE -DRINGMAIN_VERSION=\"lint\" -I. -Wall -Wextra -Wno-unused-parameter -fsyntax-only -x c - ||
+        { echo "$1: does not compile alone"; exit 1; }' header
