@@ -32,7 +32,7 @@ def use_every_link(cluster: Cluster) -> list[str]:
     done = cluster.run("produce", "through-2", "--key-separator", ":", "--transactional-id", "writer", text=text, seconds=120)
     if done.returncode != 0:
         problems.append(f"the transaction fails: {done.stderr}")
-    words = ["consume", "through-2", "--group", "readers", "--beginning", "--isolation", "read_committed", "--count", str(len(RECORDS))]
+    words = ["consume", "through-2", "--group", "readers", "--beginning", "--isolation", "committed", "--count", str(len(RECORDS))]
     done = cluster.run(*words, seconds=120)
     if sorted(done.stdout.split(), key=int) != RECORDS:
         problems.append(f"{len(done.stdout.split())} committed records were read: {done.stderr}")
