@@ -243,7 +243,7 @@ static void a_listener_with_another_security_protocol_is_not_connected_to(void *
         &(struct node_target){.node_id = 1, .host = SLICE_LITERAL("10.0.0.3"), .port = PORT, .security = STREAM_SSL});
     send_request();
     assert_false(retry_for_ms(10000));
-    expect_in_line("security protocol is not supported");
+    expect_in_line("its listener uses TLS or SASL");
     assert_int_equal(sim_node_open_sockets(far_node), 1); /* its listener */
 }
 
