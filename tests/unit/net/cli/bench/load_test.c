@@ -451,7 +451,7 @@ static void offsets_that_do_not_add_up_end_the_run(void **state)
 static void answers_to_another_question_end_the_run(void **state)
 {
     expect_caught("produce", LIE_PRODUCE_PARTITION, "for partition 1, which its request did not name");
-    expect_caught("fetch", LIE_FETCH_PARTITION, "for partition 1, which its request did not name");
+    expect_caught("fetch", LIE_FETCH_PARTITION, "for partition 1 instead of 0");
     expect_caught("produce", LIE_CORRELATION, "wrong correlation id");
     expect_caught("produce", LIE_UNASKED, "response");
 }
