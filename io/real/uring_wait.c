@@ -100,20 +100,22 @@ static bool wait_has_work(const struct io_uring *ring)
            io_uring_sq_ready(ring) > 0;
 }
 
-/* Work that arrived while the eventfd was disabled is found by the first call into the ring; later work signals it. */
+/* Work that arrived while the eventfd was disabled is found by the first call into the ring; later work signals it.
+ * wake_fd is polled directly, although the ring polls it too: the kernel does not signal one eventfd from within the
+ * wake-up of another, but only after an RCU grace period of several milliseconds. */
 static int wait_on_eventfd(struct uring *uring, int64_t timeout_ns)
 {
     struct io_uring *ring = &uring->ring;
     struct timespec limit = {.tv_sec = timeout_ns / NS_PER_SECOND, .tv_nsec = timeout_ns % NS_PER_SECOND};
-    struct pollfd signaled = {.fd = uring->idle_fd, .events = POLLIN};
+    struct pollfd fds[] = {{.fd = uring->idle_fd, .events = POLLIN}, {.fd = uring->wake_fd, .events = POLLIN}};
     eventfd_t count;
     io_uring_cq_eventfd_toggle(ring, true);
     __atomic_fetch_or(ring->cq.kflags, 0, __ATOMIC_SEQ_CST); /* a full barrier; ThreadSanitizer has no fences */
     int result = io_uring_submit_and_get_events(ring);
     bool sleeps = result >= 0 && !wait_has_work(ring);
-    bool is_signaled = sleeps && ppoll(&signaled, 1, timeout_ns == INT64_MAX ? NULL : &limit, NULL) == 1;
+    bool is_woken = sleeps && ppoll(fds, COUNT_OF(fds), timeout_ns == INT64_MAX ? NULL : &limit, NULL) > 0;
     io_uring_cq_eventfd_toggle(ring, false);
-    if (is_signaled)
+    if (is_woken && fds[0].revents != 0)
         eventfd_read(uring->idle_fd, &count);
     return sleeps ? io_uring_submit_and_get_events(ring) : result;
 }

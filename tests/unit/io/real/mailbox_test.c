@@ -6,6 +6,7 @@
 #include "tests/unit/io/reactor/turning.h"
 
 #include <stdatomic.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { WINDOW = 256, SHARDS_MAX_TEST = 4 };
@@ -165,8 +166,10 @@ static void a_sleeping_shard_is_woken_for_every_single_message(void **state)
     static struct ball ball;
     ball = (struct ball){.msg = {.run = catch_ball}, .hops = 20000};
     io_post(machine_io(machine, 0), 1, &ball.msg);
+    time_t began = time(NULL);
     machine_run(machine);
     assert_int_equal(ball.hops, 0);
+    assert_true(time(NULL) - began < 40); /* it takes a fraction of a second, unless each wake-up waits for RCU */
     assert_true(io_stats(machine_io(machine, 0))->doorbells > 100);
     machine_close(machine);
 }
