@@ -91,6 +91,11 @@ $(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
 # The unit tests' own code takes longer to optimize than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += -O0
 
+# ThreadSanitizer runs only the tests of io.
+ifeq ($(SAN),thread)
+$(BUILD)/core/%.o $(BUILD)/replication/%.o $(BUILD)/net/%.o: CFLAGS += -O0
+endif
+
 $(BUILD)/libringmain.a: $(OBJECTS)
 	@echo "  AR   $@"
 	$(Q)rm -f $@ && ar rcs $@ $^

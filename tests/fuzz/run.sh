@@ -1,6 +1,7 @@
 #!/bin/bash
 # Builds and runs every tests/fuzz/fuzz_*.c for SECONDS each under ASan and UBSan. Inputs that were found stay in
 # build-fuzz/corpus/<target>; tests/fuzz/corpus/<target without fuzz_>, when it is there, is the kept one; seeds.py makes more. usage: run.sh [SECONDS]
+# `run.sh build` only compiles the library.
 set -u
 cd "$(dirname "$0")/../.."
 seconds=${1:-60} build=build-fuzz
@@ -25,6 +26,7 @@ for source in $sources; do
 done | xargs -r -P "$(nproc)" -L 1 sh -c "$clang @$flags -fsanitize=fuzzer-no-link -c -o \"\$1\" \"\$0\"" || exit 1
 rm -f "$build/libringmain.a"
 for source in $sources; do echo "$build/${source%.c}.o"; done | xargs ar rcs "$build/libringmain.a"
+[ "$seconds" != build ] || exit 0
 rm -rf "$build/seeds"
 python3 tests/fuzz/seeds.py "$build/seeds" || exit 1
 fuzz() { # TARGET

@@ -3,11 +3,40 @@
 # usage: run_beyond_check.sh BUILD-FOLDER ci|rest|PART...
 set -u
 cd "$(dirname "$0")/../.." || exit
-binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
+build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="instrumented conformance clusters packaging tuning peers benchmark"
+ci="restarts prebuild faults conformance clusters packaging tuning peers instrumented benchmark"
 rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites mutations old_kernel"
+
+part_restarts() { # these measure times, so nothing runs beside them
+    run restart 400 tests/limits/restart.sh "$binary"
+    run stop 400 python3 tests/limits/stop.py "$binary"
+}
+
+part_prebuild() { # compiles for the part "instrumented", which reports any error, with the processor time that the next parts leave
+    nice -n 19 bash -c 'make -s -j"$(nproc)" SAN=address tests; tests/fuzz/run.sh build; make -s -j"$(nproc)" SAN=thread' >/dev/null 2>&1 &
+}
+
+crashes() {
+    run crash 300 tests/crash/run.sh "$binary" "${CRASH_KILLS:-20}"
+    run compaction 300 tests/crash/compaction.sh "$binary" 5
+    run journal 100 tests/crash/journal.sh "$binary"
+    run transactions 300 tests/crash/transactions.sh "$binary" "${CRASH_KILLS:-20}"
+}
+
+limits() {
+    run limits 400 tests/limits/run.sh "$binary"
+    run tuning 300 tests/tuning/run.sh "$binary"
+    run accounting 200 python3 tests/support/accounting_test.py "$build"
+}
+
+part_faults() (
+    crashes &
+    limits &
+    run kernel 600 tests/limits/kernel.sh "$build"
+    wait
+)
 
 sanitizers() {
     local walk
@@ -21,17 +50,18 @@ sanitizers() {
 }
 
 part_instrumented() { # the differential test mostly waits, so it runs at the same time
+    wait # for the part "prebuild"
     sanitizers &
     run "differential test" 600 tests/conformance/run.sh "$binary"
     wait
 }
 
-part_conformance() { # meanwhile the previous release is built; the scenarios that use it report a failure to build it
+part_conformance() ( # meanwhile the previous release is built; the scenarios that use it report a failure to build it
     python3 -c 'from tests.harness import programs; programs.previous_release()' >/dev/null 2>&1 &
     run "differential test of clusters" 300 python3 tests/conformance/cluster.py "$binary"
     run "differential test of controllers" 300 python3 tests/conformance/decisions.py "$binary"
     wait
-}
+)
 
 part_clusters() { run clusters 1200 python3 tests/cluster/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_packaging() { run packaging 600 python3 tests/packaging/run.py "$binary" --tier ci --jobs "$jobs"; }
@@ -82,4 +112,5 @@ for part in "${parts[@]}"; do
     echo "### $part ($SECONDS s)"
     "part_$part"
 done
+wait
 finish
