@@ -49,9 +49,9 @@ struct node_target {
 struct node_link {
     struct slice client_id;
     int32_t connect_timeout_ms;
-    const char *purpose;               /* for the log, such as "replica-fetcher" */
+    const char *purpose;                  /* for the log, such as "replica-fetcher" */
     const struct peer_security *security; /* as a peer's */
-    bool drops_unsent, detects_stalls; /* as a peer's; both are on after node_link_init */
+    bool drops_unsent, detects_stalls;    /* as a peer's; both are on after node_link_init */
 
     struct io *_io;
     struct peer _peer;

@@ -54,9 +54,9 @@ struct peer {
     size_t answer_max_bytes;    /* a longer one ends the connection with ERR_LIMIT */
     bool detects_stalls;        /* ends with ERR_STALLED when the network stops delivering (stream_is_stalled) */
     struct stream_endpoint endpoint;
-    struct io_address address; /* if it has a port, peer_open makes it the endpoint */
-    int32_t node_id;           /* expected there; negative: any */
-    const char *cluster_id;    /* likewise; NULL: any. Stays until down() */
+    struct io_address address;            /* if it has a port, peer_open makes it the endpoint */
+    int32_t node_id;                      /* expected there; negative: any */
+    const char *cluster_id;               /* likewise; NULL: any. Stays until down() */
     const struct peer_security *security; /* NULL: only a PLAINTEXT endpoint can be reached */
     bool skips_login;                     /* it is up after ApiVersions, and will send no request */
 

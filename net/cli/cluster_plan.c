@@ -149,8 +149,7 @@ static bool plan_check_factor(const struct plan *plan)
         return cli_error("There are too few brokers for %d replicas. Fenced and cordoned brokers get none.",
                          plan->factor);
     }
-    return exists ||
-           cli_refused("Cannot alter topic", plan->topic, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, SLICE_NULL);
+    return exists || cli_refused("Cannot alter topic", plan->topic, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, SLICE_NULL);
 }
 
 static bool plan_build(struct plan *plan)

@@ -14,9 +14,9 @@ struct demo {
     char hosts[128];
     bool is_secure;
     char security[FS_PATH_MAX]; /* the directory of `ringmain secure` */
-    int processes[NODES];     /* -1: none runs */
-    int rest_ms[NODES];       /* until one that ended starts again */
-    struct io_listener probe; /* binds each port once, to see that it is free */
+    int processes[NODES];       /* -1: none runs */
+    int rest_ms[NODES];         /* until one that ended starts again */
+    struct io_listener probe;   /* binds each port once, to see that it is free */
     bool is_probing;
 };
 

@@ -27,9 +27,9 @@ struct spread_partition {
     int64_t bytes;   /* of one replica */
     int32_t *wanted; /* indexes into `brokers`; the first is the preferred leader */
     int32_t count;
-    int32_t factor; /* what spread_grow and spread_shrink aim for; `wanted` has the capacity. 0: no change */
+    int32_t factor;   /* what spread_grow and spread_shrink aim for; `wanted` has the capacity. 0: no change */
     uint64_t lagging; /* a bit for each of the first 64 places in `wanted` whose replica is not in sync */
-    bool is_pinned; /* it cannot be reassigned, because it has no leader to copy from */
+    bool is_pinned;   /* it cannot be reassigned, because it has no leader to copy from */
 };
 
 struct spread {

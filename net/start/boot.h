@@ -58,8 +58,8 @@ struct boot {
     struct arena arena;
     struct controller_feature levels[BOOT_LEVELS_MAX]; /* what this program can do, and those of a fresh cluster */
     int level_count;
-    struct meta_records credentials; /* SCRAM credentials that formatting left for a fresh cluster */
-    struct arena formatted;          /* holds them */
+    struct meta_records credentials;   /* SCRAM credentials that formatting left for a fresh cluster */
+    struct arena formatted;            /* holds them */
     struct meta_records initial_users; /* ringmain.initial.scram.users */
     struct arena secrets; /* holds those, and the credentials of broker.to_brokers and broker.to_controllers */
     struct metadata_change change;

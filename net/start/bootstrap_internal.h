@@ -55,9 +55,9 @@ enum err bootstrap_settle_join(const struct bootstrap_run *run) MUST_CHECK;
 
 /* The listeners of the cluster that a broker joins. */
 struct bootstrap_listeners {
-    const char *properties; /* lines for joined.properties; empty if the cluster has only PLAINTEXT */
-    const char *plaintext;  /* the names that this node has to serve, separated by commas */
-    const char *secure;     /* the names that need TLS or SASL; may be empty */
+    const char *properties;          /* lines for joined.properties; empty if the cluster has only PLAINTEXT */
+    const char *plaintext;           /* the names that this node has to serve, separated by commas */
+    const char *secure;              /* the names that need TLS or SASL; may be empty */
     const char *secure_inter_broker; /* the name of the inter-broker listener, if it is one of those; else NULL */
 };
 /* Reads the configuration of one broker. ERR_NOT_FOUND: it did not respond. */

@@ -248,8 +248,7 @@ bool cluster_txns_check(struct cluster_txns *txns, int64_t until_ns)
 {
     for (int before = txns->committed; txns->committed == before; cluster_txns_step(txns, true))
         if (is_late(txns, until_ns)) {
-            snprintf(txns->why, sizeof txns->why, "K10: no transaction can be committed: %.500s",
-                     txns->client->why);
+            snprintf(txns->why, sizeof txns->why, "K10: no transaction can be committed: %.500s", txns->client->why);
             return false;
         }
     if (!read_all(txns, until_ns))
