@@ -1,6 +1,6 @@
 #!/bin/bash
-# Starts that are refused, bad input, limits, metrics, start and stop of the real binary; beside it very many committed
-# offsets, slow producers, and descriptors and drives that have run out. usage: run.sh BINARY
+# Starts that are refused, bad input, limits, metrics, start and stop of the real binary; beside it
+# slow producers, and descriptors and drives that have run out. usage: run.sh BINARY
 set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1")
@@ -45,8 +45,6 @@ invalid_setting_is_refused() { # with exit code 2 and the key's name: a crash is
     [ $? -eq 2 ] && grep -q num.partitions "$work/bad" || { cat "$work/bad"; return 1; }
 }
 
-run offsets 300 python3 tests/limits/offsets.py "$binary" "$work/offsets" &
-offsets=$!
 run slow_producers 200 python3 tests/limits/slow_producers.py "$binary" "$work/slow" &
 slow=$!
 run starts 100 python3 tests/limits/starts.py "$binary" "$work/starts"
@@ -63,7 +61,7 @@ if unshare -rm true 2>/dev/null; then
 else
     skip "full drives" "mounting a small tmpfs needs user namespaces"
 fi
-wait $offsets $slow
+wait $slow
 run copies 100 python3 tests/limits/copies.py "$binary" "$work/copies"
 check "a clean stop within 5 s" stops_in_time
 check "an invalid setting is refused" invalid_setting_is_refused

@@ -12,6 +12,10 @@ rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites
 part_restarts() { # these measure times, so nothing runs beside them
     run restart 400 tests/limits/restart.sh "$binary"
     run stop 400 python3 tests/limits/stop.py "$binary"
+    local work
+    work=$(mktemp -d)
+    run offsets 300 python3 tests/limits/offsets.py "$binary" "$work/offsets"
+    rm -rf "$work"
 }
 
 part_prebuild() { # compiles for the part "instrumented", which reports any error, with the processor time that the next parts leave
