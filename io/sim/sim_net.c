@@ -99,7 +99,8 @@ static void put_in(struct sim_socket *socket, const uint8_t *data, size_t length
         socket->in_capacity = socket->in_capacity == 0 ? 4096 : 2 * socket->in_capacity;
         socket->in = sim_grow(socket->in, socket->in_capacity);
     }
-    memcpy(socket->in + socket->in_end, data, length);
+    if (length > 0)
+        memcpy(socket->in + socket->in_end, data, length);
     socket->in_end += length;
 }
 
