@@ -141,7 +141,9 @@ static void start_without(const struct sim_disk *whole, const char *path, bool o
 
 static void check_layout(const char *dirs, const char *metadata, const char *const *roots, int root_count)
 {
-    const char *const settings[] = {dirs, metadata, "auto.create.topics.enable=true", "num.partitions=4"};
+    /* A small journal, because the disk is copied for every start. */
+    const char *const settings[] = {dirs, metadata, "auto.create.topics.enable=true", "num.partitions=4",
+                                    "ringmain.journal.bytes=262144"};
     struct sim_tree *paths = calloc(1, sizeof *paths);
     prng_seed(&chance, 1);
     sim_broker_open(&host, 1, settings, COUNT_OF(settings));
