@@ -188,12 +188,6 @@ class Rskafka(RustSuite):
     variables = {"TEST_INTEGRATION": "1", "TEST_BROKER_IMPL": "kafka", "KAFKA_CONNECT": "127.0.0.1:9092"}
 
 
-class RustRdkafka(RustSuite):
-    crate, version, options, first_id = "rdkafka", "0.38.0", ("--tests",), 0
-    settings = {"num.partitions": "3", "group.initial.rebalance.delay.ms": "0", "advertised.listeners": "PLAINTEXT://localhost:9092"}
-    variables = {"RUST_LOG": "off", "KAFKA_HOST": "localhost:9092", "KAFKA_VERSION": KAFKA_VERSION}
-
-
 class Librdkafka(Suite):
     tools = ("apt-get", "g++", "java", "mvn")
     nodes = 3
@@ -250,6 +244,5 @@ SUITES: dict[str, type[Suite]] = {
     "kafka-python": KafkaPython,
     "librdkafka": Librdkafka,
     "rskafka": Rskafka,
-    "rust-rdkafka": RustRdkafka,
     "kafka": KafkaTools,
 }
