@@ -215,8 +215,27 @@ static void make_done(struct io_job *job)
     moves_look(data);
 }
 
+/* Whether an earlier log of the partition is still open in the destination: a canceled copy, or the log that a move has
+ * replaced. Its removal voids all that the directory's journal has of the partition, so it must come first. */
+static bool has_predecessor(const struct partition_move *move)
+{
+    const struct partition *copy = move->copy;
+    LIST_EACH(link, &move->data->moves.list)
+    {
+        const struct partition_move *other = CONTAINER_OF(link, struct partition_move, link);
+        if (other->partition == NULL && other->copy->_dir == copy->_dir && other->copy->index == copy->index &&
+            uuid_equal(other->copy->topic_id, copy->topic_id))
+            return true;
+    }
+    return false;
+}
+
 static void make(struct partition_move *move)
 {
+    if (has_predecessor(move)) {
+        move_step_later(move, SOON_NS);
+        return;
+    }
     move->is_busy = true;
     move->wall_ms = io_wall_ms(move->data->io);
     move->data->context.jobs++;
@@ -239,7 +258,7 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
         list_push_back(&move->data->moves.list, &move->link);
         moves_look(move->data);
     }
-    move_step_later(move, pause_ns);
+    move_step_later(move, move->partition == NULL ? 0 : pause_ns);
 }
 
 static void appended(struct partition_follow *follow)

@@ -190,6 +190,29 @@ static void who_waits_for_the_new_name_hears_that_the_partition_has_gone(void **
     assert_int_not_equal(sent.append.error, KAFKA_ERROR_NONE);
 }
 
+/* The removal of the canceled copy would void the new one's records in the journal, and a power cut would lose them. */
+static void a_copy_waits_until_a_canceled_one_has_left_its_directory(void **state)
+{
+    struct partition_copy copy;
+    int wanted = other_dir();
+    assert_int_equal(partition_move(first(), wanted), KAFKA_ERROR_NONE);
+    struct partition_move *canceled = first()->_move;
+    while (!canceled->is_made || canceled->is_busy)
+        machine_turn(machine, true);
+    canceled->is_busy = true; /* as during a slow read */
+    assert_int_equal(partition_move(first(), first()->_dir), KAFKA_ERROR_NONE);
+    assert_int_equal(partition_move(first(), wanted), KAFKA_ERROR_NONE);
+    for (int64_t until_ns = io_now_ns(io) + 100000000; io_now_ns(io) < until_ns;) {
+        machine_turn(machine, false);
+        assert_false(first()->_move->is_busy || first()->_move->is_made);
+    }
+    canceled->is_busy = false;
+    move_step_later(canceled, 0);
+    while (partition_copy_of(first(), &copy))
+        machine_turn(machine, true);
+    assert_int_equal(first()->_dir, wanted);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +221,7 @@ int main(void)
         ON_DISK(a_stop_in_the_middle_begins_the_copy_anew),
         ON_DISK(a_copy_that_has_outrun_the_cut_is_cut_once_more),
         ON_DISK(who_waits_for_the_new_name_hears_that_the_partition_has_gone),
+        ON_DISK(a_copy_waits_until_a_canceled_one_has_left_its_directory),
     };
     directory_count = 2;
     return cmocka_run_group_tests(tests, NULL, NULL);
