@@ -66,16 +66,10 @@ static bool is_full(const struct conn_gate *gate, int64_t with)
     return gate->count + gate->_waiting_count + with >= gate->_most;
 }
 
-static void note_crowd(struct conn_gate *gate)
-{
-    bool is_crowded = is_full(gate, gate->_most / 8);
-    if (is_crowded != atomic_load_explicit(&gate->_is_crowded, memory_order_relaxed))
-        atomic_store_explicit(&gate->_is_crowded, is_crowded, memory_order_relaxed);
-}
-
 bool conn_gate_is_free(const struct conn_gate *gate, const struct broker_config *config, int listener)
 {
-    if (atomic_load_explicit(&gate->_is_crowded, memory_order_relaxed) || gate->_throttle != NULL)
+    int64_t pass_count = atomic_load_explicit(&gate->_pass_count, memory_order_relaxed);
+    if (pass_count >= gate->_most - gate->_most / 8 || gate->_throttle != NULL)
         return false;
     const char *overrides = config->max_connections_per_ip_overrides;
     const struct config_listener *own = &config->listeners_parsed[listener];
@@ -138,10 +132,10 @@ static void send_home(struct conn_gate *gate, struct conn_pass *pass, bool grant
     if (!granted) {
         give_ip(gate, pass->_ip);
         pass->_ip = NULL;
+        atomic_fetch_sub_explicit(&gate->_pass_count, 1, memory_order_relaxed);
     }
     gate->count += granted;
     gate->_listeners[pass->listener].count += granted;
-    note_crowd(gate);
     pass->_msg.run = on_decided;
     io_post(gate->io, pass->_home, &pass->_msg);
 }
@@ -309,7 +303,7 @@ static void on_returned(struct io_msg *msg, struct io *io)
     ASSERT(gate->count > 0 && listener->count > 0);
     gate->count--;
     listener->count--;
-    note_crowd(gate);
+    atomic_fetch_sub_explicit(&gate->_pass_count, 1, memory_order_relaxed);
     give_ip(gate, pass->_ip);
     if (pass->is_of_broker && gate->lost_broker != NULL)
         gate->lost_broker(gate, pass->broker_id);
@@ -354,6 +348,7 @@ void conn_pass_ask(struct conn_pass *pass, struct io *io, struct conn_gate *gate
     pass->_gate = gate;
     pass->_home = io_shard(io);
     list_init(&pass->_link);
+    atomic_fetch_add_explicit(&gate->_pass_count, 1, memory_order_relaxed);
     pass->_msg.run = on_asked;
     io_post(io, io_control_shard(io), &pass->_msg);
 }

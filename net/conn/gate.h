@@ -56,7 +56,8 @@ struct conn_gate {
     int _listener_count;
     int _waiting_count;
     int64_t _most; /* connections that descriptors allow */
-    _Atomic(bool) _is_crowded; /* nearly so many: read by every shard */
+    /* Requested and not yet refused or returned. The accepting shard counts, so a burst is seen before it gets here. */
+    _Atomic(int64_t) _pass_count;
     _Atomic(conn_gate_throttle) _throttle; /* NULL: no address has a quota. Read by every shard */
     struct list _throttled;                /* passes that are held */
     int _throttled_count;

@@ -51,6 +51,7 @@ def all_are_written(client: socket.socket, topic: str, count: int) -> bool:
 def try_connections(checks: Results, broker: Broker) -> None:
     with broker.connect() as client:
         frames.create_topic(client, "before", 1)
+        checks.check("a new topic is writable", all_are_written(client, "before", 1), broker.log_tail())
         for turn in ("the first time", "the second time"):
             others = crowd(broker)
             checks.check(f"it is said what to raise, {turn}", wait_for(lambda: broker.logged("LimitNOFILE"), 10),

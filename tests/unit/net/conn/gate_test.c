@@ -236,6 +236,33 @@ static void logs_keep_a_share_of_the_descriptors(void **state)
     close_server();
 }
 
+static void ignore_decision(struct conn_pass *pass, bool granted)
+{
+}
+
+static void ignore_return(struct conn_pass *pass)
+{
+}
+
+static void a_burst_is_limited_before_the_control_shard_has_counted_it(void **state)
+{
+    struct conn_pass passes[3];
+    open_server(1, NULL, 0);
+    conn_gate_share_descriptors(&gate, 4);
+    for (size_t i = 0; i < COUNT_OF(passes); i++) {
+        assert_true(conn_gate_is_free(&gate, gate.config, 0));
+        passes[i] = (struct conn_pass){.decided = ignore_decision, .gone = ignore_return, .only_count = true};
+        conn_pass_ask(&passes[i], server.io, &gate);
+    }
+    assert_false(conn_gate_is_free(&gate, gate.config, 0));
+    run_ms(10);
+    for (size_t i = 0; i < COUNT_OF(passes); i++)
+        conn_pass_return(&passes[i], server.io);
+    run_ms(10);
+    assert_true(conn_gate_is_free(&gate, gate.config, 0));
+    close_server();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +279,7 @@ int main(void)
         cmocka_unit_test(a_listener_has_a_rate_of_its_own_below_the_nodes),
         cmocka_unit_test(the_listener_between_brokers_minds_its_own_limits_alone),
         cmocka_unit_test(logs_keep_a_share_of_the_descriptors),
+        cmocka_unit_test(a_burst_is_limited_before_the_control_shard_has_counted_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
