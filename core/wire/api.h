@@ -10,78 +10,88 @@
 #include "core/wire/wire.h"
 
 /*    key  Name  schema prefix  listed  lowest  highest */
-#define WIRE_API_TABLE(A)                                                      \
-    A(0, Produce, produce, 0, 3, 13)                                           \
-    A(1, Fetch, fetch, 4, 4, 18)                                               \
-    A(2, ListOffsets, list_offsets, 1, 1, 11)                                  \
-    A(3, Metadata, metadata, 0, 0, 13)                                         \
-    A(8, OffsetCommit, offset_commit, 2, 2, 10)                                \
-    A(9, OffsetFetch, offset_fetch, 1, 1, 10)                                  \
-    A(10, FindCoordinator, find_coordinator, 0, 0, 6)                          \
-    A(11, JoinGroup, join_group, 0, 0, 9)                                      \
-    A(12, Heartbeat, heartbeat, 0, 0, 4)                                       \
-    A(13, LeaveGroup, leave_group, 0, 0, 5)                                    \
-    A(14, SyncGroup, sync_group, 0, 0, 5)                                      \
-    A(15, DescribeGroups, describe_groups, 0, 0, 6)                            \
-    A(16, ListGroups, list_groups, 0, 0, 5)                                    \
-    A(17, SaslHandshake, sasl_handshake, 0, 0, 1)                              \
-    A(18, ApiVersions, api_versions, 0, 0, 5)                                  \
-    A(19, CreateTopics, create_topics, 0, 0, 7)                                \
-    A(20, DeleteTopics, delete_topics, 0, 0, 6)                                \
-    A(21, DeleteRecords, delete_records, 0, 0, 2)                              \
-    A(22, InitProducerId, init_producer_id, 0, 0, 5)                           \
-    A(23, OffsetForLeaderEpoch, offset_for_leader_epoch, 2, 2, 4)              \
-    A(24, AddPartitionsToTxn, add_partitions_to_txn, 0, 0, 5)                  \
-    A(25, AddOffsetsToTxn, add_offsets_to_txn, 0, 0, 4)                        \
-    A(26, EndTxn, end_txn, 0, 0, 5)                                            \
-    A(27, WriteTxnMarkers, write_txn_markers, 1, 1, 2)                         \
-    A(28, TxnOffsetCommit, txn_offset_commit, 0, 0, 6)                         \
-    A(29, DescribeAcls, describe_acls, 1, 1, 3)                                \
-    A(30, CreateAcls, create_acls, 1, 1, 3)                                    \
-    A(31, DeleteAcls, delete_acls, 1, 1, 3)                                    \
-    A(32, DescribeConfigs, describe_configs, 0, 0, 4)                          \
-    A(33, AlterConfigs, alter_configs, 0, 0, 2)                                \
-    A(34, AlterReplicaLogDirs, alter_replica_log_dirs, 1, 1, 2)                \
-    A(35, DescribeLogDirs, describe_log_dirs, 1, 1, 5)                         \
-    A(36, SaslAuthenticate, sasl_authenticate, 0, 0, 2)                        \
-    A(37, CreatePartitions, create_partitions, 0, 0, 3)                        \
-    A(38, CreateDelegationToken, create_delegation_token, 1, 1, 3)             \
-    A(39, RenewDelegationToken, renew_delegation_token, 1, 1, 2)               \
-    A(40, ExpireDelegationToken, expire_delegation_token, 1, 1, 2)             \
-    A(41, DescribeDelegationToken, describe_delegation_token, 1, 1, 3)         \
-    A(42, DeleteGroups, delete_groups, 0, 0, 3)                                \
-    A(43, ElectLeaders, elect_leaders, 0, 0, 2)                                \
-    A(44, IncrementalAlterConfigs, incremental_alter_configs, 0, 0, 1)         \
-    A(45, AlterPartitionReassignments, alter_partition_reassignments, 0, 0, 1) \
-    A(46, ListPartitionReassignments, list_partition_reassignments, 0, 0, 0)   \
-    A(47, OffsetDelete, offset_delete, 0, 0, 0)                                \
-    A(48, DescribeClientQuotas, describe_client_quotas, 0, 0, 1)               \
-    A(49, AlterClientQuotas, alter_client_quotas, 0, 0, 1)                     \
+#define WIRE_API_TABLE(A)                                                         \
+    A(0, Produce, produce, 0, 3, 13)                                              \
+    A(1, Fetch, fetch, 4, 4, 18)                                                  \
+    A(2, ListOffsets, list_offsets, 1, 1, 11)                                     \
+    A(3, Metadata, metadata, 0, 0, 13)                                            \
+    A(8, OffsetCommit, offset_commit, 2, 2, 10)                                   \
+    A(9, OffsetFetch, offset_fetch, 1, 1, 10)                                     \
+    A(10, FindCoordinator, find_coordinator, 0, 0, 6)                             \
+    A(11, JoinGroup, join_group, 0, 0, 9)                                         \
+    A(12, Heartbeat, heartbeat, 0, 0, 4)                                          \
+    A(13, LeaveGroup, leave_group, 0, 0, 5)                                       \
+    A(14, SyncGroup, sync_group, 0, 0, 5)                                         \
+    A(15, DescribeGroups, describe_groups, 0, 0, 6)                               \
+    A(16, ListGroups, list_groups, 0, 0, 5)                                       \
+    A(17, SaslHandshake, sasl_handshake, 0, 0, 1)                                 \
+    A(18, ApiVersions, api_versions, 0, 0, 5)                                     \
+    A(19, CreateTopics, create_topics, 0, 0, 7)                                   \
+    A(20, DeleteTopics, delete_topics, 0, 0, 6)                                   \
+    A(21, DeleteRecords, delete_records, 0, 0, 2)                                 \
+    A(22, InitProducerId, init_producer_id, 0, 0, 5)                              \
+    A(23, OffsetForLeaderEpoch, offset_for_leader_epoch, 2, 2, 4)                 \
+    A(24, AddPartitionsToTxn, add_partitions_to_txn, 0, 0, 5)                     \
+    A(25, AddOffsetsToTxn, add_offsets_to_txn, 0, 0, 4)                           \
+    A(26, EndTxn, end_txn, 0, 0, 5)                                               \
+    A(27, WriteTxnMarkers, write_txn_markers, 1, 1, 2)                            \
+    A(28, TxnOffsetCommit, txn_offset_commit, 0, 0, 6)                            \
+    A(29, DescribeAcls, describe_acls, 1, 1, 3)                                   \
+    A(30, CreateAcls, create_acls, 1, 1, 3)                                       \
+    A(31, DeleteAcls, delete_acls, 1, 1, 3)                                       \
+    A(32, DescribeConfigs, describe_configs, 0, 0, 4)                             \
+    A(33, AlterConfigs, alter_configs, 0, 0, 2)                                   \
+    A(34, AlterReplicaLogDirs, alter_replica_log_dirs, 1, 1, 2)                   \
+    A(35, DescribeLogDirs, describe_log_dirs, 1, 1, 5)                            \
+    A(36, SaslAuthenticate, sasl_authenticate, 0, 0, 2)                           \
+    A(37, CreatePartitions, create_partitions, 0, 0, 3)                           \
+    A(38, CreateDelegationToken, create_delegation_token, 1, 1, 3)                \
+    A(39, RenewDelegationToken, renew_delegation_token, 1, 1, 2)                  \
+    A(40, ExpireDelegationToken, expire_delegation_token, 1, 1, 2)                \
+    A(41, DescribeDelegationToken, describe_delegation_token, 1, 1, 3)            \
+    A(42, DeleteGroups, delete_groups, 0, 0, 3)                                   \
+    A(43, ElectLeaders, elect_leaders, 0, 0, 2)                                   \
+    A(44, IncrementalAlterConfigs, incremental_alter_configs, 0, 0, 1)            \
+    A(45, AlterPartitionReassignments, alter_partition_reassignments, 0, 0, 1)    \
+    A(46, ListPartitionReassignments, list_partition_reassignments, 0, 0, 0)      \
+    A(47, OffsetDelete, offset_delete, 0, 0, 0)                                   \
+    A(48, DescribeClientQuotas, describe_client_quotas, 0, 0, 1)                  \
+    A(49, AlterClientQuotas, alter_client_quotas, 0, 0, 1)                        \
     A(50, DescribeUserScramCredentials, describe_user_scram_credentials, 0, 0, 0) \
-    A(51, AlterUserScramCredentials, alter_user_scram_credentials, 0, 0, 0)    \
-    A(52, Vote, vote, 0, 0, 2)                                                 \
-    A(53, BeginQuorumEpoch, begin_quorum_epoch, 0, 0, 1)                       \
-    A(54, EndQuorumEpoch, end_quorum_epoch, 0, 0, 1)                           \
-    A(55, DescribeQuorum, describe_quorum, 0, 0, 2)                            \
-    A(56, AlterPartition, alter_partition, 2, 2, 3)                            \
-    A(57, UpdateFeatures, update_features, 0, 0, 2)                            \
-    A(58, Envelope, envelope, 0, 0, 0)                                         \
-    A(59, FetchSnapshot, fetch_snapshot, 0, 0, 1)                              \
-    A(60, DescribeCluster, describe_cluster, 0, 0, 2)                          \
-    A(61, DescribeProducers, describe_producers, 0, 0, 0)                      \
-    A(62, BrokerRegistration, broker_registration, 0, 0, 4)                    \
-    A(63, BrokerHeartbeat, broker_heartbeat, 0, 0, 2)                          \
-    A(64, UnregisterBroker, unregister_broker, 0, 0, 0)                        \
-    A(65, DescribeTransactions, describe_transactions, 0, 0, 0)                \
-    A(66, ListTransactions, list_transactions, 0, 0, 2)                        \
-    A(67, AllocateProducerIds, allocate_producer_ids, 0, 0, 0)                 \
-    A(70, ControllerRegistration, controller_registration, 0, 0, 0)            \
-    A(73, AssignReplicasToDirs, assign_replicas_to_dirs, 0, 0, 0)              \
-    A(74, ListConfigResources, list_config_resources, 0, 0, 1)                 \
-    A(75, DescribeTopicPartitions, describe_topic_partitions, 0, 0, 0)         \
-    A(80, AddRaftVoter, add_raft_voter, 0, 0, 1)                               \
-    A(81, RemoveRaftVoter, remove_raft_voter, 0, 0, 0)                         \
-    A(82, UpdateRaftVoter, update_raft_voter, 0, 0, 0)
+    A(51, AlterUserScramCredentials, alter_user_scram_credentials, 0, 0, 0)       \
+    A(52, Vote, vote, 0, 0, 2)                                                    \
+    A(53, BeginQuorumEpoch, begin_quorum_epoch, 0, 0, 1)                          \
+    A(54, EndQuorumEpoch, end_quorum_epoch, 0, 0, 1)                              \
+    A(55, DescribeQuorum, describe_quorum, 0, 0, 2)                               \
+    A(56, AlterPartition, alter_partition, 2, 2, 3)                               \
+    A(57, UpdateFeatures, update_features, 0, 0, 2)                               \
+    A(58, Envelope, envelope, 0, 0, 0)                                            \
+    A(59, FetchSnapshot, fetch_snapshot, 0, 0, 1)                                 \
+    A(60, DescribeCluster, describe_cluster, 0, 0, 2)                             \
+    A(61, DescribeProducers, describe_producers, 0, 0, 0)                         \
+    A(62, BrokerRegistration, broker_registration, 0, 0, 4)                       \
+    A(63, BrokerHeartbeat, broker_heartbeat, 0, 0, 2)                             \
+    A(64, UnregisterBroker, unregister_broker, 0, 0, 0)                           \
+    A(65, DescribeTransactions, describe_transactions, 0, 0, 0)                   \
+    A(66, ListTransactions, list_transactions, 0, 0, 2)                           \
+    A(67, AllocateProducerIds, allocate_producer_ids, 0, 0, 0)                    \
+    A(70, ControllerRegistration, controller_registration, 0, 0, 0)               \
+    A(73, AssignReplicasToDirs, assign_replicas_to_dirs, 0, 0, 0)                 \
+    A(74, ListConfigResources, list_config_resources, 0, 0, 1)                    \
+    A(75, DescribeTopicPartitions, describe_topic_partitions, 0, 0, 0)            \
+    A(78, ShareFetch, share_fetch, 1, 1, 2)                                       \
+    A(79, ShareAcknowledge, share_acknowledge, 1, 1, 2)                           \
+    A(80, AddRaftVoter, add_raft_voter, 0, 0, 1)                                  \
+    A(81, RemoveRaftVoter, remove_raft_voter, 0, 0, 0)                            \
+    A(82, UpdateRaftVoter, update_raft_voter, 0, 0, 0)                            \
+    A(83, InitializeShareGroupState, initialize_share_group_state, 0, 0, 0)       \
+    A(84, ReadShareGroupState, read_share_group_state, 0, 0, 0)                   \
+    A(85, WriteShareGroupState, write_share_group_state, 0, 0, 1)                 \
+    A(86, DeleteShareGroupState, delete_share_group_state, 0, 0, 0)               \
+    A(87, ReadShareGroupStateSummary, read_share_group_state_summary, 0, 0, 1)    \
+    A(90, DescribeShareGroupOffsets, describe_share_group_offsets, 0, 0, 1)       \
+    A(91, AlterShareGroupOffsets, alter_share_group_offsets, 0, 0, 0)             \
+    A(92, DeleteShareGroupOffsets, delete_share_group_offsets, 0, 0, 0)
 
 enum wire_api_key {
     API_PRODUCE = 0,
@@ -152,9 +162,19 @@ enum wire_api_key {
     API_ASSIGN_REPLICAS_TO_DIRS = 73,
     API_LIST_CONFIG_RESOURCES = 74,
     API_DESCRIBE_TOPIC_PARTITIONS = 75,
+    API_SHARE_FETCH = 78,
+    API_SHARE_ACKNOWLEDGE = 79,
     API_ADD_RAFT_VOTER = 80,
     API_REMOVE_RAFT_VOTER = 81,
     API_UPDATE_RAFT_VOTER = 82,
+    API_INITIALIZE_SHARE_GROUP_STATE = 83,
+    API_READ_SHARE_GROUP_STATE = 84,
+    API_WRITE_SHARE_GROUP_STATE = 85,
+    API_DELETE_SHARE_GROUP_STATE = 86,
+    API_READ_SHARE_GROUP_STATE_SUMMARY = 87,
+    API_DESCRIBE_SHARE_GROUP_OFFSETS = 90,
+    API_ALTER_SHARE_GROUP_OFFSETS = 91,
+    API_DELETE_SHARE_GROUP_OFFSETS = 92,
 };
 
 struct wire_api {
