@@ -22,6 +22,7 @@
 #include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
 #include "io/reactor/fs.h"
+#include "io/reactor/http.h"
 #include "io/reactor/io.h"
 #include "io/reactor/lookup.h"
 #include "io/reactor/socket_health.h"
@@ -68,6 +69,10 @@ struct io_backend {
     void (*shutdown)(struct io *io, io_socket socket);
     void (*close_socket)(struct io *io, io_socket socket);
     bool (*adopt_socket)(struct io *io, int from_shard, io_socket socket);
+
+    enum err (*http_start)(struct io *io, struct io_http *http, const struct io_http_request *request);
+    void (*http_cancel)(struct io *io, struct io_http *http);
+    void (*http_set_rate)(struct io *io, int64_t bytes_per_second);
 
     /* These three are NULL where a shard cannot block. */
     enum err (*cutoff_add_listener)(struct io *io, const struct io_listener *listener, bool is_controller);

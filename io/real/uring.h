@@ -94,6 +94,7 @@ struct uring {
     struct mailbox *mailbox;
     struct slow_lane *slow_lane;
     struct write_lane write_lane;
+    struct http_lanes *http_lanes; /* NULL until the first HTTP request */
 
     struct list backlog; /* io_op that found the submission queue full before the shard ran */
     uint32_t in_flight;

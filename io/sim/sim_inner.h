@@ -57,6 +57,7 @@ struct sim {
     struct sim_socket **sockets; /* by handle; handles are never used twice */
     int socket_count, socket_capacity;
     struct list listeners; /* struct sim_listener */
+    struct sim_store *store; /* NULL until it is used */
     struct io_backend backend;
     void (*print)(const struct sim *sim, int node, const char *line, size_t length);
 };
