@@ -75,10 +75,14 @@
     A(65, DescribeTransactions, describe_transactions, 0, 0, 0)                   \
     A(66, ListTransactions, list_transactions, 0, 0, 2)                           \
     A(67, AllocateProducerIds, allocate_producer_ids, 0, 0, 0)                    \
+    A(68, ConsumerGroupHeartbeat, consumer_group_heartbeat, 0, 0, 1)              \
+    A(69, ConsumerGroupDescribe, consumer_group_describe, 0, 0, 1)                \
     A(70, ControllerRegistration, controller_registration, 0, 0, 0)               \
     A(73, AssignReplicasToDirs, assign_replicas_to_dirs, 0, 0, 0)                 \
     A(74, ListConfigResources, list_config_resources, 0, 0, 1)                    \
     A(75, DescribeTopicPartitions, describe_topic_partitions, 0, 0, 0)            \
+    A(76, ShareGroupHeartbeat, share_group_heartbeat, 1, 1, 1)                    \
+    A(77, ShareGroupDescribe, share_group_describe, 1, 1, 1)                      \
     A(78, ShareFetch, share_fetch, 1, 1, 2)                                       \
     A(79, ShareAcknowledge, share_acknowledge, 1, 1, 2)                           \
     A(80, AddRaftVoter, add_raft_voter, 0, 0, 1)                                  \
@@ -89,6 +93,8 @@
     A(85, WriteShareGroupState, write_share_group_state, 0, 0, 1)                 \
     A(86, DeleteShareGroupState, delete_share_group_state, 0, 0, 0)               \
     A(87, ReadShareGroupStateSummary, read_share_group_state_summary, 0, 0, 1)    \
+    A(88, StreamsGroupHeartbeat, streams_group_heartbeat, 0, 0, 0)                \
+    A(89, StreamsGroupDescribe, streams_group_describe, 0, 0, 0)                  \
     A(90, DescribeShareGroupOffsets, describe_share_group_offsets, 0, 0, 1)       \
     A(91, AlterShareGroupOffsets, alter_share_group_offsets, 0, 0, 0)             \
     A(92, DeleteShareGroupOffsets, delete_share_group_offsets, 0, 0, 0)
@@ -158,10 +164,14 @@ enum wire_api_key {
     API_DESCRIBE_TRANSACTIONS = 65,
     API_LIST_TRANSACTIONS = 66,
     API_ALLOCATE_PRODUCER_IDS = 67,
+    API_CONSUMER_GROUP_HEARTBEAT = 68,
+    API_CONSUMER_GROUP_DESCRIBE = 69,
     API_CONTROLLER_REGISTRATION = 70,
     API_ASSIGN_REPLICAS_TO_DIRS = 73,
     API_LIST_CONFIG_RESOURCES = 74,
     API_DESCRIBE_TOPIC_PARTITIONS = 75,
+    API_SHARE_GROUP_HEARTBEAT = 76,
+    API_SHARE_GROUP_DESCRIBE = 77,
     API_SHARE_FETCH = 78,
     API_SHARE_ACKNOWLEDGE = 79,
     API_ADD_RAFT_VOTER = 80,
@@ -172,6 +182,8 @@ enum wire_api_key {
     API_WRITE_SHARE_GROUP_STATE = 85,
     API_DELETE_SHARE_GROUP_STATE = 86,
     API_READ_SHARE_GROUP_STATE_SUMMARY = 87,
+    API_STREAMS_GROUP_HEARTBEAT = 88,
+    API_STREAMS_GROUP_DESCRIBE = 89,
     API_DESCRIBE_SHARE_GROUP_OFFSETS = 90,
     API_ALTER_SHARE_GROUP_OFFSETS = 91,
     API_DELETE_SHARE_GROUP_OFFSETS = 92,

@@ -202,7 +202,8 @@ static enum err read_part(struct reader *r, const struct wire_field *field, bool
     if (nullable) {
         if (left(r) < 1)
             return ERR_CORRUPT;
-        if ((int8_t)*r->next++ < 0)
+        int8_t marker = (int8_t)*r->next++;
+        if (marker < 0 || (marker == 0 && field->tag >= 0)) /* in a tagged field, null is a varint 0 */
             return ERR_OK;
     }
     *pointer = arena_alloc(r->arena, field->of->size);

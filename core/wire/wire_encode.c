@@ -142,8 +142,9 @@ static void put_part(struct encoder *e, const struct wire_field *field, bool nul
         return;
     }
     const void *part = *(void *const *)in;
+    int8_t null_marker = field->tag >= 0 ? 0 : -1; /* in a tagged field, null is a varint 0 */
     if (nullable)
-        wire_put_i8(e->out, part == NULL ? -1 : 1);
+        wire_put_i8(e->out, part == NULL ? null_marker : 1);
     if (part != NULL)
         put_struct(e, field->of, part);
     else if (!nullable)
@@ -176,8 +177,9 @@ static bool is_default(const struct wire_field *field, const void *in)
     int64_t otherwise = field->otherwise;
     if (field->shape == WIRE_SHAPE_LIST || field->shape == WIRE_SHAPE_MANY)
         return ((const struct wire_array *)in)->count <= (field->null_since != NEVER ? -1 : 0);
+    /* Null is always sent: Kafka reads an absent ClassicMemberMetadata as an empty struct, which means classic. */
     if (field->shape == WIRE_SHAPE_PART && field->null_since != NEVER)
-        return *(void *const *)in == NULL;
+        return false;
     switch (field->type) {
     case WIRE_TYPE_struct:
         for (int i = 0; i < field->of->field_count; i++)

@@ -10,6 +10,10 @@ static const struct feature table[] = {
     {"transaction.version", 0, 2, 2},
     /* KIP-966: the only replica is always in sync, so nobody else is ever eligible. */
     {CONTROLLER_ELR_FEATURE, 0, 1, 1},
+    /* Consumer groups (KIP-848), share groups (KIP-932) and streams groups (KIP-1071). */
+    {"group.version", 0, 1, 1},
+    {"share.version", 0, 1, 1},
+    {"streams.version", 0, 1, 1},
 };
 
 const struct feature *features(int *count)

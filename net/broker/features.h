@@ -12,8 +12,7 @@ struct feature {
 };
 
 const struct feature *features(int *count);
-/* What a broker says to controllers: also levels of a cluster that Apache Kafka has formatted. What it lacks of them
- * (groups of KIP-848, share groups) is refused where it is asked for. */
+/* What a broker says to controllers: also levels of a cluster that Apache Kafka has formatted. */
 const struct feature *features_to_join(int *count);
 
 #endif
