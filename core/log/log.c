@@ -5,6 +5,10 @@ int64_t log_start_offset(const struct log *log)
 {
     return log->start_offset;
 }
+int64_t log_local_start_offset(const struct log *log)
+{
+    return log->local_start_offset;
+}
 int64_t log_end_offset(const struct log *log)
 {
     return log->end_offset;

@@ -97,6 +97,7 @@ void log_close(struct log *log); /* no references, no operation in flight */
 void log_check(const struct log *log);
 
 int64_t log_start_offset(const struct log *log);
+int64_t log_local_start_offset(const struct log *log); /* the first offset on this disk (log_tiered.h) */
 int64_t log_end_offset(const struct log *log);
 int64_t log_durable_offset(const struct log *log);
 /* What lies below need not be looked at after a crash: durable, and so is what the aborted index says of it. */
@@ -213,7 +214,7 @@ bool log_writes_by_name(const struct log *log);
 
 struct log_read {
     void (*done)(struct log_read *read);
-    int64_t offset; /* start <= offset <= end */
+    int64_t offset; /* local start <= offset <= end */
     int64_t below;  /* no batch that begins at or behind this offset: the reader's high watermark */
     int32_t max_bytes;
     /* The answer: from the batch that holds `offset` to max_bytes, or that one batch when it is larger. */

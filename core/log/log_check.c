@@ -34,7 +34,8 @@ void log_check(const struct log *log)
 {
     int32_t segments = 0;
     int64_t bytes = 0;
-    ASSERT(0 <= log->start_offset && log->start_offset <= log->end_offset);
+    ASSERT(0 <= log->start_offset && log->start_offset <= log->local_start_offset);
+    ASSERT(log->local_start_offset <= log->end_offset);
     ASSERT(0 <= log->flushed_offset && log->flushed_offset <= log->durable_offset);
     ASSERT(log->durable_offset <= log->end_offset && log->journaled_offset <= log->end_offset);
     LIST_EACH(link, &log->segments)

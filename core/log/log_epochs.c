@@ -19,11 +19,22 @@ static int32_t epoch_at(const struct log *log, int64_t offset)
     return at;
 }
 
+int32_t log_epoch_of(const struct log *log, int64_t offset)
+{
+    if (log->epoch_count == 0 || log->epochs[0].start_offset > offset)
+        return -1;
+    return log->epochs[epoch_at(log, offset)].epoch;
+}
+
 int32_t log_start_epoch(const struct log *log)
 {
-    if (log->epoch_count == 0 || log->epochs[0].start_offset > log->start_offset)
-        return -1;
-    return log->epochs[epoch_at(log, log->start_offset)].epoch;
+    return log_epoch_of(log, log->start_offset);
+}
+
+const struct log_epoch *log_epochs(const struct log *log, int32_t *count)
+{
+    *count = log->epoch_count;
+    return log->epochs;
 }
 
 int64_t log_last_epoch_start(const struct log *log)

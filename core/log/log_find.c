@@ -199,14 +199,14 @@ static void find_next(struct log *log, struct log_find *find, struct list *link)
     }
     plan->file = segment->file;
     plan->size = segment->size;
-    plan->start_offset = log->start_offset;
+    plan->start_offset = log->local_start_offset;
     plan->next_offset = segment->base_offset;
     plan->wanted = find->at == LOG_AT_MAX ? segment->max_timestamp : find->at;
     /* Entries say: up to this offset nothing is newer than this. */
     int64_t from = segment->base_offset;
     for (int32_t i = 0; i < segment->time_count && segment->times[i].timestamp < plan->wanted; i++)
         from = segment->base_offset + segment->times[i].relative_offset;
-    plan->pos = segment_floor(segment, from > log->start_offset ? from : log->start_offset);
+    plan->pos = segment_floor(segment, from > log->local_start_offset ? from : log->local_start_offset);
     io_job_start(find->_io, &find->_job);
 }
 

@@ -28,7 +28,7 @@
 #ifndef RINGMAIN_CORE_LOG_LOG_FOLLOW_H
 #define RINGMAIN_CORE_LOG_LOG_FOLLOW_H
 
-#include "core/log/log.h"
+#include "core/log/log_tiered.h"
 
 /* ---- taking over -------------------------------------------------------------------------------------------------
  */
@@ -57,6 +57,7 @@ struct log_cut {
     void (*done)(struct log_cut *cut);
     int64_t offset;
     bool sets_aside; /* what is removed stays in the directory, in files named *.truncated */
+    const struct log_history *history; /* only for log_restart_at; NULL: none */
     enum err err;
     /* Private: */
     struct log *_log;
@@ -69,14 +70,18 @@ struct log_cut {
     int64_t _last_offset;     /* base offset of the one that is the last then */
     int64_t _pos, _end_offset;
     int64_t _begun_ms; /* wall clock; names the files that are set aside */
+    uint8_t *_epochs;  /* the text of the history's leader-epoch-checkpoint */
+    size_t _epochs_size, _epochs_length;
     int32_t _looks;
     uint8_t _stage;
     bool _restarts, _shortens, _is_named;
+    bool _keeps_start; /* no local record stays, but the remote ones do */
 };
 /* Ends the log at the last batch that lies whole below `offset`, >= 0. Leader epochs that begin at or behind `offset`
  * are forgotten, also when there is nothing to cut (KAFKA-10706). At or below the log's start: as log_restart_at. */
 void log_truncate(struct log *log, struct log_cut *cut);
-/* An empty log that begins and ends at `offset`, above or below what it had; without leader epochs. */
+/* An empty log that begins and ends at `offset`, above or below what it had; without leader epochs. With a
+ * history, `offset` is the log start, and the local log begins at the end of the history, which lies above it. */
 void log_restart_at(struct log *log, struct log_cut *cut);
 /* For promise 1, of recovery point and start offset: where the segment begins that a cut to `offset` ends in. */
 int64_t log_cut_floor(const struct log *log, int64_t offset, bool restarts);

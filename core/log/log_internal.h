@@ -8,11 +8,13 @@
  *   keeping     log_retain.c (retention), log_epochs.c, log_index.c, log_files.c (descriptors, deletion)
  *   compaction  clean/
  *   moving      log_move.c
+ *   tiering     log_tiered.c
  *   checking    log_check.c
  */
 #ifndef RINGMAIN_CORE_LOG_LOG_INTERNAL_H
 #define RINGMAIN_CORE_LOG_LOG_INTERNAL_H
 
+#include "core/log/log_tiered.h"
 #include "core/log/segment.h"
 
 enum {
@@ -22,11 +24,6 @@ enum {
     LOG_FLUSH_FILES = 4,        /* segments made durable by one flush */
     LOG_JOIN_BYTES = 256 << 10, /* small batches that go through the ring together */
     LOG_RUN = 64,               /* batches in one write */
-};
-
-struct log_epoch {
-    int32_t epoch;
-    int64_t start_offset;
 };
 
 struct log_recent {
@@ -81,7 +78,8 @@ struct log {
     struct list segments; /* by base offset; the last one grows */
     struct list removed;  /* out of the log, files still there */
     int32_t segment_count, index_jobs;
-    int64_t start_offset, end_offset, durable_offset;
+    int64_t start_offset, local_start_offset, end_offset, durable_offset;
+    int64_t expendable_offset; /* segments that end at or below it are in remote storage and may be deleted */
     /* Whether the journal is worth writing: log_journal.c */
     int64_t awaited_ns;
     int64_t window_bytes, window_ns; /* appended since that time, which is at most a second ago */
@@ -229,6 +227,11 @@ bool log_is_held(const struct log *log); /* a cut is at work: files stay as they
 void log_drop_tails(struct log *log);    /* behind segments that nobody reads any more */
 enum err log_stop_tails(struct log *log, struct fs *fs) MUST_CHECK; /* blocking: the stop */
 int64_t log_traces_floor(const struct log *log); /* the recovery point stays here or below */
+struct log_cut;
+/* log_tiered.c: the last step of log_restart_at with a history. The second is the work of a job. */
+enum err log_history_prepare(struct log_cut *cut) MUST_CHECK;
+void log_history_write(struct io_job *job, struct fs *fs);
+void log_history_finish(struct log_cut *cut);
 /* log_epochs.c */
 enum err log_note_epoch(struct log *log, int32_t epoch, int64_t start_offset) MUST_CHECK;
 void log_trim_epochs(struct log *log); /* those that ended below the first segment */

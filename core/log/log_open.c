@@ -314,10 +314,12 @@ static enum err open_contents(struct log *log, struct fs *fs, const struct log_o
     int64_t first = SEGMENT_OF(log->segments.next)->base_offset;
     log->end_offset = log_active(log)->end_offset;
     log_cut_epochs(log, log->end_offset);
-    tell_missing_front(log, options, first);
-    log->start_offset = options->start_offset > first ? options->start_offset : first;
-    if (log->start_offset > log->end_offset)
-        log->start_offset = log->end_offset;
+    log->start_offset = options->start_offset < log->end_offset ? options->start_offset : log->end_offset;
+    log->local_start_offset = log->start_offset > first ? log->start_offset : first;
+    if (!log->config->remote_storage_enable) {
+        tell_missing_front(log, options, first);
+        log->start_offset = log->local_start_offset;
+    }
     /* What lies behind may still be in the page cache only, and so may the names of its segments. */
     log->directory_dirty |= !options->clean;
     log->durable_offset = options->recovery_point;

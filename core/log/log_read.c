@@ -176,7 +176,7 @@ static bool begin_again(struct log_read *read)
     read->ref = NULL;
     read->err = ERR_OK;
     read->length = read->first_batch_bytes = 0;
-    if (read->offset < log->start_offset || read->offset > log->end_offset || log_read(log, read))
+    if (read->offset < log->local_start_offset || read->offset > log->end_offset || log_read(log, read))
         read->done(read);
     return true;
 }
@@ -306,7 +306,7 @@ static void index_ready(struct log_index_waiter *waiter, enum err err)
 
 bool log_read(struct log *log, struct log_read *read)
 {
-    ASSERT(read->offset >= log->start_offset && read->offset <= log->end_offset);
+    ASSERT(read->offset >= log->local_start_offset && read->offset <= log->end_offset);
     read->err = ERR_OK;
     read->ref = NULL;
     read->length = read->first_batch_bytes = 0;

@@ -309,8 +309,13 @@ enum err log_recover(struct log *log, struct fs *fs, const struct log_options *o
 {
     /* What is read behind the recovery point says itself which epochs it is of; the file may know others, of batches
      * that were cut or of a leader that wrote nothing. */
+    int64_t known_offset = options->recovery_point;
+    /* A tiered log may have restarted above its recovery point, and has no batches for the epochs below. */
+    if (log->config->remote_storage_enable && !list_empty(&log->segments) &&
+        SEGMENT_OF(log->segments.next)->base_offset > known_offset)
+        known_offset = SEGMENT_OF(log->segments.next)->base_offset;
     if (!options->clean)
-        log_cut_epochs(log, options->recovery_point);
+        log_cut_epochs(log, known_offset);
     LIST_EACH(link, &log->segments)
     {
         struct segment *segment = SEGMENT_OF(link);

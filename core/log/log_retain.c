@@ -9,7 +9,8 @@
 static enum err drop_below_start(struct log *log)
 {
     enum err err = ERR_OK;
-    while (err == ERR_OK && log->segment_count > 1 && SEGMENT_OF(log->segments.next)->end_offset <= log->start_offset) {
+    while (err == ERR_OK && log->segment_count > 1 &&
+           SEGMENT_OF(log->segments.next)->end_offset <= log->local_start_offset) {
         struct segment *oldest = SEGMENT_OF(log->segments.next);
         if (log_clean_holds(log, oldest))
             break;
@@ -37,6 +38,8 @@ enum err log_advance_start(struct log *log, int64_t offset)
     ASSERT(offset <= log->end_offset);
     if (offset > log->start_offset)
         log->start_offset = offset;
+    if (offset > log->local_start_offset)
+        log->local_start_offset = offset;
     return drop_below_start(log); /* also when the start was there before, but in the growing segment */
 }
 

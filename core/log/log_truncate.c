@@ -7,6 +7,7 @@
  *   CLEAR    when nothing stays: no leader epoch is known to the next start but those of the batches it reads
  *   SHORTEN  later segments are named .deleted, the newest first; the log is shorter for everybody
  *   KEEP     a job: names and the shorter file go to the device, then it is over
+ *   HISTORY  only with a history: a job writes it and renames the empty segment (log_tiered.c)
  *
  * When somebody still reads the bytes behind the end (a fetch on its way to a slow client), the file keeps them as a
  * `tail` and a new segment follows it. The recovery point stays below until log_drop_tails has cut the file: a start
@@ -15,7 +16,7 @@
 #include "core/log/log_follow.h"
 #include "core/log/walk.h"
 
-enum { CUT_QUIET, CUT_PLACE, CUT_ASIDE, CUT_CLEAR, CUT_SHORTEN, CUT_KEEP };
+enum { CUT_QUIET, CUT_PLACE, CUT_ASIDE, CUT_CLEAR, CUT_SHORTEN, CUT_KEEP, CUT_HISTORY };
 enum { SOON_NS = 1000000, LATER_NS = 100000000, MARK_AGAIN = 50, LOOKS_MAX = 1000 };
 
 static void cut_step(struct log_cut *cut);
@@ -50,7 +51,9 @@ static void cut_begin(struct log *log, struct log_cut *cut, bool restarts)
     cut->_begun_ms = io_wall_ms(log->io);
     cut->_stage = CUT_QUIET;
     cut->_restarts = restarts;
-    cut->_shortens = cut->_is_named = false;
+    cut->_shortens = cut->_is_named = cut->_keeps_start = false;
+    cut->_epochs = NULL;
+    log->expendable_offset = 0;
     cut->_timer = (struct io_timer){0};
     cut->_hook = (struct io_hook){0};
     cut->err = ERR_OK;
@@ -59,7 +62,8 @@ static void cut_begin(struct log *log, struct log_cut *cut, bool restarts)
 
 void log_truncate(struct log *log, struct log_cut *cut)
 {
-    cut_begin(log, cut, cut->offset <= log->start_offset && cut->offset < log->end_offset);
+    cut_begin(log, cut, cut->offset <= log->local_start_offset && cut->offset < log->end_offset);
+    cut->_keeps_start = cut->offset > log->start_offset;
 }
 
 void log_restart_at(struct log *log, struct log_cut *cut)
@@ -81,7 +85,7 @@ static struct segment *segment_below(const struct log *log, int64_t offset)
 int64_t log_cut_floor(const struct log *log, int64_t offset, bool restarts)
 {
     int64_t first = SEGMENT_OF(log->segments.next)->base_offset;
-    if (!restarts && offset > log->start_offset)
+    if (!restarts && offset > log->local_start_offset)
         return segment_below(log, offset)->base_offset;
     return first < offset ? first : offset;
 }
@@ -253,9 +257,10 @@ static void choose_last(struct log_cut *cut, const struct segment *segment)
 {
     const struct log *log = cut->_log;
     bool is_first = segment == SEGMENT_OF(log->segments.next);
-    if (cut->_end_offset < log->start_offset || (cut->_pos == 0 && is_first)) { /* nothing that anybody may read */
+    if (cut->_end_offset < log->local_start_offset || (cut->_pos == 0 && is_first)) { /* nothing readable stays */
         cut->_restarts = true;
-        cut->offset = log->start_offset;
+        cut->offset = log->local_start_offset;
+        cut->_keeps_start = cut->offset > log->start_offset;
         return;
     }
     if (cut->_pos == 0) {
@@ -289,7 +294,7 @@ static void find_place(struct log_cut *cut)
 static void begin_shortening(struct log_cut *cut)
 {
     cut->_stage = CUT_SHORTEN;
-    if (cut->_restarts)
+    if (cut->_restarts && !cut->_keeps_start)
         clear_epochs(cut);
     else
         cut_step(cut);
@@ -546,7 +551,9 @@ static enum err restart_step(struct log_cut *cut)
     log->segment_count++;
     cut->_made = NULL;
     end_at(log, cut->offset);
-    log->start_offset = log->durable_offset = log->flushed_offset = cut->offset;
+    log->local_start_offset = log->durable_offset = log->flushed_offset = cut->offset;
+    if (!cut->_keeps_start || log->start_offset > cut->offset)
+        log->start_offset = cut->offset;
     log_draw_jitter(log);
     return ERR_OK;
 }
@@ -566,7 +573,7 @@ static void shorten_step(struct log_cut *cut)
         cut_finish(cut, ERR_IO);
         return;
     }
-    log_cut_epochs(log, cut->_restarts ? 0 : log->end_offset);
+    log_cut_epochs(log, cut->_restarts && !cut->_keeps_start ? 0 : log->end_offset);
     log->directory_dirty = true;
     cut->_stage = CUT_KEEP;
     keep(cut);
@@ -584,6 +591,26 @@ static void keep_work(struct io_job *job, struct fs *fs)
         cut->err = fs_sync(fs, cut->_segment->file);
 }
 
+static void history_done(struct io_job *job)
+{
+    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
+    log_history_finish(cut);
+    if (err_is_shortage(cut->err))
+        cut_again(cut, LATER_NS);
+    else
+        cut_finish(cut, cut->err);
+}
+
+static void history_step(struct log_cut *cut)
+{
+    if (log_history_prepare(cut) != ERR_OK) {
+        cut_again(cut, LATER_NS);
+        return;
+    }
+    cut->_job = (struct io_job){.work = log_history_write, .done = history_done};
+    io_job_start(cut->_log->io, &cut->_job);
+}
+
 static void keep_done(struct io_job *job)
 {
     struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
@@ -598,6 +625,12 @@ static void keep_done(struct io_job *job)
         log->directory_dirty = false;
         LIST_EACH(link, &log->segments)
         SEGMENT_OF(link)->named = true;
+    }
+    if (cut->err == ERR_OK && cut->history != NULL) {
+        cut->_stage = CUT_HISTORY;
+        cut->_is_named = false;
+        cut_step(cut);
+        return;
     }
     cut_finish(cut, cut->err);
 }
@@ -627,6 +660,8 @@ static void cut_step(struct log_cut *cut)
         quiet_step(cut);
     else if (cut->_stage == CUT_SHORTEN)
         shorten_step(cut);
+    else if (cut->_stage == CUT_HISTORY)
+        history_step(cut);
     else
         keep(cut);
 }

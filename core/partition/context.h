@@ -18,6 +18,16 @@
 
 struct append_group;
 struct follow_room;
+struct remote_shard;
+
+/* Serves consumers the offsets below the local start (core/remote_read). */
+struct partition_remote_reader {
+    /* Never waits: it fills in bytes, an error or `awaits_remote`. No batch at or above `below` is returned. */
+    void (*read)(struct partition_remote_reader *reader, struct partition *partition, struct partition_read *read,
+                 int64_t below);
+    /* True: `ref` was one of its own, and is released. */
+    bool (*release)(struct partition_remote_reader *reader, struct log_ref *ref);
+};
 
 /* Every call from a partition up to its shard. None of them may be NULL. */
 struct partition_listener {
@@ -52,6 +62,8 @@ struct partition_context {
     struct journal *journals[LOG_DIRS_MAX]; /* by log directory; NULL: none */
     int32_t broker_id, data_shards;
     struct wait_waker waker;
+    struct remote_shard *remote;            /* NULL: the broker does not use tiered storage */
+    struct partition_remote_reader *reader; /* likewise */
 
     int32_t jobs;     /* blocking jobs in flight, which a shutdown waits for */
     bool resigned;    /* the broker is shutting down: nothing waits for other replicas any more */

@@ -226,7 +226,7 @@ static void take_watermarks(struct partition_follow *follow)
 
 void partition_set_watermark(struct partition *partition, int64_t offset)
 {
-    int64_t start = log_start_offset(partition->log);
+    int64_t start = log_local_start_offset(partition->log);
     offset = offset > start ? offset : start;
     if (offset > partition->high_watermark) {
         partition_advance_high_watermark(partition, offset);
@@ -478,7 +478,7 @@ static bool replay_batch(struct log_observer *observer, const struct batch_heade
 static void replay_producers(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
-    int64_t start = log_start_offset(partition->log);
+    int64_t start = log_local_start_offset(partition->log);
     follow->_memory_failed = snapshot_take_trimmed(&follow->_trim, &follow->_from) != ERR_OK;
     follow->_observer.batch = replay_batch;
     follow->_replay = (struct log_replay){
@@ -497,6 +497,8 @@ static void cut(struct log_cut *cut)
     struct partition_follow *follow = CONTAINER_OF(cut, struct partition_follow, _cut);
     if (cut->err != ERR_OK)
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+    else if (cut->history != NULL)
+        follow->_trim.best = cut->history->end_offset;
     follow_report_truncation(follow); /* a copy may have read on meanwhile */
     replay_producers(follow);
 }
@@ -510,7 +512,8 @@ static void trimmed(struct snapshot_trim *trim)
         replay_producers(follow);
         return;
     }
-    follow->_cut = (struct log_cut){.done = cut, .offset = follow->offset, .sets_aside = follow->_sets_aside};
+    follow->_cut = (struct log_cut){
+        .done = cut, .offset = follow->offset, .sets_aside = follow->_sets_aside, .history = follow->history};
     if (follow->_restarts)
         log_restart_at(log, &follow->_cut);
     else
@@ -558,8 +561,8 @@ static void judge_truncation(struct partition_follow *follow)
     const struct partition *partition = follow->_partition;
     const struct log *log = partition->log;
     bool is_unclean = partition->image != NULL && partition->image->leader_recovery_state != 0;
-    follow->_sets_aside = !follow->_refetches && follow->offset != log_mend_offset(log) &&
-                          log_start_offset(log) < log_end_offset(log) && follow->offset < log_end_offset(log) &&
+    follow->_sets_aside = !follow->_refetches && follow->history == NULL && follow->offset != log_mend_offset(log) &&
+                          log_local_start_offset(log) < log_end_offset(log) && follow->offset < log_end_offset(log) &&
                           (follow->offset < partition->high_watermark || is_unclean);
     if (!follow->_sets_aside)
         return;
@@ -601,8 +604,14 @@ static void truncate_step(struct partition_follow *follow)
         return;
     }
     judge_truncation(follow);
-    partition->_checkpoint.cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
+    /* No snapshot describes the producers in the middle of the remote records: the replica is rebuilt instead. */
     if (!follow->_restarts && follow->offset > log_start_offset(partition->log) &&
+        follow->offset < log_local_start_offset(partition->log)) {
+        follow->_restarts = true;
+        follow->offset = log_start_offset(partition->log);
+    }
+    partition->_checkpoint.cut_floor = log_cut_floor(partition->log, follow->offset, follow->_restarts);
+    if (!follow->_restarts && follow->offset > log_local_start_offset(partition->log) &&
         partition->_checkpoint.recovery_point <= partition->_checkpoint.cut_floor) {
         begin_cut(follow);
         return;

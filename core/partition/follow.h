@@ -72,6 +72,8 @@ struct partition_follow {
     /* partition_follow_append: of the answer, as it came. Records may end in an incomplete batch, or be empty. */
     struct slice records;
     int64_t high_watermark, log_start_offset;
+    /* partition_follow_restart: of the records from `offset` on that stay in remote storage; NULL: none do. */
+    const struct log_history *history;
 
     int16_t error;
 

@@ -207,11 +207,26 @@ static int16_t check_read(const struct partition *partition, const struct partit
                : error;
 }
 
+/* A follower does not copy what is only in remote storage, but rebuilds its state from there (KIP-405). */
+static void partition_read_remote(struct partition *partition, struct partition_read *read, int64_t below)
+{
+    struct partition_remote_reader *reader = partition->_context->reader;
+    if (read->replica_id >= 0)
+        read->error = KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    else if (reader == NULL)
+        read->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+    else if (read->fetch_offset < below)
+        reader->read(reader, partition, read, below);
+    if (read->error != KAFKA_ERROR_NONE && read->replica_id < 0)
+        refuse(read, read->error);
+}
+
 bool partition_read(struct partition *partition, struct partition_read *read)
 {
     read->ref = NULL;
     read->partition = partition;
     read->aborted_count = 0;
+    read->awaits_remote = false;
     read->length = read->first_batch_bytes = 0;
     read->high_watermark = read->last_stable_offset = read->log_start_offset = -1;
     read->diverging_epoch = -1;
@@ -234,7 +249,8 @@ bool partition_read(struct partition *partition, struct partition_read *read)
         read->error = KAFKA_ERROR_OFFSET_OUT_OF_RANGE;
     if (read->error != KAFKA_ERROR_NONE)
         return true;
-    if (read->replica_id >= 0 && read->diverging_epoch < 0)
+    bool is_remote = read->fetch_offset < log_local_start_offset(partition->log);
+    if (read->replica_id >= 0 && read->diverging_epoch < 0 && !is_remote)
         lead_note_fetch(partition, read);
     if (read->replica_id < 0)
         partition_flush_for_reader(partition);
@@ -246,6 +262,10 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     int64_t below = read->replica_id >= 0                         ? end
                     : read->isolation == PARTITION_READ_COMMITTED ? read->last_stable_offset
                                                                   : read->high_watermark;
+    if (is_remote) {
+        partition_read_remote(partition, read, below);
+        return true;
+    }
     read->_log_read = (struct log_read){
         .done = read_done, .offset = read->fetch_offset, .below = below, .max_bytes = read->max_bytes};
     return log_read(partition->log, &read->_log_read) && answer_read(read);
@@ -255,8 +275,15 @@ void partition_release_read(struct partition_read *read)
 {
     if (read->ref == NULL)
         return;
-    log_ref_release(read->ref);
+    partition_release_ref(read->partition, read->ref);
     read->ref = NULL;
+}
+
+void partition_release_ref(struct partition *partition, struct log_ref *ref)
+{
+    struct partition_remote_reader *reader = partition->_context->reader;
+    if (reader == NULL || !reader->release(reader, ref))
+        log_ref_release(ref);
 }
 
 /* ---- admin

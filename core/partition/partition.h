@@ -53,6 +53,7 @@ struct metrics;
 struct partition_context;
 struct partition_follow;
 struct partition_move;
+struct remote_log;
 struct replicas;
 
 enum partition_state {
@@ -78,6 +79,7 @@ struct partition {
     struct wait_queue replica_waits;   /* likewise of followers, which read to the log's end */
     struct replicas *replicas;         /* lead.h; NULL: there is one, or another broker leads */
     struct log *log;                   /* NULL while CREATING */
+    struct remote_log *remote;         /* its segments in remote storage; NULL: none are known */
     const struct topic_config *config; /* of the shard's current image */
     const struct image_partition *image; /* likewise; NULL: it is being deleted */
     const char *topic;                 /* name, NUL-terminated, the partition's own copy */
@@ -272,8 +274,12 @@ struct partition_read {
     int64_t diverging_end_offset;
     struct wait_seen seen; /* of partition_queue_of() at the time of the read, for wait_start */
     struct log_ref *ref;   /* holds the bytes; given back with partition_release_read on this shard; NULL: no bytes */
-    io_file file;
-    int64_t pos;
+    io_file file;          /* IO_NONE: the bytes came from remote storage and are at `data` */
+    bool awaits_remote;    /* there are no bytes yet, because they are in remote storage */
+    union {
+        int64_t pos;
+        const uint8_t *data;
+    };
     size_t length;            /* may be above max_bytes when the first batch is larger: KIP-74 decides at the request */
     size_t first_batch_bytes; /* <= length */
     struct partition *partition; /* whose bytes they are, for partition_taken */
@@ -285,6 +291,7 @@ struct partition_read {
 /* Finds the bytes; copies nothing. True: answered; false: the device has to be asked, done() will be called. */
 bool partition_read(struct partition *partition, struct partition_read *read) MUST_CHECK;
 void partition_release_read(struct partition_read *read);
+void partition_release_ref(struct partition *partition, struct log_ref *ref); /* the same for a read that is gone */
 /* So many of the bytes found were taken. While the read holds them. */
 void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id);
 

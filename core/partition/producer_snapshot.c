@@ -25,10 +25,10 @@ struct search {
     bool has_later;
 };
 
-static bool parse_name(const char *name, int64_t *offset)
+static bool parse_name(const char *name, const char *suffix, int64_t *offset)
 {
     *offset = 0;
-    if (strlen(name) != NAME_DIGITS + 9 || strcmp(name + NAME_DIGITS, ".snapshot") != 0)
+    if (strlen(name) <= NAME_DIGITS || strcmp(name + NAME_DIGITS, suffix) != 0)
         return false;
     for (int i = 0; i < NAME_DIGITS; i++)
         if (name[i] < '0' || name[i] > '9' || __builtin_mul_overflow(*offset, 10, offset) ||
@@ -41,7 +41,7 @@ static bool visit(void *context, const char *name, bool is_directory)
 {
     struct search *search = context;
     int64_t offset;
-    if (is_directory || !parse_name(name, &offset))
+    if (is_directory || !parse_name(name, ".snapshot", &offset))
         return true;
     search->count++;
     search->has_later |= offset > search->most;
@@ -62,7 +62,7 @@ static bool sweep_one(void *context, const char *name, bool is_directory)
     struct sweep *sweep = context;
     char path[FS_PATH_MAX];
     int64_t offset;
-    if (is_directory || !parse_name(name, &offset) || offset == sweep->keep || offset == sweep->keep_too)
+    if (is_directory || !parse_name(name, ".snapshot", &offset) || offset == sweep->keep || offset == sweep->keep_too)
         return true;
     enum err err = snapshot_path(sweep->directory, offset, path) ? fs_unlink(sweep->fs, path) : ERR_INVALID;
     if (err != ERR_OK && err != ERR_NOT_FOUND)
@@ -94,6 +94,14 @@ static enum err read_at(struct partition *partition, const char *directory, int6
     return err;
 }
 
+static bool snapshot_note_first_segment(void *context, const char *name, bool is_directory)
+{
+    int64_t *first = context, offset;
+    if (!is_directory && parse_name(name, ".log", &offset) && (*first < 0 || offset < *first))
+        *first = offset;
+    return true;
+}
+
 enum err snapshot_load(struct partition *partition, const char *directory, int64_t most,
                        int64_t *offset)
 {
@@ -101,7 +109,14 @@ enum err snapshot_load(struct partition *partition, const char *directory, int64
     struct search search = {.most = most, .best = -1};
     *offset = 0;
     struct fs *fs = io_fs(context->io);
-    enum err err = fs_list(fs, directory, visit, &search);
+    /* A snapshot at the local start of a tiered log came from remote storage, and is valid at any recovery point. */
+    int64_t first = -1;
+    enum err err = ERR_OK;
+    if (partition->config->remote_storage_enable)
+        err = fs_list(fs, directory, snapshot_note_first_segment, &first);
+    search.most = first > most ? first : most;
+    if (err == ERR_OK)
+        err = fs_list(fs, directory, visit, &search);
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     if (search.best >= 0) {

@@ -3,6 +3,7 @@
  * each, so all but the first few are spread over the interval. A partition that grows fast does not wait for the sweep.
  *
  * Recovery replays the log from the newest producer snapshot that is not above the recovery point. */
+#include "core/log/log_tiered.h"
 #include "core/shard/internal.h"
 
 enum { AT_ONCE = 16, PAUSE_MAX_NS = 20000000, GROWN_BYTES = 64 << 20, JOBS_MAX = 2 };
@@ -74,6 +75,61 @@ void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms)
     if (data->sweep.next == NULL || data->sweep.next == &data->in_order)
         data->sweep.next = data->in_order.next;
     go_on(data, AT_ONCE);
+}
+
+/* ---- local retention of tiered partitions ------------------------------------------------------------------------ */
+
+/* Where recovery would begin to replay, given that the checkpoint files have just been written. */
+static int64_t checkpoint_replay_offset(const struct partition *partition)
+{
+    int64_t point = log_recovery_point(partition->log);
+    point = point < partition->_checkpoint.recovery_point ? point : partition->_checkpoint.recovery_point;
+    if (partition->_snapshots.newest <= point)
+        return partition->_snapshots.newest;
+    return partition->_snapshots.previous <= point ? partition->_snapshots.previous : 0;
+}
+
+/* Asks for a producer snapshot beyond the expendable segments, and for a recovery point beyond that snapshot. */
+static void checkpoint_prepare_drop(struct shard_data *data, struct partition *partition)
+{
+    int64_t end_offset = log_expendable_end(partition->log);
+    if (data->stop != NULL || end_offset == log_local_start_offset(partition->log))
+        return;
+    if (partition->_snapshots.newest < end_offset && data->context.jobs < AT_ONCE)
+        write_down(data, partition);
+    if (partition->_snapshot_running || log_recovery_point(partition->log) < partition->_snapshots.newest) {
+        log_flush(partition->log);
+        log_save_aborted(partition->log);
+    }
+    data->report.drops_local = true;
+    shard_data_checkpoint_at_leisure(data);
+}
+
+void shard_data_drop_local(struct partition *partition, int64_t offset)
+{
+    if (partition->state != PARTITION_ONLINE)
+        return;
+    log_mark_expendable(partition->log, offset < partition->high_watermark ? offset : partition->high_watermark);
+    checkpoint_prepare_drop(shard_of(partition), partition);
+}
+
+void checkpoint_written(struct shard_data *data)
+{
+    if (!data->report.drops_local || data->report.err != ERR_OK || data->stop != NULL)
+        return;
+    data->report.drops_local = false;
+    LIST_EACH(link, &data->in_order)
+    {
+        struct partition *partition = PARTITION_OF(link);
+        if (partition->state != PARTITION_ONLINE || !partition->config->remote_storage_enable)
+            continue;
+        int64_t before = log_local_start_offset(partition->log);
+        if (partition->_move == NULL && follow_is_calm(partition))
+            log_drop_expendable(partition->log, checkpoint_replay_offset(partition));
+        if (log_local_start_offset(partition->log) > before)
+            partition_moved(partition);
+        checkpoint_prepare_drop(data, partition);
+    }
 }
 
 void checkpoint_forget(struct partition *partition)

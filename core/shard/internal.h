@@ -47,6 +47,7 @@ struct shard_data {
         struct checkpoint_text manifest; /* at a shutdown: for each open log a length i32 and its description */
         enum err err;                    /* of the last report */
         bool is_running;
+        bool drops_local;     /* some tiered partition waits for a checkpoint to delete local segments */
         bool has_stale_lines; /* the files may name deleted logs: no log is created until they are rewritten */
         void (*done)(struct shard_data *data);      /* after the running report; NULL: nobody waits */
         void (*next_done)(struct shard_data *data); /* after the one that follows it */
@@ -133,6 +134,7 @@ void shard_data_watermark_moved(struct shard_data *data);
 /* checkpoint.c: what a checkpoint writes down of each partition, spread over its interval. */
 void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms);
 void checkpoint_log_moved(struct partition *partition); /* or its snapshot was written */
+void checkpoint_written(struct shard_data *data);
 void checkpoint_forget(struct partition *partition); /* before it leaves in_order */
 /* startup_check.c: what a start has found missing in a log. */
 void startup_check_log(struct partition *partition);

@@ -207,6 +207,7 @@ static void report_done(struct log_dirs_report *report)
     data->report.err = report->err;
     follow_reported(&data->context, report->err);
     moves_described(data, report->err);
+    checkpoint_written(data);
     if (!list_empty(&data->context.follows.unreported) && reported == NULL)
         shard_data_report(data, NULL);
     if (reported != NULL)

@@ -94,6 +94,10 @@ void shard_data_stop(struct shard_data *data, struct shard_data_stop *stop);
 void shard_data_resign(struct shard_data *data);
 bool shard_data_is_stopping(const struct shard_data *data); /* then no image may be applied any more */
 
+/* Local retention of a tiered partition: its segments that end at or below `offset` are in remote storage. They are
+ * deleted after the next checkpoint that makes recovery independent of them, usually within seconds. */
+void shard_data_drop_local(struct partition *partition, int64_t offset);
+
 struct io *shard_data_io(struct shard_data *data);
 struct partition_context *shard_data_context(struct shard_data *data);
 const struct image *shard_data_newest_image(const struct shard_data *data); /* also while it is applied; NULL: none */

@@ -40,9 +40,12 @@ typedef struct slice wire_bytes;
 
 /* Bytes of a file that an answer carries without copying them. */
 struct wire_file_range {
-    int32_t file;
+    int32_t file; /* negative: they are in memory at `data`, which stays valid until the answer has been sent */
     bool hot;
-    int64_t pos;
+    union {
+        int64_t pos;
+        const uint8_t *data;
+    };
     size_t length;
 };
 

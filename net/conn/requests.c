@@ -154,6 +154,13 @@ static int add_piece(struct conn *conn, int count, const struct io_piece *piece)
     return count + 1;
 }
 
+static struct io_piece piece_of_range(const struct wire_file_range *range)
+{
+    if (range->file < 0)
+        return (struct io_piece){.data = range->data, .length = range->length};
+    return (struct io_piece){.file = range->file, .hot = range->hot, .pos = range->pos, .length = range->length};
+}
+
 /* The pieces of one answer: its bytes, cut where file ranges stand. */
 static int add_answer(struct conn *conn, int count, const struct wire_writer *out)
 {
@@ -163,11 +170,8 @@ static int add_answer(struct conn *conn, int count, const struct wire_writer *ou
         if (splice->at > at)
             count = add_piece(conn, count, &(struct io_piece){.data = out->data + at, .length = splice->at - at});
         at = splice->at;
-        count = add_piece(conn, count,
-                          &(struct io_piece){.file = splice->range.file,
-                                             .hot = splice->range.hot,
-                                             .pos = splice->range.pos,
-                                             .length = splice->range.length});
+        struct io_piece piece = piece_of_range(&splice->range);
+        count = add_piece(conn, count, &piece);
     }
     if (out->length > at)
         count = add_piece(conn, count, &(struct io_piece){.data = out->data + at, .length = out->length - at});
@@ -195,10 +199,7 @@ static bool send_alone(struct conn *conn, struct request *request)
             pieces[count++] = (struct io_piece){.data = out->data + at, .length = until - at};
         at = until;
         if (i < out->splice_count)
-            pieces[count++] = (struct io_piece){.file = out->splices[i].range.file,
-                                                .hot = out->splices[i].range.hot,
-                                                .pos = out->splices[i].range.pos,
-                                                .length = out->splices[i].range.length};
+            pieces[count++] = piece_of_range(&out->splices[i].range);
     }
     conn->send.pieces = pieces;
     conn->send.count = count;

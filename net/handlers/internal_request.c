@@ -85,6 +85,15 @@ static void internal_request_read_next(struct internal_request *internal)
 {
     struct request *request = &internal->_local.request;
     const struct wire_writer *out = internal->_local.response;
+    while (internal->_splice < out->splice_count && out->splices[internal->_splice].range.file < 0) {
+        const struct wire_splice *splice = &out->splices[internal->_splice++];
+        uint8_t *to = internal->_body + internal->_body_length;
+        size_t gap = splice->at - internal->_copied;
+        memcpy(to, out->data + internal->_copied, gap);
+        memcpy(to + gap, splice->range.data, splice->range.length);
+        internal->_body_length += gap + splice->range.length;
+        internal->_copied = splice->at;
+    }
     bool is_last = internal->_splice == out->splice_count;
     size_t until = is_last ? out->length : out->splices[internal->_splice].at, consumed;
     memcpy(internal->_body + internal->_body_length, out->data + internal->_copied, until - internal->_copied);

@@ -57,8 +57,11 @@ static bool fill_part(struct fetch *fetch, struct fetch_part *part, partition_an
     else if (!fill_aborted(fetch, part, out))
         return false;
     if (part->take > 0) {
-        part->range =
-            (struct wire_file_range){.file = read->file, .hot = read->hot, .pos = read->pos, .length = part->take};
+        part->range = (struct wire_file_range){.file = read->file, .hot = read->hot, .length = part->take};
+        if (read->file == IO_NONE)
+            part->range.data = read->data;
+        else
+            part->range.pos = read->pos;
         out->records = (struct wire_records){.data = SLICE_NULL, .ranges = &part->range, .range_count = 1};
     }
     return true;
@@ -164,6 +167,7 @@ static void tell_refusals(const struct fetch *fetch)
         refusal->is_transient = fetch->replica_id >= 0 && (refusal->error == KAFKA_ERROR_UNKNOWN_TOPIC_ID ||
                                                            refusal->error == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
                                                            refusal->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+        refusal->is_transient |= refusal->error == KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
     }
     refusals_say(request, &refusals);
 }

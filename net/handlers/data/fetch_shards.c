@@ -303,7 +303,7 @@ static void fetch_release_run(struct io_call *call)
     struct fetch_release *release = CONTAINER_OF(call, struct fetch_release, call);
     for (int32_t i = 0; i < release->count; i++) {
         partition_taken(release->held[i].partition, release->held[i].bytes, release->replica_id);
-        log_ref_release(release->held[i].ref);
+        partition_release_ref(release->held[i].partition, release->held[i].ref);
     }
     io_call_release(call);
 }

@@ -1,0 +1,99 @@
+/* The local part of a tiered log: deleting segments that remote storage has, and beginning where it ends. */
+#include "core/log/log_tiered.h"
+
+#include "core/log/log_follow.h"
+#include "core/log/log_internal.h"
+
+void log_mark_expendable(struct log *log, int64_t offset)
+{
+    log->expendable_offset = offset < log->end_offset ? offset : log->end_offset;
+}
+
+static int64_t log_boundary_below(const struct log *log, int64_t offset)
+{
+    if (offset <= log->local_start_offset)
+        return log->local_start_offset;
+    int64_t base_offset = log_segment_of(log, offset < log->end_offset ? offset : log->end_offset)->base_offset;
+    return base_offset > log->local_start_offset ? base_offset : log->local_start_offset;
+}
+
+int64_t log_expendable_end(const struct log *log)
+{
+    return log_boundary_below(log, log->config->remote_storage_enable ? log->expendable_offset : 0);
+}
+
+void log_drop_expendable(struct log *log, int64_t offset)
+{
+    int64_t end_offset = log_expendable_end(log);
+    if (log->sealed || log->retired || log->cut != NULL)
+        return;
+    log->local_start_offset = log_boundary_below(log, offset < end_offset ? offset : end_offset);
+    log_drop_waiting(log);
+}
+
+struct log_ref *log_pin(struct log *log)
+{
+    log_hold(log_active(log));
+    return &log_active(log)->ref;
+}
+
+/* ---- restart with a history -------------------------------------------------------------------------------------- */
+
+enum err log_history_prepare(struct log_cut *cut)
+{
+    struct log *log = cut->_log;
+    const struct log_history *history = cut->history;
+    enum err err = ERR_OK;
+    ASSERT(log->segment_count == 1 && log->size_bytes == 0 && log->end_offset < history->end_offset);
+    log_cut_epochs(log, 0);
+    for (int32_t i = 0; err == ERR_OK && i < history->epoch_count; i++)
+        if (history->epochs[i].start_offset < history->end_offset)
+            err = log_note_epoch(log, history->epochs[i].epoch, history->epochs[i].start_offset);
+    log_trim_epochs(log);
+    if (err == ERR_OK)
+        cut->_epochs = log_epochs_text(log, &cut->_epochs_size, &cut->_epochs_length);
+    if (cut->_epochs != NULL)
+        return ERR_OK;
+    log_cut_epochs(log, 0);
+    return ERR_NO_MEMORY;
+}
+
+/* The rename is the commit point. Until then a restart finds an empty log at the log start, and discards the epochs
+ * and the snapshot because they lie beyond its end. */
+void log_history_write(struct io_job *job, struct fs *fs)
+{
+    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
+    const struct log_history *history = cut->history;
+    const char *directory = cut->_log->directory;
+    char epochs[FS_PATH_MAX], snapshot[SEGMENT_PATH_MAX], from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
+    bool has_paths = log_epochs_path(cut->_log, "", epochs) &&
+                     segment_path(directory, history->end_offset, ".snapshot", snapshot) &&
+                     segment_path(directory, cut->offset, ".log", from) &&
+                     segment_path(directory, history->end_offset, ".log", to);
+    cut->err = has_paths ? ERR_OK : ERR_INVALID;
+    if (cut->err == ERR_OK && !cut->_is_named) {
+        cut->err = fs_write_file(fs, snapshot, history->producers.data, history->producers.length);
+        if (cut->err == ERR_OK)
+            cut->err = fs_write_file(fs, epochs, cut->_epochs, cut->_epochs_length);
+        if (cut->err == ERR_OK)
+            cut->err = fs_rename(fs, from, to);
+        cut->_is_named = cut->err == ERR_OK;
+    }
+    if (cut->err == ERR_OK)
+        cut->err = fs_sync_directory(fs, directory);
+}
+
+void log_history_finish(struct log_cut *cut)
+{
+    struct log *log = cut->_log;
+    mem_free(log->mem, cut->_epochs, cut->_epochs_size);
+    cut->_epochs = NULL;
+    if (cut->err != ERR_OK) {
+        log_cut_epochs(log, 0);
+        return;
+    }
+    int64_t offset = cut->history->end_offset;
+    log_active(log)->base_offset = log_active(log)->end_offset = offset;
+    log->local_start_offset = log->end_offset = log->durable_offset = log->flushed_offset = offset;
+    log->epochs_dirty = false;
+}
