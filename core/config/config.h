@@ -69,6 +69,8 @@ enum config_validation { CONFIG_VALIDATION_HEADER, CONFIG_VALIDATION_RECORDS };
 #define CONFIG_UNSET_INT  INT32_MIN
 #define CONFIG_UNSET_LONG INT64_MIN
 
+enum { CONFIG_AS_TOTAL_RETENTION = -2 }; /* of local.retention.ms and local.retention.bytes */
+
 typedef bool config_c_BOOL;
 typedef int32_t config_c_INT;
 typedef int16_t config_c_SHORT;
@@ -137,6 +139,8 @@ struct broker_config {
     bool has_authorizer; /* ACLs are enforced */
     const struct config_principal *super_users_parsed;
     int super_user_count;
+    struct config_setting *private_key_files; /* of encrypted remote segments, by key pair id */
+    int private_key_file_count;
     const char *const *log_dirs_parsed; /* at least one */
     int log_dir_count;
     int32_t node;                       /* node.id, or broker.id */
@@ -271,6 +275,8 @@ void config_resolve_topic(const struct broker_config *broker, const struct confi
                           struct topic_config *config);
 /* Checks between the keys of one topic, e.g. max.compaction.lag.ms >= min.compaction.lag.ms. */
 bool config_check_topic(const struct topic_config *config, char why[CONFIG_WHY_SIZE]) MUST_CHECK;
+bool config_check_tiered_topic(const struct broker_config *broker, const struct topic_config *config,
+                               char why[CONFIG_WHY_SIZE]) MUST_CHECK;
 /* The value in force of a broker key for the layers, and where it comes from. NULL: null. */
 const char *config_effective(const struct config_layers *layers, const struct config_key *key,
                              enum config_source *source);

@@ -62,6 +62,17 @@ static enum err load_key(const struct config_layers *layers, const struct config
     }
 }
 
+/* The plugins' keys are loaded separately, because other keys give their prefixes. */
+static enum err load_keys(const struct config_layers *layers, bool of_plugins, struct broker_config *config,
+                          struct arena *arena, struct config_problems *problems)
+{
+    enum err err = ERR_OK;
+    for (int i = 0; err == ERR_OK && i < config_broker_key_count; i++)
+        if (config_broker_keys[i].is_of_plugin == of_plugins)
+            err = load_key(layers, &config_broker_keys[i], config, arena, problems);
+    return err;
+}
+
 static enum err load_directories(struct broker_config *config, struct arena *arena, struct config_problems *problems,
                                  const struct config_settings *node)
 {
@@ -98,34 +109,6 @@ static enum err load_directories(struct broker_config *config, struct arena *are
     config->log_dirs_parsed = dirs;
     config->log_dir_count = count;
     config->metadata_dir = config->metadata_log_dir != NULL ? config->metadata_log_dir : dirs[0];
-    return ERR_OK;
-}
-
-static bool is_true(const struct config_settings *node, const char *key)
-{
-    const char *text = config_setting(node, key);
-    return text != NULL && strncasecmp((const char *)config_trim(slice_from_string(text)).data, "true", 4) == 0;
-}
-
-/* What is asked for and is not there: silently doing without it would lose or open up data. */
-static enum err check_promises(const struct broker_config *config, struct arena *arena,
-                               struct config_problems *problems, const struct config_settings *node)
-{
-    const struct {
-        bool bad;
-        const char *key, *text;
-    } promises[] = {
-        {is_true(node, "remote.log.storage.system.enable"), "remote.log.storage.system.enable",
-         "tiered storage is not supported; remove the key to start with the replicas of tiered topics offline "
-         "(ringmain cluster preflight lists them)"},
-    };
-    for (size_t i = 0; i < COUNT_OF(promises); i++)
-        if (promises[i].bad) {
-            enum err err = config_problem_add(problems, arena, true, config_line_of(node, promises[i].key), "%s=%s: %s",
-                                              promises[i].key, config_setting(node, promises[i].key), promises[i].text);
-            if (err != ERR_OK)
-                return err;
-        }
     return ERR_OK;
 }
 
@@ -232,23 +215,24 @@ static void load_topic_defaults(const struct config_layers *layers, struct broke
         topic->flush_ms = config->log_flush_scheduler_interval_ms;
 }
 
-enum err config_load(const struct config_layers *layers, struct arena *arena, struct config_problems *problems,
+enum err config_load(const struct config_layers *given, struct arena *arena, struct config_problems *problems,
                      const struct broker_config **result)
 {
     struct broker_config *config = ARENA_NEW(arena, struct broker_config);
+    struct config_settings node;
+    const struct config_layers *layers = &(struct config_layers){&node, given->cluster, given->broker};
     *result = NULL;
     if (config == NULL)
         return ERR_NO_MEMORY;
-    for (int i = 0; i < config_broker_key_count; i++) {
-        enum err err = load_key(layers, &config_broker_keys[i], config, arena, problems);
-        if (err != ERR_OK)
-            return err;
-    }
-    enum err err = config_name_idle_keys(layers->node, arena, problems);
+    enum err err = load_keys(given, false, config, arena, problems);
+    if (err == ERR_OK)
+        err = config_rename_plugin_keys(config, given->node, arena, &node);
+    if (err == ERR_OK)
+        err = load_keys(layers, true, config, arena, problems);
+    if (err == ERR_OK)
+        err = config_name_idle_keys(layers->node, arena, problems);
     if (err == ERR_OK)
         err = check_together(config, arena, problems, layers->node);
-    if (err == ERR_OK)
-        err = check_promises(config, arena, problems, layers->node);
     if (err == ERR_OK)
         err = check_variables(config, arena, problems, layers->broker);
     if (err == ERR_OK)
@@ -257,6 +241,8 @@ enum err config_load(const struct config_layers *layers, struct arena *arena, st
         err = load_directories(config, arena, problems, layers->node);
     if (err == ERR_OK)
         err = config_load_quorum(config, arena, problems, layers->node);
+    if (err == ERR_OK)
+        err = config_load_tiered(config, arena, problems, layers->node);
     if (err == ERR_OK)
         err = config_load_listeners(config, arena, problems, layers);
     if (err == ERR_OK)
@@ -294,12 +280,6 @@ bool config_check_topic(const struct topic_config *config, char why[CONFIG_WHY_S
         snprintf(why, CONFIG_WHY_SIZE,
                  "conflict topic config setting min.compaction.lag.ms (%lld) > max.compaction.lag.ms (%lld)",
                  (long long)config->min_compaction_lag_ms, (long long)config->max_compaction_lag_ms);
-        return false;
-    }
-    if (config->remote_storage_enable) {
-        snprintf(why, CONFIG_WHY_SIZE,
-                 "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log "
-                 "storage.");
         return false;
     }
     return true;

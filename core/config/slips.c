@@ -201,6 +201,8 @@ enum err config_name_idle_keys(const struct config_settings *node, struct arena 
     idle.text[0] = unknown.text[0] = '\0';
     for (int i = 0; i < node->count; i++) {
         const struct config_setting *setting = &node->items[i];
+        if (!slice_is_null(config_key_pair_id(setting->name)))
+            continue;
         const struct config_key *key = config_broker_key(slice_from_string(setting->name));
         const char *successor = key != NULL ? NULL : successor_of(node, setting->name);
         const char *meant = key != NULL || successor != NULL ? NULL : config_meant_key(setting->name);

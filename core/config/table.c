@@ -27,6 +27,7 @@ enum {
 #define AT_LEAST(low)               .check = CONFIG_RANGE, .min = (low), .max = NO_LIMIT
 #define INTERNAL_AT_LEAST(low)      AT_LEAST(low), .internal = true
 #define OF_AUTHORIZER               ANY, .is_of_plugin = true
+#define OF_PLUGIN(check)            check, .is_of_plugin = true
 #define RANGE(low, high)            .check = CONFIG_RANGE, .min = (low), .max = (high)
 #define RANGE_OR_MINUS_1(low, high) .check = CONFIG_RANGE, .min = (low), .max = (high), .or_minus_one = true
 #define SET(items)                  .check = CONFIG_SET, .set = items

@@ -39,7 +39,8 @@ struct verdict check_topic_settings(struct arena *arena, const struct broker_con
             return refuse(arena, KAFKA_ERROR_INVALID_CONFIG, "%s", why);
     }
     config_resolve_topic(broker, settings, count, &resolved);
-    return config_check_topic(&resolved, why) ? GOOD : refuse(arena, KAFKA_ERROR_INVALID_CONFIG, "%s", why);
+    bool is_valid = config_check_topic(&resolved, why) && config_check_tiered_topic(broker, &resolved, why);
+    return is_valid ? GOOD : refuse(arena, KAFKA_ERROR_INVALID_CONFIG, "%s", why);
 }
 
 /* ---- which resource -----------------------------------------------------------------------------------------------
@@ -380,11 +381,14 @@ static struct verdict check_remote_storage(const struct alter *alter)
         return GOOD;
     struct topic_config after;
     config_resolve_topic(alter->controller->image->config, alter->after, alter->after_count, &after);
-    return after.remote_log_delete_on_disable
+    return after.remote_storage_enable || after.remote_log_delete_on_disable
                ? GOOD
                : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_CONFIG,
-                        "Turning remote storage off gives up the records that are only there. To do so, set "
-                        "remote.storage.enable=false together with remote.log.delete.on.disable=true.");
+                        "It is invalid to disable remote storage without deleting remote data. If you want to keep the "
+                        "remote data and turn to read only, please set "
+                        "`remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote "
+                        "storage and delete all remote data, please set "
+                        "`remote.storage.enable=false,remote.log.delete.on.disable=true`.");
 }
 
 /* A setting that another version has committed and that is not valid here, such as message.format.version from Kafka 3,

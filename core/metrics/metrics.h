@@ -137,6 +137,10 @@ struct metrics_partition {
     uint32_t produce_count, fetch_count;
     int32_t replica_count, isr_count, min_isr;
     bool leads, is_preferred_leader;
+    bool is_tiered; /* otherwise the rest is not set */
+    int32_t remote_segments, copy_lag_segments;
+    int64_t local_start_offset, pending_upload_offset, remote_bytes, copy_lag_bytes;
+    const char *copy_state; /* constant text: what the upload is doing or waiting for */
 };
 
 /* Of one listener and shard. */

@@ -250,13 +250,12 @@ static uint64_t partition_value(const struct metrics_partition *partition, enum 
 static void partition_family(struct out *out, const struct metrics_view *view, int which, const char *name)
 {
     const struct metric_row *row = &metric_partition_rows[which];
-    if (view->now->partition_count == 0)
-        return;
-    family(out, name_of(name), type_name(row->type), row->help);
-    for (int32_t i = 0; i < view->now->partition_count; i++) {
+    for (int32_t i = 0, written = 0; i < view->now->partition_count; i++) {
         const struct metrics_partition *partition = &view->now->partitions[i];
-        if (partition->topic < 0)
+        if (partition->topic < 0 || (which >= METRIC_PARTITION_LOCAL_START && !partition->is_tiered))
             continue;
+        if (written++ == 0)
+            family(out, name_of(name), type_name(row->type), row->help);
         say(out, "%s{topic=\"%s\",partition=\"%d\"} %" PRIu64 "\n", name, view->topics[partition->topic].name,
             (int)partition->index, partition_value(partition, (enum metric_partition)which));
     }

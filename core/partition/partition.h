@@ -53,7 +53,6 @@ struct metrics;
 struct partition_context;
 struct partition_follow;
 struct partition_move;
-struct remote_log;
 struct replicas;
 
 enum partition_state {
@@ -79,7 +78,6 @@ struct partition {
     struct wait_queue replica_waits;   /* likewise of followers, which read to the log's end */
     struct replicas *replicas;         /* lead.h; NULL: there is one, or another broker leads */
     struct log *log;                   /* NULL while CREATING */
-    struct remote_log *remote;         /* its segments in remote storage; NULL: none are known */
     const struct topic_config *config; /* of the shard's current image */
     const struct image_partition *image; /* likewise; NULL: it is being deleted */
     const char *topic;                 /* name, NUL-terminated, the partition's own copy */

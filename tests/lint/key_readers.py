@@ -43,7 +43,8 @@ def main() -> int:
     check_itself()
     paths = [path for layer in ("io", "core", "replication", "net") for path in (TOP / layer).rglob("*.[ch]")]
     read = set().union(*(fields_read(path.read_text()) for path in paths))
-    unread = unread_keys((TOP / "core/config/broker.def").read_text(), (TOP / "core/config/topic.def").read_text(), read)
+    broker_table = "".join((TOP / "core/config" / name).read_text() for name in ("broker.def", "tiered.def"))
+    unread = unread_keys(broker_table, (TOP / "core/config/topic.def").read_text(), read)
     tables = "".join(path.read_text() for path in (TOP / "core/config").glob("*.def"))
     code = "".join(path.read_text() for path in paths)
     unread += [name for name in re.findall(r'^CONFIG_LISTENER\(\w+,\s+"([^"]+)"', tables, re.MULTILINE) if f'"{name}"' not in code]

@@ -234,7 +234,7 @@ static void what_cannot_be_honoured_does_not_start(void **state)
          1},
         {"authorizer.class.name=org.example.A\nringmain.without.authorizer=true", NULL, 0},
         {"authorizer.class.name= ", NULL, 0},
-        {"a=1\nremote.log.storage.system.enable=TRUE", "tiered storage is not supported", 2},
+        {"a=1\nremote.log.storage.system.enable=TRUE", "tiered storage needs a bucket", 2},
         {"security.inter.broker.protocol=SASL_SSL", "is not the protocol of the listener between brokers", 1},
         {"max.connections.per.ip.overrides=127.0.0.1", "Each entry must be a host name or an address", 1},
         {"max.connections.per.ip.overrides=a:1,b:many", "Each entry must be a host name or an address", 1},

@@ -1,0 +1,55 @@
+#include "core/partition/remote_log.h"
+
+#include "core/partition/context.h"
+
+struct remote_lineage {
+    struct catalog_lineage base;
+    const struct log *log;
+};
+
+static int64_t remote_lineage_epoch_end(const struct catalog_lineage *base, int32_t asked)
+{
+    int32_t epoch;
+    int64_t end_offset;
+    log_epoch_end(CONTAINER_OF(base, const struct remote_lineage, base)->log, asked, &epoch, &end_offset);
+    return epoch == asked ? end_offset : -1;
+}
+
+const struct catalog_position *remote_shard_position(const struct remote_shard *remote, struct uuid topic_id,
+                                                     int32_t partition)
+{
+    if (remote == NULL || remote->position_count == 0)
+        return NULL;
+    return &remote->positions[catalog_partition_of(topic_id, partition, remote->position_count)];
+}
+
+const struct catalog_log *remote_log_of(const struct partition *partition)
+{
+    const struct remote_shard *remote = partition->_context->remote;
+    return remote == NULL ? NULL : catalog_find(&remote->catalog, partition->topic_id, partition->index);
+}
+
+bool remote_log_is_current(const struct partition *partition, int64_t since_ns)
+{
+    const struct catalog_position *position =
+        remote_shard_position(partition->_context->remote, partition->topic_id, partition->index);
+    return position != NULL && position->current_ns >= since_ns;
+}
+
+struct catalog_span remote_log_span_from(const struct partition *partition, int64_t offset)
+{
+    const struct remote_lineage lineage = {{remote_lineage_epoch_end}, partition->log};
+    return catalog_span_from(remote_log_of(partition), &lineage.base, offset);
+}
+
+int64_t remote_log_covered_end(const struct partition *partition, int64_t offset)
+{
+    const struct remote_lineage lineage = {{remote_lineage_epoch_end}, partition->log};
+    return catalog_covered_end(remote_log_of(partition), &lineage.base, offset);
+}
+
+int64_t remote_log_pending_offset(const struct partition *partition)
+{
+    int64_t start = log_start_offset(partition->log), local_start = log_local_start_offset(partition->log);
+    return remote_log_covered_end(partition, local_start > start ? local_start : start);
+}

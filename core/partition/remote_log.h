@@ -1,0 +1,54 @@
+/* core/partition/remote_log.h -- the remote segments of a partition, as its data shard sees them (KIP-405).
+ *
+ *   log start          local start            tiered end            log end
+ *       [ only in the store |  in the store and here  |   only here    ]
+ *
+ * replication/tiering keeps each shard's catalog up to date, for leaders and followers alike. A shard has the segments
+ * of every partition that partition_shard() gives it, also of those without a replica on this broker.
+ *
+ * Core: the partition's shard. Memory: segments and names are valid until the event loop runs anything else, so a
+ * caller copies what it needs. The partition must have a log.
+ */
+#ifndef RINGMAIN_CORE_PARTITION_REMOTE_LOG_H
+#define RINGMAIN_CORE_PARTITION_REMOTE_LOG_H
+
+#include "core/catalog/catalog.h"
+#include "core/objects/chunks.h"
+#include "core/s3/s3.h"
+
+struct partition;
+
+/* How far a shard has read one partition of __remote_log_metadata. */
+struct catalog_position {
+    int64_t next_offset;
+    int64_t current_ns;  /* it has every record that was committed at this time; -1: it is still loading */
+    bool has_bad_record; /* one could not be decoded, so nothing is deleted on the strength of this partition */
+};
+
+/* partition_context.remote points to it, or is NULL on a broker without tiered storage. */
+struct remote_shard {
+    struct s3_client *store;
+    const struct chunks_private_key *private_keys;
+    int private_key_count;
+    struct catalog catalog;
+    struct catalog_position *positions;
+    int32_t position_count; /* 0: __remote_log_metadata has not been read yet */
+};
+
+/* NULL while the shard knows nothing of that topic's partitions. */
+const struct catalog_position *remote_shard_position(const struct remote_shard *remote, struct uuid topic_id,
+                                                     int32_t partition);
+
+/* For catalog_segment_name() and catalog_segment_by_epoch(). NULL: the partition has no remote segments. */
+const struct catalog_log *remote_log_of(const struct partition *partition);
+/* Whether the catalog has all that was committed to it at that time of io_now_ns(). With 0: whether it is loaded. */
+bool remote_log_is_current(const struct partition *partition, int64_t since_ns);
+/* The segment of this log's lineage that holds the offset, or else the next one above it. Records and aborted
+ * transactions of the segment at or above span.end_offset belong to another branch of the log and must be ignored. */
+struct catalog_span remote_log_span_from(const struct partition *partition, int64_t offset);
+/* The first offset at or above `offset` that is not in the store. */
+int64_t remote_log_covered_end(const struct partition *partition, int64_t offset);
+/* The first offset that has yet to be uploaded; at least the local start. The tiered end is one less. */
+int64_t remote_log_pending_offset(const struct partition *partition);
+
+#endif
