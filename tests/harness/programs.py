@@ -55,3 +55,24 @@ def previous_release() -> str:
             (tree / "build/ringmain").rename(target)
             shutil.rmtree(tree)
     return str(target)
+
+
+def python_with(name: str, *packages: str) -> Path:
+    """The folder of a virtual environment that has these packages."""
+    target = TOP / "build/environments" / name
+    with _locked(target):
+        installed = target / "installed"
+        if not installed.exists() or installed.read_text() != " ".join(packages):
+            _run("python3", "-m", "venv", "--clear", target)
+            _run(target / "bin/pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *packages)
+            installed.write_text(" ".join(packages))
+    return target
+
+
+def maven_file(coordinate: str) -> Path:
+    """One file from Maven, named as group:artifact:version[:packaging[:classifier]]."""
+    target = TOP / "build/maven" / coordinate.replace(":", "-")
+    with _locked(target):
+        if not any(target.glob("*")):
+            _run("mvn", "-q", "-B", "dependency:copy", f"-Dartifact={coordinate}", f"-DoutputDirectory={target}")
+    return next(target.glob("*"))
