@@ -37,8 +37,11 @@ class Scenario:
     proxies: bool
     namespaces: bool
     seconds: int
+    prepare: Callable[[], object] | None
 
     def run(self, binary: str) -> list[str]:
+        if self.prepare is not None:
+            self.prepare()
         network = Network.open() if self.namespaces else None
         if self.namespaces and network is None:
             raise RuntimeError("cannot create a network namespace")
@@ -73,6 +76,7 @@ def scenario(
     proxies: bool = False,
     namespaces: bool = False,
     seconds: int = 400,
+    prepare: Callable[[], object] | None = None,
 ) -> Callable[[Function], Function]:
     """
     needs       what the scenario itself uses; Apache Kafka nodes and namespaces add their own requirements
@@ -81,10 +85,12 @@ def scenario(
     start       False: the scenario formats and starts the nodes, after it has set Node.binary or called Node.use_options
     proxies     controllers are reached through proxies, for Cluster.cut_off
     namespaces  each node has a network namespace, for Cluster.isolate and Cluster.unplug
+    prepare     runs first, while packages can still be downloaded; the scenario itself has only a loopback interface
     """
 
     def register(function: Function) -> Function:
-        _SCENARIOS.append(Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds))
+        _SCENARIOS.append(
+            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare))
         return function
 
     return register
