@@ -3,6 +3,7 @@
 #include "core/wire/api.h"
 #include "core/wire/error.h"
 #include "io/stream/tls_context.h"
+#include "net/client/network.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -406,8 +407,57 @@ enum err client_set_bootstrap(struct client *client, const char *servers)
     return add_bootstrap(client, list);
 }
 
+enum err client_share_bootstrap(const struct client *client, struct network *network)
+{
+    enum err err = ERR_OK;
+    for (int pass = 0; pass < 2; pass++)
+        for (int i = 0; err == ERR_OK && i < client->_link_count; i++) {
+            const struct client_link *link = client->_links[i];
+            if (link->node == CLIENT_ANY_BROKER && (link->peer.state == PEER_UP) == (pass == 0))
+                err = network_add_address(network, NETWORK_ANY_BROKER, slice_from_string(link->host), link->port);
+        }
+    return err;
+}
+
+struct client_network {
+    struct network network;
+    bool is_closed;
+};
+
+static void client_network_closed(struct network *network)
+{
+    CONTAINER_OF(network, struct client_network, network)->is_closed = true;
+}
+
+static void client_close_network(struct client *client)
+{
+    if (client->_network == NULL)
+        return;
+    network_close(&client->_network->network, client_network_closed);
+    while (!client->_network->is_closed)
+        client->turn(client);
+    MEM_DELETE(client->mem, client->_network);
+    client->_network = NULL;
+}
+
+struct network *client_network(struct client *client)
+{
+    client_look_around(client);
+    if (client->_network != NULL)
+        return &client->_network->network;
+    client->_network = MEM_NEW(client->mem, struct client_network);
+    if (client->_network == NULL)
+        return NULL;
+    network_init(&client->_network->network, client->io, &client->security, client->timeout_ms);
+    if (client_share_bootstrap(client, &client->_network->network) == ERR_OK)
+        return &client->_network->network;
+    client_close_network(client);
+    return NULL;
+}
+
 void client_close(struct client *client)
 {
+    client_close_network(client);
     client_free_links(client);
     if (client->security.tls != NULL)
         tls_context_close(client->security.tls);

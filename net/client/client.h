@@ -20,6 +20,8 @@ enum { CLIENT_ANY_BROKER = -1, CLIENT_NOT_THERE = -2, CLIENT_LINKS_MAX = 64, CLI
 enum { CLIENT_SLOW_MS = 2500 };
 
 struct client_link;
+struct client_network;
+struct network;
 
 struct client {
     struct machine *machine;             /* NULL: somebody else's */
@@ -41,6 +43,7 @@ struct client {
     struct client_link *_awaited; /* whose answer is waited for: a signal closes it */
     struct client_link *_links[CLIENT_LINKS_MAX];
     int _link_count;
+    struct client_network *_network;
 };
 
 /* bootstrap: "host:port[,host:port]", used as long as the client lives. Connects to nothing yet. */
@@ -55,6 +58,11 @@ void client_close(struct client *client);
 /* Replaces the bootstrap addresses, before the first call. It takes the forms of Kafka's bootstrap.servers: blanks
  * around the commas, and a prefix such as SASL_SSL://. */
 enum err client_set_bootstrap(struct client *client, const char *servers) MUST_CHECK;
+/* The non-blocking connections (net/client/network.h) with the client's addresses, security and timeout; client->turn
+ * runs them. It is made by the first call and closed by client_close. NULL: out of memory. */
+struct network *client_network(struct client *client);
+/* Gives another network the client's bootstrap addresses, first the one that has responded. */
+enum err client_share_bootstrap(const struct client *client, struct network *network) MUST_CHECK;
 /* Tells where a broker is, as Metadata answers it. */
 enum err client_know(struct client *client, int32_t node, struct slice host, int32_t port) MUST_CHECK;
 /* node: CLIENT_ANY_BROKER or one that was made known. request and response are the API's structs. */
