@@ -95,6 +95,17 @@ static bool find_in_bytes(struct log_find *find, struct slice read, size_t *need
     return at > 0;
 }
 
+bool log_find_in_batches(struct log_find *find, struct slice batches, int64_t start_offset, int64_t timestamp)
+{
+    struct log_find_plan plan = {.start_offset = start_offset, .next_offset = start_offset, .wanted = timestamp};
+    size_t need;
+    find->err = ERR_OK;
+    find->_plan = &plan;
+    find_in_bytes(find, batches, &need);
+    find->_plan = NULL;
+    return plan.found;
+}
+
 static void find_work(struct io_job *job, struct fs *fs)
 {
     struct log_find *find = CONTAINER_OF(job, struct log_find, _job);

@@ -37,7 +37,62 @@ struct log_ref *log_pin(struct log *log)
     return &log_active(log)->ref;
 }
 
+void log_read_for_remote(struct log *log, int64_t offset, int64_t below, struct log_read *read)
+{
+    struct segment *first = log_segment_of(log, log->local_start_offset);
+    ASSERT(below <= log->local_start_offset);
+    log_hold(first);
+    *read = (struct log_read){
+        .offset = offset, .below = below, .ref = &first->ref, .pos = first->size, ._log = log, ._segment = first};
+}
+
 /* ---- restart with a history -------------------------------------------------------------------------------------- */
+
+static size_t log_history_bytes(int32_t epoch_count, size_t producer_bytes)
+{
+    return sizeof(struct log_history) + (size_t)epoch_count * sizeof(struct log_epoch) + producer_bytes;
+}
+
+/* Counts the epochs below end_offset, and stores them unless `epochs` is NULL. -1: the text is malformed. */
+static int32_t log_history_parse(struct slice text, int64_t end_offset, struct log_epoch *epochs)
+{
+    struct checkpoint_reader reader;
+    struct log_epoch entry, before = {-1, -1};
+    int32_t count = 0;
+    enum err err = checkpoint_begin(&reader, text);
+    while (err == ERR_OK && (err = checkpoint_next_epoch(&reader, &entry.epoch, &entry.start_offset)) == ERR_OK) {
+        if (entry.epoch <= before.epoch || entry.start_offset < before.start_offset)
+            return -1;
+        if (entry.start_offset < end_offset && epochs != NULL)
+            epochs[count] = entry;
+        count += entry.start_offset < end_offset;
+        before = entry;
+    }
+    return err == ERR_NOT_FOUND ? count : -1;
+}
+
+enum err log_history_new(struct mem *mem, int64_t end_offset, struct slice epochs, struct slice producers,
+                         struct log_history **history)
+{
+    int32_t count = log_history_parse(epochs, end_offset, NULL);
+    if (count <= 0 || producers.length == 0)
+        return ERR_CORRUPT;
+    struct log_history *made = mem_alloc(mem, log_history_bytes(count, producers.length));
+    if (made == NULL)
+        return ERR_NO_MEMORY;
+    struct log_epoch *entries = (struct log_epoch *)(made + 1);
+    log_history_parse(epochs, end_offset, entries);
+    memcpy(entries + count, producers.data, producers.length);
+    *made = (struct log_history){end_offset, entries, count, slice_of(entries + count, producers.length)};
+    *history = made;
+    return ERR_OK;
+}
+
+void log_history_free(struct mem *mem, struct log_history *history)
+{
+    if (history != NULL)
+        mem_free(mem, history, log_history_bytes(history->epoch_count, history->producers.length));
+}
 
 enum err log_history_prepare(struct log_cut *cut)
 {

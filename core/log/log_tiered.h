@@ -43,4 +43,17 @@ struct log_history {
     struct slice producers; /* the contents of the producer snapshot at end_offset */
 };
 
+/* From the contents of a leader epoch checkpoint and a producer snapshot, which are copied. ERR_CORRUPT: the checkpoint
+ * cannot be parsed, or has no epoch below end_offset. */
+enum err log_history_new(struct mem *mem, int64_t end_offset, struct slice epochs, struct slice producers,
+                         struct log_history **history) MUST_CHECK;
+void log_history_free(struct mem *mem, struct log_history *history); /* may be NULL */
+
+/* Fills in a read with which log_prepare_aborted() and log_read_aborted() find the transactions that began below
+ * `below`, at most the local start, and were aborted at or above `offset` in a local segment. Release its `ref`. */
+void log_read_for_remote(struct log *log, int64_t offset, int64_t below, struct log_read *read);
+/* What log_find() does with a segment, for whole batches in memory; only in the work of find->_job. Records below
+ * start_offset and batches older than `timestamp` are ignored. True: the result is in `find`; otherwise see its err. */
+bool log_find_in_batches(struct log_find *find, struct slice batches, int64_t start_offset, int64_t timestamp);
+
 #endif

@@ -18,13 +18,18 @@
 
 struct append_group;
 struct follow_room;
+struct log_history;
 struct remote_shard;
 
 /* Serves consumers the offsets below the local start (core/remote_read). */
 struct partition_remote_reader {
-    /* Never waits: it fills in bytes, an error or `awaits_remote`. No batch at or above `below` is returned. */
-    void (*read)(struct partition_remote_reader *reader, struct partition *partition, struct partition_read *read,
+    /* Never waits: it fills in bytes, an error or `awaits_remote`. No batch at or above `below` is returned.
+     * False: no remote record follows the fetch offset, so the read continues at the local start. */
+    bool (*read)(struct partition_remote_reader *reader, struct partition *partition, struct partition_read *read,
                  int64_t below);
+    /* See partition_load_history(). */
+    enum err (*load_history)(struct partition_remote_reader *reader, struct partition *partition, int64_t offset,
+                             int32_t leader_epoch, struct log_history **history);
     /* True: `ref` was one of its own, and is released. */
     bool (*release)(struct partition_remote_reader *reader, struct log_ref *ref);
 };

@@ -150,6 +150,13 @@ void partition_follow_restart(struct partition *partition, struct partition_foll
     begin(partition, follow, FOLLOW_TRUNCATE, true);
 }
 
+enum err partition_load_history(struct partition *partition, int64_t offset, int32_t leader_epoch,
+                                struct log_history **history)
+{
+    struct partition_remote_reader *reader = partition->_context->reader;
+    return reader == NULL ? ERR_UNSUPPORTED : reader->load_history(reader, partition, offset, leader_epoch, history);
+}
+
 /* Its log directory is offline, perhaps by another partition's write: nothing that the checkpoints say can be changed.
  * */
 static bool has_failed(const struct partition *partition)

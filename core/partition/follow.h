@@ -100,6 +100,10 @@ void partition_follow_append(struct partition *partition, struct partition_follo
 void partition_follow_truncate(struct partition *partition, struct partition_follow *follow);
 /* An empty log that begins at `offset`. */
 void partition_follow_restart(struct partition *partition, struct partition_follow *follow);
+/* The history up to the end of the remote segment that has `offset` in that leader epoch. It never waits. ERR_AGAIN:
+ * the segment is not known yet or is being downloaded, so ask again. The caller frees it with log_history_free(). */
+enum err partition_load_history(struct partition *partition, int64_t offset, int32_t leader_epoch,
+                                struct log_history **history) MUST_CHECK;
 /* DivergingEpoch {epoch, end_offset}: where the two logs may still be the same (KIP-101, KIP-595). */
 int64_t partition_follow_common(const struct partition *partition, int32_t epoch, int64_t end_offset);
 

@@ -207,18 +207,20 @@ static int16_t check_read(const struct partition *partition, const struct partit
                : error;
 }
 
-/* A follower does not copy what is only in remote storage, but rebuilds its state from there (KIP-405). */
-static void partition_read_remote(struct partition *partition, struct partition_read *read, int64_t below)
+/* A follower does not copy what is only in remote storage, but rebuilds its state from there (KIP-405).
+ * False: the read continues at the local start. */
+static bool partition_read_remote(struct partition *partition, struct partition_read *read, int64_t below)
 {
     struct partition_remote_reader *reader = partition->_context->reader;
     if (read->replica_id >= 0)
         read->error = KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
     else if (reader == NULL)
         read->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
-    else if (read->fetch_offset < below)
-        reader->read(reader, partition, read, below);
+    else if (!reader->read(reader, partition, read, below))
+        return false;
     if (read->error != KAFKA_ERROR_NONE && read->replica_id < 0)
         refuse(read, read->error);
+    return true;
 }
 
 bool partition_read(struct partition *partition, struct partition_read *read)
@@ -249,7 +251,8 @@ bool partition_read(struct partition *partition, struct partition_read *read)
         read->error = KAFKA_ERROR_OFFSET_OUT_OF_RANGE;
     if (read->error != KAFKA_ERROR_NONE)
         return true;
-    bool is_remote = read->fetch_offset < log_local_start_offset(partition->log);
+    int64_t local_start = log_local_start_offset(partition->log);
+    bool is_remote = read->fetch_offset < local_start;
     if (read->replica_id >= 0 && read->diverging_epoch < 0 && !is_remote)
         lead_note_fetch(partition, read);
     if (read->replica_id < 0)
@@ -262,12 +265,11 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     int64_t below = read->replica_id >= 0                         ? end
                     : read->isolation == PARTITION_READ_COMMITTED ? read->last_stable_offset
                                                                   : read->high_watermark;
-    if (is_remote) {
-        partition_read_remote(partition, read, below);
+    if (is_remote && partition_read_remote(partition, read, below))
         return true;
-    }
     read->_log_read = (struct log_read){
-        .done = read_done, .offset = read->fetch_offset, .below = below, .max_bytes = read->max_bytes};
+        .done = read_done, .offset = is_remote ? local_start : read->fetch_offset, .below = below,
+        .max_bytes = read->max_bytes};
     return log_read(partition->log, &read->_log_read) && answer_read(read);
 }
 

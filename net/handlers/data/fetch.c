@@ -46,6 +46,7 @@ static void share_bytes(struct fetch *fetch, bool *at_once)
             fits = size_max(fits, read->first_batch_bytes);
         else if (fits < read->first_batch_bytes)
             fits = 0;
+        *at_once = *at_once || (fits > 0 && read->file == IO_NONE); /* as in Kafka, remote reads ignore min_bytes */
         first = false;
         part->take = fits;
         left -= (int64_t)fits;
@@ -99,11 +100,28 @@ static void end_session(struct fetch *fetch)
     fetch_answer(fetch);
 }
 
+/* A fetch that has only remote records to return waits remote.fetch.max.wait.ms for them, even if its client asked for
+ * less. Other partitions end that wait as usual. */
+static void fetch_extend_for_remote(struct fetch *fetch)
+{
+    const struct broker_config *config = fetch->request->shard->image->config;
+    if (fetch->total_bytes > 0 || !config->remote_log_storage_system_enable)
+        return;
+    int64_t deadline_ns = io_now_ns(fetch->request->io) + config->remote_fetch_max_wait_ms * INT64_C(1000000);
+    for (int32_t i = 0; i < fetch->count; i++) {
+        if (!fetch->parts[i].read.awaits_remote)
+            continue;
+        fetch->deadline_ns = deadline_ns > fetch->deadline_ns ? deadline_ns : fetch->deadline_ns;
+        fetch->message.min_bytes = fetch->message.min_bytes > 0 ? fetch->message.min_bytes : 1;
+    }
+}
+
 static void read_over(struct fetch *fetch)
 {
     struct io *io = fetch->request->io;
     bool at_once, has_room;
     enum fetch_news news = fetch_rest_collect(fetch);
+    bool is_first = !fetch->has_read;
     fetch->has_read = true;
     if (news == FETCH_NEWS_LOST) {
         end_session(fetch);
@@ -118,6 +136,8 @@ static void read_over(struct fetch *fetch)
         return;
     }
     share_bytes(fetch, &at_once);
+    if (is_first)
+        fetch_extend_for_remote(fetch);
     uint64_t wanted = fetch->message.min_bytes > 0 ? (uint64_t)fetch->message.min_bytes : 0;
     if (at_once || fetch->timed_out || fetch->total_bytes >= wanted || io_now_ns(io) >= fetch->deadline_ns) {
         fetch_answer(fetch);
