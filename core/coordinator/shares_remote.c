@@ -1,0 +1,92 @@
+/* Requests to the share coordinators of other brokers: one message for each API and group, as Kafka sends them. */
+#include "core/coordinator/shares_internal.h"
+#include "core/share/state_messages.h"
+#include "core/wire/error.h"
+
+enum { PARTITIONS_AT_ONCE = 256 };
+
+static enum share_action remote_action(const struct broker_queue *queue)
+{
+    return CONTAINER_OF(queue->sender, struct shares_remote, sender)->action;
+}
+
+/* A response names only the partition, so each key stands in a message once. */
+static bool remote_may_join(struct list *sent, const struct share_request *request)
+{
+    LIST_EACH(link, sent)
+    {
+        const struct share_key *key = &SHARE_REQUEST_OF(link)->key;
+        if (!slice_equal(key->group_id, request->key.group_id) || share_key_equal(key, &request->key))
+            return false;
+    }
+    return true;
+}
+
+static const void *remote_build(struct broker_queue *queue)
+{
+    int32_t count = 0;
+    LIST_EACH(link, &queue->waiting)
+    {
+        if (count == PARTITIONS_AT_ONCE)
+            break;
+        if (!remote_may_join(&queue->sent, SHARE_REQUEST_OF(link)))
+            continue;
+        list_remove(link);
+        list_push_back(&queue->sent, link);
+        count++;
+    }
+    struct share_request *items = ARENA_ARRAY(&queue->arena, struct share_request, (size_t)count), *to = items;
+    if (items == NULL)
+        return NULL;
+    LIST_EACH(link, &queue->sent)
+    *to++ = *SHARE_REQUEST_OF(link);
+    return share_message_build(&queue->arena, share_action_api(remote_action(queue))->request, items, count);
+}
+
+static void remote_take_result(struct share_request *request, const struct share_request *result)
+{
+    request->error = result->error;
+    if (result->error != KAFKA_ERROR_NONE || (request->action != SHARE_READ && request->action != SHARE_SUMMARIZE))
+        return;
+    request->state_epoch = result->state_epoch;
+    request->start_offset = result->start_offset;
+    if (request->action == SHARE_SUMMARIZE) {
+        request->leader_epoch = result->leader_epoch;
+        request->complete_count = result->complete_count;
+        return;
+    }
+    request->batch_count = result->batch_count;
+    if (result->batch_count > 0 && result->batch_count <= request->batch_capacity)
+        memcpy(request->batches, result->batches, (size_t)result->batch_count * sizeof *result->batches);
+}
+
+static void remote_responded(struct broker_queue *queue, enum err err)
+{
+    const struct wire_schema *schema = share_action_api(remote_action(queue))->response;
+    void *response = err == ERR_OK ? arena_alloc(&queue->arena, schema->root->size) : NULL;
+    const struct share_request *results = NULL;
+    int32_t count = 0;
+    if (response != NULL && peer_decode(&queue->call.got, response) == ERR_OK)
+        results = share_message_parse(&queue->arena, schema, response, &count);
+    for (struct list *link; (link = list_pop_front(&queue->sent)) != NULL;) {
+        struct share_request *request = SHARE_REQUEST_OF(link);
+        request->error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+        request->message = NULL;
+        for (int32_t i = 0; results != NULL && i < count; i++)
+            if (results[i].key.partition == request->key.partition &&
+                uuid_equal(results[i].key.topic_id, request->key.topic_id))
+                remote_take_result(request, &results[i]);
+        shares_attempt_done(request);
+    }
+}
+
+void shares_remote_init(struct shares *shares)
+{
+    for (int i = 0; i < SHARE_ACTION_COUNT; i++) {
+        struct shares_remote *remote = &shares->remotes[i];
+        remote->action = (enum share_action)i;
+        remote->sender = (struct broker_sender){
+            .api_key = share_action_api(remote->action)->key, .build = remote_build, .responded = remote_responded};
+        broker_sender_init(&remote->sender, shares->io, shares->options.node_id, shares->options.security);
+    }
+}
