@@ -23,7 +23,7 @@ struct json_writer {
 
 void json_writer_init(struct json_writer *writer, struct mem *mem, size_t limit); /* allocates nothing yet */
 void json_writer_fini(struct json_writer *writer);
-void json_writer_reset(struct json_writer *writer); /* keeps the buffer */
+void json_writer_reset(struct json_writer *writer);              /* keeps the buffer */
 struct slice json_writer_text(const struct json_writer *writer); /* never null */
 
 void json_write_open(struct json_writer *writer, char bracket);  /* '{' or '[' */

@@ -3,7 +3,7 @@
 #include "core/wire/compress.h"
 #include "core/wire/old_messages.h"
 #include "core/wire/error.h"
-#include "net/cli/aborted.h"
+#include "net/client/aborted.h"
 #include "net/cli/consumer.h"
 #include "net/cli/print.h"
 

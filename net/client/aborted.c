@@ -1,4 +1,4 @@
-#include "net/cli/aborted.h"
+#include "net/client/aborted.h"
 
 #include "core/wire/marker.h"
 

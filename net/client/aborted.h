@@ -1,4 +1,4 @@
-/* net/cli/aborted.h -- the consumer's half of read_committed (KIP-98): skips the batches of aborted transactions.
+/* net/client/aborted.h -- the consumer's half of read_committed (KIP-98): skips the batches of aborted transactions.
  *
  * A Fetch response lists the aborted transactions that overlap its batches, each as producer id and first offset. A
  * transactional batch is aborted if its producer has such a transaction that starts at or before the batch, and the
@@ -6,8 +6,8 @@
  *
  * Pure. Memory: works in place on the response's list.
  */
-#ifndef RINGMAIN_NET_CLI_ABORTED_H
-#define RINGMAIN_NET_CLI_ABORTED_H
+#ifndef RINGMAIN_NET_CLIENT_ABORTED_H
+#define RINGMAIN_NET_CLIENT_ABORTED_H
 
 #include "core/wire/batch.h"
 #include "core/wire/messages.h"
