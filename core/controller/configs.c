@@ -1,5 +1,6 @@
 #include "core/config/cordons.h"
 #include "core/controller/internal.h"
+#include "core/meta/group_config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,11 +67,15 @@ static struct verdict find_resource(struct alter *alter)
 {
     struct arena *arena = alter->controller->arena;
     const struct image *image = alter->controller->image;
-    if (alter->type == CONFIG_RESOURCE_BROKER) {
+    if (alter->type == CONFIG_RESOURCE_GROUP && alter->name.length == 0)
+        return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "Default group resources are not allowed.");
+    if (alter->type == CONFIG_RESOURCE_GROUP && memchr(alter->name.data, '\0', alter->name.length) != NULL)
+        return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "A name contains a NUL byte.");
+    if (alter->type == CONFIG_RESOURCE_BROKER || alter->type == CONFIG_RESOURCE_GROUP) {
         const struct image_resource *resource = image_resource_of(image, alter->type, alter->name);
         alter->before = resource == NULL ? NULL : resource->settings.items;
         alter->before_count = resource == NULL ? 0 : resource->settings.count;
-        return check_broker_name(alter->controller, alter->name);
+        return alter->type == CONFIG_RESOURCE_GROUP ? GOOD : check_broker_name(alter->controller, alter->name);
     }
     if (alter->type != CONFIG_RESOURCE_TOPIC)
         return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "Unexpected resource type %d.", alter->type);
@@ -90,6 +95,8 @@ static struct verdict find_resource(struct alter *alter)
 
 static const struct config_key *key_of(const struct alter *alter, struct slice name)
 {
+    if (alter->type == CONFIG_RESOURCE_GROUP)
+        return NULL; /* only lists are looked up, and a group has none */
     return alter->type == CONFIG_RESOURCE_TOPIC ? config_topic_key(name) : config_broker_key(name);
 }
 
@@ -411,10 +418,20 @@ static struct verdict check_topic_change(const struct alter *alter)
     return check_topic_settings(arena, alter->controller->image->config, checked, count);
 }
 
+static struct verdict check_group_settings(const struct alter *alter)
+{
+    struct config_settings settings = {.items = alter->after, .count = alter->after_count};
+    char why[CONFIG_WHY_SIZE];
+    return group_config_check(alter->controller->image->config, &settings, why)
+               ? GOOD
+               : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_CONFIG, "%s", why);
+}
+
 static struct verdict finish(const struct alter *alter)
 {
-    struct verdict verdict =
-        alter->type == CONFIG_RESOURCE_TOPIC ? check_topic_change(alter) : check_broker_settings(alter);
+    struct verdict verdict = alter->type == CONFIG_RESOURCE_TOPIC   ? check_topic_change(alter)
+                             : alter->type == CONFIG_RESOURCE_GROUP ? check_group_settings(alter)
+                                                                    : check_broker_settings(alter);
     if (!is_bad(verdict))
         verdict = check_remote_storage(alter);
     for (int i = 0; i < alter->before_count && !is_bad(verdict); i++) {

@@ -331,7 +331,7 @@ enum err controller_list_config_resources(const struct image *image, struct aren
 {
     static const int8_t known[] = {CONFIG_RESOURCE_TOPIC, CONFIG_RESOURCE_BROKER, CONFIG_RESOURCE_BROKER_LOGGER,
                                    CONFIG_RESOURCE_CLIENT_METRICS, CONFIG_RESOURCE_GROUP};
-    size_t most = (size_t)image->topic_count + 2 * (size_t)image->broker_count + 1;
+    size_t most = (size_t)image->topic_count + 2 * (size_t)image->broker_count + (size_t)image->resource_count + 1;
     WIRE_DEFAULTS(list_config_resources_response_schema, response);
     response->config_resources.items = ARENA_ARRAY(arena, struct list_config_resources_response_config_resource, most);
     if (response->config_resources.items == NULL)
@@ -343,6 +343,9 @@ enum err controller_list_config_resources(const struct image *image, struct aren
             response->error_code = KAFKA_ERROR_UNSUPPORTED_VERSION;
             return ERR_OK;
         }
+    for (int32_t i = 0; i < image->resource_count && wants_type(request, CONFIG_RESOURCE_GROUP); i++)
+        if (image->resources[i].type == CONFIG_RESOURCE_GROUP && image->resources[i].settings.count > 0)
+            add_resource(response, slice_from_string(image->resources[i].name), CONFIG_RESOURCE_GROUP);
     for (int32_t i = 0; i < image->topic_count && wants_type(request, CONFIG_RESOURCE_TOPIC); i++)
         add_resource(response, slice_of(image->topics[i]->name, image->topics[i]->name_length), CONFIG_RESOURCE_TOPIC);
     for (int32_t i = 0; i < image->broker_count; i++) {

@@ -1,8 +1,10 @@
-/* DescribeConfigs of groups and of client metrics: nobody can set any here, so what they have is their defaults. */
+/* DescribeConfigs of groups and of client metrics. The latter cannot be set here, so they have their defaults. */
 #include "core/controller/internal.h"
 
 typedef struct describe_configs_response_describe_configs_resource_result entry;
 typedef struct describe_configs_response_describe_configs_synonym synonym;
+
+enum { CONFIG_SOURCE_DYNAMIC_GROUP = 8 };
 
 struct default_setting {
     const char *name;
@@ -45,25 +47,29 @@ static bool is_asked_for(const struct describe_configs_request_describe_configs_
     return asked->configuration_keys.count <= 0;
 }
 
+/* `own`: the value that is set for this group, or NULL. */
 static bool tell_setting(const struct image *image, struct arena *arena, const struct default_setting *setting,
-                         bool has_synonyms, entry *told)
+                         const char *own, bool has_synonyms, entry *told)
 {
     const struct config_key *twin = setting->twin == NULL ? NULL : config_broker_key(slice_from_string(setting->twin));
     enum config_source source = CONFIG_SOURCE_DEFAULT;
     const char *value = twin == NULL ? setting->value : config_effective(&image->layers, twin, &source);
     *told = (entry){.name = slice_from_string(setting->name),
-                    .value = slice_from_string(value),
-                    .config_source = (int8_t)source,
+                    .value = slice_from_string(own != NULL ? own : value),
+                    .config_source = (int8_t)(own != NULL ? CONFIG_SOURCE_DYNAMIC_GROUP : (int)source),
                     .config_type = (int8_t)setting->type};
     if (!has_synonyms)
         return true;
-    told->synonyms.items = ARENA_ARRAY(arena, synonym, 1);
+    told->synonyms.items = ARENA_ARRAY(arena, synonym, 2);
     if (told->synonyms.items == NULL)
         return false;
-    told->synonyms.items[0] = (synonym){.name = slice_from_string(twin == NULL ? setting->name : setting->twin),
-                                        .value = told->value,
-                                        .source = (int8_t)source};
-    told->synonyms.count = 1;
+    if (own != NULL)
+        told->synonyms.items[told->synonyms.count++] =
+            (synonym){.name = told->name, .value = told->value, .source = CONFIG_SOURCE_DYNAMIC_GROUP};
+    told->synonyms.items[told->synonyms.count++] =
+        (synonym){.name = slice_from_string(twin == NULL ? setting->name : setting->twin),
+                  .value = slice_from_string(value),
+                  .source = (int8_t)source};
     return true;
 }
 
@@ -78,10 +84,13 @@ struct verdict describe_defaults(const struct image *image, struct arena *arena,
         return (struct verdict){KAFKA_ERROR_INVALID_REQUEST,
                                 is_group ? "Group name must not be empty"
                                          : "Client metrics subscription name must not be empty"};
+    const struct image_resource *own =
+        is_group ? image_resource_of(image, CONFIG_RESOURCE_GROUP, asked->resource_name) : NULL;
     result->configs.items = ARENA_ARRAY(arena, entry, count);
     for (size_t i = 0; result->configs.items != NULL && i < count; i++)
         if (is_asked_for(asked, settings[i].name) &&
-            !tell_setting(image, arena, &settings[i], with_synonyms && is_group,
+            !tell_setting(image, arena, &settings[i], own == NULL ? NULL : config_setting(&own->settings, settings[i].name),
+                          with_synonyms && is_group,
                           &result->configs.items[result->configs.count++]))
             return NO_MEMORY;
     return result->configs.items == NULL ? NO_MEMORY : GOOD;

@@ -10,6 +10,9 @@ struct groups {
     struct group_settings settings;
     const struct image *image; /* the last one applied */
     struct image_differ differ;
+    struct group_catalog catalog;
+    struct list jobs[GROUP_JOB_QUEUE_COUNT]; /* of struct groups_job; the first of each queue is running */
+    uint64_t rebalance_counts[GROUP_TYPE_COUNT];
 };
 
 /* One partition's machine, with what it needs of the world. */
@@ -17,6 +20,15 @@ struct groups_host {
     struct coordinator_machine base;
     struct group_machine machine;
     struct groups *groups;
+};
+
+struct groups_job {
+    struct io_job base;
+    struct list link;
+    struct group_job *job;
+    struct groups *groups;
+    struct groups_host *host; /* NULL: it has been closed */
+    const struct image *image;
 };
 
 static struct groups_host *groups_host_of(struct coordinator_machine *base)
@@ -27,6 +39,67 @@ static struct groups_host *groups_host_of(struct coordinator_machine *base)
 static struct io *groups_host_io(struct groups_host *host)
 {
     return coordinator_io(host->groups->coordinator);
+}
+
+/* ---- jobs -------------------------------------------------------------------------------------------------------- */
+
+static void groups_job_work(struct io_job *base, struct fs *fs)
+{
+    struct group_job *job = CONTAINER_OF(base, struct groups_job, base)->job;
+    if (!atomic_load(&job->is_cancelled))
+        job->work(job, io_job_mem(base));
+}
+
+static void groups_job_done(struct io_job *base)
+{
+    struct groups_job *job = CONTAINER_OF(base, struct groups_job, base);
+    struct io *io = coordinator_io(job->groups->coordinator);
+    struct list *queue = &job->groups->jobs[job->job->queue];
+    struct group_machine *machine = NULL;
+    list_remove(&job->link);
+    if (!list_empty(queue))
+        io_job_start(io, &CONTAINER_OF(queue->next, struct groups_job, link)->base);
+    if (job->host != NULL)
+        groups_enter_at(job->groups, job->host->base.partition, &machine);
+    job->job->done(job->job, machine);
+    if (machine != NULL)
+        groups_leave(machine);
+    image_release(io_mem(io), job->image);
+    MEM_DELETE(io_mem(io), job);
+}
+
+static void groups_job_start(struct groups_host *host, struct group_job *wanted)
+{
+    struct io *io = groups_host_io(host);
+    struct list *queue = &host->groups->jobs[wanted->queue];
+    struct groups_job *job = MEM_NEW(io_mem(io), struct groups_job);
+    if (job == NULL) {
+        wanted->done(wanted, &host->machine);
+        return;
+    }
+    *job = (struct groups_job){.base = {.work = groups_job_work, .done = groups_job_done},
+                               .job = wanted,
+                               .groups = host->groups,
+                               .host = host,
+                               .image = image_retain(host->groups->catalog.image)};
+    list_push_back(queue, &job->link);
+    if (queue->next == &job->link)
+        io_job_start(io, &job->base);
+}
+
+/* host NULL: those of all hosts. */
+static void groups_cancel_jobs(struct groups *groups, const struct groups_host *host)
+{
+    for (int queue = 0; queue < GROUP_JOB_QUEUE_COUNT; queue++) {
+        LIST_EACH(link, &groups->jobs[queue])
+        {
+            struct groups_job *job = CONTAINER_OF(link, struct groups_job, link);
+            if (host == NULL || job->host == host) {
+                job->host = NULL;
+                atomic_store(&job->job->is_cancelled, true);
+            }
+        }
+    }
 }
 
 /* ---- what a machine gives out ------------------------------------------------------------------------------------ */
@@ -51,6 +124,10 @@ static void groups_say(struct io *io, const struct group_news *news)
         DIAG(io, DIAG_INFO, "group member removed: it did not rejoin within max.poll.interval.ms", format, news->group,
              news->generation, news->member_count);
         break;
+    case GROUP_NEWS_REGEX_TOO_SLOW:
+        DIAG(io, DIAG_WARN, "a subscription's regular expression is too expensive to match, and gets no new topics",
+             format, news->group, news->generation, news->member_count);
+        break;
     }
 }
 
@@ -58,6 +135,12 @@ static void groups_host_drain(struct coordinator_machine *base)
 {
     struct groups_host *host = groups_host_of(base);
     struct group_machine *machine = &host->machine;
+    for (struct list *link; (link = list_pop_front(&machine->jobs)) != NULL;)
+        groups_job_start(host, CONTAINER_OF(link, struct group_job, link));
+    for (int type = 0; type < GROUP_TYPE_COUNT; type++) {
+        host->groups->rebalance_counts[type] += (uint64_t)machine->rebalance_counts[type];
+        machine->rebalance_counts[type] = 0;
+    }
     for (int32_t i = 0; i < machine->news_count; i++)
         groups_say(groups_host_io(host), &machine->news[i]);
     machine->news_count = 0;
@@ -90,20 +173,13 @@ static void groups_host_loaded(struct coordinator_machine *base)
     struct groups_host *host = groups_host_of(base);
     group_configure(&host->machine, &host->groups->settings);
     group_loaded(&host->machine);
-    struct group_census census = group_count_modern(&host->machine);
-    const int32_t *counts = census.counts;
-    if (counts[GROUP_TYPE_CONSUMER] + counts[GROUP_TYPE_SHARE] + counts[GROUP_TYPE_STREAMS] > 0)
-        DIAG(groups_host_io(host), DIAG_WARN,
-             "__consumer_offsets holds groups of protocols that this broker does not support; their records and "
-             "offsets are kept, but only clients with group.protocol=classic can join",
-             "consumer_groups=%d share_groups=%d streams_groups=%d group=%s", counts[GROUP_TYPE_CONSUMER],
-             counts[GROUP_TYPE_SHARE], counts[GROUP_TYPE_STREAMS], census.example);
 }
 
 static void groups_host_close(struct coordinator_machine *base)
 {
     struct groups_host *host = groups_host_of(base);
     struct mem *mem = io_mem(groups_host_io(host));
+    groups_cancel_jobs(host->groups, host);
     group_fini(&host->machine);
     MEM_DELETE(mem, host);
 }
@@ -116,6 +192,7 @@ static struct coordinator_machine *groups_host_open(struct coordinator *coordina
         return NULL;
     host->groups = CONTAINER_OF(coordinator_kind_of(coordinator), struct groups, kind);
     group_init(&host->machine, io_mem(io), io_random(io));
+    host->machine.catalog = &host->groups->catalog;
     group_clock(&host->machine, io_now_ns(io) / 1000000, io_wall_ms(io));
     return &host->base;
 }
@@ -151,6 +228,9 @@ enum err groups_open(struct io *io, const struct groups_options *options, struct
                                              .close = groups_host_close,
                                              HOST_KIND(group)};
     groups->differ.topic = groups_topic_changed;
+    group_catalog_init(&groups->catalog, io_mem(io));
+    for (int queue = 0; queue < GROUP_JOB_QUEUE_COUNT; queue++)
+        list_init(&groups->jobs[queue]);
     struct coordinator_options coordinator = {.kind = &groups->kind,
                                               .datas = options->datas,
                                               .data_shards = options->data_shards,
@@ -170,16 +250,31 @@ struct coordinator *groups_coordinator(const struct groups *groups)
     return groups->coordinator;
 }
 
+bool groups_is_idle(const struct groups *groups)
+{
+    for (int queue = 0; queue < GROUP_JOB_QUEUE_COUNT; queue++)
+        if (!list_empty(&groups->jobs[queue]))
+            return false;
+    return coordinator_is_idle(groups->coordinator);
+}
+
+uint64_t groups_rebalance_count(const struct groups *groups, enum group_type type)
+{
+    return groups->rebalance_counts[type];
+}
+
 void groups_close(struct groups *groups)
 {
     struct mem *mem = io_mem(coordinator_io(groups->coordinator));
     coordinator_close(groups->coordinator);
+    group_catalog_fini(&groups->catalog);
     image_release(mem, groups->image);
     MEM_DELETE(mem, groups);
 }
 
 void groups_stop(struct groups *groups)
 {
+    groups_cancel_jobs(groups, NULL);
     coordinator_stop(groups->coordinator);
 }
 
@@ -203,6 +298,7 @@ void groups_apply(struct groups *groups, const struct image *image)
     const struct image *before = groups->image;
     groups->settings = groups_settings(image->config);
     groups->settings.has_rivals = image->broker_count > 1;
+    group_catalog_apply(&groups->catalog, image);
     if (before != NULL)
         image_diff(before, image, &groups->differ);
     coordinator_apply(groups->coordinator, image);

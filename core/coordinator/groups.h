@@ -26,8 +26,11 @@ struct groups_options {
 };
 
 enum err groups_open(struct io *io, const struct groups_options *options, struct groups **groups) MUST_CHECK;
-/* For its partitions, loads, and whether it is idle. */
+/* For its partitions and loads. */
 struct coordinator *groups_coordinator(const struct groups *groups);
+bool groups_is_idle(const struct groups *groups); /* no append, load or job is running */
+/* How often the epoch of a modern group of this type has risen since the node started. */
+uint64_t groups_rebalance_count(const struct groups *groups, enum group_type type);
 void groups_close(struct groups *groups); /* only when idle */
 /* Whoever waits is answered NOT_COORDINATOR, everybody else COORDINATOR_NOT_AVAILABLE. */
 void groups_stop(struct groups *groups);

@@ -36,12 +36,13 @@ bool group_describe(const struct group_machine *machine, struct slice group_id, 
     const struct group *group = group_find(machine, group_id);
     wire_set_defaults(&describe_groups_response_described_group_struct, out);
     out->group_id = group_id;
-    if (group == NULL || group->state == GROUP_DEAD) {
+    if (group == NULL || group->state == GROUP_DEAD || group->modern != NULL) {
         out->group_state = slice_from_string(group_state_name(GROUP_DEAD));
         if (version < FIRST_WITH_GROUP_ID_NOT_FOUND)
             return true;
         out->error_code = KAFKA_ERROR_GROUP_ID_NOT_FOUND;
-        const char *text = arena_printf(arena, "Group %.*s not found.", SLICE_ARG(group_id));
+        const char *text = arena_printf(arena, "Group %.*s %s.", SLICE_ARG(group_id),
+                                        group != NULL && group->modern != NULL ? "is not a classic group" : "not found");
         out->error_message = slice_from_string(text);
         return text != NULL;
     }
@@ -76,7 +77,7 @@ bool group_next_offset(const struct group *group, struct group_offset_cursor *cu
 
 int32_t group_member_count(const struct group *group)
 {
-    return group->member_count;
+    return group->modern != NULL ? group->modern->member_count : group->member_count;
 }
 
 struct group *group_list_next(const struct group_machine *machine, struct group *group, struct group_listing *listing)
@@ -88,5 +89,12 @@ struct group *group_list_next(const struct group_machine *machine, struct group 
     listing->id = found->id;
     listing->protocol_type = slice_is_null(found->protocol_type) ? SLICE_LITERAL("") : found->protocol_type;
     listing->state = group_state_name(found->state);
+    listing->type = GROUP_TYPE_CLASSIC;
+    if (found->modern != NULL) {
+        listing->type = found->modern->type->type;
+        listing->protocol_type = slice_from_string(found->modern->type->protocol_type);
+        if (found->state != GROUP_DEAD)
+            listing->state = found->modern->type->state(found->modern);
+    }
     return found;
 }

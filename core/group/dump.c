@@ -41,7 +41,7 @@ static bool is_settled(const struct group *group)
 /* Nothing of it would be missed: it was made by a commit that failed, or its record says no more than its name. */
 static bool is_blank(const struct group *group)
 {
-    return group->state == GROUP_EMPTY && group->generation == 0 && slice_is_null(group->protocol_type);
+    return group->modern == NULL && group->state == GROUP_EMPTY && group->generation == 0 && slice_is_null(group->protocol_type);
 }
 
 static int by_member_id(const void *a, const void *b)
@@ -144,6 +144,34 @@ static bool put_parts(struct wire_writer *out, const struct group *group, struct
     return put_all;
 }
 
+static int by_key(const void *a, const void *b)
+{
+    return slice_compare(modern_stored_key(*(const struct modern_stored *const *)a),
+                         modern_stored_key(*(const struct modern_stored *const *)b));
+}
+
+static bool put_modern(struct wire_writer *out, const struct modern_group *group, struct arena *arena)
+{
+    const struct map *records = &group->_group->log->records;
+    const struct modern_stored **sorted = ARENA_ARRAY(arena, const struct modern_stored *, records->count + 1);
+    size_t count = 0;
+    if (sorted == NULL)
+        return false;
+    put(out, " type=%s state=%s epoch=%d assignment_epoch=%d members=%d\n", group_type_name(group->type->type),
+        group->type->state(group), group->epoch, group->assignment_epoch, group->member_count);
+    MAP_EACH(i, records)
+    {
+        sorted[count++] = records->entries[i].value;
+    }
+    qsort(sorted, count, sizeof *sorted, by_key);
+    for (size_t i = 0; i < count; i++) {
+        put_slice(out, "key", modern_stored_key(sorted[i]));
+        put_slice(out, "value", modern_stored_value(sorted[i]));
+        put(out, "\n");
+    }
+    return true;
+}
+
 bool group_dump(const struct group_machine *machine, const struct group_machine *other, struct arena *arena,
                 struct wire_writer *out)
 {
@@ -160,7 +188,8 @@ bool group_dump(const struct group_machine *machine, const struct group_machine 
         if ((is_blank(group) || !settled) && group_topics_empty(&group->topics) && list_empty(&group->parts))
             continue;
         put_slice(out, "group", group->id);
-        if (!is_blank(group) && settled && !put_members(out, group, arena))
+        if (!is_blank(group) && settled &&
+            !(group->modern != NULL ? put_modern(out, group->modern, arena) : put_members(out, group, arena)))
             return false;
         put(out, "\n");
         if (!put_topics(out, "offset", &group->topics, arena) || !put_parts(out, group, arena))
@@ -187,6 +216,7 @@ static void check_group(const struct group *group)
         ASSERT(member->sync == NULL || group->state == GROUP_COMPLETING);
         ASSERT(member->join == NULL || group->state == GROUP_PREPARING || group->state == GROUP_STABLE);
     }
+    ASSERT(group->modern == NULL || (group->log != NULL && (members == 0 || group->log->is_superseded)));
     ASSERT(members == group->member_count && joins == group->awaiting_join_count);
     ASSERT(syncs == group->pending_sync_count && led && (group->leader != NULL) == (members > 0));
     ASSERT((size_t)members == group->by_id.count && (size_t)instances == group->by_instance.count);

@@ -37,7 +37,7 @@ static bool add_next_step(struct group_append *append, const struct group *group
     for (const struct list *link = group->parts.next; added && link != &group->parts; link = link->next)
         added = add_tombstones(append, &CONTAINER_OF(link, const struct group_part, in_group)->topics);
     if (added && append->base.count == 0)
-        added = modern_store_tombstones(append, group->id) && group_store_tombstone(append, group->id);
+        added = modern_store_tombstones(append) && group_store_tombstone(append, group->id);
     return added;
 }
 
@@ -69,14 +69,10 @@ void group_delete_step(struct group *group, int16_t error)
 
 void group_delete(struct group_machine *machine, struct slice group_id, struct group_call *call)
 {
-    enum group_type type = modern_type_of(machine, group_id);
-    bool may_lack_offsets = type == GROUP_TYPE_CONSUMER || type == GROUP_TYPE_STREAMS;
-    struct group *group = may_lack_offsets ? group_find_or_make(machine, group_id) : group_find(machine, group_id);
-    if (group == NULL && may_lack_offsets)
-        group_answer(machine, call, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
-    else if (group == NULL || group->state == GROUP_DEAD || type == GROUP_TYPE_SHARE)
+    struct group *group = group_find(machine, group_id);
+    if (group == NULL || group->state == GROUP_DEAD)
         group_answer(machine, call, KAFKA_ERROR_GROUP_ID_NOT_FOUND);
-    else if (group->state != GROUP_EMPTY)
+    else if (group->state != GROUP_EMPTY || group_member_count(group) > 0)
         group_answer(machine, call, KAFKA_ERROR_NON_EMPTY_GROUP);
     else if (!group_begin_delete(group, call))
         group_answer(machine, call, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
@@ -154,6 +150,7 @@ void group_forget_topic(struct group_machine *machine, struct slice topic, struc
         for (struct list *at = group->parts.next; added && at != &group->parts; at = at->next)
             added = add_topic(&tombstones, &CONTAINER_OF(at, struct group_part, in_group)->topics, topic, topic_id);
         send_rest(&tombstones);
+        modern_topic_deleted(group, topic_id);
     }
 }
 
@@ -164,8 +161,8 @@ enum base_time { BASE_NONE, BASE_STATE, BASE_COMMIT };
 /* ClassicGroup.offsetExpirationCondition: from when on the retention counts. */
 static enum base_time base_time_of(const struct group *group)
 {
-    if (slice_is_null(group->protocol_type))
-        return BASE_COMMIT; /* nobody has ever joined */
+    if (group->modern != NULL || slice_is_null(group->protocol_type))
+        return BASE_COMMIT; /* also if nobody has ever joined */
     if (group->state == GROUP_EMPTY)
         return group->state_timestamp_ms >= 0 ? BASE_STATE : BASE_COMMIT;
     return group->state == GROUP_STABLE && group_is_consumer(group) && group->subscribed_known ? BASE_COMMIT
@@ -204,23 +201,15 @@ static void expire_group(struct group *group)
     enum base_time base = base_time_of(group);
     if (group->state == GROUP_DEAD || group->append_count > 0)
         return; /* not idle: the next time */
-    if (base == BASE_NONE && !group_topics_empty(&group->topics))
+    if (!modern_has_offsets(group) || (base == BASE_NONE && !group_topics_empty(&group->topics)))
         return;
-    /* Kafka expires nothing that members subscribe to. Those of a newer type were there until this partition was
-     * loaded, which is when the group's state began. */
-    if (modern_has_members(group->machine, group->id) &&
-        group->machine->wall_ms - group->state_timestamp_ms < group->machine->settings.retention_ms)
-        return;
-    bool is_classic = modern_type_of(group->machine, group->id) == GROUP_TYPE_CLASSIC;
-    bool goes = group->state == GROUP_EMPTY && group->pending_count == 0 && list_empty(&group->parts) &&
-                sweep(group, base, NULL) == 0;
-    if (goes && is_classic && group_begin_delete(group, NULL))
+    bool goes = group->state == GROUP_EMPTY && group_member_count(group) == 0 && group->pending_count == 0 &&
+                list_empty(&group->parts) && sweep(group, base, NULL) == 0;
+    if (goes && group_begin_delete(group, NULL))
         return;
     struct tombstones tombstones = {.group = group};
     sweep(group, base, &tombstones);
     send_rest(&tombstones);
-    if (!is_classic) /* its own records are left to Kafka */
-        group_remove_if_unused(group->machine, group->id);
 }
 
 void group_expire(struct group_machine *machine)

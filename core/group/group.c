@@ -62,11 +62,12 @@ void group_init(struct group_machine *machine, struct mem *mem, uint64_t seed)
     *machine = (struct group_machine){.mem = mem, .seed = seed, .expire_at_ms = INT64_MAX};
     list_init(&machine->appends);
     list_init(&machine->answers);
+    list_init(&machine->jobs);
     list_init(&machine->in_order);
     list_init(&machine->guards);
     list_init(&machine->commits);
     map_init(&machine->groups, mem);
-    map_init(&machine->modern, mem);
+    wire_writer_init(&machine->encoded, mem);
     map_init(&machine->transactions, mem);
     machine_deadlines_init(&machine->deadlines, mem);
     arena_init(&machine->scratch, mem, (size_t)1 << 30);
@@ -94,7 +95,7 @@ void group_fini(struct group_machine *machine)
         group_remove(group);
     }
     ASSERT(machine->transactions.count == 0 && machine->deadline_slots == 0);
-    modern_fini(machine);
+    wire_writer_fini(&machine->encoded);
     arena_fini(&machine->scratch);
     map_fini(&machine->transactions);
     map_fini(&machine->groups);
@@ -174,6 +175,7 @@ void group_remove(struct group *group)
 {
     struct group_machine *machine = group->machine;
     ASSERT(!group->removed);
+    modern_forget(group);
     LIST_EACH(link, &group->members)
     group_drop_member(CONTAINER_OF(link, struct group_member, link));
     LIST_EACH(link, &group->pending)
@@ -207,8 +209,37 @@ void group_remove_if_unused(struct group_machine *machine, struct slice id)
     struct group *group = group_find(machine, id);
     if (group != NULL && group->state == GROUP_EMPTY && slice_is_null(group->protocol_type) &&
         group->pending_count == 0 && group->append_count == 0 && group_topics_empty(&group->topics) &&
-        list_empty(&group->parts))
+        list_empty(&group->parts) && group->log == NULL)
         group_remove(group);
+}
+
+void group_reset_classic(struct group *group)
+{
+    struct group_machine *machine = group->machine;
+    group_members_clear(group);
+    LIST_EACH(link, &group->pending)
+    {
+        group_pending_remove(CONTAINER_OF(link, struct group_pending, link));
+    }
+    machine_deadline_stop(&machine->deadlines, &group->join_deadline.base);
+    machine_deadline_stop(&machine->deadlines, &group->sync_deadline.base);
+    group_disown(machine->mem, &group->protocol_type);
+    group_disown(machine->mem, &group->protocol_name);
+    group_forget_subscribed(group);
+    group->generation = 0;
+    group->state = GROUP_EMPTY;
+    group->previous = GROUP_DEAD;
+    group->state_timestamp_ms = machine->wall_ms;
+    group->rebalance_reason = NULL;
+}
+
+const char *group_type_name(enum group_type type)
+{
+    static const char *const names[] = {[GROUP_TYPE_CLASSIC] = "classic",
+                                        [GROUP_TYPE_CONSUMER] = "consumer",
+                                        [GROUP_TYPE_SHARE] = "share",
+                                        [GROUP_TYPE_STREAMS] = "streams"};
+    return names[type];
 }
 
 void group_printable_id(struct slice id, char text[GROUP_NEWS_ID_BYTES])
@@ -232,8 +263,8 @@ void group_tell(struct group *group, enum group_news_kind kind)
 {
     struct group_machine *machine = group->machine;
     struct group_news news = {.kind = kind,
-                              .generation = group->generation,
-                              .member_count = group->member_count,
+                              .generation = group->modern != NULL ? group->modern->epoch : group->generation,
+                              .member_count = group_member_count(group),
                               .reason = group->rebalance_reason,
                               .duration_ms = machine->now_ms - group->rebalance_began_ms};
     if (kind == GROUP_NEWS_STABLE || kind == GROUP_NEWS_EMPTY)
@@ -365,6 +396,14 @@ static void on_deadline(struct group_deadline *deadline)
     case DEADLINE_SYNC:
         group_on_pending_sync(CONTAINER_OF(deadline, struct group, sync_deadline));
         break;
+    case DEADLINE_MODERN_SESSION:
+    case DEADLINE_MODERN_REBALANCE:
+    case DEADLINE_MODERN_GROUP:
+        modern_on_deadline(deadline);
+        break;
+    case DEADLINE_MODERN_WRITE:
+        modern_log_on_deadline(deadline);
+        break;
     }
 }
 
@@ -387,6 +426,8 @@ void group_loaded(struct group_machine *machine)
     LIST_EACH(link, &machine->in_order)
     {
         struct group *group = CONTAINER_OF(link, struct group, link);
+        if (group->modern != NULL)
+            modern_loaded(group);
         group->rebalance_reason = NULL; /* replay has added and removed members */
         LIST_EACH(at, &group->members)
         {

@@ -1,4 +1,5 @@
 /* core/group/group.h -- the groups of one partition of __consumer_offsets: classic membership and committed offsets.
+ * Consumer, share and streams groups plug in through modern.h. The states of a classic group:
  *
  *              first join            everybody joined          leader's sync is stored
  *   EMPTY --------------> PREPARING ------------------> COMPLETING ------------------> STABLE
@@ -13,7 +14,8 @@
  *
  * Invariants:
  *   1. What the log holds changes only in group_replay*, or when an append that says the same has been answered: a
- *      machine that replays the records is equal to the one that wrote them (group_dump).
+ *      machine that replays the records is equal to the one that wrote them (group_dump). The members of modern groups
+ *      change before the write instead.
  *   2. A call is answered exactly once. An answer lives in the call's arena and refers to nothing of the machine.
  *   3. awaiting_join_count counts the members whose join waits; leader is a member or NULL; a static member's instance
  *      id belongs to one member.
@@ -27,10 +29,13 @@
 #ifndef RINGMAIN_CORE_GROUP_GROUP_H
 #define RINGMAIN_CORE_GROUP_GROUP_H
 
+#include "core/group/group_catalog.h"
 #include "core/machine/machine.h"
 #include "core/wire/messages.h"
 #include "io/base/arena.h"
 #include "io/base/hash.h"
+
+#include <stdatomic.h>
 
 enum {
     GROUP_NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000, /* of a member that waits in its first join */
@@ -53,7 +58,8 @@ enum group_news_kind {
     GROUP_NEWS_STABLE,
     GROUP_NEWS_EMPTY,
     GROUP_NEWS_MEMBER_SILENT,
-    GROUP_NEWS_MEMBER_LATE /* it has not come again for a rebalance, or not taken its assignment */
+    GROUP_NEWS_MEMBER_LATE, /* it has not come again for a rebalance, or not taken its assignment */
+    GROUP_NEWS_REGEX_TOO_SLOW,
 };
 enum { GROUP_NEWS_MAX = 4, GROUP_NEWS_ID_BYTES = 64 };
 struct group_news {
@@ -64,12 +70,52 @@ struct group_news {
     char group[GROUP_NEWS_ID_BYTES]; /* what is not a letter, a digit or one of ._- is a '?'; cut */
 };
 
-/* Only classic groups are served; the others are what Apache Kafka has stored (modern.h). */
 enum group_type { GROUP_TYPE_CLASSIC, GROUP_TYPE_CONSUMER, GROUP_TYPE_SHARE, GROUP_TYPE_STREAMS, GROUP_TYPE_COUNT };
+const char *group_type_name(enum group_type type); /* "classic" and so on */
+
+enum group_deadline_kind {
+    DEADLINE_HEARTBEAT,
+    DEADLINE_PENDING,
+    DEADLINE_INITIAL,
+    DEADLINE_JOIN,
+    DEADLINE_SYNC,
+    DEADLINE_MODERN_SESSION,
+    DEADLINE_MODERN_REBALANCE,
+    DEADLINE_MODERN_GROUP,
+    DEADLINE_MODERN_WRITE,
+};
+
+struct group_deadline {
+    struct machine_deadline base;
+    enum group_deadline_kind kind;
+};
+
+struct group;
+struct group_machine;
+
+/* Work that is too long for the event loop. A machine puts it into machine.jobs. A node runs one job of each queue at a
+ * time, and keeps the catalog's image of the moment when the job was queued alive until `done` has returned. */
+struct group_job {
+    struct list link;
+    enum group_job_queue { GROUP_JOB_ASSIGNMENT, GROUP_JOB_REGEX, GROUP_JOB_QUEUE_COUNT } queue;
+    atomic_bool is_cancelled; /* the result is no longer wanted, so `work` may return early */
+    /* On another thread; it touches only the job, that image, and `mem`, to which it returns all that it took. */
+    void (*work)(struct group_job *job, struct mem *mem);
+    /* Called once, also if `work` was not, and frees the job. `machine` is NULL if the partition has moved. */
+    void (*done)(struct group_job *job, struct group_machine *machine);
+};
+
+/* The change of a modern group that is being made (modern.h). */
+struct group_change {
+    struct group *group; /* NULL: none */
+    int64_t first;       /* the sequence number of its first record */
+    bool has_failed;
+};
 
 struct group_machine {
     struct list appends;                    /* out: of struct machine_append */
     struct list answers;                    /* out: of struct group_call */
+    struct list jobs;                       /* out: of struct group_job */
     struct group_news news[GROUP_NEWS_MAX]; /* out: the first since the caller has set news_count to 0 */
     int32_t news_count;
     bool broken; /* out: no memory to do what the log says: it has to be loaded anew */
@@ -78,7 +124,11 @@ struct group_machine {
     struct group_settings settings;
     struct map groups;
     struct list in_order; /* of struct group */
-    struct map modern;    /* groups of the other types, by id */
+    struct group_catalog *catalog; /* the caller sets it after group_init; only modern groups need it */
+    struct group_change change;
+    struct wire_writer encoded; /* the record that is being put */
+    int64_t job_count;          /* ever started; it identifies a job */
+    int64_t rebalance_counts[GROUP_TYPE_COUNT]; /* out: how often the epoch of a modern group has risen */
     struct machine_deadlines deadlines;
     uint32_t deadline_slots; /* deadlines that may have to be started */
     struct map transactions; /* by producer id */
@@ -112,6 +162,7 @@ struct group_call {
     int16_t version;
     struct slice client_id, client_host;
     uint64_t random[2]; /* for a member id */
+    int64_t _sequence, _answer_at_ms; /* while it waits for the records of a modern group */
     /* The answer: */
     int16_t error;
     union {
@@ -189,6 +240,9 @@ bool group_guard_end(struct group_guard *guard); /* nothing has ended it */
  * require_stable: after all that is on its way to the log; offsets of open transactions are UNSTABLE_OFFSET_COMMIT. */
 void group_fetch(struct group_machine *machine, struct slice group_id, bool require_stable, struct group_offset *items,
                  int32_t count, struct group_call *call);
+/* Whether a member of a modern group may fetch offsets. A null id with epoch -1 is not a member, and always may. */
+int16_t group_check_fetch(const struct group_machine *machine, struct slice group_id, struct slice member_id,
+                          int32_t member_epoch);
 void group_delete_offsets(struct group_machine *machine, const struct offset_delete_request *request,
                           struct group_call *call);
 /* A topic that is no more loses its offsets. */
@@ -203,8 +257,8 @@ bool group_describe(const struct group_machine *machine, struct slice group_id, 
 struct group_listing {
     struct slice id, protocol_type;
     const char *state; /* "Stable" ... */
+    enum group_type type;
 };
-struct group;
 /* The committed offsets of a group, one after the other: begin with zeroes. False: that was all. */
 struct group_offset_cursor {
     const struct list *topic; /* NULL: the first */
@@ -213,12 +267,6 @@ struct group_offset_cursor {
 bool group_next_offset(const struct group *group, struct group_offset_cursor *cursor, struct group_offset *offset);
 int32_t group_member_count(const struct group *group);
 struct group *group_list_next(const struct group_machine *machine, struct group *group, struct group_listing *listing);
-/* The groups that are stored here but not served, by type, and the printable id of one of them ("": there are none). */
-struct group_census {
-    int32_t counts[GROUP_TYPE_COUNT];
-    char example[GROUP_NEWS_ID_BYTES];
-};
-struct group_census group_count_modern(const struct group_machine *machine);
 void group_delete(struct group_machine *machine, struct slice group_id, struct group_call *call);
 
 /* ---- for tests and the simulation -------------------------------------------------------------------------------- */

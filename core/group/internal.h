@@ -3,20 +3,13 @@
 #define RINGMAIN_CORE_GROUP_INTERNAL_H
 
 #include "core/group/group.h"
-#include "core/group/modern.h"
+#include "core/group/modern_internal.h"
 #include "core/wire/error.h"
 
 typedef struct join_group_request_join_group_request_protocol group_asked_protocol;
 typedef struct sync_group_request_sync_group_request_assignment group_asked_assignment;
 
 enum group_state { GROUP_EMPTY, GROUP_PREPARING, GROUP_COMPLETING, GROUP_STABLE, GROUP_DEAD };
-
-enum group_deadline_kind { DEADLINE_HEARTBEAT, DEADLINE_PENDING, DEADLINE_INITIAL, DEADLINE_JOIN, DEADLINE_SYNC };
-
-struct group_deadline {
-    struct machine_deadline base;
-    enum group_deadline_kind kind;
-};
 
 struct group_protocol {
     struct slice name, metadata;
@@ -102,6 +95,8 @@ struct group {
     int32_t append_count;         /* on their way to the log */
     int32_t assigning_generation; /* whose assignment is on its way; -1: none */
     struct group_call *deleter;   /* DEAD: who asked for it, or NULL */
+    struct modern_group *modern;  /* NULL: a classic group. Otherwise `state` is EMPTY or DEAD */
+    struct modern_log *log;       /* NULL: no modern record is live or unwritten */
     bool removed;                 /* out of the map; waits for its appends */
 };
 
@@ -129,6 +124,7 @@ enum group_append_kind {
     APPEND_UNKNOWN,    /* a fence: a commit is told that there is no such group */
     APPEND_FETCH,      /* a fence: a fetch that waits for what was before it */
     APPEND_TOPIC,      /* a fence: then a deleted topic's offsets go */
+    APPEND_MODERN,     /* changes of a modern group, which are applied already */
 };
 
 /* Records on their way to the log, and what is to be done when they are there. */
@@ -152,7 +148,7 @@ struct group_append {
     /* STATIC: the new member id; FETCH: the group's; TOPIC: the topic's. In the arena or the call's. */
     struct slice name;
     bool require_stable;
-    bool has_group_record; /* the classic one, behind the tombstones of the group's earlier type */
+    int64_t sequence; /* while it is held: how many records of a modern group must be written before it */
     struct uuid topic_id;
     struct group_offset *items;
     int32_t item_count;
@@ -175,12 +171,14 @@ void group_note_reason(struct group *group, const char *reason); /* of the rebal
 void group_move(struct group *group, enum group_state state);
 const char *group_state_name(enum group_state state);
 void group_tell(struct group *group, enum group_news_kind kind);
+/* Makes it a classic group that nobody has joined. No request waits in it. */
+void group_reset_classic(struct group *group);
 /* Room for deadlines that may be started later without memory. */
-/* There is room for more than there is now; false is counted. */
-bool group_may_grow(struct group_machine *machine) MUST_CHECK;
 bool group_slots_take(struct group_machine *machine, uint32_t count) MUST_CHECK;
 void group_slots_give(struct group_machine *machine, uint32_t count);
 void group_answer(struct group_machine *machine, struct group_call *call, int16_t error);
+/* GROUP_ID_NOT_FOUND only after the replicas have confirmed this coordinator (offsets.c). */
+void group_refuse(struct group_machine *machine, struct group_call *call, int16_t error);
 void group_answer_late_commits(struct group_machine *machine); /* offsets.c */
 void group_answer_join(struct group_machine *machine, struct group_call *call, int16_t error, struct slice member_id);
 void group_answer_sync(struct group_machine *machine, struct group_call *call, int16_t error);
@@ -247,7 +245,8 @@ void group_append_send(struct group_append *append);
 /* The group as it is; with_next: with the members' next_assignment. */
 bool group_store(struct group_append *append, const struct group *group, bool with_next) MUST_CHECK;
 bool group_store_tombstone(struct group_append *append, struct slice group_id) MUST_CHECK;
-bool group_store_raw_tombstone(struct group_append *append, int16_t kind, struct slice rest_of_key) MUST_CHECK;
+bool group_store_modern_tombstone(struct group_append *append, enum modern_kind kind, struct slice name) MUST_CHECK;
+struct machine_record group_append_record(const struct group_append *append, int32_t index); /* before it is sent */
 bool group_store_offset(struct group_append *append, struct slice group_id, const struct group_offset *offset,
                         int64_t commit_timestamp_ms, int64_t expire_timestamp_ms) MUST_CHECK;
 bool group_store_offset_tombstone(struct group_append *append, struct slice group_id, struct slice topic,

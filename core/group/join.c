@@ -84,8 +84,7 @@ static int16_t check_request(const struct group_machine *machine, const struct j
     if (request->session_timeout_ms < machine->settings.min_session_timeout_ms ||
         request->session_timeout_ms > machine->settings.max_session_timeout_ms)
         return KAFKA_ERROR_INVALID_SESSION_TIMEOUT;
-    if (request->protocols.count > GROUP_PROTOCOLS_MAX || has_repeats(request) ||
-        modern_type_of(machine, request->group_id) == GROUP_TYPE_SHARE)
+    if (request->protocols.count > GROUP_PROTOCOLS_MAX || has_repeats(request))
         return KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL;
     return KAFKA_ERROR_NONE;
 }
@@ -396,11 +395,32 @@ void group_new_stored(struct group_append *append, int16_t error)
 {
     struct group *group = append->group;
     bool rewritten = group->generation > 0 && group->append_count > 1;
-    if (error == KAFKA_ERROR_NONE || group->state == GROUP_DEAD || rewritten)
+    if (error == KAFKA_ERROR_NONE || group->state == GROUP_DEAD || rewritten || group->log != NULL)
         return;
     LIST_EACH(link, &group->members)
     group_answer_waiting(CONTAINER_OF(link, struct group_member, link), error, SLICE_LITERAL(""));
     group_remove(group);
+}
+
+/* False: the call has been dealt with. True: the group was empty, and is a classic one now. */
+static bool join_modern(const struct join *join)
+{
+    struct modern_group *modern = join->group->modern;
+    const struct join_group_request *request = join->request;
+    if (modern->member_count > 0 && modern->type->classic != NULL) {
+        modern->type->classic->join(modern, request, join->call);
+        return false;
+    }
+    if (modern->member_count > 0 || !modern_has_offsets(join->group) || request->protocol_type.length == 0 ||
+        request->protocols.count == 0)
+        refuse(join, KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL, SLICE_LITERAL(""));
+    else if (request->member_id.length > 0)
+        refuse(join, KAFKA_ERROR_UNKNOWN_MEMBER_ID, request->member_id);
+    else if (join->group->state == GROUP_DEAD || !modern_replace_empty(join->group))
+        refuse(join, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE, SLICE_LITERAL(""));
+    else
+        return true;
+    return false;
 }
 
 void group_join(struct group_machine *machine, const struct join_group_request *request, struct group_call *call)
@@ -413,6 +433,8 @@ void group_join(struct group_machine *machine, const struct join_group_request *
         return;
     }
     join.group = group_find(machine, request->group_id);
+    if (join.group != NULL && join.group->modern != NULL && !join_modern(&join))
+        return;
     if (join.group == NULL && !unknown) {
         refuse(&join, KAFKA_ERROR_UNKNOWN_MEMBER_ID, request->member_id);
         return;

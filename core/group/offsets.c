@@ -7,10 +7,15 @@ enum { FIRST_WITH_GROUP_ID_NOT_FOUND = 9 };
 /* ---- commit ------------------------------------------------------------------------------------------------------ */
 
 /* ClassicGroup.validateOffsetCommit. */
-static int16_t check_commit(const struct group *group, const struct group_commit *commit, struct group_member **member)
+static int16_t check_commit(const struct group *group, const struct group_commit *commit, int16_t version,
+                            struct group_member **member)
 {
     if (group->state == GROUP_DEAD)
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+    if (group->modern != NULL && group->modern->type->check_commit == NULL)
+        return KAFKA_ERROR_GROUP_ID_NOT_FOUND;
+    if (group->modern != NULL)
+        return group->modern->type->check_commit(group->modern, commit, version);
     if (commit->generation < 0 && group->state == GROUP_EMPTY)
         return KAFKA_ERROR_NONE; /* an administrator, or a consumer that assigns itself */
     if (commit->generation >= 0 || commit->member_id.length > 0 || !slice_is_null(commit->instance_id)) {
@@ -122,7 +127,7 @@ void group_answer_late_commits(struct group_machine *machine)
 }
 
 /* Consumers give up at GROUP_ID_NOT_FOUND, so a coordinator that may have been replaced asks its replicas first. */
-static void refuse_commit(struct group_machine *machine, struct group_call *call, int16_t error)
+void group_refuse(struct group_machine *machine, struct group_call *call, int16_t error)
 {
     bool asks = error == KAFKA_ERROR_GROUP_ID_NOT_FOUND && machine->settings.has_rivals;
     struct group_append *fence = asks ? group_append_new(machine, APPEND_UNKNOWN, NULL) : NULL;
@@ -141,15 +146,13 @@ void group_commit(struct group_machine *machine, const struct group_commit *comm
     struct group *group = group_find(machine, commit->group_id);
     struct group_member *member = NULL;
     bool is_new = group == NULL;
-    int16_t error = is_new ? unknown_group(commit, call->version) : check_commit(group, commit, &member);
-    if (modern_type_of(machine, commit->group_id) == GROUP_TYPE_SHARE)
-        error = KAFKA_ERROR_GROUP_ID_NOT_FOUND; /* as Kafka: a share group has no committed offsets */
+    int16_t error = is_new ? unknown_group(commit, call->version) : check_commit(group, commit, call->version, &member);
     if (error == KAFKA_ERROR_NONE && is_new && group_may_grow(machine))
         group = group_find_or_make(machine, commit->group_id);
     if (error == KAFKA_ERROR_NONE && group == NULL)
         error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_ERROR_NONE) {
-        refuse_commit(machine, call, error);
+        group_refuse(machine, call, error);
         return;
     }
     if (member != NULL && !commit->transactional)
@@ -252,6 +255,16 @@ void group_fetch_now(struct group_append *fetch, int16_t *error)
         *error = KAFKA_ERROR_NOT_COORDINATOR; /* old consumers know no other error that they try again after */
 }
 
+int16_t group_check_fetch(const struct group_machine *machine, struct slice group_id, struct slice member_id,
+                          int32_t member_epoch)
+{
+    const struct group *group = group_find(machine, group_id);
+    const struct modern_group *modern = group == NULL ? NULL : group->modern;
+    if (modern == NULL || modern->type->check_fetch == NULL || (slice_is_null(member_id) && member_epoch < 0))
+        return KAFKA_ERROR_NONE;
+    return modern->type->check_fetch(modern, member_id, member_epoch);
+}
+
 void group_fetch(struct group_machine *machine, struct slice group_id, bool require_stable, struct group_offset *items,
                  int32_t count, struct group_call *call)
 {
@@ -293,7 +306,7 @@ static int16_t check_delete(const struct group *group, struct slice group_id)
 {
     if (group_id.length == 0)
         return KAFKA_ERROR_INVALID_GROUP_ID;
-    if (group == NULL || group->state == GROUP_DEAD)
+    if (group == NULL || group->state == GROUP_DEAD || !modern_has_offsets(group))
         return KAFKA_ERROR_GROUP_ID_NOT_FOUND;
     return group->state != GROUP_EMPTY && !group_is_consumer(group) ? KAFKA_ERROR_NON_EMPTY_GROUP : KAFKA_ERROR_NONE;
 }

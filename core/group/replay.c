@@ -142,11 +142,12 @@ static enum err forget_group(struct group_machine *machine, struct slice id)
     struct group *group = group_find(machine, id);
     if (group == NULL)
         return ERR_OK;
-    if (group->state == GROUP_DEAD || (group_topics_empty(&group->topics) && list_empty(&group->parts))) {
+    bool is_unused = group->modern == NULL && group_topics_empty(&group->topics) && list_empty(&group->parts);
+    if (group->state == GROUP_DEAD || is_unused)
         group_remove(group);
-        return ERR_OK;
-    }
-    return restore(group, &(struct group_metadata_value){.current_state_timestamp = machine->wall_ms});
+    else
+        group_reset_classic(group);
+    return ERR_OK;
 }
 
 static enum err replay_group(struct group_machine *machine, const struct machine_replay *record)
@@ -156,14 +157,17 @@ static enum err replay_group(struct group_machine *machine, const struct machine
     enum err err = decode_key(machine, &group_metadata_key_schema, record->key, &key);
     if (err != ERR_OK)
         return err;
-    modern_supersede(machine, key.group);
     if (slice_is_null(record->value))
         return forget_group(machine, key.group);
     err = decode(machine, &group_metadata_value_schema, record->value, &value);
     if (err != ERR_OK)
         return err;
     struct group *group = group_find_or_make(machine, key.group);
-    return group == NULL ? ERR_NO_MEMORY : restore(group, &value);
+    if (group == NULL)
+        return ERR_NO_MEMORY;
+    if (group->log != NULL)
+        group->log->is_superseded = true;
+    return restore(group, &value);
 }
 
 enum err group_replay(struct group_machine *machine, const struct machine_replay *record)

@@ -42,20 +42,26 @@ void group_append_free(struct group_append *append)
     MEM_DELETE(mem, append);
 }
 
+struct machine_record group_append_record(const struct group_append *append, int32_t index)
+{
+    struct machine_record record = append->records[index];
+    record.key.data = append->bytes.data + append->positions[2 * index];
+    if (!slice_is_null(record.value))
+        record.value.data = append->bytes.data + append->positions[2 * index + 1];
+    return record;
+}
+
 /* The buffer of the bytes stays where it is from now on. */
 void group_append_send(struct group_append *append)
 {
-    for (int32_t i = 0; i < append->base.count; i++) {
-        struct machine_record *record = &append->records[i];
-        record->key.data = append->bytes.data + append->positions[2 * i];
-        if (!slice_is_null(record->value))
-            record->value.data = append->bytes.data + append->positions[2 * i + 1];
-    }
+    for (int32_t i = 0; i < append->base.count; i++)
+        append->records[i] = group_append_record(append, i);
     append->base.records = append->records;
     append->machine->append_count++;
     if (append->group != NULL)
         append->group->append_count++;
-    list_push_back(&append->machine->appends, &append->base.link);
+    if (!modern_log_holds(append))
+        list_push_back(&append->machine->appends, &append->base.link);
 }
 
 static bool make_room(struct group_append *append)
@@ -117,11 +123,10 @@ static bool add_record(struct group_append *append, const struct part *key, cons
     return put_part(append, key) && finish_record(append, key_pos, value);
 }
 
-bool group_store_raw_tombstone(struct group_append *append, int16_t kind, struct slice rest_of_key)
+bool group_store_modern_tombstone(struct group_append *append, enum modern_kind kind, struct slice name)
 {
     size_t key_pos = append->bytes.length;
-    wire_put_i16(&append->bytes, kind);
-    wire_put(&append->bytes, rest_of_key.data, rest_of_key.length);
+    modern_write_key(&append->bytes, kind, append->group->id, name);
     return !append->bytes.failed && finish_record(append, key_pos, NULL);
 }
 
@@ -172,8 +177,7 @@ bool group_store(struct group_append *append, const struct group *group, bool wi
                  &value.members.items[value.members.count++]);
     struct part key_part = {&group_metadata_key_schema, KEY_GROUP, 0, &key};
     struct part value_part = {&group_metadata_value_schema, GROUP_VALUE_VERSION, GROUP_VALUE_VERSION, &value};
-    append->has_group_record = true;
-    return modern_store_tombstones(append, group->id) && add_record(append, &key_part, &value_part);
+    return add_record(append, &key_part, &value_part);
 }
 
 bool group_store_tombstone(struct group_append *append, struct slice group_id)
@@ -271,8 +275,6 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
     int16_t error = machine_append_error(base->error);
     machine->append_count--;
     list_remove(&append->waits);
-    if (append->has_group_record && error == KAFKA_ERROR_NONE)
-        modern_forget(machine, group->id);
     switch (append->kind) {
     case APPEND_NEW:
         group_new_stored(append, error);
@@ -303,10 +305,15 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
     case APPEND_TOPIC:
         group_forget_topic(machine, append->name, append->topic_id);
         break;
+    case APPEND_MODERN:
+        modern_log_written(group, base->count, error);
+        break;
     }
     if (append->call != NULL)
         group_answer(machine, append->call, error);
-    if (group != NULL)
+    if (append->kind == APPEND_MODERN)
+        modern_release(group);
+    else if (group != NULL)
         group_release(group);
     group_append_free(append);
 }

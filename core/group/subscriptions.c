@@ -111,6 +111,8 @@ void group_update_subscribed(struct group *group)
 
 bool group_is_subscribed(const struct group *group, struct slice topic)
 {
+    if (group->modern != NULL)
+        return modern_is_subscribed(group->modern, topic);
     if (!group->subscribed_known)
         return group_is_consumer(group);
     return group->subscribed_count > 0 && bsearch(&topic, group->subscribed, (size_t)group->subscribed_count,

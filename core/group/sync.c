@@ -152,6 +152,10 @@ void group_sync(struct group_machine *machine, const struct sync_group_request *
     struct group *group = group_find(machine, request->group_id);
     struct group_member *member = NULL;
     int16_t error = KAFKA_ERROR_NONE;
+    if (modern_takes_classic_calls(group)) {
+        group->modern->type->classic->sync(group->modern, request, call);
+        return;
+    }
     if (request->group_id.length == 0)
         error = KAFKA_ERROR_INVALID_GROUP_ID;
     else if (group == NULL || group->state == GROUP_EMPTY)
@@ -191,6 +195,10 @@ void group_heartbeat(struct group_machine *machine, const struct heartbeat_reque
 {
     struct group *group = group_find(machine, request->group_id);
     struct group_member *member = NULL;
+    if (modern_takes_classic_calls(group)) {
+        group->modern->type->classic->heartbeat(group->modern, request, call);
+        return;
+    }
     int16_t error = check_heartbeat(group, request, &member);
     if (error == KAFKA_ERROR_NONE) {
         group_heartbeat_in(member, member->session_timeout_ms);
@@ -254,6 +262,10 @@ void group_leave(struct group_machine *machine, const struct leave_group_request
         error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_ERROR_NONE) {
         group_answer(machine, call, error);
+        return;
+    }
+    if (modern_takes_classic_calls(group)) {
+        group->modern->type->classic->leave(group->modern, request, call);
         return;
     }
     struct group_append *emptied = NULL;

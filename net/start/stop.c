@@ -45,7 +45,7 @@ static void unwatched(struct log_dirs_unwatch *unwatch)
 bool boot_is_idle(const struct boot *boot)
 {
     return conn_gate_is_idle(&boot->control.gate) && control_is_stopped(&boot->control) &&
-           metadata_is_idle(boot->control.metadata) && coordinator_is_idle(groups_coordinator(boot->control.groups)) &&
+           metadata_is_idle(boot->control.metadata) && groups_is_idle(boot->control.groups) &&
            txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.away) &&
            authenticator_is_idle(boot->broker.authenticator);
 }

@@ -131,7 +131,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct list open;
     int64_t offset = 0, now_ms = 1000;
     list_init(&open);
+    static const struct config_settings no_settings;
+    struct group_catalog catalog;
+    struct image *image;
+    if (image_first(&mem, &(struct image_node){.node_id = 1, .settings = &no_settings}, &image) != ERR_OK)
+        return 0;
+    group_catalog_init(&catalog, &mem);
+    group_catalog_apply(&catalog, image);
     group_init(&machine, &mem, 7);
+    machine.catalog = &catalog;
     group_clock(&machine, now_ms, now_ms);
     int records = take_byte(&feed) % 32;
     for (int i = 0; i < records; i++)
@@ -155,6 +163,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     group_resign(&machine);
     drain(&machine, &offset, true);
     group_fini(&machine);
+    group_catalog_fini(&catalog);
+    image_release(&mem, image);
     ASSERT(list_empty(&open) && mem.used == 0);
     return 0;
 }

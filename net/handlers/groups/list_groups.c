@@ -28,10 +28,10 @@ static bool has_state(const struct list_groups_request *asked, const char *state
     return asked->states_filter.count == 0;
 }
 
-static bool has_classic(const struct list_groups_request *asked)
+static bool has_type(const struct list_groups_request *asked, const char *type)
 {
     for (int32_t i = 0; i < asked->types_filter.count; i++)
-        if (equals_text(asked->types_filter.items[i], "classic"))
+        if (equals_text(asked->types_filter.items[i], type))
             return true;
     return asked->types_filter.count == 0;
 }
@@ -60,11 +60,11 @@ static int16_t list_partition(struct groups *groups, int32_t partition, const st
         return error == KAFKA_ERROR_NOT_COORDINATOR ? KAFKA_ERROR_NONE : error; /* another broker lists them */
     struct group_listing listing;
     for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;)
-        if (has_state(asked, listing.state))
+        if (has_state(asked, listing.state) && has_type(asked, group_type_name(listing.type)))
             response->groups.items[response->groups.count++] = (listed){.group_id = listing.id,
                                                                         .protocol_type = listing.protocol_type,
                                                                         .group_state = slice_from_string(listing.state),
-                                                                        .group_type = SLICE_LITERAL("classic")};
+                                                                        .group_type = slice_from_string(group_type_name(listing.type))};
     groups_leave(machine);
     return KAFKA_ERROR_NONE;
 }
@@ -82,7 +82,7 @@ void handle_list_groups(struct request *request)
         request_close(request);
         return;
     }
-    for (int32_t p = 0; p < coordinator_partition_count(groups_coordinator(groups)) && has_classic(&asked); p++) {
+    for (int32_t p = 0; p < coordinator_partition_count(groups_coordinator(groups)); p++) {
         response.error_code = list_partition(groups, p, &asked, &response);
         if (response.error_code != KAFKA_ERROR_NONE) {
             response.groups.count = 0;

@@ -228,7 +228,11 @@ static void ask(struct one_group *group)
         return;
     }
     int16_t error = groups_enter(request_groups(request), group->asked->group_id, &machine);
+    if (error == KAFKA_ERROR_NONE)
+        error = group_check_fetch(machine, group->asked->group_id, group->asked->member_id, group->asked->member_epoch);
     if (error != KAFKA_ERROR_NONE) {
+        if (machine != NULL)
+            groups_leave(machine);
         one_is_done(group->all, answer_group(group, error));
         return;
     }
@@ -251,6 +255,7 @@ static bool make_one_group(struct offset_fetch *state)
         topics[i].partition_indexes.count = state->asked.topics.items[i].partition_indexes.count;
     }
     group->group_id = state->asked.group_id;
+    group->member_epoch = -1;
     group->topics.items = topics;
     group->topics.count = state->asked.topics.count;
     state->asked.groups.items = group;

@@ -16,6 +16,7 @@ struct logged {
 struct world {
     struct mem *mem;
     struct group_machine machine;
+    struct group_catalog catalog;
     struct logged *log;
     size_t log_count, log_capacity;
     struct list in_flight;
@@ -173,6 +174,7 @@ static inline void check_replay(struct world *world)
 {
     struct group_machine fresh;
     group_init(&fresh, world->mem, 77);
+    fresh.catalog = &world->catalog;
     group_clock(&fresh, world->now_ms, WALL_MS + world->now_ms);
     replay_log(world, &fresh);
     group_check(&fresh);
@@ -194,6 +196,7 @@ static inline void world_configure(struct world *world)
                                       .retention_ms = 7LL * 24 * 3600 * 1000,
                                       .retention_check_interval_ms = 600000};
     group_configure(&world->machine, &settings);
+    world->machine.catalog = &world->catalog;
 }
 
 static inline int world_up(void **state)
@@ -202,6 +205,11 @@ static inline int world_up(void **state)
     world->mem = test_mem();
     world->now_ms = 1000;
     list_init(&world->in_flight);
+    static const struct config_settings no_settings;
+    struct image *image;
+    assert_int_equal(image_first(test_mem(), &(struct image_node){.node_id = 1, .settings = &no_settings}, &image), ERR_OK);
+    group_catalog_init(&world->catalog, test_mem());
+    group_catalog_apply(&world->catalog, image);
     group_init(&world->machine, world->mem, 42);
     group_clock(&world->machine, world->now_ms, WALL_MS + world->now_ms);
     world_configure(world);
@@ -217,6 +225,8 @@ static inline int world_down(void **state)
     group_resign(&world->machine);
     collect(world);
     group_fini(&world->machine);
+    group_catalog_fini(&world->catalog);
+    image_release(world->mem, world->catalog.image);
     assert_int_equal(world->mem->used, 0);
     for (size_t i = 0; i < world->log_count; i++) {
         free((void *)(uintptr_t)world->log[i].key.data);

@@ -1,0 +1,44 @@
+#include "core/group/java_order.h"
+
+#include <stdlib.h>
+
+enum { JAVA_DEFAULT_BUCKETS = 16 };
+
+static int java_compare_keys(const void *left, const void *right)
+{
+    const struct java_key *a = left, *b = right;
+    if (a->_bucket != b->_bucket)
+        return a->_bucket < b->_bucket ? -1 : 1;
+    return (a->index > b->index) - (a->index < b->index);
+}
+
+void java_order_sort(struct java_key *keys, size_t count)
+{
+    java_order_sort_sized(keys, count, JAVA_DEFAULT_BUCKETS);
+}
+
+void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_capacity)
+{
+    size_t buckets = 1;
+    while (buckets < initial_capacity || count > buckets * 3 / 4)
+        buckets *= 2;
+    for (size_t i = 0; i < count; i++) {
+        uint32_t hash = (uint32_t)keys[i].hash;
+        keys[i]._bucket = (hash ^ (hash >> 16)) & (uint32_t)(buckets - 1);
+    }
+    if (count > 1)
+        qsort(keys, count, sizeof *keys, java_compare_keys);
+}
+
+int32_t java_hash_uuid(struct uuid id)
+{
+    uint64_t bits = (uint64_t)get_i64(id.bytes) ^ (uint64_t)get_i64(id.bytes + 8);
+    return (int32_t)(uint32_t)((bits >> 32) ^ bits);
+}
+
+int java_compare_uuid(struct uuid a, struct uuid b)
+{
+    size_t pos = get_i64(a.bytes) == get_i64(b.bytes) ? 8 : 0;
+    int64_t x = get_i64(a.bytes + pos), y = get_i64(b.bytes + pos);
+    return (x > y) - (x < y);
+}

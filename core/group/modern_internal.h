@@ -1,0 +1,87 @@
+/* core/group/modern_internal.h -- what the rest of the group machine needs of modern groups.
+ *
+ *   modern.c         a group and its members in memory, replay, timers
+ *   modern_log.c     the live records of a group, changes, and their way to the log
+ *   modern_topics.c  the subscribed topics
+ */
+#ifndef RINGMAIN_CORE_GROUP_MODERN_INTERNAL_H
+#define RINGMAIN_CORE_GROUP_MODERN_INTERNAL_H
+
+#include "core/group/modern.h"
+
+struct group_append;
+
+/* A record in memory. It belongs to the log's `records` while it is live, and then to the unwritten record that has
+ * replaced it. Tombstones and classic records are never live. */
+struct modern_stored {
+    struct list link;               /* in the log's `unwritten` */
+    struct modern_stored *replaced; /* while it is unwritten: what an undo restores */
+    uint32_t key_length, value_length;
+    bool is_tombstone, ends_change;
+    uint8_t bytes[];
+};
+
+struct modern_log {
+    struct group *group;
+    struct map records;    /* struct modern_stored, by kind and name */
+    struct list unwritten; /* oldest first */
+    int64_t put_count, written_count;
+    struct list calls; /* struct group_call that wait for records */
+    struct list held;  /* struct group_append of the classic group that must not overtake the unwritten records */
+    struct group_deadline deadline; /* of the first call */
+    bool is_in_flight;
+    bool is_irreversible; /* an unwritten record has converted a classic group: only a load can undo that */
+    bool is_superseded;   /* while loading: a classic record came after the last modern one */
+};
+
+static inline struct slice modern_stored_key(const struct modern_stored *stored)
+{
+    return slice_of(stored->bytes, stored->key_length);
+}
+
+static inline struct slice modern_stored_value(const struct modern_stored *stored)
+{
+    return stored->is_tombstone ? SLICE_NULL : slice_of(stored->bytes + stored->key_length, stored->value_length);
+}
+
+/* ---- modern.c ---------------------------------------------------------------------------------------------------- */
+
+/* The type of groups that have records of this kind; GROUP_TYPE_CLASSIC: not a modern kind. */
+enum group_type modern_type_of_kind(int16_t kind);
+/* False: the key of a modern kind is malformed. */
+bool modern_parse(struct slice key, struct slice value, struct slice *group_id, struct modern_record *record);
+void modern_write_key(struct wire_writer *out, enum modern_kind kind, struct slice group_id, struct slice name);
+bool modern_create(struct group *group, enum group_type type) MUST_CHECK;
+void modern_free(struct group *group); /* the state in memory, if any; the records stay */
+/* Calls the type's replay. is_new: the key has no live record. */
+enum err modern_apply(struct modern_group *group, const struct modern_record *record, bool is_new) MUST_CHECK;
+void modern_loaded(struct group *group);
+void modern_on_deadline(struct group_deadline *deadline);
+void modern_topic_deleted(struct group *group, struct uuid topic_id);
+bool modern_has_offsets(const struct group *group);         /* true also for a classic group */
+bool modern_takes_classic_calls(const struct group *group); /* group may be NULL */
+/* Adds the tombstones of all modern records of append->group, in the order that Kafka's replay requires. */
+bool modern_store_tombstones(struct group_append *append) MUST_CHECK;
+
+/* ---- modern_log.c ------------------------------------------------------------------------------------------------ */
+
+/* Any record whose key is neither an offset's nor a classic group's. Unknown kinds are ignored. */
+enum err modern_replay(struct group_machine *machine, const struct machine_replay *record) MUST_CHECK;
+void modern_forget(struct group *group); /* the state and the records; none is unwritten */
+void modern_change_begin(struct group *group);
+/* Starts a change that turns a classic group with members into an empty modern one. The caller puts the members, and
+ * then calls group_reset_classic. */
+int16_t modern_begin_upgrade(struct group *group, enum group_type type, struct modern_group **modern) MUST_CHECK;
+/* In a change: replaces the modern group with the classic one that the caller has built beside it. */
+bool modern_downgrade(struct group *group) MUST_CHECK;
+bool modern_replace_empty(struct group *group) MUST_CHECK; /* with an empty classic group, in a change of its own */
+bool modern_log_holds(struct group_append *append);        /* true: it is sent after the unwritten records */
+void modern_log_written(struct group *group, int32_t count, int16_t error);
+void modern_log_on_deadline(struct group_deadline *deadline);
+void modern_release(struct group *group); /* group_release; then removes the group if nothing is left of it */
+
+/* ---- modern_topics.c --------------------------------------------------------------------------------------------- */
+
+void modern_topics_fini(struct modern_group *group);
+
+#endif
