@@ -226,7 +226,7 @@ static void run(struct cli *cli, struct load *load, struct report *report, const
         if (load->raw || group->role == ROLE_PING || group->role == ROLE_IDLE)
             leaders_use_bootstrap(cli, group);
         else
-            leaders_find(cli, group);
+            leaders_look_up(cli, group);
     load_make_templates(load);
     if (writes) {
         int64_t *ends = load_alloc(sizeof(*ends) * (size_t)first->partitions);

@@ -52,7 +52,7 @@ static int32_t *leaders_by_partition(const struct metadata_response *response, c
     return ids;
 }
 
-void leaders_find(struct cli *cli, struct load_group *group)
+void leaders_look_up(struct cli *cli, struct load_group *group)
 {
     struct metadata_response response;
     struct slice name = slice_from_string(group->topic);

@@ -6,7 +6,7 @@
 #include "net/cli/cli.h"
 
 /* Fills in group->leaders from the metadata. A single broker is reached at the bootstrap address. */
-void leaders_find(struct cli *cli, struct load_group *group);
+void leaders_look_up(struct cli *cli, struct load_group *group);
 /* Makes the first bootstrap address the leader of all partitions, without sending a request. */
 void leaders_use_bootstrap(const struct cli *cli, struct load_group *group);
 
