@@ -89,9 +89,9 @@ struct verdict describe_defaults(const struct image *image, struct arena *arena,
     result->configs.items = ARENA_ARRAY(arena, entry, count);
     for (size_t i = 0; result->configs.items != NULL && i < count; i++)
         if (is_asked_for(asked, settings[i].name) &&
-            !tell_setting(image, arena, &settings[i], own == NULL ? NULL : config_setting(&own->settings, settings[i].name),
-                          with_synonyms && is_group,
-                          &result->configs.items[result->configs.count++]))
+            !tell_setting(image, arena, &settings[i],
+                          own == NULL ? NULL : config_setting(&own->settings, settings[i].name),
+                          with_synonyms && is_group, &result->configs.items[result->configs.count++]))
             return NO_MEMORY;
     return result->configs.items == NULL ? NO_MEMORY : GOOD;
 }

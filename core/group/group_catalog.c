@@ -46,7 +46,7 @@ static uint64_t group_catalog_slot(const struct image_topic *topic)
 }
 
 static bool group_catalog_topic_changed(struct image_differ *differ, const struct image_topic *before,
-                                  const struct image_topic *after)
+                                        const struct image_topic *after)
 {
     struct group_catalog *catalog = CONTAINER_OF(differ, struct group_catalog_differ, base)->catalog;
     catalog->version++;
@@ -106,7 +106,8 @@ static uint32_t group_catalog_put_string(struct wire_writer *out, const char *te
     return count;
 }
 
-static const char *group_catalog_rack(const struct image *image, const struct image_partition *partition, int32_t replica)
+static const char *group_catalog_rack(const struct image *image, const struct image_partition *partition,
+                                      int32_t replica)
 {
     const struct image_broker *broker = image_broker_by_id(image, partition->replicas[replica]);
     return broker == NULL ? NULL : broker->rack;
@@ -114,7 +115,7 @@ static const char *group_catalog_rack(const struct image *image, const struct im
 
 /* The smallest rack of the replicas that is above `after`, and how many of them have it. */
 static const char *group_catalog_next_rack(const struct image *image, const struct image_partition *partition,
-                                     const char *after, int32_t *count)
+                                           const char *after, int32_t *count)
 {
     const char *next = NULL;
     for (int32_t i = 0; i < partition->replica_count; i++) {
@@ -129,7 +130,7 @@ static const char *group_catalog_next_rack(const struct image *image, const stru
 }
 
 static void group_catalog_put_racks(struct wire_writer *out, const struct image *image,
-                              const struct image_partition *partition)
+                                    const struct image_partition *partition)
 {
     int32_t count = 0;
     for (const char *rack = NULL; (rack = group_catalog_next_rack(image, partition, rack, &count)) != NULL;) {
@@ -143,10 +144,12 @@ static void group_catalog_put_racks(struct wire_writer *out, const struct image 
     }
 }
 
-static const struct group_catalog_entry *group_catalog_entry_of(struct group_catalog *catalog, const struct image_topic *topic)
+static const struct group_catalog_entry *group_catalog_entry_of(struct group_catalog *catalog,
+                                                                const struct image_topic *topic)
 {
     struct mem *mem = catalog->_hashes.mem;
-    struct group_catalog_entry *entry = map_find(&catalog->_hashes, group_catalog_slot(topic), group_catalog_entry_has_id, &topic->id);
+    struct group_catalog_entry *entry =
+        map_find(&catalog->_hashes, group_catalog_slot(topic), group_catalog_entry_has_id, &topic->id);
     struct wire_writer out;
     if (entry != NULL)
         return entry;

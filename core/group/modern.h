@@ -104,8 +104,8 @@ struct modern_classic_calls {
 /* Hooks marked "optional" may be NULL. Those marked "in a change" are called between a begin and an end. */
 struct modern_type {
     enum group_type type;
-    const char *protocol_type;      /* as ListGroups reports it */
-    size_t group_size, member_size; /* of the type's structs, which are allocated zeroed */
+    const char *protocol_type;                /* as ListGroups reports it */
+    size_t group_size, member_size;           /* of the type's structs, which are allocated zeroed */
     void (*init)(struct modern_group *group); /* optional; must not allocate */
     /* These free what the type has allocated and must not read the bytes of records. Optional. */
     void (*free_member)(struct modern_member *member);

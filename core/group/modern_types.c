@@ -28,7 +28,8 @@ static int16_t modern_unserved_check_commit(const struct modern_group *group, co
     {                                                                                                                  \
         .type = type_, .protocol_type = protocol_type_, .group_size = sizeof(struct modern_group),                     \
         .member_size = sizeof(struct modern_member), .replay = modern_unserved_replay, .fence = modern_unserved_fence, \
-        .state = modern_unserved_state, .check_commit = type_ == GROUP_TYPE_SHARE ? NULL : modern_unserved_check_commit                                                                               \
+        .state = modern_unserved_state,                                                                                \
+        .check_commit = type_ == GROUP_TYPE_SHARE ? NULL : modern_unserved_check_commit                                \
     }
 
 const struct modern_type *const modern_types[GROUP_TYPE_COUNT] = {
