@@ -41,8 +41,8 @@ bool group_describe(const struct group_machine *machine, struct slice group_id, 
         if (version < FIRST_WITH_GROUP_ID_NOT_FOUND)
             return true;
         out->error_code = KAFKA_ERROR_GROUP_ID_NOT_FOUND;
-        const char *text = arena_printf(arena, "Group %.*s %s.", SLICE_ARG(group_id),
-                                        group != NULL && group->modern != NULL ? "is not a classic group" : "not found");
+        const char *reason = group != NULL && group->modern != NULL ? "is not a classic group" : "not found";
+        const char *text = arena_printf(arena, "Group %.*s %s.", SLICE_ARG(group_id), reason);
         out->error_message = slice_from_string(text);
         return text != NULL;
     }

@@ -41,7 +41,8 @@ static bool is_settled(const struct group *group)
 /* Nothing of it would be missed: it was made by a commit that failed, or its record says no more than its name. */
 static bool is_blank(const struct group *group)
 {
-    return group->modern == NULL && group->state == GROUP_EMPTY && group->generation == 0 && slice_is_null(group->protocol_type);
+    return group->modern == NULL && group->state == GROUP_EMPTY && group->generation == 0 &&
+           slice_is_null(group->protocol_type);
 }
 
 static int by_member_id(const void *a, const void *b)

@@ -70,7 +70,7 @@ void group_catalog_apply(struct group_catalog *catalog, const struct image *imag
         image_diff(before, image, &differ.base);
 }
 
-/* ---- hashes: numbers are little-endian, and a string is its UTF-16 units followed by their count ------------------ */
+/* ---- hashes: numbers are little-endian, and a string is its UTF-16 units followed by their count ----------------- */
 
 static void group_catalog_put_number(struct wire_writer *out, uint64_t value, size_t bytes)
 {

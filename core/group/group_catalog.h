@@ -1,4 +1,4 @@
-/* core/group/group_catalog.h -- the topics as the group machines of a node see them: the image, and a cache of topic hashes.
+/* core/group/group_catalog.h -- the topics as a node's groups see them: the image, and a cache of topic hashes.
  *
  * Core: control shard. Memory: the mem given to group_catalog_init; the image is the caller's.
  * Rules: Kafka 4.3's Utils.computeTopicHash and computeGroupHash (KIP-1101).

@@ -1,8 +1,8 @@
 /* core/group/java_order.h -- the order in which a java.util.HashMap or HashSet yields its keys.
  *
- * Kafka's assignors walk members, topics and partitions in that order, so ours must to give the same result. Keys of one
- * bucket keep the order in which they were added. That is not exact for a bucket of more than 8 keys, which Java turns
- * into a tree.
+ * Kafka's assignors walk members, topics and partitions in that order, so ours must to give the same result. Keys of
+ * one bucket keep the order in which they were added. That is not exact for a bucket of more than 8 keys, which Java
+ * turns into a tree.
  *
  * Pure; any thread.
  */

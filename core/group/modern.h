@@ -166,8 +166,8 @@ bool modern_put_tombstone(struct modern_group *group, enum modern_kind kind, str
 /* The tombstones of the member's three records. It is freed. */
 bool modern_remove_member(struct modern_member *member) MUST_CHECK;
 void modern_fail(struct group_machine *machine); /* the type itself is out of memory: the change fails */
-/* Ends the change. With an error its records are undone, which is slow, so check first and put afterwards. `call` may be
- * NULL; its response must be complete and in its arena. call->error becomes `error` or that of a failed write. */
+/* Ends the change. With an error its records are undone, which is slow, so check first and put afterwards. `call` may
+ * be NULL; its response must be complete and in its arena. call->error becomes `error` or that of a failed write. */
 void modern_end(struct group_machine *machine, struct group_call *call, int16_t error);
 /* Whether the memory budget allows a new member or a larger record. Otherwise answer COORDINATOR_NOT_AVAILABLE. */
 bool group_may_grow(struct group_machine *machine) MUST_CHECK;

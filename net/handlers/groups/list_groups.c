@@ -61,10 +61,11 @@ static int16_t list_partition(struct groups *groups, int32_t partition, const st
     struct group_listing listing;
     for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;)
         if (has_state(asked, listing.state) && has_type(asked, group_type_name(listing.type)))
-            response->groups.items[response->groups.count++] = (listed){.group_id = listing.id,
-                                                                        .protocol_type = listing.protocol_type,
-                                                                        .group_state = slice_from_string(listing.state),
-                                                                        .group_type = slice_from_string(group_type_name(listing.type))};
+            response->groups.items[response->groups.count++] =
+                (listed){.group_id = listing.id,
+                         .protocol_type = listing.protocol_type,
+                         .group_state = slice_from_string(listing.state),
+                         .group_type = slice_from_string(group_type_name(listing.type))};
     groups_leave(machine);
     return KAFKA_ERROR_NONE;
 }

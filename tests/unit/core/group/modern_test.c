@@ -14,7 +14,7 @@ static const struct wire_schema *modern_schema_of(int16_t kind)
                                                         [8] = &consumer_group_current_member_assignment_value_schema,
                                                         [11] = &share_group_metadata_value_schema,
                                                         [17] = &streams_group_metadata_value_schema};
-    return schemas[(size_t)kind < COUNT_OF(schemas) ? kind : 3];
+    return schemas[(size_t)kind < COUNT_OF(schemas) && schemas[kind] != NULL ? kind : 3];
 }
 
 static enum group_type modern_listed_type(const struct world *world)

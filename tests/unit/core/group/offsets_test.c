@@ -432,7 +432,7 @@ static void open_transactions_keep_offsets_from_expiring(void **state)
     check_replay(world);
 }
 
-/* Kafka wrote these before version 0.11 and writes others for groups of newer protocols. */
+/* Kafka wrote these before version 0.11, and may write others in a later version. */
 static void records_of_other_kinds_and_versions_are_understood(void **state)
 {
     struct world *world = *state;
@@ -444,7 +444,7 @@ static void records_of_other_kinds_and_versions_are_understood(void **state)
     group_topic_deleted(&world->machine, SLICE_LITERAL("t"), (struct uuid){{9}}); /* whatever its id was: it is gone */
     pump(world);
     assert_int_equal(committed(world, "o", 5), -1);
-    record.key = SLICE_LITERAL("\0\3\0\1c");
+    record.key = SLICE_LITERAL("\0\143\0\1c");
     record.value = SLICE_LITERAL("\0\0\0\0\0\1");
     assert_int_equal(group_replay(&world->machine, &record), ERR_OK);
     assert_int_equal(world->machine.groups.count, 1);

@@ -207,8 +207,8 @@ static inline int world_up(void **state)
     list_init(&world->in_flight);
     static const struct config_settings no_settings;
     struct image *image;
-    assert_int_equal(image_first(test_mem(), &(struct image_node){.node_id = 1, .settings = &no_settings}, &image), ERR_OK);
-    group_catalog_init(&world->catalog, test_mem());
+    assert_int_equal(image_first(world->mem, &(struct image_node){.node_id = 1, .settings = &no_settings}, &image), ERR_OK);
+    group_catalog_init(&world->catalog, world->mem);
     group_catalog_apply(&world->catalog, image);
     group_init(&world->machine, world->mem, 42);
     group_clock(&world->machine, world->now_ms, WALL_MS + world->now_ms);
