@@ -23,7 +23,7 @@ CPPFLAGS += -I. -D_GNU_SOURCE -DRINGMAIN_VERSION='"$(VERSION)"'
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla -Wno-unused-parameter
 CFLAGS   += -std=gnu11 -O2 -g -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
 LDFLAGS  += -pthread -Wl,--build-id
-LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lssl -lcrypto -ljansson -lpcre2-8 -lmicrohttpd -lgnutls -lm
+LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lssl -lcrypto -ljansson -lexpat -lpcre2-8 -lmicrohttpd -lgnutls -lm
 
 ifeq ($(METRICS),off)
 CPPFLAGS += -DRINGMAIN_METRICS=0

@@ -5,6 +5,7 @@
 #include "io/real/container.h"
 #include "io/real/crash.h"
 #include "io/real/fs_posix.h"
+#include "io/real/http_lane.h"
 #include "io/real/mem_real.h"
 #include "io/real/topology.h"
 #include "io/real/uring.h"
@@ -325,6 +326,7 @@ void machine_close(struct machine *machine)
             if (uring->running)
                 uring_drain(uring); /* this thread's, by machine_turn */
             uring_close(uring);
+            http_lanes_close(&uring->io);
             cutoff_close(&uring->io);
             io_fini(&uring->io);
             MEM_DELETE(machine->mems[i], uring);

@@ -1,6 +1,7 @@
 /* The ring of one shard: set-up, what the kernel has, one turn of the loop. */
 #include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
+#include "io/real/http_lane.h"
 #include "io/real/mem_real.h"
 #include "io/real/resolver.h"
 #include "io/real/systemd.h"
@@ -757,6 +758,9 @@ const struct io_backend uring_backend = {
     .shutdown = uring_shutdown,
     .close_socket = uring_close_socket,
     .adopt_socket = cutoff_adopt,
+    .http_start = http_lane_start,
+    .http_cancel = http_lane_cancel,
+    .http_set_rate = http_lane_set_rate,
     .cutoff_add_listener = cutoff_add_listener,
     .cutoff_set_policy = cutoff_set_policy,
     .cutoff_take_count = cutoff_take_count,

@@ -1,35 +1,11 @@
 #include "io/real/url_transfer.h"
 
-#define CURL_DISABLE_TYPECHECK /* its macros replace the function names */
-#include <curl/curl.h>
-#include <pthread.h>
+#include "io/real/libcurl.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { URL_REDIRECTS_MAX = 3 };
-
-#define URL_CURL_FUNCTIONS(F)                                                                                          \
-    F(global_init)                                                                                                     \
-    F(easy_init)                                                                                                       \
-    F(easy_setopt)                                                                                                     \
-    F(easy_getinfo)                                                                                                    \
-    F(easy_strerror)                                                                                                   \
-    F(easy_cleanup)                                                                                                    \
-    F(multi_init)                                                                                                      \
-    F(multi_add_handle)                                                                                                \
-    F(multi_poll)                                                                                                      \
-    F(multi_perform)                                                                                                   \
-    F(multi_info_read)                                                                                                 \
-    F(multi_remove_handle)                                                                                             \
-    F(multi_cleanup)
-
-static struct {
-#define F(name) __typeof__(curl_##name) *name;
-    URL_CURL_FUNCTIONS(F)
-#undef F
-    bool is_loaded;
-    char why[URL_TRANSFER_WHY_SIZE];
-} curl;
 
 struct url_transfer {
     CURL *easy;
@@ -40,24 +16,9 @@ struct url_transfer {
     char error[CURL_ERROR_SIZE];
 };
 
-static void url_transfer_load_once(void)
-{
-#define F(name) {"curl_" #name, &curl.name},
-    const struct shared_symbol symbols[] = {URL_CURL_FUNCTIONS(F)};
-#undef F
-    if (!shared_library_load("libcurl.so.4", symbols, COUNT_OF(symbols), curl.why))
-        return;
-    curl.is_loaded = curl.global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
-    snprintf(curl.why, sizeof curl.why, "libcurl could not be initialized");
-}
-
 bool url_transfer_load(char why[URL_TRANSFER_WHY_SIZE])
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, url_transfer_load_once);
-    if (!curl.is_loaded)
-        memcpy(why, curl.why, URL_TRANSFER_WHY_SIZE);
-    return curl.is_loaded;
+    return libcurl_load(why);
 }
 
 static size_t url_transfer_take(char *data, size_t size, size_t count, void *context)
@@ -73,7 +34,7 @@ static size_t url_transfer_take(char *data, size_t size, size_t count, void *con
     return count;
 }
 
-#define URL_SET(option, value) (curl.easy_setopt(transfer->easy, CURLOPT_##option, value) == CURLE_OK)
+#define URL_SET(option, value) (libcurl.easy_setopt(transfer->easy, CURLOPT_##option, value) == CURLE_OK)
 
 /* The given certificates replace the system's. */
 static bool url_transfer_trust(struct url_transfer *transfer, const char *pem)
@@ -85,10 +46,10 @@ static bool url_transfer_trust(struct url_transfer *transfer, const char *pem)
 static bool url_transfer_configure(struct url_transfer *transfer, const struct url_request *request)
 {
 #if LIBCURL_VERSION_NUM >= 0x075700
-    curl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
-    curl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS_STR, "https");
+    libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
+    libcurl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS_STR, "https");
 #else
-    curl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS, (long)CURLPROTO_HTTPS);
+    libcurl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS, (long)CURLPROTO_HTTPS);
 #endif
     return URL_SET(URL, request->url) && URL_SET(NOSIGNAL, 1L) && URL_SET(USERAGENT, "ringmain/" RINGMAIN_VERSION) &&
            URL_SET(FOLLOWLOCATION, (long)(request->form == NULL)) && URL_SET(MAXREDIRS, (long)URL_REDIRECTS_MAX) &&
@@ -103,15 +64,15 @@ static bool url_transfer_configure(struct url_transfer *transfer, const struct u
 
 struct url_transfer *url_transfer_start(const struct url_request *request)
 {
-    ASSERT(curl.is_loaded);
+    ASSERT(libcurl.easy_init != NULL);
     struct url_transfer *transfer = calloc(1, sizeof *transfer);
     if (transfer == NULL)
         return NULL;
     transfer->max_bytes = request->max_bytes;
-    transfer->easy = curl.easy_init();
-    transfer->multi = curl.multi_init();
+    transfer->easy = libcurl.easy_init();
+    transfer->multi = libcurl.multi_init();
     if (transfer->easy != NULL && transfer->multi != NULL && url_transfer_configure(transfer, request) &&
-        curl.multi_add_handle(transfer->multi, transfer->easy) == CURLM_OK)
+        libcurl.multi_add_handle(transfer->multi, transfer->easy) == CURLM_OK)
         return transfer;
     url_transfer_end(transfer);
     return NULL;
@@ -120,12 +81,12 @@ struct url_transfer *url_transfer_start(const struct url_request *request)
 static enum err url_transfer_result(struct url_transfer *transfer, CURLcode code, char why[URL_TRANSFER_WHY_SIZE])
 {
     long status = 0;
-    curl.easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+    libcurl.easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     if (transfer->is_too_long)
         snprintf(why, URL_TRANSFER_WHY_SIZE, "the response is longer than %zu bytes", transfer->max_bytes);
     else if (code != CURLE_OK)
         snprintf(why, URL_TRANSFER_WHY_SIZE, "%s",
-                 transfer->error[0] != '\0' ? transfer->error : curl.easy_strerror(code));
+                 transfer->error[0] != '\0' ? transfer->error : libcurl.easy_strerror(code));
     else if (status != 200 && status != 201)
         snprintf(why, URL_TRANSFER_WHY_SIZE, "the server responded with HTTP status %ld", status);
     else
@@ -137,10 +98,10 @@ enum err url_transfer_advance(struct url_transfer *transfer, int wait_ms, struct
                               char why[URL_TRANSFER_WHY_SIZE])
 {
     int count;
-    if (curl.multi_poll(transfer->multi, NULL, 0, wait_ms, NULL) != CURLM_OK ||
-        curl.multi_perform(transfer->multi, &count) != CURLM_OK)
+    if (libcurl.multi_poll(transfer->multi, NULL, 0, wait_ms, NULL) != CURLM_OK ||
+        libcurl.multi_perform(transfer->multi, &count) != CURLM_OK)
         return url_transfer_result(transfer, CURLE_OUT_OF_MEMORY, why);
-    const CURLMsg *message = curl.multi_info_read(transfer->multi, &count);
+    const CURLMsg *message = libcurl.multi_info_read(transfer->multi, &count);
     if (message == NULL)
         return ERR_AGAIN;
     *body = slice_of(transfer->body, transfer->length);
@@ -151,9 +112,9 @@ void url_transfer_end(struct url_transfer *transfer)
 {
     if (transfer == NULL)
         return;
-    curl.multi_remove_handle(transfer->multi, transfer->easy);
-    curl.easy_cleanup(transfer->easy);
-    curl.multi_cleanup(transfer->multi);
+    libcurl.multi_remove_handle(transfer->multi, transfer->easy);
+    libcurl.easy_cleanup(transfer->easy);
+    libcurl.multi_cleanup(transfer->multi);
     free(transfer->body);
     free(transfer);
 }

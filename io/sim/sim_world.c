@@ -1,5 +1,6 @@
 /* The simulated room: nodes, turns of their shards, messages, jobs, clocks. */
 #include "io/sim/sim_inner.h"
+#include "io/sim/sim_store.h"
 
 #include "io/base/hash.h"
 
@@ -409,6 +410,9 @@ static const struct io_backend sim_backend = {
     .writeback = writeback,
     .resolve = resolve,
     .lookup = sim_lookup,
+    .http_start = sim_http_start,
+    .http_cancel = sim_http_cancel,
+    .http_set_rate = sim_http_set_rate,
     .listen = sim_listen,
     .listen_stop = sim_listen_stop,
     .connect = sim_connect,
@@ -670,6 +674,7 @@ void sim_close(struct sim *sim)
     }
     sim_events_drop(sim);
     sim_net_free(sim);
+    sim_store_free(sim);
     for (int i = 0; i < sim->node_count; i++)
         free(sim->nodes[i]);
     free(sim->heap);
