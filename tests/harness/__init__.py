@@ -4,6 +4,7 @@
   nodes         Ringmain and Apache Kafka nodes as processes, and clusters of them
   network       a network namespace for each node, with links that can be cut
   secure        TLS, SASL and an authorizer for the nodes and the clients of a cluster
+  minio         an S3 server, and a proxy that injects faults
   frames        request frames and record batches as bytes
   wire          any Kafka message as a dictionary, encoded with the schemas in Apache Kafka's jar
   topics, load  producing, consuming and comparing replicas; an idempotent load that verifies its records

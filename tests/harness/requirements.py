@@ -18,6 +18,7 @@ class Need(enum.Enum):
     KAFKA = "java and Apache Kafka's jars (tests/support/kafka_jars.sh)"
     LIBRDKAFKA = "librdkafka-dev"
     KERBEROS = "krb5-kdc, krb5-admin-server, krb5-user and libsasl2-modules-gssapi-mit"
+    MINIO = "MinIO (tests/support/minio.sh installs it with micromamba)"
     KCAT = "kcat"
     GO = "go"
     CHROMIUM = "chromium"
@@ -38,6 +39,8 @@ def is_met(need: Need) -> bool:
     match need:
         case Need.KAFKA:
             return succeeds("java", "-version") and ((KAFKA / ".complete").exists() or succeeds(str(TOP / "tests/support/kafka_jars.sh")))
+        case Need.MINIO:
+            return succeeds(str(TOP / "tests/support/minio.sh"))
         case Need.KERBEROS:
             has_plugin = any(Path("/usr/lib").glob("*/sasl2/libgssapiv2.so*"))
             return has_plugin and all(shutil.which(tool) for tool in ("krb5kdc", "kadmin.local", "kinit"))
