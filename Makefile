@@ -37,7 +37,7 @@ endif
 ifneq ($(SAN),)
 CPPFLAGS += -DRINGMAIN_SANITIZER -DRINGMAIN_SLOW_CHECKS
 # gcc's flow warnings see ghosts in instrumented code
-CFLAGS   += -O1 -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
+CFLAGS   += -O1 $(if $(DEBUG),,-g1) -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
 # SAN=address includes UBSan, so that one build serves both.
 SANITIZE := -fsanitize=$(SAN) $(if $(filter address,$(SAN)),-fsanitize=undefined)
 CFLAGS   += $(SANITIZE) -fno-sanitize-recover=undefined
@@ -58,6 +58,12 @@ SIM_SRC  := $(sort $(shell find tests/sim -name '*.c' 2>/dev/null))
 SIM_BIN  := $(if $(SIM_SRC),$(BUILD)/tests/sim/sim)
 SUPPORT  := $(patsubst %.c,$(BUILD)/%.o,$(sort $(shell find tests/support -name '*.c' 2>/dev/null)))
 
+# The tests of io need little else, and ThreadSanitizer runs only those.
+ifeq ($(SAN) $(T),thread unit/io/)
+OBJECTS  := $(filter $(BUILD)/io/% $(BUILD)/core/config/%,$(OBJECTS))
+SUPPORT  := $(filter %/filter.o %/test_mem.o %/test_certificates.o,$(SUPPORT))
+endif
+
 # Builds for tests share the library, so that a change of one file links it alone and none of the programs.
 ifneq ($(SAN)$(DEBUG),)
 LIBRARY  := $(BUILD)/libringmain.so
@@ -68,7 +74,7 @@ endif
 
 Q := $(if $(V),,@)
 
-.PHONY: all deps run check check-all test unit sim interop conformance fuzz lint format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
+.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
 $(BUILD)/%.o: %.c
@@ -91,9 +97,12 @@ $(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
 # The unit tests' own code takes longer to optimize than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += -O0
 
-# ThreadSanitizer runs only the tests of io.
-ifeq ($(SAN),thread)
-$(BUILD)/core/%.o $(BUILD)/replication/%.o $(BUILD)/net/%.o: CFLAGS += -O0
+# Their debug information takes most of the time to link them. It is in the programs of `make test`.
+$(BUILD)/tests/unit/%_test: LDFLAGS += $(if $(NEEDS),,-Wl,--strip-debug)
+
+# With a sanitizer, optimizing these takes longer than all their tests run.
+ifneq ($(SAN),)
+$(BUILD)/net/cli/%.o $(BUILD)/net/tune/%.o $(BUILD)/net/sql/%.o $(BUILD)/net/rest/%.o $(BUILD)/net/client/%.o: CFLAGS += -O0
 endif
 
 $(BUILD)/libringmain.a: $(OBJECTS)
@@ -151,6 +160,8 @@ format:
 # What matches T, or all of them; see docs/HACKING.md.
 test:
 	$(Q)$(MAKE) -s DEBUG=1 unit
+
+unit-programs: $(UNIT_BIN)
 
 unit: $(if $(T),$(UNIT_BIN),tests)
 	$(Q)tests/support/run_unit.sh $(BUILD) '$(T)'

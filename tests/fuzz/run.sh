@@ -9,12 +9,12 @@ seconds=${1:-60} build=build-fuzz
 clang=$(command -v clang || command -v clang-14 || echo clang)
 require fuzz "$clang"
 mkdir -p "$build"
-# Everything goes into one archive; a target pulls in what it names, so a new room never breaks the link.
-sources=$(find io core replication net tests/sim/host.c -name "*.c" ! -path net/cli/main.c | sort)
+# Everything but the command line goes into one archive, from which a target takes what it needs.
+sources=$(find io core replication net tests/sim/host.c -name "*.c" ! -path 'net/cli/*' | sort)
 libs="-lz -llz4 -lzstd -lsnappy -lssl -lcrypto -ljansson -lexpat -lpcre2-8 -lmicrohttpd -lgnutls -luring -lm"
 flags=$build/flags # a file of arguments, so that no shell reads the quotes in it
 cat >"$flags.new" <<'EOF'
--I. -D_GNU_SOURCE -DRINGMAIN_SANITIZER -DRINGMAIN_VERSION='"fuzz"' -std=gnu11 -O1 -g -fno-strict-aliasing
+-I. -D_GNU_SOURCE -DRINGMAIN_SANITIZER -DRINGMAIN_VERSION='"fuzz"' -std=gnu11 -O1 -gline-tables-only -fno-strict-aliasing
 -fsanitize=address,undefined -fno-sanitize-recover=undefined
 EOF
 cmp -s "$flags" "$flags.new" || cp "$flags.new" "$flags"

@@ -51,7 +51,8 @@ def previous_release() -> str:
             tree.mkdir(exist_ok=True)
             _run("git", "archive", "--output", tree / "source.tar", PREVIOUS_RELEASE)
             _run("tar", "-xf", tree / "source.tar", "-C", tree)
-            _run("nice", "make", "-s", f"-j{os.cpu_count()}", "-C", tree)
+            flags = "CFLAGS=-std=gnu11 -O0 -fno-strict-aliasing -pthread"  # optimizing takes longer than its tests run
+            _run("nice", "make", "-s", f"-j{os.cpu_count()}", "-C", tree, flags)
             (tree / "build/ringmain").rename(target)
             shutil.rmtree(tree)
     return str(target)

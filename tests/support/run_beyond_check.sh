@@ -19,7 +19,7 @@ part_restarts() { # these measure times, so nothing runs beside them
 }
 
 part_prebuild() { # compiles for the part "instrumented", which reports any error, with the processor time that the next parts leave
-    nice -n 19 bash -c 'make -s -j"$(nproc)" SAN=address tests; tests/fuzz/run.sh build; make -s -j"$(nproc)" SAN=thread' >/dev/null 2>&1 &
+    nice -n 19 bash -c 'make -s -j"$(nproc)" SAN=address tests; tests/fuzz/run.sh build; make -s -j"$(nproc)" SAN=thread T=unit/io/ unit-programs' >/dev/null 2>&1 &
 }
 
 crashes() {
