@@ -184,6 +184,8 @@ struct image_topic *topic_pack(struct mem *mem, const struct draft_topic *draft,
     topic->_size = size;
     topic->is_internal = is_internal_name(topic->name);
     config_resolve_topic(config, topic->overrides, topic->override_count, &topic->config);
+    if (topic->is_internal || strcmp(topic->name, "__remote_log_metadata") == 0)
+        topic->config.remote_storage_enable = false; /* as in Kafka's UnifiedLog.isRemoteLogEnabled */
     return topic;
 }
 

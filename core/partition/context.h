@@ -91,6 +91,9 @@ struct partition_context {
         struct list unreported, reported; /* truncations that wait for the next checkpoint, and for the running one */
         struct follow_room *room;         /* a spare scratch buffer; NULL: none */
     } follows;
+    struct { /* delete_records.c: the shard's writes of the checkpoint files, numbered from 1 */
+        uint64_t begun, written, awaited;
+    } checkpoints;
     struct {                /* idle_followers.c */
         struct map by_id;   /* of fetch sessions */
         struct list by_use; /* the least recently used first */

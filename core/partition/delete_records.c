@@ -1,5 +1,6 @@
 /* DeleteRecords, like Kafka's DelayedDeleteRecords. A follower learns the new log start offset from one fetch response
- * and reports its own in the next request; the response to the client waits for that. */
+ * and reports its own in the next request; the response to the client waits for that. For a tiered topic it also waits
+ * for the checkpoint, which is the only record of a log start offset below the local segments. */
 #include "core/partition/lead.h"
 #include "core/partition/internal.h"
 #include "core/wire/error.h"
@@ -21,6 +22,19 @@ static int64_t lowest_start(const struct partition *partition)
     return partition->replicas == NULL ? start : replicas_lowest_start(partition->replicas, start);
 }
 
+uint64_t partition_request_checkpoint(struct partition *partition)
+{
+    struct partition_context *context = partition->_context;
+    uint64_t number = context->checkpoints.awaited = context->checkpoints.begun + 1;
+    context->listener->checkpoint_needed(partition);
+    return number;
+}
+
+bool partition_is_checkpointed(const struct partition *partition, uint64_t number)
+{
+    return partition->_context->checkpoints.written >= number;
+}
+
 static void time_is_up(struct io_timer *timer)
 {
     struct partition_deletion *deletion = CONTAINER_OF(timer, struct partition_deletion, _timer);
@@ -36,7 +50,7 @@ void partition_answer_deletions(struct partition *partition)
     LIST_EACH(link, &partition->_waiting.deletions)
     {
         struct partition_deletion *deletion = CONTAINER_OF(link, struct partition_deletion, _link);
-        if (start >= deletion->offset)
+        if (start >= deletion->offset && partition_is_checkpointed(partition, deletion->_checkpoint))
             answer(deletion, KAFKA_ERROR_NONE, start);
     }
 }
@@ -58,7 +72,8 @@ static void delete_now(struct partition *partition, struct partition_deletion *d
     if (deletion->offset == -1)
         deletion->offset = deletion->low_watermark;
     int64_t start = lowest_start(partition), at_ns = io_now_ns(io) + (int64_t)deletion->_timeout_ms * MS;
-    if (start >= deletion->offset)
+    deletion->_checkpoint = partition->config->remote_storage_enable ? partition_request_checkpoint(partition) : 0;
+    if (start >= deletion->offset && (deletion->_checkpoint == 0 || deletion->_timeout_ms <= 0))
         answer(deletion, KAFKA_ERROR_NONE, start);
     else if (deletion->_timeout_ms <= 0 || partition->_context->resigned ||
              io_timer_start(io, &deletion->_timer, at_ns) != ERR_OK)

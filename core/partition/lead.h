@@ -43,9 +43,14 @@ struct partition_deletion {
     struct list _link;
     struct io_timer _timer;
     int32_t _timeout_ms;
+    uint64_t _checkpoint;           /* that it waits for; 0: none */
     struct partition_append _shown; /* first, when records are not shown yet */
 };
 void partition_delete(struct partition *partition, struct partition_deletion *deletion, int32_t timeout_ms);
+/* Has the checkpoint files written soon. The present log start offset is durable once partition_is_checkpointed()
+ * accepts the number that is returned. */
+uint64_t partition_request_checkpoint(struct partition *partition);
+bool partition_is_checkpointed(const struct partition *partition, uint64_t number);
 
 /* Does this node still lead? Who is cut off from the controllers cannot know but by its followers. NONE:
  * nobody else had committed anything when it was asked; else the codes of an append with acks=all.

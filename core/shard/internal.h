@@ -177,8 +177,10 @@ void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply
 
 /* ---- tiered.c ---------------------------------------------------------------------------------------------------- */
 
-/* True: the topic uses tiered storage, and the partition is now offline instead of being opened. */
+/* True: the topic uses tiered storage but this broker does not, so the partition is now offline. */
 bool tiered_keep_offline(struct partition *partition);
 void tiered_note_config(struct partition *partition, const struct topic_config *next); /* before it takes effect */
+void tiered_checkpoint_written(struct shard_data *data); /* for partition_request_checkpoint() */
+void tiered_checkpoint_pursue(struct shard_data *data);  /* starts another one if one is still awaited */
 
 #endif

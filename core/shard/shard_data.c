@@ -208,10 +208,12 @@ static void report_done(struct log_dirs_report *report)
     follow_reported(&data->context, report->err);
     moves_described(data, report->err);
     checkpoint_written(data);
+    tiered_checkpoint_written(data);
     if (!list_empty(&data->context.follows.unreported) && reported == NULL)
         shard_data_report(data, NULL);
     if (reported != NULL)
         reported(data);
+    tiered_checkpoint_pursue(data);
 }
 
 /* The next after the one in flight, for whoever waits for a report that has the present state. */
@@ -293,11 +295,13 @@ void shard_data_report(struct shard_data *data, void (*reported)(struct shard_da
     int32_t count;
     if (!collect_entries(data, &count)) { /* the files keep what they had; at the next interval */
         data->report.err = ERR_NO_MEMORY;
+        tiered_checkpoint_pursue(data);
         if (reported != NULL)
             reported(data);
         return;
     }
     data->report.is_running = true;
+    data->context.checkpoints.begun++;
     data->report.done = reported;
     data->report.request =
         (struct log_dirs_report){.done = report_done, .entries = data->report.entries, .count = count};

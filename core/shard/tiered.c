@@ -1,18 +1,18 @@
-/* Replicas of topics with tiered storage (KIP-405), which this broker does not support.
+/* What the shard does for the replicas of tiered topics (KIP-405); replication/tiering does the rest.
  *
- * The log of such a replica starts below its first local segment. Opening it would raise the log start offset to that
- * segment, and Apache Kafka deletes the remote segments below the log start offset. So the log is not opened: the
- * partition is offline, and its files and checkpoint entries stay as Kafka left them. */
+ * A broker without tiered storage can neither read nor expire remote segments. It does not open such a replica: the
+ * partition is offline, and its files and checkpoint entries stay as they are. */
+#include "core/log/log_tiered.h"
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
 bool tiered_keep_offline(struct partition *partition)
 {
-    if (!partition->config->remote_storage_enable)
+    if (!partition->config->remote_storage_enable || partition->_context->config->remote_log_storage_system_enable)
         return false;
     DIAG(partition->_context->io, DIAG_ERROR,
-         "a replica stays offline because its topic uses tiered storage (remote.storage.enable=true), which this "
-         "broker does not support; its data is left unchanged",
+         "a replica stays offline because its topic uses tiered storage, which is not enabled on this broker; set "
+         "ringmain.tier.url and restart it",
          "topic=%s partition=%d", partition->topic, partition->index);
     log_dirs_hold(partition->_context->dirs, slice_from_string(partition->topic), partition->index,
                   partition->topic_id);
@@ -20,15 +20,57 @@ bool tiered_keep_offline(struct partition *partition)
     return true;
 }
 
+/* The records that are only in remote storage are given up (KIP-950). */
+static void tiered_switch_off(struct partition *partition)
+{
+    log_mark_expendable(partition->log, 0);
+    if (partition->_follow != NULL) /* it may be truncating; replication/tiering moves the start later */
+        return;
+    enum err err = log_advance_start(partition->log, log_local_start_offset(partition->log));
+    MAYBE(err != ERR_OK); /* the start has moved; files go later */
+    partition_moved(partition);
+    shard_data_checkpoint_at_leisure(shard_of(partition));
+}
+
 void tiered_note_config(struct partition *partition, const struct topic_config *next)
 {
     bool was_tiered = partition->image != NULL && partition->config->remote_storage_enable;
-    if (was_tiered && !next->remote_storage_enable && partition->state == PARTITION_OFFLINE && partition->log == NULL)
+    if (was_tiered == next->remote_storage_enable)
+        return;
+    if (was_tiered && partition->state == PARTITION_OFFLINE && partition->log == NULL)
         partition->state = PARTITION_CREATING;
-    /* An open log has all records from its start offset on, so it can be served as long as it stays open. */
-    if (!was_tiered && next->remote_storage_enable && partition->log != NULL)
+    if (partition->state != PARTITION_ONLINE)
+        return;
+    if (was_tiered)
+        tiered_switch_off(partition);
+    else if (partition->_context->config->remote_log_storage_system_enable)
+        shard_data_checkpoint_at_leisure(shard_of(partition)); /* from now on the start is read from there */
+    else /* an open log has all records from its start offset on, so it can be served as long as it stays open */
         DIAG(partition->_context->io, DIAG_WARN,
-             "tiered storage was enabled for a topic, but this broker does not support it; the replica copies nothing "
-             "to remote storage and will be offline after the next restart",
+             "tiered storage was enabled for a topic, but not on this broker; the replica uploads nothing and will be "
+             "offline after the next restart unless ringmain.tier.url is set",
              "topic=%s partition=%d", partition->topic, partition->index);
+}
+
+void tiered_checkpoint_written(struct shard_data *data)
+{
+    struct partition_context *context = &data->context;
+    bool is_awaited = context->checkpoints.awaited > context->checkpoints.written;
+    if (data->report.err != ERR_OK)
+        return;
+    context->checkpoints.written = context->checkpoints.begun;
+    if (!is_awaited)
+        return;
+    LIST_EACH(link, &data->in_order)
+    partition_answer_deletions(PARTITION_OF(link));
+}
+
+void tiered_checkpoint_pursue(struct shard_data *data)
+{
+    if (data->context.checkpoints.awaited <= data->context.checkpoints.written || data->stop != NULL)
+        return;
+    if (data->report.err == ERR_OK)
+        shard_data_checkpoint(data);
+    else
+        shard_data_checkpoint_later(data);
 }

@@ -59,6 +59,7 @@ struct broker {
     struct uuid incarnation;
     const char *cluster_id; /* any text */
     struct log_dirs *dirs;
+    struct tiering *tiering; /* NULL: no tiered storage; replication/tiering/tiering.h */
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */
     struct authenticator *authenticator; /* NULL: no SASL listener; net/sasl/authenticator.h */
     struct peer_security to_brokers, to_controllers; /* of its connections to other nodes */

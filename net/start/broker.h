@@ -31,6 +31,7 @@ struct broker_options {
     int64_t descriptors;  /* that the process may have open; 0: not known */
     bool is_led_elsewhere; /* the controllers that it shall look for are other machines */
     int64_t dirty_room;   /* bytes of all shards that the kernel lets be dirty; 0: not known */
+    char *(*environment)(const char *name); /* for the settings of S3; NULL: there are no variables */
     struct broker_events *events;
 };
 

@@ -2,6 +2,7 @@
 
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs.h"
+#include "core/partition/context.h"
 #include "core/shard/shard_data.h"
 #include "replication/cluster/lifecycle.h"
 
@@ -39,8 +40,10 @@ static bool replica_dirs_is_elsewhere(const struct cluster_node *node, const str
 static bool replica_dirs_is_lost(const struct cluster_node *node, const struct image_partition *known,
                                  const struct partition *partition)
 {
-    /* A tiered replica is offline but not gone. It counts as lost only to pass the leadership to another replica. */
-    if (partition->config->remote_storage_enable && (known->leader != node->id || known->isr_count < 2))
+    /* On a broker without tiered storage a tiered replica is offline but not gone. It counts as lost only to pass the
+     * leadership to another replica. */
+    bool is_kept_offline = partition->config->remote_storage_enable && partition->_context->remote == NULL;
+    if (is_kept_offline && (known->leader != node->id || known->isr_count < 2))
         return false;
     return partition->state == PARTITION_OFFLINE && partition->_dir < 0 && !log_dirs_lack_some(node->dirs) &&
            (known->leader == node->id ||

@@ -128,6 +128,9 @@ struct quorum {
     int question_count;     /* on their way to other nodes */
     int32_t refused_count;  /* in a row, because nobody listened at that node's port */
     int64_t leave_until_ms; /* stopping: successors are told until then; -1: the connections are closed */
+    struct {                /* the latest successful Fetch */
+        int64_t sent_ns, high_watermark;
+    } told;
 
     struct quorum_history history;
     struct quorum_report report;

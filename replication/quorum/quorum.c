@@ -417,6 +417,16 @@ int64_t quorum_leader_high_watermark(const struct quorum *quorum)
     return quorum->is_alone ? quorum->committed + 1 : raft_leader_watermark(&quorum->raft);
 }
 
+int64_t quorum_current_ns(const struct quorum *quorum, int64_t offset)
+{
+    if (!quorum_is_active(quorum))
+        return quorum->told.high_watermark > 0 && offset + 1 >= quorum->told.high_watermark ? quorum->told.sent_ns : -1;
+    if (offset < quorum->committed)
+        return -1;
+    int64_t heard_ms = quorum->is_alone ? -1 : quorum_majority_heard_ms(quorum);
+    return heard_ms < 0 ? io_now_ns(quorum->io) : heard_ms * 1000000;
+}
+
 int64_t quorum_committed_offset(const struct quorum *quorum)
 {
     return quorum->committed;

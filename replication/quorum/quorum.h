@@ -119,6 +119,9 @@ bool quorum_leader_address(const struct quorum *quorum, struct slice *host, uint
 bool quorum_is_deserted(const struct quorum *quorum);
 int64_t quorum_committed_offset(const struct quorum *quorum); /* of the last committed record; -1: none */
 int64_t quorum_leader_high_watermark(const struct quorum *quorum); /* the highest that is known; 0 or less: none */
+/* The latest time of io_now_ns() at which nothing above `offset` was committed yet, as far as the leader of the quorum
+ * knew; -1: there is no such evidence. A leader that is cut off resigns only after 1.5 fetch timeouts. */
+int64_t quorum_current_ns(const struct quorum *quorum, int64_t offset);
 int32_t quorum_committed_epoch(const struct quorum *quorum);
 int64_t quorum_end_offset(const struct quorum *quorum); /* of the next record proposed */
 bool quorum_failed(const struct quorum *quorum);

@@ -18,6 +18,7 @@ struct question {
     struct arena arena;
     enum raft_api api;
     uint64_t ticket;
+    int64_t sent_ns;
     struct raft_point snapshot;
     struct quorum_node *node;
     struct node_link *link;
@@ -399,6 +400,10 @@ static void answered(struct node_call *call)
     enum raft_verdict verdict = raft_answered(&quorum->raft, question->ticket, &reply);
     if (verdict != RAFT_IGNORE)
         quorum_report_leader(quorum);
+    if (verdict == RAFT_APPEND && reply.high_watermark > 0) {
+        quorum->told.sent_ns = question->sent_ns;
+        quorum->told.high_watermark = reply.high_watermark;
+    }
     if (verdict == RAFT_APPEND && question->history.offset > 0)
         raft_log_appended(&quorum->raft);
     else if (verdict == RAFT_APPEND)
@@ -569,6 +574,7 @@ static bool ask(struct quorum *quorum, const struct raft_message *message)
     question->route = may_search ? node->route : -1;
     question->api = message->api;
     question->ticket = message->ticket;
+    question->sent_ns = io_now_ns(quorum->io);
     arena_init(&question->arena, quorum->mem, ANSWER_BYTES);
     make[message->api](question, message);
     question->call.done = answered;
