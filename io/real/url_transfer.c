@@ -78,17 +78,23 @@ struct url_transfer *url_transfer_start(const struct url_request *request)
     return NULL;
 }
 
-static enum err url_transfer_result(struct url_transfer *transfer, CURLcode code, char why[URL_TRANSFER_WHY_SIZE])
+int url_transfer_status(const struct url_transfer *transfer)
 {
     long status = 0;
     libcurl.easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+    return (int)status;
+}
+
+static enum err url_transfer_result(struct url_transfer *transfer, CURLcode code, char why[URL_TRANSFER_WHY_SIZE])
+{
+    int status = url_transfer_status(transfer);
     if (transfer->is_too_long)
         snprintf(why, URL_TRANSFER_WHY_SIZE, "the response is longer than %zu bytes", transfer->max_bytes);
     else if (code != CURLE_OK)
         snprintf(why, URL_TRANSFER_WHY_SIZE, "%s",
                  transfer->error[0] != '\0' ? transfer->error : libcurl.easy_strerror(code));
     else if (status != 200 && status != 201)
-        snprintf(why, URL_TRANSFER_WHY_SIZE, "the server responded with HTTP status %ld", status);
+        snprintf(why, URL_TRANSFER_WHY_SIZE, "the server responded with HTTP status %d", status);
     else
         return ERR_OK;
     return status / 100 == 4 && status != 408 && status != 429 ? ERR_ACCESS : ERR_IO;

@@ -1,4 +1,5 @@
-/* io/real/url_transfer.h -- one HTTP or HTTPS request to an identity provider, with libcurl, which is loaded on demand.
+/* io/real/url_transfer.h -- one HTTP or HTTPS request to an identity provider or a schema registry, with libcurl,
+ * which is loaded on demand.
  *
  * A transfer advances in steps, so that a job need not hold its thread while the server is slow. A step may still take
  * tens of milliseconds for TLS, so none belongs on an event loop. Redirects are followed only for GET and only to
@@ -35,6 +36,7 @@ struct url_transfer *url_transfer_start(const struct url_request *request) MUST_
  * of 4xx, which a retry would not change. ERR_IO: any other failure. */
 enum err url_transfer_advance(struct url_transfer *transfer, int wait_ms, struct slice *body,
                               char why[URL_TRANSFER_WHY_SIZE]) MUST_CHECK;
-void url_transfer_end(struct url_transfer *transfer); /* may be NULL */
+int url_transfer_status(const struct url_transfer *transfer); /* of a finished transfer; 0: there was no response */
+void url_transfer_end(struct url_transfer *transfer);         /* may be NULL */
 
 #endif

@@ -164,6 +164,19 @@ def key_stores(out):
     write(f"{out}/principal", "der", rules + b"\n" + bytes.fromhex("300d310b300906035504030c02612c"))
 
 
+def schemas(out):
+    avro = b"""{"type":"record","name":"a.R","fields":[{"name":"n","type":["null","R",{"type":"map","values":"float"}]},
+      {"name":"d","type":{"type":"bytes","logicalType":"decimal","scale":2}},{"name":"e","type":{"type":"array","items":
+      {"type":"enum","name":"E","symbols":["X"]}}},{"name":"t","type":{"type":"long","logicalType":"timestamp-micros"}}]}"""
+    text = b"""syntax="proto3";package a;message M{repeated sint64 n=1;map<int32,M> m=2;oneof o{E e=3;string s=4;}
+      enum E{X=0;}google.protobuf.Timestamp t=5;google.protobuf.Struct j=6;confluent.type.Decimal d=7;}"""
+    descriptor = b"\x22\x13\x0a\x01M\x12\x0e\x0a\x01m\x18\x01\x20\x03\x28\x0b\x32\x01M\x48\0\x62\x06proto3"
+    payloads = b"\0\x0409\x02\0\0\x02", b"\0\x0a\x01\x03\x12\x04\x08\x01\x12\0\x18\0\x2a\x02\x08\x01\x32\0\x3a\0", b"\0\x0a\0"
+    for kind, (schema, payload) in enumerate(zip((avro, text, descriptor), payloads)):
+        write(f"{out}/schema", str(kind), struct.pack(">BH", kind, len(schema)) + schema + payload)
+
+
+schemas(sys.argv[1])
 key_stores(sys.argv[1])
 messages(sys.argv[1])
 client_batches(sys.argv[1])
