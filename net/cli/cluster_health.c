@@ -1,5 +1,6 @@
 #include "net/cli/cluster_health.h"
 
+#include "core/meta/acl.h"
 #include "net/cli/cluster_offline.h"
 
 #include <stdarg.h>
@@ -223,12 +224,25 @@ bool cluster_require_quorum(const struct cluster_view *view)
     return health_print_errors(&health);
 }
 
+/* The broker would log each refused request as a denied access. */
+static bool health_may_look_at_quorum(struct cli *cli)
+{
+    enum { NEEDED = 1 << ACL_DESCRIBE | 1 << ACL_DESCRIBE_CONFIGS };
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.include_cluster_authorized_operations = true;
+    return client_call(&cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response, &cli->arena) ==
+               ERR_OK &&
+           (response.cluster_authorized_operations & NEEDED) == NEEDED;
+}
+
 void cluster_warn_without_quorum(struct cli *cli)
 {
     struct cluster_view view;
     struct cluster_health health;
     fflush(stdout); /* the check takes seconds if it fails */
-    if (!cluster_look_at_quorum(&view, cli))
+    if (!health_may_look_at_quorum(cli) || !cluster_look_at_quorum(&view, cli))
         return;
     health_begin(&health, &view);
     if (health.first_error != NULL)
