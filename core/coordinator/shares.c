@@ -167,8 +167,10 @@ static void shares_prune_run(struct io_call *call)
     struct partition *partition = shard_data_find(data, prune->topic_id, prune->index);
     int64_t start_offset;
     if (!shard_data_is_stopping(data) && partition_check_access(partition, prune->leader_epoch) == KAFKA_ERROR_NONE &&
-        prune->offset > partition_log_start(partition))
-        MAYBE(partition_delete_records(partition, prune->offset, &start_offset) == KAFKA_ERROR_NONE);
+        prune->offset > partition_log_start(partition)) {
+        int16_t error = partition_delete_records(partition, prune->offset, &start_offset);
+        MAYBE(error == KAFKA_ERROR_NONE);
+    }
     io_call_release(call);
 }
 

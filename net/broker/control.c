@@ -4,6 +4,7 @@
 #include "core/coordinator/txns.h"
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
+#include "net/broker/share/service.h"
 
 #include <stdio.h>
 
@@ -104,6 +105,7 @@ static void publication_applied(struct shard_data_apply *apply)
     struct shard *shard = publication->shard;
     shard->image = publication->image; /* only now: what handlers see is there */
     quotas_apply(shard);
+    share_shard_apply(shard);
     conn_server_configure(&shard->server, shard->image->config);
     io_call_release(&publication->call);
 }
@@ -125,6 +127,7 @@ static void control_published(struct io_scatter *scatter)
     const struct image *image = control->publishing;
     control->publishing = NULL;
     say_changes(control, image);
+    share_service_apply(control->share_service, image);
     groups_apply(control->groups, image);
     txns_apply(control->txns, image);
     broker_sender_apply(&control->txn_asks.away, image);

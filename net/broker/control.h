@@ -18,6 +18,8 @@
 
 struct groups;
 struct txns;
+struct shares;
+struct share_service;
 struct publication;
 
 /* The monitoring of net/http, which sends requests of its own and therefore takes part in the shutdown. */
@@ -32,6 +34,8 @@ struct control {
     struct metadata *metadata;
     struct groups *groups;
     struct txns *txns;
+    struct shares *shares;               /* the share coordinator */
+    struct share_service *share_service; /* owns it; net/broker/share/service.h */
     struct metadata_publisher publisher;
     const struct image *publishing;   /* NULL: none */
     struct io_scatter publishes;      /* to every shard, which keeps its call when it stops meanwhile */

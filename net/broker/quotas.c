@@ -197,6 +197,15 @@ bool quotas_admit_fetch(struct request *request, uint64_t bytes, int32_t *thrott
     return true;
 }
 
+int32_t quotas_count_fetch(struct request *request, uint64_t bytes)
+{
+    struct quota_use use;
+    if (!quotas_find(request->shard, request, QUOTA_FETCH, &use))
+        return 0;
+    quota_rate_add(&use.handle->account->rate, use.now_ns, bytes);
+    return quotas_note(&use, quotas_throttle_ms(&use, 0));
+}
+
 /* ---- controller mutations ---------------------------------------------------------------------------------------- */
 
 double quotas_bucket_seconds(const struct quota_account *account)

@@ -56,6 +56,8 @@ void quotas_exempt_follower(struct request *request);
 int32_t quotas_fetch_max_bytes(struct request *request, int32_t max_bytes);
 /* True: the consumer gets a response of this size, which has been counted. False: it gets an empty one. */
 bool quotas_admit_fetch(struct request *request, uint64_t bytes, int32_t *throttle_ms);
+/* Counts a response that is sent whatever the quota says, because its records are locked. Returns the throttle time. */
+int32_t quotas_count_fetch(struct request *request, uint64_t bytes);
 
 /* For struct controller. `request` may be another shard's, if it waits for the decision. */
 struct quota_mutations {

@@ -4,6 +4,7 @@
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 #include "net/conn/authentication.h"
+#include "net/conn/conn_watch.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -93,10 +94,17 @@ static void free_if_idle(struct conn *conn)
     list_remove(&conn->link);
     io_hook_stop(&conn->answer_hook);
     io_timer_stop(server->io, &conn->mute_timer);
+    if (conn->watcher != NULL)
+        conn->watcher->closed(conn->watcher);
     authentication_close(conn);
     stream_close(&conn->stream);
     conn_server_forget(server, conn);
     MEM_DELETE(io_mem(server->io), conn);
+}
+
+struct conn_watcher **request_conn_watcher(const struct request *request)
+{
+    return request->_conn == NULL ? NULL : &request->_conn->watcher;
 }
 
 void conn_close(struct conn *conn)

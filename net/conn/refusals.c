@@ -32,6 +32,8 @@ static enum diag_level refusal_level(const struct request *request, const struct
     case KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND:
     case KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH:
     case KAFKA_ERROR_FETCH_SESSION_TOPIC_ID_ERROR:
+    case KAFKA_ERROR_SHARE_SESSION_NOT_FOUND:
+    case KAFKA_ERROR_INVALID_SHARE_SESSION_EPOCH:
     case KAFKA_ERROR_ELECTION_NOT_NEEDED:
     case KAFKA_ERROR_OPERATION_NOT_ATTEMPTED: /* another part of the request has the reason */
         return DIAG_DEBUG;
@@ -48,6 +50,8 @@ static enum diag_level refusal_level(const struct request *request, const struct
     case KAFKA_ERROR_UNKNOWN_MEMBER_ID:
     case KAFKA_ERROR_ILLEGAL_GENERATION:
     case KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER:
+    case KAFKA_ERROR_INVALID_RECORD_STATE:
+    case KAFKA_ERROR_FENCED_STATE_EPOCH:
     case KAFKA_ERROR_REBOOTSTRAP_REQUIRED:
     case KAFKA_ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
     case KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS:
@@ -134,6 +138,8 @@ static const char *refusal_setting(int16_t error)
         return "group.min.session.timeout.ms,group.max.session.timeout.ms";
     case KAFKA_ERROR_GROUP_MAX_SIZE_REACHED:
         return "group.max.size";
+    case KAFKA_ERROR_SHARE_SESSION_LIMIT_REACHED:
+        return "group.share.max.share.sessions";
     case KAFKA_ERROR_INVALID_TRANSACTION_TIMEOUT:
         return "transaction.max.timeout.ms";
     case KAFKA_ERROR_INVALID_TIMESTAMP:

@@ -74,6 +74,8 @@ void handle_describe_groups(struct request *request);
 void handle_list_groups(struct request *request);
 void handle_delete_groups(struct request *request);
 void handle_offset_delete(struct request *request);
+void handle_share_fetch(struct request *request);       /* and ShareAcknowledge */
+void handle_share_group_state(struct request *request); /* the five APIs of the share coordinator */
 void handle_find_coordinator(struct request *request);
 void handle_init_producer_id(struct request *request);
 void handle_init_transactional(struct request *request); /* the same with a transactional id, on the control shard */

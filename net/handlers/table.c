@@ -24,6 +24,7 @@ static void handle_at_controller(struct request *request)
 #define AT_LOOKUP(operation, resource, ...)       RULE(ACL_AT_LOOKUP, operation, resource, __VA_ARGS__)
 #define LISTS(in_, out_)                          .in = in_, .out = out_
 #define OF_NODES                                  ACLS(CLUSTER(CLUSTER_ACTION))
+#define SHARE_STATE                               ACLS(CLUSTER(CLUSTER_ACTION, LISTS("topics", "results")))
 #define CONFIGS(operation, out_) ACLS(EACH(operation, TOPIC, "resources", out_, .when = &topic_configs), \
                                       EACH(operation, GROUP, "resources", out_, .when = &group_configs), \
                                       EACH(operation, CLUSTER, "resources", out_, .when = &other_configs))
@@ -176,11 +177,18 @@ static const struct handler table[] = {
      &assign_replicas_to_dirs_api},
     {API_LIST_CONFIG_RESOURCES, AT_BROKERS, 0, handle_list_config_resources, ACLS(CLUSTER(DESCRIBE_CONFIGS))},
     {API_DESCRIBE_TOPIC_PARTITIONS, AT_BROKERS, 0, handle_describe_topic_partitions, ACLS(AT_LOOKUP(DESCRIBE, TOPIC))},
+    {API_SHARE_FETCH, AT_BROKERS, 0, handle_share_fetch, ACLS(AT_LOOKUP(READ, GROUP), AT_LOOKUP(READ, TOPIC))},
+    {API_SHARE_ACKNOWLEDGE, AT_BROKERS, 0, handle_share_fetch, ACLS(AT_LOOKUP(READ, GROUP), AT_LOOKUP(READ, TOPIC))},
     {API_ADD_RAFT_VOTER, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(ALTER))},
     {API_ADD_RAFT_VOTER, AT_CONTROLLERS, ADMIN, handle_add_raft_voter, ACLS(CLUSTER(ALTER))},
     {API_REMOVE_RAFT_VOTER, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(ALTER))},
     {API_REMOVE_RAFT_VOTER, AT_CONTROLLERS, ADMIN, handle_remove_raft_voter, ACLS(CLUSTER(ALTER))},
     {API_UPDATE_RAFT_VOTER, AT_CONTROLLERS, ON_CONTROL, handle_update_raft_voter, OF_NODES},
+    {API_INITIALIZE_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
+    {API_READ_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
+    {API_WRITE_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
+    {API_DELETE_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
+    {API_READ_SHARE_GROUP_STATE_SUMMARY, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
 };
 // clang-format on
 

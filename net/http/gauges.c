@@ -2,6 +2,7 @@
 
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
+#include "net/broker/share/service.h"
 #include "net/broker/node_tls.h"
 #include "core/dirs/log_dirs.h"
 #include "core/wire/error.h"
@@ -59,6 +60,8 @@ void gauges_of_shard(struct shard *shard)
     values[METRIC_CONNECTIONS_CLOSED] = server->closed_count;
     values[METRIC_FRAME_BYTES] = server->frame_used;
     values[METRIC_FETCH_SESSIONS] = shard->fetch_sessions.mem == NULL ? 0 : shard->fetch_sessions.sessions.count;
+    values[METRIC_SHARE_SESSIONS] = share_shard_of(shard)->sessions.count;
+    values[METRIC_SHARE_PARTITIONS] = share_shard_of(shard)->partitions.count;
     values[METRIC_CLEANER_IDLE] = (uint64_t)shard_data_cleaner_idle_ms(shard->data);
     values[METRIC_DIRTY_BYTES] = (uint64_t)shard_data_dirty_bytes(shard->data);
     of_journals(shard->data, values);

@@ -10,6 +10,7 @@
 #include "net/broker/authorizer.h"
 #include "net/broker/features.h"
 #include "net/broker/node_tls.h"
+#include "net/broker/share/service.h"
 #include "net/sasl/authenticator.h"
 #include "net/start/initial_users.h"
 #include "net/start/link_security.h"
@@ -516,7 +517,9 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
                                     .data_shards = broker->data_shards,
                                     .node_id = broker->node_id,
                                     .codec = (enum compress_codec)boot->config->offsets_topic_compression_codec};
-    err = groups_open(control->io, &groups, &boot->control.groups);
+    err = share_service_open(&boot->control, boot->datas, boot->config);
+    if (err == ERR_OK)
+        err = groups_open(control->io, &groups, &boot->control.groups);
     if (err != ERR_OK)
         return err;
     txn_id_source_init(&boot->txn_ids, &boot->control);
@@ -597,6 +600,7 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
 static void close_after_failure(struct boot *boot, struct io *io, enum err err)
 {
     struct broker *broker = &boot->broker;
+    share_service_close(boot->control.share_service);
     if (boot->control.txns != NULL)
         txns_close(boot->control.txns);
     if (boot->control.groups != NULL)
@@ -671,6 +675,7 @@ void broker_free(struct broker *broker)
     struct io *io = boot_io(boot);
     struct mem *mem = io_mem(io);
     if (boot->clean && boot_is_idle(boot)) { /* otherwise recovery finds its way */
+        share_service_close(boot->control.share_service);
         for (int i = 0; i < broker->data_shards; i++) {
             struct shard *shard = &broker->shards[i];
             if (shard->fetch_sessions.mem != NULL)

@@ -4,6 +4,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "io/reactor/diag.h"
+#include "net/broker/share/service.h"
 #include "net/sasl/authenticator.h"
 #include "replication/partitions/fetchers.h"
 
@@ -47,7 +48,7 @@ bool boot_is_idle(const struct boot *boot)
     return conn_gate_is_idle(&boot->control.gate) && control_is_stopped(&boot->control) &&
            metadata_is_idle(boot->control.metadata) && groups_is_idle(boot->control.groups) &&
            txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.away) &&
-           authenticator_is_idle(boot->broker.authenticator);
+           share_service_is_idle(boot->control.share_service) && authenticator_is_idle(boot->broker.authenticator);
 }
 
 /* A change of the metadata may still be on its way to the device, its proposer gone. Within the deadline. */
@@ -192,6 +193,7 @@ void boot_stop(struct boot *boot)
     authenticator_stop(boot->broker.authenticator);
     txns_stop(boot->control.txns);
     groups_stop(boot->control.groups); /* who waits in a group would keep its connection open */
+    share_service_stop(boot->control.share_service);
     broker_sender_stop(&boot->control.txn_asks.away);
     stop_on_all(boot, stop_connections_here, connections_are_stopped);
 }

@@ -1,0 +1,59 @@
+/* net/broker/share/acquire.h -- one attempt to acquire records of one share partition.
+ *
+ *   the window says which offsets could be acquired -> partition_read finds them in a segment
+ *     -> the batch headers are read -> the window locks records -> a range of the segment that has their batches
+ *
+ * Records are neither copied nor decoded. Nothing is locked while a step waits for the disk, so attempts may overlap;
+ * the window decides by its state at the end.
+ *
+ * Threads: the partition's shard. Memory: the structs are the caller's; what an attempt allocates is freed before it
+ * ends. Errors: Kafka's codes. Kafka: DelayedShareFetch, ShareFetchUtils.
+ */
+#ifndef RINGMAIN_NET_BROKER_SHARE_ACQUIRE_H
+#define RINGMAIN_NET_BROKER_SHARE_ACQUIRE_H
+
+#include "net/broker/share/partition.h"
+
+/* What one request knows of one share partition. Zero-initialise. */
+struct share_acquired {
+    int16_t error;
+    struct wire_file_range records;
+    struct log_ref *ref; /* holds `records`, for partition_release_ref on the partition's shard; NULL: none */
+    struct partition *partition;
+    struct share_acquired_records *ranges;
+    int32_t range_count;
+
+    uint64_t _serial;
+    struct wait_seen _seen, _seen_log;
+    bool _waits_for_log;
+};
+
+/* Zero-initialise; it may be used for one partition after the other. */
+struct share_acquire {
+    void (*done)(struct share_acquire *acquire);
+    struct share_key key;
+    struct share_acquisition acquisition;
+    int64_t max_bytes;  /* lowered by what was acquired. The first batch of a response may exceed it (KIP-74) */
+    bool only_measures; /* nothing is acquired */
+    int64_t found_bytes; /* raised by what could be acquired */
+    bool may_retry;      /* set when nothing was acquired, but another attempt would read elsewhere */
+
+    struct share_shard *_shard;
+    struct share_acquired *_result;
+    struct partition_read _read;
+    int64_t _last_offset;
+    struct share_log_batch *_batches;
+    int32_t _batch_count, _batch_capacity;
+    size_t _scanned_bytes;
+    struct io_op _op;
+    uint8_t _header[BATCH_HEADER_BYTES];
+};
+
+/* True: it has ended. False: done() will be called. */
+bool share_acquire_start(struct share_shard *shard, struct share_acquire *acquire,
+                         struct share_acquired *result) MUST_CHECK;
+/* After an attempt without records: wakes the group when another may succeed. Uses the waiters index and index + 1. */
+void share_acquire_wait(struct share_shard *shard, const struct share_key *key, const struct share_acquired *result,
+                        struct wait_group *group, int32_t index);
+
+#endif

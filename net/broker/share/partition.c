@@ -1,0 +1,483 @@
+#include "net/broker/share/partition.h"
+
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "io/reactor/diag.h"
+
+#define SHARE_PARTITION_OF(link) CONTAINER_OF(link, struct share_partition, _link)
+
+enum {
+    NS_PER_MS = 1000000,
+    IDLE_MS = 30000, /* below the default session timeout, after which the group's offsets may be altered */
+    BATCHES_AT_FIRST = 16,
+};
+
+static void share_load(struct share_partition *partition, int32_t batch_capacity);
+static void share_write_done(struct share_partition *partition);
+static void share_timer_fired(struct io_timer *timer);
+
+static struct shard *share_owner(const struct share_partition *partition)
+{
+    return partition->_shard->shard;
+}
+
+static int64_t share_now_ms(const struct share_partition *partition)
+{
+    return io_now_ns(share_owner(partition)->io) / NS_PER_MS;
+}
+
+static bool share_has_key(const void *partition, const void *key)
+{
+    return share_key_equal(&((const struct share_partition *)partition)->key, key);
+}
+
+struct share_partition *share_partition_find(struct share_shard *shard, const struct share_key *key)
+{
+    return map_find(&shard->partitions, share_key_hash(key, shard->service->seed), share_has_key, key);
+}
+
+/* NONE and the partition, if this broker leads it. */
+static int16_t share_find_log(const struct share_shard *shard, const struct share_key *key, struct partition **log)
+{
+    *log = shard_data_find(shard->shard->data, key->topic_id, key->partition);
+    if (*log == NULL || shard->service->is_stopping)
+        return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    return partition_check_access(*log, -1);
+}
+
+static void share_configure(struct share_partition *partition)
+{
+    const struct group_config *config = &partition->config;
+    partition->config = group_config_of(share_owner(partition)->image, partition->key.group_id);
+    partition->window.rules = (struct share_rules){.lock_ms = config->share_record_lock_duration_ms,
+                                                   .delivery_limit = config->share_delivery_count_limit,
+                                                   .lock_limit = config->share_partition_max_record_locks,
+                                                   .may_renew = config->share_renew_acknowledge_enable};
+}
+
+/* ---- its life ---------------------------------------------------------------------------------------------------- */
+
+static void share_free(struct share_partition *partition)
+{
+    struct mem *mem = io_mem(share_owner(partition)->io);
+    struct share_request *request = &partition->_request;
+    io_timer_stop(share_owner(partition)->io, &partition->_timer);
+    share_window_fini(&partition->window);
+    mem_free(mem, request->batches, (size_t)request->batch_capacity * sizeof *request->batches);
+    mem_free(mem, partition, sizeof *partition + partition->key.group_id.length);
+}
+
+static void share_answer_all(struct list *acknowledges, int16_t error)
+{
+    for (struct list *link; (link = list_pop_front(acknowledges)) != NULL;) {
+        struct share_acknowledge *acknowledge = CONTAINER_OF(link, struct share_acknowledge, _link);
+        acknowledge->error = error;
+        acknowledge->done(acknowledge);
+    }
+}
+
+static void share_drop(struct share_partition *partition)
+{
+    struct share_shard *shard = partition->_shard;
+    map_remove(&shard->partitions, share_key_hash(&partition->key, shard->service->seed), share_has_key,
+               &partition->key);
+    list_remove(&partition->_link);
+    partition->phase = SHARE_DROPPED;
+    io_timer_stop(shard->shard->io, &partition->_timer);
+    wait_queue_move(&partition->waits);
+    share_answer_all(&partition->_queued, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    if (!partition->_is_busy)
+        share_free(partition);
+}
+
+static struct share_partition *share_new(struct share_shard *shard, const struct share_key *key, int32_t leader_epoch)
+{
+    struct io *io = shard->shard->io;
+    struct share_partition *partition =
+        machine_may_grow(io_mem(io)) ? mem_alloc_zero(io_mem(io), sizeof *partition + key->group_id.length) : NULL;
+    if (partition == NULL)
+        return NULL;
+    memcpy(partition->_group_id, key->group_id.data, key->group_id.length);
+    partition->key = *key;
+    partition->key.group_id.data = partition->_group_id;
+    partition->serial = ++shard->serial;
+    partition->window.mem = io_mem(io);
+    partition->_shard = shard;
+    partition->_leader_epoch = partition->_newest_epoch = leader_epoch;
+    partition->_timer.fire = share_timer_fired;
+    wait_queue_init(&partition->waits, shard_data_waker(shard->shard->data));
+    list_init(&partition->_queued);
+    list_init(&partition->_writing);
+    share_configure(partition);
+    if (io_timer_start(io, &partition->_timer, io_now_ns(io) + (int64_t)IDLE_MS * NS_PER_MS) != ERR_OK ||
+        !map_put(&shard->partitions, share_key_hash(key, shard->service->seed), partition)) {
+        share_free(partition);
+        return NULL;
+    }
+    list_push_back(&shard->partition_list, &partition->_link);
+    return partition;
+}
+
+/* With an epoch that is higher by one, no other broker can have led in between, so the window is still right. */
+static bool share_follow_epoch(struct share_partition *partition, const struct partition *log)
+{
+    if (log->leader_epoch - partition->_newest_epoch > 1)
+        return false;
+    partition->_newest_epoch = log->leader_epoch;
+    return true;
+}
+
+struct share_partition *share_partition_get(struct share_shard *shard, const struct share_key *key,
+                                            uint64_t known_serial, int16_t *error)
+{
+    struct partition *log;
+    *error = share_find_log(shard, key, &log);
+    if (*error != KAFKA_ERROR_NONE)
+        return NULL;
+    struct share_partition *partition = share_partition_find(shard, key);
+    if (partition != NULL && (!share_follow_epoch(partition, log) ||
+                              (partition->phase == SHARE_FAILED && partition->serial != known_serial))) {
+        share_drop(partition);
+        partition = NULL;
+    }
+    if (partition == NULL && (partition = share_new(shard, key, log->leader_epoch)) != NULL)
+        share_load(partition, BATCHES_AT_FIRST);
+    if (partition == NULL) {
+        *error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+        return NULL;
+    }
+    partition->_used_ms = share_now_ms(partition);
+    partition->_drops_when_quiet = false;
+    *error = partition->error;
+    return partition->phase == SHARE_FAILED ? NULL : partition;
+}
+
+void share_partitions_apply(struct share_shard *shard)
+{
+    LIST_EACH(link, &shard->partition_list)
+    {
+        struct share_partition *partition = SHARE_PARTITION_OF(link);
+        struct partition *log;
+        struct group_config before = partition->config;
+        if (share_find_log(shard, &partition->key, &log) != KAFKA_ERROR_NONE || !share_follow_epoch(partition, log) ||
+            !share_groups_are_enabled(shard->shard->image)) {
+            share_drop(partition);
+            continue;
+        }
+        share_configure(partition);
+        if (partition->config.share_partition_max_record_locks > before.share_partition_max_record_locks)
+            wait_queue_move(&partition->waits);
+    }
+}
+
+void share_partitions_free(struct share_shard *shard)
+{
+    LIST_EACH(link, &shard->partition_list)
+    share_free(SHARE_PARTITION_OF(link));
+    map_fini(&shard->partitions);
+}
+
+/* ---- requests to the share coordinator --------------------------------------------------------------------------- */
+
+static void share_load_done(struct share_partition *partition);
+
+static void share_request_done(struct share_request *request)
+{
+    io_call_release(&CONTAINER_OF(request, struct share_partition, _request)->_call);
+}
+
+static void share_request_run(struct io_call *call)
+{
+    struct share_partition *partition = CONTAINER_OF(call, struct share_partition, _call);
+    shares_submit(partition->_shard->service->coordinator, &partition->_request);
+}
+
+static void share_set_busy(struct share_partition *partition)
+{
+    partition->_is_busy = true;
+    partition->_shard->service->away_count++;
+}
+
+/* Kafka's SharePartition.fetchPersisterError. */
+static int16_t share_client_error(int16_t error)
+{
+    switch (error) {
+    case KAFKA_ERROR_NONE:
+    case KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION:
+        return error;
+    case KAFKA_ERROR_NOT_COORDINATOR:
+    case KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE:
+    case KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS:
+        return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+    case KAFKA_ERROR_FENCED_LEADER_EPOCH:
+    case KAFKA_ERROR_FENCED_STATE_EPOCH:
+        return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    default:
+        return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    }
+}
+
+static void share_report_failure(const struct share_partition *partition)
+{
+    char group[128];
+    struct shard *shard = share_owner(partition);
+    const struct share_request *request = &partition->_request;
+    const struct image_topic *topic = image_topic_by_id(shard->image, partition->key.topic_id);
+    metrics_add(&shard->metrics, METRIC_SHARE_STATE_FAILURES, 1);
+    if (topic == NULL || partition->_shard->service->is_stopping ||
+        share_client_error(request->error) == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER)
+        return;
+    const char *name = kafka_error_name(request->error);
+    DIAG(shard->io, DIAG_WARN, "the share coordinator did not serve a share partition",
+         "group=\"%s\" topic=%s partition=%d action=%s error=%s reason=\"%s\"",
+         text_quotable(partition->key.group_id, group, sizeof group), topic->name, (int)partition->key.partition,
+         request->action == SHARE_READ ? "read" : "write", name != NULL ? name : "unknown",
+         request->message != NULL ? request->message : "");
+}
+
+static void share_request_back(struct io_call *call)
+{
+    struct share_partition *partition = CONTAINER_OF(call, struct share_partition, _call);
+    struct share_service *service = partition->_shard->service;
+    partition->_is_busy = false;
+    if (partition->_request.error != KAFKA_ERROR_NONE)
+        share_report_failure(partition);
+    share_answer_all(&partition->_writing, share_client_error(partition->_request.error));
+    if (partition->phase == SHARE_DROPPED)
+        share_free(partition);
+    else if (partition->phase == SHARE_LOADING)
+        share_load_done(partition);
+    else
+        share_write_done(partition);
+    service->away_count--;
+}
+
+static bool share_request_reserve(struct share_partition *partition, int32_t batch_count)
+{
+    struct share_request *request = &partition->_request;
+    if (batch_count <= request->batch_capacity)
+        return true;
+    struct share_state_batch *batches =
+        mem_resize(partition->window.mem, request->batches, (size_t)request->batch_capacity * sizeof *batches,
+                   (size_t)batch_count * sizeof *batches);
+    if (batches == NULL)
+        return false;
+    request->batches = batches;
+    request->batch_capacity = batch_count;
+    return true;
+}
+
+static void share_request_send(struct share_partition *partition, enum share_action action)
+{
+    struct io *io = share_owner(partition)->io;
+    struct share_request *request = &partition->_request;
+    request->done = share_request_done;
+    request->action = action;
+    request->key = partition->key;
+    request->leader_epoch = partition->_leader_epoch;
+    request->state_epoch = partition->_state_epoch;
+    partition->_call = (struct io_call){.run = share_request_run, .back = share_request_back};
+    share_set_busy(partition);
+    metrics_add(&share_owner(partition)->metrics, METRIC_SHARE_STATE_WRITES, action == SHARE_WRITE);
+    io_call_start(io, io_control_shard(io), &partition->_call);
+}
+
+/* ---- loading ----------------------------------------------------------------------------------------------------- */
+
+static void share_fail_load(struct share_partition *partition, int16_t error)
+{
+    partition->phase = SHARE_FAILED;
+    partition->error = error;
+    wait_queue_move(&partition->waits);
+}
+
+static void share_load(struct share_partition *partition, int32_t batch_capacity)
+{
+    partition->_request.batch_count = 0;
+    if (share_request_reserve(partition, batch_capacity))
+        share_request_send(partition, SHARE_READ);
+    else
+        share_fail_load(partition, KAFKA_ERROR_UNKNOWN_SERVER_ERROR);
+}
+
+/* Kafka stores it only with the first acknowledgement, so that a new leader before then skips records. */
+static void share_store_start(struct share_partition *partition, int64_t offset)
+{
+    partition->_request.start_offset = offset;
+    partition->_request.complete_count = 0;
+    partition->_request.batch_count = 0;
+    share_request_send(partition, SHARE_WRITE);
+}
+
+static void share_find_start_done(struct log_find *find)
+{
+    struct share_partition *partition = CONTAINER_OF(find, struct share_partition, _find);
+    struct share_service *service = partition->_shard->service;
+    partition->_is_busy = false;
+    if (partition->phase == SHARE_DROPPED)
+        share_free(partition);
+    else if (find->err != ERR_OK)
+        share_fail_load(partition, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    else
+        share_store_start(partition, find->offset >= 0 ? find->offset : find->below);
+    service->away_count--;
+}
+
+static void share_choose_start(struct share_partition *partition)
+{
+    struct partition *log;
+    int16_t error = share_find_log(partition->_shard, &partition->key, &log);
+    if (error != KAFKA_ERROR_NONE) {
+        share_fail_load(partition, error);
+    } else if (partition->config.share_auto_offset_reset == GROUP_RESET_LATEST) {
+        share_store_start(partition, log->high_watermark);
+    } else if (partition->config.share_auto_offset_reset == GROUP_RESET_EARLIEST) {
+        share_store_start(partition, partition_log_start(log));
+    } else {
+        int64_t at = io_wall_ms(share_owner(partition)->io) - partition->config.share_reset_duration_ms;
+        partition->_find =
+            (struct log_find){.done = share_find_start_done, .at = at > 0 ? at : 0, .below = log->high_watermark};
+        share_set_busy(partition);
+        log_find(log->log, &partition->_find);
+    }
+}
+
+static void share_activate(struct share_partition *partition)
+{
+    const struct share_request *request = &partition->_request;
+    struct share_batches stored = {request->batches, request->batch_count};
+    int64_t start_offset = request->start_offset > 0 ? request->start_offset : 0;
+    if (!share_batches_are_valid(stored) ||
+        !share_window_init(&partition->window, partition->window.mem, start_offset, stored)) {
+        share_fail_load(partition, KAFKA_ERROR_UNKNOWN_SERVER_ERROR);
+        return;
+    }
+    partition->phase = SHARE_ACTIVE;
+    share_configure(partition);
+    wait_queue_move(&partition->waits);
+    share_partition_changed(partition);
+}
+
+/* The Java client does not survive COORDINATOR_NOT_AVAILABLE in a fetch. The fetches that wait load again instead. */
+static void share_load_done(struct share_partition *partition)
+{
+    const struct share_request *request = &partition->_request;
+    int16_t error = share_client_error(request->error);
+    partition->_state_epoch = request->state_epoch;
+    if (error == KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE)
+        share_drop(partition);
+    else if (error != KAFKA_ERROR_NONE)
+        share_fail_load(partition, error);
+    else if (request->batch_count > request->batch_capacity)
+        share_load(partition, request->batch_count);
+    else if (request->start_offset == -1)
+        share_choose_start(partition);
+    else
+        share_activate(partition);
+}
+
+/* ---- changes ----------------------------------------------------------------------------------------------------- */
+
+static void share_write(struct share_partition *partition)
+{
+    int32_t count = share_window_queued_count(&partition->window);
+    if (count == 0) { /* the log start offset may have passed what was acknowledged */
+        share_answer_all(&partition->_queued, KAFKA_ERROR_NONE);
+    } else if (!partition->_shard->service->is_stopping && share_request_reserve(partition, count)) {
+        share_window_begin_write(&partition->window, &partition->_request);
+        list_splice(&partition->_writing, &partition->_queued);
+        share_request_send(partition, SHARE_WRITE);
+    } else {
+        share_window_fail_queued(&partition->window);
+        share_answer_all(&partition->_queued, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+        wait_queue_move(&partition->waits);
+    }
+}
+
+static void share_write_done(struct share_partition *partition)
+{
+    int16_t error = share_client_error(partition->_request.error);
+    if (error != KAFKA_ERROR_NONE && error != KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE) {
+        share_drop(partition);
+        return;
+    }
+    share_window_end_write(&partition->window, error == KAFKA_ERROR_NONE);
+    partition->_used_ms = share_now_ms(partition);
+    wait_queue_move(&partition->waits);
+    share_partition_changed(partition);
+}
+
+static bool share_is_quiet(const struct share_partition *partition)
+{
+    return !partition->_is_busy && share_window_is_quiet(&partition->window);
+}
+
+/* The timer is always running, or has just fired, so starting it needs no memory. */
+static void share_set_timer(struct share_partition *partition)
+{
+    int64_t at_ms = share_window_next_expiry(&partition->window);
+    if (at_ms == INT64_MAX)
+        at_ms = share_now_ms(partition) + IDLE_MS;
+    enum err err = io_timer_start(share_owner(partition)->io, &partition->_timer, at_ms * NS_PER_MS);
+    MAYBE(err == ERR_OK);
+}
+
+void share_partition_changed(struct share_partition *partition)
+{
+    if (!partition->_is_busy)
+        share_write(partition);
+    if (partition->_drops_when_quiet && share_is_quiet(partition))
+        share_drop(partition);
+    else
+        share_set_timer(partition);
+}
+
+static void share_timer_fired(struct io_timer *timer)
+{
+    struct share_partition *partition = CONTAINER_OF(timer, struct share_partition, _timer);
+    int64_t now_ms = share_now_ms(partition);
+    int64_t expired = share_window_expire(&partition->window, now_ms);
+    metrics_add(&share_owner(partition)->metrics, METRIC_SHARE_LOCK_TIMEOUTS, (uint64_t)expired);
+    if (share_is_quiet(partition) && list_empty(&partition->waits.waiters) && now_ms - partition->_used_ms >= IDLE_MS)
+        share_drop(partition);
+    else
+        share_partition_changed(partition);
+}
+
+void share_partition_leave(struct share_partition *partition, uint64_t member)
+{
+    share_window_release_member(&partition->window, member);
+    partition->_drops_when_quiet = true;
+    share_partition_changed(partition);
+}
+
+/* Returns whether any record has a change that must be stored. */
+static bool share_count_acknowledgements(struct metrics *metrics, const int64_t by_type[SHARE_TYPE_COUNT])
+{
+    metrics_add(metrics, METRIC_SHARE_ACCEPTED, (uint64_t)by_type[SHARE_ACCEPT]);
+    metrics_add(metrics, METRIC_SHARE_RELEASED, (uint64_t)by_type[SHARE_RELEASE]);
+    metrics_add(metrics, METRIC_SHARE_REJECTED, (uint64_t)by_type[SHARE_REJECT]);
+    metrics_add(metrics, METRIC_SHARE_RENEWED, (uint64_t)by_type[SHARE_RENEW]);
+    return by_type[SHARE_GAP] + by_type[SHARE_ACCEPT] + by_type[SHARE_RELEASE] + by_type[SHARE_REJECT] > 0;
+}
+
+void share_partition_acknowledge(struct share_shard *shard, const struct share_key *key,
+                                 struct share_acknowledge *acknowledge)
+{
+    struct partition *log;
+    struct share_partition *partition = share_partition_find(shard, key);
+    acknowledge->error = share_find_log(shard, key, &log);
+    if (acknowledge->error == KAFKA_ERROR_NONE && (partition == NULL || partition->phase != SHARE_ACTIVE)) {
+        acknowledge->error = KAFKA_ERROR_INVALID_RECORD_STATE;
+        acknowledge->what.message = "The records are not acquired; the partition's leader may have changed.";
+    }
+    if (acknowledge->error == KAFKA_ERROR_NONE)
+        acknowledge->error = share_window_acknowledge(&partition->window, &acknowledge->what, share_now_ms(partition));
+    if (acknowledge->error != KAFKA_ERROR_NONE ||
+        !share_count_acknowledgements(&shard->shard->metrics, acknowledge->what.by_type)) {
+        acknowledge->done(acknowledge);
+        return;
+    }
+    list_push_back(&partition->_queued, &acknowledge->_link);
+    share_partition_changed(partition);
+}
