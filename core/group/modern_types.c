@@ -1,5 +1,7 @@
 /* The types of modern groups. */
 #include "core/group/modern.h"
+#include "core/group/share/share_group.h"
+#include "core/group/streams/streams_group.h"
 
 /* A type that is not served: its records are kept, and its members never time out. */
 static enum err modern_unserved_replay(struct modern_group *group, struct modern_member *member,
@@ -35,7 +37,7 @@ static int16_t modern_unserved_check_commit(const struct modern_group *group, co
 const struct modern_type *const modern_types[GROUP_TYPE_COUNT] = {
     [GROUP_TYPE_CONSUMER] = MODERN_UNSERVED(GROUP_TYPE_CONSUMER, "consumer"),
 
-    [GROUP_TYPE_SHARE] = MODERN_UNSERVED(GROUP_TYPE_SHARE, "share"),
+    [GROUP_TYPE_SHARE] = &share_group_type,
 
-    [GROUP_TYPE_STREAMS] = MODERN_UNSERVED(GROUP_TYPE_STREAMS, "streams"),
+    [GROUP_TYPE_STREAMS] = &streams_group_type,
 };

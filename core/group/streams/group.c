@@ -1,0 +1,296 @@
+/* The type of streams groups: their records, their state, the removal of members, and the checks of offsets. */
+#include <stdio.h>
+
+#include "core/group/internal.h"
+#include "core/group/streams/internal.h"
+
+#define STREAMS_STANDBY_KEY "num.standby.replicas"
+
+enum { STREAMS_FIRST_COMMIT_VERSION = 9 };
+
+/* ---- replay ------------------------------------------------------------------------------------------------------ */
+
+static enum err streams_replay_member(struct streams_member *member, struct slice bytes)
+{
+    struct mem *mem = member->base.group->machine->mem;
+    struct streams_group_member_metadata_value value;
+    enum err err =
+        modern_decode_replayed(member->base.group, &streams_group_member_metadata_value_schema, bytes, &value);
+    if (err != ERR_OK)
+        return err;
+    member->topology_epoch = value.topology_epoch;
+    member->rebalance_timeout_ms = value.rebalance_timeout_ms;
+    member->has_endpoint = value.user_endpoint != NULL;
+    group_disown(mem, &member->process_id);
+    return group_own(mem, value.process_id, &member->process_id) ? ERR_OK : ERR_NO_MEMORY;
+}
+
+static enum err streams_replay_target(struct streams_member *member, struct slice bytes)
+{
+    struct group_machine *machine = member->base.group->machine;
+    struct streams_group_target_assignment_member_value value;
+    enum err err =
+        modern_decode_replayed(member->base.group, &streams_group_target_assignment_member_value_schema, bytes, &value);
+    if (err != ERR_OK)
+        return err;
+    const struct streams_id_list lists[] = STREAMS_ROLE_LISTS(&value);
+    struct streams_tasks target = streams_tasks_from_ids(lists, &machine->scratch);
+    return target.items != NULL && streams_tasks_own(machine->mem, &member->target, &target) ? ERR_OK : ERR_NO_MEMORY;
+}
+
+static enum err streams_replay_current(struct streams_member *member, struct slice bytes)
+{
+    struct group_machine *machine = member->base.group->machine;
+    struct streams_group_current_member_assignment_value value;
+    enum err err = modern_decode_replayed(member->base.group, &streams_group_current_member_assignment_value_schema,
+                                          bytes, &value);
+    if (err != ERR_OK)
+        return err;
+    const struct streams_assigned_list assigned_lists[] = STREAMS_ROLE_LISTS(&value);
+    const struct streams_assigned_list revoking_lists[] = {STREAMS_LIST(value.active_tasks_pending_revocation),
+                                                           STREAMS_LIST(value.standby_tasks_pending_revocation),
+                                                           STREAMS_LIST(value.warmup_tasks_pending_revocation)};
+    struct streams_tasks assigned = streams_tasks_from_assigned(assigned_lists, value.member_epoch, &machine->scratch);
+    struct streams_tasks revoking = streams_tasks_from_assigned(revoking_lists, value.member_epoch, &machine->scratch);
+    member->base.epoch = value.member_epoch;
+    member->base.previous_epoch = value.previous_member_epoch;
+    member->state = value.state;
+    bool is_owned = assigned.items != NULL && revoking.items != NULL &&
+                    streams_tasks_own(machine->mem, &member->assigned, &assigned) &&
+                    streams_tasks_own(machine->mem, &member->revoking, &revoking);
+    return is_owned ? ERR_OK : ERR_NO_MEMORY;
+}
+
+/* -1: it is not a small decimal number. */
+static int32_t streams_parse_count(struct slice text)
+{
+    int32_t count = text.length == 0 || text.length > 9 ? -1 : 0;
+    for (size_t i = 0; i < text.length && count >= 0; i++)
+        count = text.data[i] >= '0' && text.data[i] <= '9' ? count * 10 + (text.data[i] - '0') : -1;
+    return count;
+}
+
+static enum err streams_replay_epoch(struct streams_group *group, struct slice bytes)
+{
+    struct streams_group_metadata_value value;
+    enum err err = modern_decode_replayed(&group->base, &streams_group_metadata_value_schema, bytes, &value);
+    if (err != ERR_OK)
+        return err;
+    group->base.epoch = slice_is_null(bytes) ? 1 : value.epoch;
+    group->base.metadata_hash = value.metadata_hash;
+    group->validated_topology_epoch = value.validated_topology_epoch;
+    group->standby_count = -1;
+    for (int32_t i = 0; i < value.last_assignment_configs.count; i++)
+        if (slice_equal_string(value.last_assignment_configs.items[i].key, STREAMS_STANDBY_KEY))
+            group->standby_count = streams_parse_count(value.last_assignment_configs.items[i].value);
+    return ERR_OK;
+}
+
+static enum err streams_replay_target_epoch(struct modern_group *group, struct slice bytes)
+{
+    struct streams_group_target_assignment_metadata_value value;
+    enum err err = modern_decode_replayed(group, &streams_group_target_assignment_metadata_value_schema, bytes, &value);
+    if (err == ERR_OK) {
+        group->assignment_epoch = slice_is_null(bytes) ? 1 : value.assignment_epoch;
+        group->assignment_timestamp_ms = value.assignment_timestamp;
+    }
+    return err;
+}
+
+static enum err streams_replay_topology(struct streams_group *group, struct slice bytes)
+{
+    struct streams_group_topology_value value;
+    struct streams_topology *before = group->topology, *after = NULL;
+    const char *problem;
+    enum err err = modern_decode_replayed(&group->base, &streams_group_topology_value_schema, bytes, &value);
+    if (err == ERR_OK && !slice_is_null(bytes))
+        err = streams_topology_open(group->base.machine->mem, &value, &after, &problem);
+    if (err != ERR_OK)
+        return err == ERR_NO_MEMORY ? err : ERR_CORRUPT;
+    for (int32_t i = 0; before != NULL && i < before->topic_count; i++)
+        if (streams_topic_is_required(&before->topics[i]))
+            modern_topic_remove(&group->base, before->topics[i].name);
+    streams_topology_close(before);
+    group->topology = after;
+    group->configured_version = 0;
+    for (int32_t i = 0; after != NULL && i < after->topic_count; i++)
+        if (streams_topic_is_required(&after->topics[i]) && !modern_topic_add(&group->base, after->topics[i].name))
+            return ERR_NO_MEMORY;
+    return ERR_OK;
+}
+
+static enum err streams_replay(struct modern_group *group, struct modern_member *member,
+                               const struct modern_record *record)
+{
+    switch (record->kind) {
+    case STREAMS_RECORD_MEMBER:
+        return streams_replay_member(STREAMS_MEMBER_OF(member), record->value);
+    case STREAMS_RECORD_TARGET:
+        return streams_replay_target(STREAMS_MEMBER_OF(member), record->value);
+    case STREAMS_RECORD_CURRENT:
+        return streams_replay_current(STREAMS_MEMBER_OF(member), record->value);
+    case STREAMS_RECORD_GROUP:
+        return streams_replay_epoch(STREAMS_GROUP_OF(group), record->value);
+    case STREAMS_RECORD_TARGET_EPOCH:
+        return streams_replay_target_epoch(group, record->value);
+    case STREAMS_RECORD_TOPOLOGY:
+        return streams_replay_topology(STREAMS_GROUP_OF(group), record->value);
+    default:
+        UNREACHABLE();
+    }
+}
+
+static void streams_init(struct modern_group *group)
+{
+    STREAMS_GROUP_OF(group)->validated_topology_epoch = STREAMS_GROUP_OF(group)->standby_count = -1;
+}
+
+static void streams_free_member(struct modern_member *base)
+{
+    struct streams_member *member = STREAMS_MEMBER_OF(base);
+    struct mem *mem = base->group->machine->mem;
+    group_disown(mem, &member->process_id);
+    streams_tasks_free(mem, &member->assigned);
+    streams_tasks_free(mem, &member->revoking);
+    streams_tasks_free(mem, &member->target);
+}
+
+static void streams_free_group(struct modern_group *group)
+{
+    streams_topology_close(STREAMS_GROUP_OF(group)->topology);
+}
+
+static void streams_loaded(struct modern_group *group)
+{
+    /* Clients remember the endpoint epoch of the previous coordinator, which must not be mistaken for ours. */
+    STREAMS_GROUP_OF(group)->endpoint_epoch = (int32_t)(group->machine->wall_ms & (INT32_MAX / 2));
+    MODERN_MEMBER_EACH(member, group)
+    if (STREAMS_MEMBER_OF(member)->state == STREAMS_UNREVOKED_TASKS)
+        modern_rebalance_start(member, STREAMS_MEMBER_OF(member)->rebalance_timeout_ms);
+}
+
+/* ---- changes ----------------------------------------------------------------------------------------------------- */
+
+const struct streams_topology *streams_group_configured(struct streams_group *group)
+{
+    const struct group_catalog *catalog = group->base.machine->catalog;
+    if (group->topology != NULL && group->configured_version != catalog->version)
+        streams_topology_configure(group->topology, catalog->image);
+    group->configured_version = catalog->version;
+    return group->topology;
+}
+
+bool streams_group_bump(struct streams_group *group, int64_t metadata_hash, int32_t validated_topology_epoch,
+                        int32_t standby_count)
+{
+    char number[16];
+    snprintf(number, sizeof number, "%d", standby_count);
+    struct streams_key_value config = {.key = SLICE_LITERAL(STREAMS_STANDBY_KEY), .value = slice_from_string(number)};
+    struct streams_group_metadata_value value = {.epoch = group->base.epoch + 1,
+                                                 .metadata_hash = metadata_hash,
+                                                 .validated_topology_epoch = validated_topology_epoch,
+                                                 .last_assignment_configs = {&config, standby_count >= 0}};
+    return modern_put(&group->base, STREAMS_RECORD_GROUP, SLICE_NULL, &streams_group_metadata_value_schema, &value);
+}
+
+bool streams_group_remove(struct modern_member *member)
+{
+    struct streams_group *group = STREAMS_GROUP_OF(member->group);
+    group->endpoint_epoch += STREAMS_MEMBER_OF(member)->has_endpoint;
+    if (group->base.member_count == 1)
+        group->shutdown_requester[0] = '\0';
+    return modern_remove_member(member) &&
+           streams_group_bump(group, group->base.metadata_hash, group->validated_topology_epoch, group->standby_count);
+}
+
+static void streams_fence(struct modern_member *member)
+{
+    struct group_machine *machine = member->group->machine;
+    if (!streams_group_remove(member))
+        modern_fail(machine);
+}
+
+/* The initial rebalance delay has passed. */
+static void streams_timer(struct modern_group *group)
+{
+    struct group_machine *machine = group->machine;
+    bool is_due = group->member_count > 0 && group->assignment_epoch < group->epoch && modern_may_assign(group);
+    if (is_due && !streams_group_put_target(STREAMS_GROUP_OF(group)))
+        modern_fail(machine);
+}
+
+const char *streams_group_state(const struct modern_group *base)
+{
+    const struct streams_group *group = STREAMS_GROUP_OF(base);
+    if (base->member_count == 0)
+        return "Empty";
+    if (group->topology == NULL || group->topology->value.epoch != group->validated_topology_epoch)
+        return "NotReady";
+    if (base->epoch > base->assignment_epoch)
+        return "Assigning";
+    MODERN_MEMBER_EACH(member, base)
+    if (member->epoch != base->assignment_epoch || STREAMS_MEMBER_OF(member)->state != STREAMS_STABLE)
+        return "Reconciling";
+    return "Stable";
+}
+
+/* ---- offsets ----------------------------------------------------------------------------------------------------- */
+
+static bool streams_owns_since(const struct streams_member *member, const struct group_offset *offset, int32_t epoch)
+{
+    const struct streams_topology *topology = STREAMS_GROUP_OF(member->base.group)->topology;
+    const struct streams_topic *topic = topology == NULL ? NULL : streams_topology_topic(topology, offset->topic);
+    if (topic == NULL || topic->reader < 0)
+        return false;
+    struct streams_task key = {.subtopology = topology->value.subtopologies.items[topic->reader].subtopology_id,
+                               .partition = offset->partition,
+                               .role = STREAMS_ACTIVE};
+    const struct streams_task *task = streams_tasks_find(&member->assigned, &key);
+    if (task == NULL)
+        task = streams_tasks_find(&member->revoking, &key);
+    return task != NULL && task->epoch <= epoch;
+}
+
+static int16_t streams_check_commit(const struct modern_group *group, const struct group_commit *commit,
+                                    int16_t version)
+{
+    bool is_anonymous = commit->generation == -1 && commit->member_id.length == 0 && slice_is_null(commit->instance_id);
+    if ((commit->generation < 0 && group->member_count == 0) || (commit->transactional && is_anonymous))
+        return KAFKA_ERROR_NONE;
+    const struct modern_member *member = modern_member_find(group, commit->member_id);
+    if (member == NULL)
+        return KAFKA_ERROR_UNKNOWN_MEMBER_ID;
+    if (!commit->transactional && version < STREAMS_FIRST_COMMIT_VERSION)
+        return KAFKA_ERROR_UNSUPPORTED_VERSION;
+    if (commit->generation > member->epoch)
+        return KAFKA_ERROR_STALE_MEMBER_EPOCH;
+    for (int32_t i = 0; i < commit->count && commit->generation < member->epoch; i++)
+        if (!streams_owns_since(STREAMS_MEMBER_OF(member), &commit->items[i], commit->generation))
+            return KAFKA_ERROR_STALE_MEMBER_EPOCH;
+    return KAFKA_ERROR_NONE;
+}
+
+static int16_t streams_check_fetch(const struct modern_group *group, struct slice member_id, int32_t member_epoch)
+{
+    const struct modern_member *member = slice_is_null(member_id) ? NULL : modern_member_find(group, member_id);
+    if (member == NULL)
+        return KAFKA_ERROR_UNKNOWN_MEMBER_ID;
+    return member->epoch == member_epoch ? KAFKA_ERROR_NONE : KAFKA_ERROR_STALE_MEMBER_EPOCH;
+}
+
+const struct modern_type streams_group_type = {
+    .type = GROUP_TYPE_STREAMS,
+    .protocol_type = "streams",
+    .group_size = sizeof(struct streams_group),
+    .member_size = sizeof(struct streams_member),
+    .init = streams_init,
+    .free_member = streams_free_member,
+    .free_group = streams_free_group,
+    .replay = streams_replay,
+    .loaded = streams_loaded,
+    .fence = streams_fence,
+    .timer = streams_timer,
+    .state = streams_group_state,
+    .check_commit = streams_check_commit,
+    .check_fetch = streams_check_fetch,
+};

@@ -1,0 +1,55 @@
+/* core/group/streams/internal.h -- what the files of streams groups have in common. Functions that put records return
+ * false when memory is lacking, and the caller then fails the change. */
+#ifndef RINGMAIN_CORE_GROUP_STREAMS_INTERNAL_H
+#define RINGMAIN_CORE_GROUP_STREAMS_INTERNAL_H
+
+#include "core/group/group_catalog.h"
+#include "core/group/modern_fields.h"
+#include "core/group/streams/streams_group.h"
+#include "core/group/streams/tasks.h"
+
+/* As stored. Another value was written by a later release. */
+enum streams_member_state { STREAMS_STABLE = 1, STREAMS_UNREVOKED_TASKS = 2, STREAMS_UNRELEASED_TASKS = 3 };
+
+struct streams_member {
+    struct modern_member base;
+    struct slice process_id; /* owned */
+    int32_t topology_epoch, rebalance_timeout_ms;
+    bool has_endpoint;
+    int8_t state;
+    struct streams_tasks assigned, revoking, target; /* owned */
+};
+
+struct streams_group {
+    struct modern_group base;
+    struct streams_topology *topology; /* NULL: the log has none */
+    int32_t validated_topology_epoch;  /* -1: the topology was not ready when the group epoch was last bumped */
+    int32_t standby_count;             /* at that time; -1: unknown */
+    /* Soft state: */
+    int64_t configured_version;                   /* of the catalog with which the topology was configured; 0: none */
+    int32_t endpoint_epoch;                       /* rises when a member with an endpoint gets other tasks or leaves */
+    char shutdown_requester[GROUP_NEWS_ID_BYTES]; /* empty: nobody has asked to shut the application down */
+};
+
+#define STREAMS_GROUP_OF(group)   CONTAINER_OF(group, struct streams_group, base)
+#define STREAMS_MEMBER_OF(member) CONTAINER_OF(member, struct streams_member, base)
+
+/* group.c */
+/* The topology, configured with the current image; NULL if there is none. */
+const struct streams_topology *streams_group_configured(struct streams_group *group);
+bool streams_group_bump(struct streams_group *group, int64_t metadata_hash, int32_t validated_topology_epoch,
+                        int32_t standby_count) MUST_CHECK;
+bool streams_group_remove(struct modern_member *member) MUST_CHECK;
+const char *streams_group_state(const struct modern_group *group);
+
+/* assignment.c */
+bool streams_group_put_target(struct streams_group *group) MUST_CHECK;
+/* Moves the member one step towards `target`. owned: the tasks that it says it has; NULL if it did not say. */
+bool streams_member_reconcile(struct streams_member *member, const struct streams_tasks *target,
+                              const struct streams_tasks *owned, struct arena *arena, bool *is_changed) MUST_CHECK;
+
+/* describe.c; without memory, arena->failed is set */
+void streams_group_list_endpoints(const struct streams_group *group, struct arena *arena,
+                                  struct streams_group_heartbeat_response *response);
+
+#endif
