@@ -20,7 +20,7 @@ void log_put_aborted(uint8_t *to, const struct log_aborted *line)
     put_i64(to + 26, line->last_stable_offset);
 }
 
-static bool get_line(const uint8_t *from, int64_t base_offset, int64_t above, struct log_aborted *line)
+bool log_get_aborted(const uint8_t *from, int64_t base_offset, int64_t above, struct log_aborted *line)
 {
     *line = (struct log_aborted){.producer_id = get_i64(from + 2),
                                  .first_offset = get_i64(from + 10),
@@ -47,7 +47,7 @@ static enum err read_lines(struct fs *fs, struct mem *mem, const char *path, int
     else if (number > 0 && (*lines = mem_alloc(mem, number * sizeof(**lines))) == NULL)
         err = ERR_NO_MEMORY;
     for (size_t i = 0; err == ERR_OK && i < number; i++) {
-        if (!get_line((uint8_t *)bytes + i * LOG_ABORTED_BYTES, base_offset, above, &(*lines)[i]))
+        if (!log_get_aborted((uint8_t *)bytes + i * LOG_ABORTED_BYTES, base_offset, above, &(*lines)[i]))
             err = ERR_CORRUPT;
         above = (*lines)[i].last_offset;
     }

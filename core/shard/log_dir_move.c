@@ -370,19 +370,49 @@ static void cut_done(struct partition_follow *follow)
 static void begun(struct partition_follow *follow)
 {
     struct partition_move *move = CONTAINER_OF(follow, struct partition_move, follow);
+    log_history_free(move->data->mem, move->history);
+    move->history = NULL;
     move->is_begun = follow->error == KAFKA_ERROR_NONE;
     busy_ended(move, move->is_begun ? 0 : MOVE_PAUSE_NS);
 }
 
+/* The copy of a tiered log begins where a remote segment ends, because only there the state of the producers is known,
+ * from which it builds its transaction index. False: not yet, or the move has been given up. */
+static bool move_load_history(struct partition_move *move)
+{
+    struct partition *partition = move->partition;
+    int64_t last_offset = log_local_start_offset(partition->log) - 1;
+    struct log_history *history;
+    if (last_offset < log_start_offset(partition->log))
+        return true;
+    enum err err = partition_load_history(partition, last_offset, log_epoch_of(partition->log, last_offset), &history);
+    if (err != ERR_OK && err != ERR_AGAIN) {
+        move_give_up(move, "its producer state cannot be loaded from remote storage");
+        return false;
+    }
+    if (err == ERR_OK && history->end_offset <= partition->high_watermark &&
+        log_epoch_of(partition->log, history->end_offset - 1) == history->epochs[history->epoch_count - 1].epoch) {
+        move->history = history;
+        return true;
+    }
+    if (err == ERR_OK) /* this replica is behind that segment */
+        log_history_free(move->data->mem, history);
+    busy_ended(move, MOVE_PAUSE_NS);
+    return false;
+}
+
 static void cut_copy(struct partition_move *move, bool begins)
 {
+    if (begins && !move_load_history(move))
+        return;
     int64_t offset = begins ? log_start_offset(move->partition->log) : move->cut_offset;
     move->cut_offset = INT64_MAX;
     move->is_busy = true;
     move->is_begun = move->is_begun && !begins;
     move->is_near = move->is_told = move->is_to_tell = move->is_telling = false;
     move->follow = (struct partition_follow){
-        .done = begins ? begun : cut_done, .leader_epoch = move->copy->leader_epoch, .offset = offset};
+        .done = begins ? begun : cut_done, .leader_epoch = move->copy->leader_epoch, .offset = offset,
+        .history = move->history};
     if (begins)
         partition_follow_restart(move->copy, &move->follow);
     else
@@ -548,9 +578,9 @@ static bool is_quiet(const struct partition_move *move)
 static struct move_view view_of(const struct partition_move *move)
 {
     const struct log *log = move->partition->log, *copy = move->copy->log;
-    return (struct move_view){.start = log_start_offset(log),
+    return (struct move_view){.start = log_local_start_offset(log),
                               .end = log_end_offset(log),
-                              .copy_start = log_start_offset(copy),
+                              .copy_start = log_local_start_offset(copy),
                               .copy_end = log_end_offset(copy),
                               .copy_durable = move->is_told ? log_durable_offset(copy) : log_recovery_point(copy),
                               .cut_offset = move->cut_offset,

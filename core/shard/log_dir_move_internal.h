@@ -27,6 +27,7 @@ struct partition_move {
     struct io_op op;
     uint8_t *bytes;
     size_t length;
+    struct log_history *history; /* while the copy of a tiered log is begun */
     struct partition_follow follow;
     struct io_job job;
     enum err err;

@@ -78,6 +78,7 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     leader->hook.run = leader_send_fetch;
     list_init(&leader->due);
     list_init(&leader->settled);
+    list_init(&leader->seeks);
     arena_init(&leader->asked, fetchers->mem, FETCHERS_ARENA_BYTES);
     arena_init(&leader->answer, fetchers->mem, FETCHERS_ARENA_BYTES);
     arena_init(&leader->nudged, fetchers->mem, FETCHERS_ARENA_BYTES);
@@ -241,7 +242,12 @@ static void following_apply_response(struct following *following, const struct f
     following->is_busy = true;
     following->leader->busy_count++;
     if (data->error_code == KAFKA_ERROR_OFFSET_OUT_OF_RANGE) {
-        seek_start(following);
+        offset_reset_start(following);
+        return;
+    }
+    if (remote_restart_is_due(following, data)) {
+        leader_reset_session(following->leader);
+        remote_restart_start(following);
         return;
     }
     if (data->error_code != KAFKA_ERROR_NONE) {
@@ -419,7 +425,7 @@ void leader_look(struct leader *leader)
 
 bool leader_is_idle(const struct leader *leader)
 {
-    return !leader->is_asking && !leader->is_nudging && leader->busy_count == 0 && !seek_is_open(leader) &&
+    return !leader->is_asking && !leader->is_nudging && leader->busy_count == 0 && leader->seek_count == 0 &&
            node_link_is_off(&leader->node);
 }
 

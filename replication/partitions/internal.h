@@ -27,6 +27,14 @@ struct following {
     bool in_session, is_asked;      /* is_asked: the request that is open names it */
     bool is_busy;                   /* `follow` or `seek` is under way */
     struct partition_follow follow;
+    struct { /* remote_restart.c */
+        int64_t start_offset, last_offset; /* the records that the replica is about to skip */
+        int32_t epoch;                     /* of the last of them */
+        int32_t leader_epoch;              /* in which the leader said so */
+        int64_t until_ns;                  /* they are not used after that */
+        bool has_asked;
+        struct log_history *history; /* during the restart */
+    } remote;
 };
 
 /* A broker that leads partitions of this shard. */
@@ -48,7 +56,8 @@ struct leader {
     struct node_call call, nudge;
     struct arena nudged; /* its answer */
     struct fetch_request request;
-    struct seek *seek; /* NULL: none is open */
+    struct list seeks; /* seek.h */
+    int seek_count;
     char client_id[48];
 };
 
@@ -89,9 +98,11 @@ bool following_mends(struct following *following, const struct partition_positio
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 
 /* offset_reset.c: after OFFSET_OUT_OF_RANGE. */
-void seek_start(struct following *following);
-/* Before it gets another leader, whose partitions would all wait for the answer of one that may be dead. */
+void offset_reset_start(struct following *following);
+/* remote_restart.c: the response is not appended, because the replica is to skip the records in remote storage. */
+bool remote_restart_is_due(const struct following *following, const struct fetch_response_partition_data *data);
+void remote_restart_start(struct following *following);
+/* seek.c. Before it gets another leader, whose partitions would all wait for the answer of one that may be dead. */
 void seek_give_up(struct following *following);
-bool seek_is_open(const struct leader *leader);
 
 #endif

@@ -1,6 +1,9 @@
 /* ListOffsets: where a log begins and ends, and offsets by time (KIP-79, KIP-207, KIP-396, KIP-734, KIP-405, KIP-1005).
  */
 #include "core/partition/lead.h"
+#include "core/log/log_tiered.h"
+#include "core/partition/remote_log.h"
+#include "core/remote_read/remote_find.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
@@ -23,7 +26,7 @@ enum {
 
 struct list_offsets_part {
     struct asked_partition base;
-    struct log_find find;
+    struct remote_find find;
     struct partition_append wait; /* for the device: who has just had an answer with acks=1 finds its record */
     struct io_timer patience;
     struct partition *partition; /* while it waits */
@@ -131,12 +134,26 @@ static int16_t list_offsets_unsure(const struct list_offsets_part *part)
     return part->version >= SAYS_SO_SINCE ? KAFKA_ERROR_OFFSET_NOT_AVAILABLE : KAFKA_ERROR_LEADER_NOT_AVAILABLE;
 }
 
-static void list_offsets_found(struct log_find *find)
+static int16_t list_offsets_error(enum err err)
+{
+    switch (err) {
+    case ERR_CORRUPT:
+        return KAFKA_ERROR_CORRUPT_MESSAGE;
+    case ERR_TIMEOUT:
+        return KAFKA_ERROR_REQUEST_TIMED_OUT;
+    case ERR_CANCELED:
+        return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    default:
+        return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+    }
+}
+
+static void list_offsets_found(struct remote_find *find)
 {
     struct list_offsets_part *part = CONTAINER_OF(find, struct list_offsets_part, find);
     partition_answer *answer = part->base.answer;
     if (find->err != ERR_OK)
-        answer->error_code = find->err == ERR_CORRUPT ? KAFKA_ERROR_CORRUPT_MESSAGE : KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+        answer->error_code = list_offsets_error(find->err);
     else if (find->offset < 0 && part->is_unsure)
         answer->error_code = list_offsets_unsure(part);
     else
@@ -153,6 +170,21 @@ static int64_t list_offsets_below(const struct list_offsets_part *part, const st
                                                                 : partition->high_watermark;
 }
 
+/* One of the offsets that bound the two tiers; -1: the partition has none of that kind. */
+static int64_t list_offsets_boundary(const struct partition *partition, int64_t at, int64_t below)
+{
+    if (at == AT_EARLIEST)
+        return partition_log_start(partition);
+    if (at == AT_EARLIEST_LOCAL)
+        return log_local_start_offset(partition->log);
+    if (!partition->config->remote_storage_enable)
+        return -1;
+    int64_t pending = remote_log_pending_offset(partition);
+    if (at == AT_LATEST_TIERED)
+        return pending > partition_log_start(partition) ? pending - 1 : -1;
+    return pending < below ? pending : -1;
+}
+
 /* Everything that may be asked for is shown. */
 static void list_offsets_look(struct list_offsets_part *part, struct partition *partition)
 {
@@ -162,17 +194,18 @@ static void list_offsets_look(struct list_offsets_part *part, struct partition *
         part->find.done = list_offsets_found;
         part->find.at = at >= 0 ? at : LOG_AT_MAX;
         part->find.below = below;
-        log_find(partition->log, &part->find);
+        part->find.timeout_ms = ((const struct list_offsets_request *)part->base.message)->timeout_ms;
+        remote_find(partition, &part->find);
         return;
     }
-    if (at == AT_LATEST && part->is_unsure)
+    if (at != AT_LATEST) {
+        int64_t offset = list_offsets_boundary(partition, at, below);
+        list_offsets_fill(part, offset, -1, log_epoch_of(partition->log, offset));
+    } else if (part->is_unsure) {
         answer->error_code = list_offsets_unsure(part);
-    else if (at == AT_LATEST)
+    } else {
         list_offsets_fill(part, below, -1, partition->leader_epoch);
-    else if (at == AT_LATEST_TIERED || at == AT_EARLIEST_PENDING) /* nothing is tiered */
-        list_offsets_fill(part, -1, -1, -1);
-    else
-        list_offsets_fill(part, partition_log_start(partition), -1, log_start_epoch(partition->log));
+    }
     on_partition_done(&part->base.on);
 }
 

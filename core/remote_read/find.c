@@ -1,0 +1,176 @@
+/* Searches by timestamp: the catalog chooses a segment, its time index an offset, and a job the record.
+ *
+ *   a timestamp   remote segments, oldest first --none has it--> log_find
+ *   the largest   log_find --> the first remote segment with the largest timestamp, unless the local one is larger
+ */
+#include "core/remote_read/internal.h"
+#include "core/remote_read/remote_find.h"
+
+enum { SEARCH_BYTES = 256 << 10 };
+
+static void remote_find_step(struct remote_find *find);
+
+static void remote_find_take_result(struct remote_find *find)
+{
+    find->offset = find->_search.offset;
+    find->timestamp = find->_search.timestamp;
+    find->leader_epoch = find->_search.leader_epoch;
+}
+
+static void remote_find_finish(struct remote_find *find, enum err err)
+{
+    find->err = err;
+    find->done(find);
+}
+
+static void remote_find_local_done(struct log_find *search)
+{
+    struct remote_find *find = CONTAINER_OF(search, struct remote_find, _search);
+    log_ref_release(find->_pin);
+    remote_find_take_result(find);
+    if (search->err == ERR_OK && find->at == LOG_AT_MAX && find->_reader != NULL)
+        remote_find_step(find);
+    else
+        remote_find_finish(find, search->err);
+}
+
+static void remote_find_local(struct remote_find *find, struct partition *partition)
+{
+    find->_pin = log_pin(partition->log);
+    find->_search = (struct log_find){.done = remote_find_local_done, .at = find->at, .below = find->below};
+    log_find(partition->log, &find->_search);
+}
+
+void remote_find(struct partition *partition, struct remote_find *find)
+{
+    struct partition_context *context = partition->_context;
+    bool is_tiered = context->reader != NULL && log_start_offset(partition->log) < log_local_start_offset(partition->log);
+    int64_t timeout_ms = find->timeout_ms > 0 ? find->timeout_ms : context->config->remote_list_offsets_request_timeout_ms;
+    find->offset = find->timestamp = find->leader_epoch = -1;
+    find->_reader = is_tiered ? remote_reader_of(context->reader) : NULL;
+    find->_topic_id = partition->topic_id;
+    find->_partition = partition->index;
+    find->_wanted_ms = find->at == LOG_AT_MAX ? -1 : find->at;
+    find->_next_offset = find->_indexed_offset = 0;
+    find->_deadline_ns = io_now_ns(context->io) + (timeout_ms < INT32_MAX ? timeout_ms : INT32_MAX) * 1000000;
+    if (!is_tiered || find->at == LOG_AT_MAX) {
+        remote_find_local(find, partition);
+        return;
+    }
+    list_push_back(&find->_reader->finds, &find->_link);
+    remote_reader_schedule(find->_reader);
+}
+
+void remote_find_resume_all(struct remote_reader *reader)
+{
+    struct list waiting;
+    list_init(&waiting);
+    list_splice(&waiting, &reader->finds);
+    for (struct list *link; (link = list_pop_front(&waiting)) != NULL;)
+        remote_find_step(CONTAINER_OF(link, struct remote_find, _link));
+}
+
+static void remote_find_in_range(struct io_job *job, struct fs *fs)
+{
+    struct remote_find *find = CONTAINER_OF(job, struct remote_find, _search._job);
+    find->_is_found = log_find_in_batches(&find->_search, find->_range->bytes, find->_next_offset, find->_wanted_ms);
+}
+
+static void remote_find_in_range_done(struct io_job *job)
+{
+    struct remote_find *find = CONTAINER_OF(job, struct remote_find, _search._job);
+    int64_t end_offset = find->_range->range.scan.next_offset;
+    find->_reader->context->jobs--;
+    find->_next_offset = end_offset < find->_search.below ? end_offset : find->_search.below;
+    remote_item_unpin(find->_range);
+    if (find->_is_found)
+        remote_find_take_result(find);
+    if (find->_is_found || find->_search.err != ERR_OK)
+        remote_find_finish(find, find->_search.err);
+    else
+        remote_find_step(find);
+}
+
+/* Moves _next_offset on, or starts the job and sets _range. */
+static enum err remote_find_in_segment(struct remote_find *find, struct partition *partition, int64_t below)
+{
+    struct catalog_span span;
+    struct remote_segment *segment;
+    struct remote_item *item = NULL;
+    enum err err = remote_reader_span(find->_reader, partition, find->_next_offset, &span);
+    if (err == ERR_OK && span.segment->max_timestamp_ms >= find->_wanted_ms) {
+        err = remote_segment_open(find->_reader, partition, span.segment, &segment);
+        if (err == ERR_OK && find->_indexed_offset <= find->_next_offset) {
+            err = remote_part_get(segment, MANIFEST_TIME_INDEX, &item);
+            if (err != ERR_OK)
+                return err;
+            int64_t floor = remote_time_floor(item->bytes, &segment->extent, find->_wanted_ms);
+            floor = floor < span.end_offset ? floor : span.end_offset;
+            find->_next_offset = floor > find->_next_offset ? floor : find->_next_offset;
+            find->_indexed_offset = span.end_offset;
+            item->is_used = true;
+            return ERR_OK;
+        }
+        if (err == ERR_OK)
+            err = remote_range_get(segment, find->_next_offset, SEARCH_BYTES, &item);
+    }
+    if (err != ERR_OK)
+        return err;
+    if (item == NULL) {
+        find->_next_offset = span.end_offset;
+        return ERR_OK;
+    }
+    item->pins++;
+    item->is_used = true;
+    find->_range = item;
+    find->_search = (struct log_find){.at = find->at,
+                                      .below = span.end_offset < below ? span.end_offset : below,
+                                      ._job = {.work = remote_find_in_range, .done = remote_find_in_range_done}};
+    find->_reader->context->jobs++;
+    io_job_start(find->_reader->context->io, &find->_search._job);
+    return ERR_OK;
+}
+
+static enum err remote_find_largest(struct remote_find *find, const struct partition *partition, int64_t below)
+{
+    int64_t largest = 0;
+    struct catalog_span span;
+    for (int64_t offset = find->_next_offset; offset < below; offset = span.end_offset) {
+        enum err err = remote_reader_span(find->_reader, partition, offset, &span);
+        if (err != ERR_OK)
+            return err;
+        largest = span.segment->max_timestamp_ms > largest ? span.segment->max_timestamp_ms : largest;
+    }
+    find->_wanted_ms = largest;
+    if (find->timestamp > largest)
+        find->_next_offset = INT64_MAX;
+    return ERR_OK;
+}
+
+static void remote_find_step(struct remote_find *find)
+{
+    struct remote_reader *reader = find->_reader;
+    struct partition *partition = shard_data_find(reader->data, find->_topic_id, find->_partition);
+    if (partition == NULL || partition->state != PARTITION_ONLINE || reader->context->resigned ||
+        reader->context->is_stopping) {
+        remote_find_finish(find, ERR_CANCELED);
+        return;
+    }
+    int64_t start = log_start_offset(partition->log), below = log_local_start_offset(partition->log);
+    below = find->below < below ? find->below : below;
+    find->_next_offset = start > find->_next_offset ? start : find->_next_offset;
+    find->_range = NULL;
+    enum err err = find->_wanted_ms < 0 ? remote_find_largest(find, partition, below) : ERR_OK;
+    while (err == ERR_OK && find->_range == NULL && find->_next_offset < below)
+        err = remote_find_in_segment(find, partition, below);
+    if (find->_range != NULL)
+        return;
+    if (err == ERR_AGAIN && io_now_ns(reader->context->io) < find->_deadline_ns) {
+        list_push_back(&reader->finds, &find->_link);
+        return;
+    }
+    if (err == ERR_OK && find->at != LOG_AT_MAX)
+        remote_find_local(find, partition);
+    else
+        remote_find_finish(find, err == ERR_AGAIN ? ERR_TIMEOUT : err);
+}
