@@ -121,10 +121,9 @@ void log_history_write(struct io_job *job, struct fs *fs)
     const struct log_history *history = cut->history;
     const char *directory = cut->_log->directory;
     char epochs[FS_PATH_MAX], snapshot[SEGMENT_PATH_MAX], from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
-    bool has_paths = log_epochs_path(cut->_log, "", epochs) &&
-                     segment_path(directory, history->end_offset, ".snapshot", snapshot) &&
-                     segment_path(directory, cut->offset, ".log", from) &&
-                     segment_path(directory, history->end_offset, ".log", to);
+    bool has_paths =
+        log_epochs_path(cut->_log, "", epochs) && segment_path(directory, history->end_offset, ".snapshot", snapshot) &&
+        segment_path(directory, cut->offset, ".log", from) && segment_path(directory, history->end_offset, ".log", to);
     cut->err = has_paths ? ERR_OK : ERR_INVALID;
     if (cut->err == ERR_OK && !cut->_is_named) {
         cut->err = fs_write_file(fs, snapshot, history->producers.data, history->producers.length);

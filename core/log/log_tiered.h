@@ -49,7 +49,7 @@ enum err log_history_new(struct mem *mem, int64_t end_offset, struct slice epoch
                          struct log_history **history) MUST_CHECK;
 void log_history_free(struct mem *mem, struct log_history *history); /* may be NULL */
 
-/* Parses one entry of a transaction index. False: it is malformed, or its marker is below base_offset or not above `above`. */
+/* Parses an entry of a transaction index. False: it is malformed, or its marker is below base_offset or `above`. */
 bool log_get_aborted(const uint8_t *from, int64_t base_offset, int64_t above, struct log_aborted *line) MUST_CHECK;
 /* Fills in a read with which log_prepare_aborted() and log_read_aborted() find the transactions that began below
  * `below`, at most the local start, and were aborted at or above `offset` in a local segment. Release its `ref`. */

@@ -2,8 +2,7 @@
  *
  * A transaction is listed in the index of the segment that has its marker, which may be any later one, remote or local.
  * The search ends at an entry whose last stable offset has passed the records. What the remote indexes say about a
- * range is collected once, one index at a time, and kept with the range. Kafka: RemoteLogManager.addAbortedTransactions.
- */
+ * range is collected once, one index at a time, and kept with the range. Source: Kafka's RemoteLogManager. */
 #include "core/remote_read/internal.h"
 
 static bool remote_aborted_keep(struct remote_item *item, const struct log_aborted *line)
@@ -125,7 +124,8 @@ static enum err remote_aborted_add_local(struct partition *partition, struct rem
     struct log_read local;
     int count, room = read->aborted_capacity > read->aborted_count ? read->aborted_capacity - read->aborted_count : 0;
     log_read_for_remote(partition->log, offset, end_offset, &local);
-    enum err err = log_read_aborted(partition->log, &local, room > 0 ? read->aborted + read->aborted_count : NULL, room, &count);
+    enum err err =
+        log_read_aborted(partition->log, &local, room > 0 ? read->aborted + read->aborted_count : NULL, room, &count);
     log_ref_release(local.ref);
     read->aborted_count += count;
     return err == ERR_OK ? ERR_OK : ERR_IO;
@@ -146,5 +146,6 @@ enum err remote_aborted_list(struct partition *partition, struct remote_item *it
             read->aborted[read->aborted_count] = *line;
         read->aborted_count++;
     }
-    return range->aborted.next_offset == INT64_MAX ? ERR_OK : remote_aborted_add_local(partition, item, read, end_offset);
+    return range->aborted.next_offset == INT64_MAX ? ERR_OK
+                                                   : remote_aborted_add_local(partition, item, read, end_offset);
 }

@@ -87,7 +87,7 @@ static int remote_pool_of_kind(int kind)
         return REMOTE_POOL_RANGES;
     if (kind == MANIFEST_OFFSET_INDEX)
         return REMOTE_POOL_MARKS;
-    return kind == REMOTE_MANIFEST ? REMOTE_POOL_MANIFESTS
+    return kind == REMOTE_MANIFEST          ? REMOTE_POOL_MANIFESTS
            : kind == MANIFEST_LEADER_EPOCHS ? REMOTE_POOL_MARKS
                                             : REMOTE_POOL_INDEXES;
 }

@@ -35,7 +35,8 @@ size_t remote_download_plan(struct remote_item *item)
     const struct manifest *manifest = remote_download_manifest(item);
     if (item->kind == REMOTE_RANGE) {
         const struct remote_range *range = &item->range;
-        item->span = chunks_locate(manifest, (struct object_range){range->start.pos, range->end.pos - range->start.pos});
+        item->span =
+            chunks_locate(manifest, (struct object_range){range->start.pos, range->end.pos - range->start.pos});
     } else if (item->kind != REMOTE_MANIFEST) {
         item->span.stored = manifest->indexes[item->kind];
     } else if (item->span.stored.length == 0) {
@@ -88,7 +89,8 @@ static enum err remote_download_send(struct remote_item *item)
             return ERR_NO_MEMORY;
         item->decoded_bytes = (size_t)item->span.original.length;
     }
-    item->request = (struct s3_request){.done = remote_download_done, .priority = S3_PRIORITY_READ, .retry_ms = RETRY_MS};
+    item->request =
+        (struct s3_request){.done = remote_download_done, .priority = S3_PRIORITY_READ, .retry_ms = RETRY_MS};
     const char *key = remote_download_key(item);
     if (item->kind == REMOTE_MANIFEST)
         return s3_get_whole(context->remote->store, &item->request, key, item->buffer, item->buffer_bytes);
@@ -125,9 +127,10 @@ static enum err remote_download_decode_range(struct remote_item *item, struct me
     struct remote_range *range = &item->range;
     item->bytes = slice_of(item->buffer, item->request.length);
     if (item->decoded != NULL) {
-        enum err err = item->request.length < item->buffer_bytes
-                           ? ERR_CORRUPT
-                           : chunks_decode(remote_download_manifest(item), &item->span, item->buffer, item->decoded, scratch);
+        enum err err =
+            item->request.length < item->buffer_bytes
+                ? ERR_CORRUPT
+                : chunks_decode(remote_download_manifest(item), &item->span, item->buffer, item->decoded, scratch);
         if (err != ERR_OK)
             return err;
         item->bytes = slice_of(item->decoded + (range->start.pos - item->span.original.pos),
@@ -183,7 +186,8 @@ static void remote_download_done(struct s3_request *request)
         return;
     }
     if (request->err == ERR_LIMIT && item->kind == REMOTE_MANIFEST && item->buffer_bytes < MANIFEST_MAX_BYTES) {
-        bool is_known = request->object_bytes > (int64_t)item->buffer_bytes && request->object_bytes < MANIFEST_MAX_BYTES;
+        bool is_known =
+            request->object_bytes > (int64_t)item->buffer_bytes && request->object_bytes < MANIFEST_MAX_BYTES;
         item->span.stored.length = is_known ? request->object_bytes : MANIFEST_MAX_BYTES;
         remote_item_requeue(item);
         return;

@@ -160,7 +160,8 @@ static enum err remote_fetch_serve(struct remote_fetch *fetch, struct remote_ite
 {
     struct partition_read *read = fetch->read;
     if (read->isolation == PARTITION_READ_COMMITTED && item->range.scan.has_transactions) {
-        enum err err = remote_aborted_list(fetch->partition, item, read, next_offset < fetch->below ? next_offset : fetch->below);
+        enum err err =
+            remote_aborted_list(fetch->partition, item, read, next_offset < fetch->below ? next_offset : fetch->below);
         if (err != ERR_OK)
             return err;
     }

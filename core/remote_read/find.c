@@ -44,8 +44,10 @@ static void remote_find_local(struct remote_find *find, struct partition *partit
 void remote_find(struct partition *partition, struct remote_find *find)
 {
     struct partition_context *context = partition->_context;
-    bool is_tiered = context->reader != NULL && log_start_offset(partition->log) < log_local_start_offset(partition->log);
-    int64_t timeout_ms = find->timeout_ms > 0 ? find->timeout_ms : context->config->remote_list_offsets_request_timeout_ms;
+    bool is_tiered =
+        context->reader != NULL && log_start_offset(partition->log) < log_local_start_offset(partition->log);
+    int64_t timeout_ms =
+        find->timeout_ms > 0 ? find->timeout_ms : context->config->remote_list_offsets_request_timeout_ms;
     find->offset = find->timestamp = find->leader_epoch = -1;
     find->_reader = is_tiered ? remote_reader_of(context->reader) : NULL;
     find->_topic_id = partition->topic_id;

@@ -28,7 +28,8 @@ static enum err remote_history_of_segment(struct remote_segment *segment, struct
         return err != ERR_OK ? err : producers_err;
     epochs->is_used = producers->is_used = true;
     err = remote_history_check_producers(mem, producers->bytes);
-    return err != ERR_OK ? err : log_history_new(mem, segment->extent.end_offset, epochs->bytes, producers->bytes, history);
+    return err != ERR_OK ? err
+                         : log_history_new(mem, segment->extent.end_offset, epochs->bytes, producers->bytes, history);
 }
 
 enum err remote_history_load(struct partition_remote_reader *base, struct partition *partition, int64_t offset,

@@ -40,7 +40,8 @@ static struct remote_mark remote_mark_at(const struct remote_item *index, int32_
     const struct remote_extent *extent = &index->segment->extent;
     if (at < index->marks.count)
         return index->marks.entries[at];
-    return (struct remote_mark){(uint32_t)(extent->end_offset - extent->start_offset), extent->size_bytes & INT32_MAX, 0};
+    return (struct remote_mark){(uint32_t)(extent->end_offset - extent->start_offset), extent->size_bytes & INT32_MAX,
+                                0};
 }
 
 /* Without memory the mark is not kept, and may have to be found again. */
@@ -58,7 +59,8 @@ static void remote_marks_learn(struct remote_segment *segment, struct remote_mar
     }
     if (index->marks.count == index->marks.capacity) {
         size_t bytes = (size_t)index->marks.capacity * sizeof mark;
-        void *larger = mem_resize(segment->reader->context->mem, index->marks.entries, bytes, bytes + MORE * sizeof mark);
+        void *larger =
+            mem_resize(segment->reader->context->mem, index->marks.entries, bytes, bytes + MORE * sizeof mark);
         if (larger == NULL)
             return;
         index->marks.entries = larger;
@@ -106,7 +108,8 @@ static struct remote_mark remote_range_choose_end(const struct remote_segment *s
 }
 
 /* From `start`, which no range covers, to the first mark at or above target_pos. */
-static struct remote_item *remote_range_new(struct remote_segment *segment, struct remote_mark start, int64_t target_pos)
+static struct remote_item *remote_range_new(struct remote_segment *segment, struct remote_mark start,
+                                            int64_t target_pos)
 {
     enum { SLACK_MIN_BYTES = 1 << 20, SLACK_MAX_BYTES = 16 << 20 };
     size_t slack = size_min(remote_pool_limit(segment->reader, REMOTE_POOL_RANGES) / 8, SLACK_MAX_BYTES);
@@ -156,7 +159,8 @@ static enum err remote_range_demand(struct remote_segment *segment, struct remot
     if (item == NULL)
         return remote_reader_sleep(segment->reader);
     item->range.wanted_offset = offset;
-    metrics_add(segment->reader->context->metrics, METRIC_REMOTE_FETCH_THROTTLED, remote_quota_wait_ns(segment->reader) > 0);
+    metrics_add(segment->reader->context->metrics, METRIC_REMOTE_FETCH_THROTTLED,
+                remote_quota_wait_ns(segment->reader) > 0);
     return remote_item_await(item);
 }
 
@@ -231,8 +235,8 @@ static bool remote_range_grow(struct remote_item *item)
     struct remote_range *range = &item->range;
     struct list *after = range->link.next;
     int64_t end_pos = range->start.pos + (int64_t)range->scan.cut_batch_bytes;
-    int64_t most_pos = after == &item->segment->ranges ? item->segment->extent.size_bytes
-                                                       : remote_range_item(after)->range.start.pos;
+    int64_t most_pos =
+        after == &item->segment->ranges ? item->segment->extent.size_bytes : remote_range_item(after)->range.start.pos;
     if (!range->is_cut || end_pos <= range->end.pos || end_pos > most_pos)
         return false;
     range->end.pos = end_pos & INT32_MAX;

@@ -410,9 +410,10 @@ static void cut_copy(struct partition_move *move, bool begins)
     move->is_busy = true;
     move->is_begun = move->is_begun && !begins;
     move->is_near = move->is_told = move->is_to_tell = move->is_telling = false;
-    move->follow = (struct partition_follow){
-        .done = begins ? begun : cut_done, .leader_epoch = move->copy->leader_epoch, .offset = offset,
-        .history = move->history};
+    move->follow = (struct partition_follow){.done = begins ? begun : cut_done,
+                                             .leader_epoch = move->copy->leader_epoch,
+                                             .offset = offset,
+                                             .history = move->history};
     if (begins)
         partition_follow_restart(move->copy, &move->follow);
     else

@@ -27,7 +27,7 @@ struct following {
     bool in_session, is_asked;      /* is_asked: the request that is open names it */
     bool is_busy;                   /* `follow` or `seek` is under way */
     struct partition_follow follow;
-    struct { /* remote_restart.c */
+    struct {                               /* remote_restart.c */
         int64_t start_offset, last_offset; /* the records that the replica is about to skip */
         int32_t epoch;                     /* of the last of them */
         int32_t leader_epoch;              /* in which the leader said so */

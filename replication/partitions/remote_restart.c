@@ -1,5 +1,5 @@
 /* Restarts a follower at the end of a remote segment, so that it does not copy what remote storage has. This follows
- * OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405, Kafka's TierStateMachine), or the first fetch of an empty replica (KIP-1023).
+ * OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405; Kafka's TierStateMachine) or an empty replica's first fetch (KIP-1023).
  *
  *   ask for the log start --> the last offset to skip, and its leader epoch:
  *                               KIP-1023   the latest tiered offset
@@ -46,7 +46,8 @@ bool remote_restart_is_due(const struct following *following, const struct fetch
     if (data->error_code != KAFKA_ERROR_NONE || !following->partition->config->remote_storage_enable)
         return data->error_code == KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
     return data->records.data.length > 0 && remote_restart_may_skip_uploaded(following) &&
-           !remote_restart_is_in_sync(following) && (!following->remote.has_asked || remote_restart_has_target(following));
+           !remote_restart_is_in_sync(following) &&
+           (!following->remote.has_asked || remote_restart_has_target(following));
 }
 
 static void remote_restart_done(struct partition_follow *follow)
@@ -73,8 +74,9 @@ static void remote_restart_load(struct following *following)
         return;
     }
     DIAG(io, DIAG_INFO, "restarting a replica at the end of a remote segment",
-         "topic=%s partition=%d start_offset=%lld local_start_offset=%lld leader=%d", partition->topic, partition->index,
-         (long long)following->remote.start_offset, (long long)history->end_offset, following->leader->id);
+         "topic=%s partition=%d start_offset=%lld local_start_offset=%lld leader=%d", partition->topic,
+         partition->index, (long long)following->remote.start_offset, (long long)history->end_offset,
+         following->leader->id);
     following->remote.history = history;
     following->follow = (struct partition_follow){.done = remote_restart_done,
                                                   .leader_epoch = following->remote.leader_epoch,
@@ -88,7 +90,8 @@ static void remote_restart_found(struct seek *seek, int64_t last_offset, int32_t
     struct following *following = seek->following;
     following->remote.leader_epoch = seek->leader_epoch;
     seek_close(seek);
-    if (last_offset < following->remote.start_offset || last_offset < partition_log_end(following->partition) || epoch < 0) {
+    if (last_offset < following->remote.start_offset || last_offset < partition_log_end(following->partition) ||
+        epoch < 0) {
         following_done(following, true); /* there is nothing to skip */
         return;
     }
@@ -137,7 +140,8 @@ void remote_restart_start(struct following *following)
 {
     struct partition_position position;
     /* Without the setting a restart would take the first local offset for the log start. */
-    if (!following->partition->config->remote_storage_enable || !partition_follow_position(following->partition, &position)) {
+    if (!following->partition->config->remote_storage_enable ||
+        !partition_follow_position(following->partition, &position)) {
         following_done(following, true);
         return;
     }

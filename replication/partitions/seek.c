@@ -67,7 +67,8 @@ static void seek_ask_offset_done(struct node_call *call)
         seek_deliver(seek, false, -1, -1);
         return;
     }
-    const struct list_offsets_response_list_offsets_partition_response *part = response.topics.items[0].partitions.items;
+    const struct list_offsets_response_list_offsets_partition_response *part =
+        response.topics.items[0].partitions.items;
     seek_deliver(seek, part->error_code == KAFKA_ERROR_NONE, part->offset, part->leader_epoch);
 }
 
