@@ -1,10 +1,11 @@
 /* Topics that come into being because they are needed (AutoTopicCreationManager). */
+#include "core/catalog/record.h"
 #include "core/controller/internal.h"
 
 typedef struct create_topics_request_creatable_topic asked_topic;
 typedef struct create_topics_request_creatable_topic_config asked_setting;
 
-enum { SETTINGS_MAX = 5 };
+enum { SETTINGS_MAX = 6 };
 
 /* Those of one internal topic. */
 struct settings {
@@ -94,6 +95,28 @@ static bool set_share_topic(struct controller *controller, asked_topic *topic, s
     return bytes != NULL && min_isr_text != NULL;
 }
 
+/* Its old records are deleted by replication/tiering, never by retention. */
+static bool set_catalog_topic(struct controller *controller, asked_topic *topic, struct settings *settings)
+{
+    const struct broker_config *config = controller->image->config;
+    topic->num_partitions = config->rlmm_num_partitions;
+    topic->replication_factor = replicas_for(
+        controller->image, "rlmm.config.remote.log.metadata.topic.replication.factor", config->rlmm_replication_factor);
+    int32_t min_isr = config->rlmm_min_isr;
+    if (min_isr >= topic->replication_factor && topic->replication_factor < config->rlmm_replication_factor)
+        min_isr = 1; /* so that a cluster of two can restart a broker */
+    const char *min_isr_text = arena_printf(controller->arena, "%d", min_isr);
+    add(settings, "cleanup.policy", "delete");
+    add(settings, "min.insync.replicas", min_isr_text);
+    add(settings, "retention.bytes", "-1");
+    add(settings, "retention.ms", "-1");
+    add(settings, "unclean.leader.election.enable", "false");
+    /* Local segments are deleted on the strength of its records, so a power failure must not take one back. */
+    if (config->topic_defaults.durability != CONFIG_DURABILITY_FLUSHED)
+        add(settings, "ringmain.durability", "flushed");
+    return min_isr_text != NULL;
+}
+
 enum err controller_auto_request(struct controller *controller, struct slice name,
                                  struct create_topics_request *request)
 {
@@ -108,6 +131,8 @@ enum err controller_auto_request(struct controller *controller, struct slice nam
         made = set_transaction_topic(controller, topic, settings);
     else if (made && slice_equal_string(name, CONTROLLER_SHARE_TOPIC))
         made = set_share_topic(controller, topic, settings);
+    else if (made && slice_equal_string(name, CATALOG_TOPIC))
+        made = set_catalog_topic(controller, topic, settings);
     if (!made)
         return ERR_NO_MEMORY;
     topic->configs.items = settings->items;

@@ -3,6 +3,7 @@
  *
  * The metadata does not record why a topic has few replicas. A partition grows only at the first registration of a
  * broker, and only if every broker has a replica of it until then: so a factor that somebody chose is left alone. */
+#include "core/catalog/record.h"
 #include "core/controller/internal.h"
 
 /* A controller without the broker role does not see the brokers' settings, so its default means nothing. */
@@ -44,6 +45,9 @@ enum err controller_grow_internal_topics(struct controller *controller, int32_t 
     const struct broker_config *config = controller->image->config;
     enum err err = internal_grow_topic(controller, CONTROLLER_GROUP_TOPIC, "offsets.topic.replication.factor",
                                        config->offsets_topic_replication_factor, broker_id);
+    if (err == ERR_OK)
+        err = internal_grow_topic(controller, CATALOG_TOPIC, "rlmm.config.remote.log.metadata.topic.replication.factor",
+                                  config->rlmm_replication_factor, broker_id);
     if (err != ERR_OK)
         return err;
     return internal_grow_topic(controller, CONTROLLER_TRANSACTION_TOPIC, "transaction.state.log.replication.factor",

@@ -4,6 +4,8 @@
 #include "core/wire/error.h"
 #include "net/cli/preflight.h"
 
+#include <strings.h>
+
 typedef struct describe_configs_request_describe_configs_resource preflight_resource;
 typedef struct describe_configs_response_describe_configs_result preflight_result;
 typedef struct describe_configs_response_describe_configs_resource_result preflight_entry;
@@ -86,6 +88,19 @@ static void preflight_load(struct preflight *preflight, struct slice broker, con
     preflight->is_out_of_memory |= err == ERR_NO_MEMORY;
 }
 
+/* A broker does not describe the values of its plugin's keys, so a bucket is assumed. */
+static void preflight_assume_bucket(struct preflight *preflight, struct slice broker, struct config_settings *node)
+{
+    const char *enabled = config_setting(node, "remote.log.storage.system.enable");
+    if (enabled == NULL || strcasecmp(enabled, "true") != 0 || config_setting(node, "ringmain.tier.url") != NULL)
+        return;
+    preflight->is_out_of_memory |=
+        config_fill_in("ringmain.tier.url", "s3://unknown", &preflight->cli->arena, node) != ERR_OK;
+    preflight_add(preflight, preflight->notes, "broker", broker,
+                  "The settings of its tiered storage plugin are hidden and were not checked. Ringmain needs Aiven's "
+                  "S3 back end, and rsm.config.encryption.enabled=false.");
+}
+
 void preflight_check_broker_config(struct preflight *preflight, int32_t node)
 {
     struct arena *arena = &preflight->cli->arena;
@@ -111,6 +126,7 @@ void preflight_check_broker_config(struct preflight *preflight, int32_t node)
         preflight_check_ignored(preflight, broker, &result->configs.items[i]);
         preflight_sort_entry(arena, &result->configs.items[i], by_source);
     }
+    preflight_assume_bucket(preflight, broker, &by_source[CONFIG_SOURCE_STATIC]);
     if (!arena->failed)
         preflight_load(preflight, broker,
                        &(struct config_layers){.node = &by_source[CONFIG_SOURCE_STATIC],
@@ -136,8 +152,8 @@ static void preflight_check_topic(struct preflight *preflight, const preflight_r
             preflight_add(preflight, preflight->problems, "topic", topic->resource_name,
                           "A setting would be replaced by its default. %s", why);
         else if (strcmp(key->name, "remote.storage.enable") == 0 && slice_equal_string(entry->value, "true"))
-            preflight_add(preflight, preflight->problems, "topic", topic->resource_name,
-                          "It uses tiered storage (remote.storage.enable=true), so its replicas would be offline.");
+            preflight_add(preflight, preflight->notes, "topic", topic->resource_name,
+                          "It uses tiered storage, so every node needs the settings of the bucket.");
     }
 }
 

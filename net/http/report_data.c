@@ -14,7 +14,7 @@ static bool report_shows(const struct report *report, enum acl_resource resource
 
 struct topic_sum {
     int32_t replica_count;
-    int64_t led_bytes, led_offsets, bytes_in, records_in, bytes_out;
+    int64_t led_bytes, led_remote_bytes, led_offsets, bytes_in, records_in, bytes_out;
 };
 
 static void report_add_partition(struct topic_sum *sum, const struct metrics_partition *partition)
@@ -26,11 +26,13 @@ static void report_add_partition(struct topic_sum *sum, const struct metrics_par
     if (!partition->leads)
         return;
     sum->led_bytes += partition->size_bytes;
+    sum->led_remote_bytes += partition->remote_bytes;
     sum->led_offsets += partition->high_watermark - partition->start_offset;
 }
 
 /* Rows instead of objects, because there may be tens of thousands: name, size and offsets of the partitions that this
- * node leads, and the counters of produced bytes, produced records and consumed bytes. */
+ * node leads, and the counters of produced bytes, produced records and consumed bytes. The size of those
+ * partitions in remote storage follows if it is not 0. */
 void report_topic_sums(struct report *report, const struct scrape_facts *facts)
 {
     struct emit *emit = &report->emit;
@@ -55,10 +57,23 @@ void report_topic_sums(struct report *report, const struct scrape_facts *facts)
         emit_int(emit, NULL, sums[i].bytes_in);
         emit_int(emit, NULL, sums[i].records_in);
         emit_int(emit, NULL, sums[i].bytes_out);
+        if (sums[i].led_remote_bytes > 0)
+            emit_int(emit, NULL, sums[i].led_remote_bytes);
         emit_array_end(emit);
     }
     emit_array_end(emit);
     mem_free(emit->out.mem, sums, size);
+}
+
+static void report_tiered_partition(struct emit *emit, const struct metrics_partition *partition)
+{
+    emit_int(emit, "local_start_offset", partition->local_start_offset);
+    emit_int(emit, "pending_upload_offset", partition->pending_upload_offset);
+    emit_int(emit, "remote_bytes", partition->remote_bytes);
+    emit_int(emit, "remote_segments", partition->remote_segments);
+    emit_int(emit, "copy_lag_bytes", partition->copy_lag_bytes);
+    emit_int(emit, "copy_lag_segments", partition->copy_lag_segments);
+    emit_text(emit, "copy_state", slice_from_string(partition->copy_state));
 }
 
 void report_topic(struct report *report, const struct scrape_facts *facts)
@@ -75,6 +90,8 @@ void report_topic(struct report *report, const struct scrape_facts *facts)
         emit_int(emit, "start_offset", partition->start_offset);
         emit_int(emit, "end_offset", partition->high_watermark);
         emit_int(emit, "size_bytes", partition->size_bytes);
+        if (partition->is_tiered)
+            report_tiered_partition(emit, partition);
         emit_object_end(emit);
     }
     emit_array_end(emit);

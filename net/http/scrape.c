@@ -9,6 +9,7 @@
 #include "net/http/history.h"
 #include "net/http/lag.h"
 #include "net/http/process_stats.h"
+#include "replication/tiering/tiering.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -144,9 +145,25 @@ static void begin_round(struct scrape *scrape)
     io_post(scrape->io, 0, &scrape->msg);
 }
 
+static void scrape_add_tiered(const struct tiering_status *status, struct metrics_partition *to)
+{
+    to->is_tiered = true;
+    to->local_start_offset = status->local_start_offset;
+    to->pending_upload_offset = status->pending_upload_offset;
+    to->remote_bytes = status->remote_bytes;
+    to->remote_segments = status->remote_segments;
+    to->copy_lag_bytes = status->copy_lag_bytes;
+    to->copy_lag_segments = status->copy_lag_segments;
+    to->copy_state = status->copy_state;
+}
+
 static void add_partition(struct scrape *scrape, struct shard *shard, const struct partition *partition)
 {
+    struct tiering_status status;
+    bool is_tiered = tiering_status_of(shard->broker->tiering, partition, &status);
     gauges_of_partition(partition, &shard->metrics);
+    if (is_tiered && partition->leads)
+        tiering_add_gauges(&status, &shard->metrics);
     if (!scrape->wants_partitions || partition->log == NULL)
         return;
     struct metrics_partition *to = metrics_reading_partition(&scrape->reading);
@@ -170,6 +187,8 @@ static void add_partition(struct scrape *scrape, struct shard *shard, const stru
     to->min_isr = partition->config->min_insync_replicas;
     to->leads = partition->leads && partition->state == PARTITION_ONLINE;
     to->is_preferred_leader = partition->image != NULL && partition->image->replicas[0] == shard->broker->node_id;
+    if (is_tiered)
+        scrape_add_tiered(&status, to);
 }
 
 /* A slice of the shard's partitions. False: there are more, in a later turn. When one has left the list meanwhile the
@@ -184,6 +203,7 @@ static bool walk(struct scrape *scrape, struct shard *shard)
     }
     if (fresh) {
         gauges_begin_partitions(&shard->metrics);
+        tiering_clear_gauges(&shard->metrics);
         scrape->walks++;
         scrape->first = scrape->reading.partition_count;
         scrape->removals = shard_data_removals(shard->data);

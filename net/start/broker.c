@@ -3,6 +3,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "core/dirs/places.h"
+#include "core/s3/from_config.h"
 #include "core/wire/text.h"
 #include "io/reactor/diag.h"
 #include "net/handlers/api.h"
@@ -16,6 +17,7 @@
 #include "net/start/link_security.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
+#include "replication/tiering/tiering.h"
 
 #include <stdio.h>
 
@@ -571,6 +573,20 @@ static enum err open_authenticator(struct boot *boot, char why[512])
     return err;
 }
 
+static bool has_tiering(const struct broker_config *config)
+{
+    return config->remote_log_storage_system_enable && config->is_broker;
+}
+
+static enum err open_tiering(struct boot *boot, const struct broker_options *options, char why[512])
+{
+    const struct tiering_options tiering = {.node = &boot->control.member.node,
+                                            .channel = &boot->control.member.channel,
+                                            .config = boot->config,
+                                            .environment = options->environment};
+    return tiering_open(&tiering, &boot->broker.tiering, why);
+}
+
 static enum err open_all(struct boot *boot, const struct broker_options *options, char why[512])
 {
     struct broker *broker = &boot->broker;
@@ -580,6 +596,10 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
         err = link_security_open(broker, boot->config, options->settings, &boot->secrets, why);
     if (err == ERR_OK)
         err = initial_users_read(io, boot->config, &boot->secrets, &boot->initial_users, why);
+    struct s3_settings store = {.environment = options->environment}; /* now, so that a typo costs no recovery */
+    if (err == ERR_OK && has_tiering(boot->config) &&
+        !s3_settings_from_config(boot->config, &boot->secrets, &store, why))
+        err = ERR_INVALID;
     if (err == ERR_OK)
         err = open_dirs(boot, io, why);
     if (err == ERR_OK)
@@ -594,12 +614,15 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
         err = open_authenticator(boot, why);
     if (err == ERR_OK)
         err = admit_dirs(boot, io, why);
-    return err == ERR_OK ? open_shards(boot, options) : err;
+    if (err == ERR_OK)
+        err = open_shards(boot, options);
+    return err == ERR_OK && has_tiering(boot->config) ? open_tiering(boot, options, why) : err;
 }
 
 static void close_after_failure(struct boot *boot, struct io *io, enum err err)
 {
     struct broker *broker = &boot->broker;
+    tiering_close(broker->tiering);
     share_service_close(boot->control.share_service);
     if (boot->control.txns != NULL)
         txns_close(boot->control.txns);
@@ -675,6 +698,7 @@ void broker_free(struct broker *broker)
     struct io *io = boot_io(boot);
     struct mem *mem = io_mem(io);
     if (boot->clean && boot_is_idle(boot)) { /* otherwise recovery finds its way */
+        tiering_close(broker->tiering);
         share_service_close(boot->control.share_service);
         for (int i = 0; i < broker->data_shards; i++) {
             struct shard *shard = &broker->shards[i];

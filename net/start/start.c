@@ -24,6 +24,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -322,6 +323,7 @@ static int run(struct process *process)
                                      .descriptors = machine_descriptors(),
                                      .is_led_elsewhere = process->is_led_elsewhere,
                                      .dirty_room = dirty_room(),
+                                     .environment = getenv,
                                      .events = &process->events};
     if (process->config->ringmain_metrics_enable)
         process->http_err = http_open(ios[shards - 1], process->config, &process->settings, &process->http);

@@ -34,10 +34,10 @@ function nodesOf(cluster) {
 // Turns a report's rows into objects, and its counters into rates since the previous report.
 function digest(report, previous) {
   const seconds = previous ? (report.time_ms - previous.time_ms) / 1000 : 0;
-  report.topics = new Map(report.topics.map(([name, size, offsets, ...counters]) => {
-    const before = previous?.topics.get(name)?.counters;
+  report.topics = new Map(report.topics.map(([name, size, offsets, bytesIn, recordsIn, bytesOut, remoteSize = 0]) => {
+    const counters = [bytesIn, recordsIn, bytesOut], before = previous?.topics.get(name)?.counters;
     const rates = counters.map((counter, i) => (before && seconds > 0 ? Math.max(0, counter - before[i]) / seconds : null));
-    return [name, {size, offsets, counters, rates}];
+    return [name, {size, remoteSize, offsets, counters, rates}];
   }));
   report.history = report.history
     ?.filter((row, i, rows) => row[0] !== rows[i + 1]?.[0]) // a late sample can have the time of the next one
@@ -64,7 +64,7 @@ function topicsOf(cluster, reports) {
     const total = value => (parts.some(part => value(part) !== null) ? sum(parts, value) : null);
     return {name, partitions, replicas, offline, underMinIsr, underReplicated, isInternal: name.startsWith("__"),
       size: total(part => part.size), offsets: total(part => part.offsets), bytesIn: total(part => part.rates[0]),
-      recordsIn: total(part => part.rates[1]), bytesOut: total(part => part.rates[2])};
+      remoteSize: total(part => part.remoteSize), recordsIn: total(part => part.rates[1]), bytesOut: total(part => part.rates[2])};
   });
 }
 

@@ -72,12 +72,13 @@ function overviewTiles({nodes, topics, groups, history}) {
   const brokers = nodes.filter(node => node.isBroker), running = brokers.filter(node => !node.fenced).length;
   const active = nodes.find(node => node.isActive), now = history.at(-1) ?? {};
   const own = topics.filter(topic => !topic.isInternal), lagMs = groups.reduce((most, group) => Math.max(most, group.lagMs ?? 0), 0);
+  const remote = sum(topics, topic => topic.remoteSize);
   return [
     tile("Brokers", `${running} of ${brokers.length}`, active ? `Controller is node ${active.id}` : "are running", running < brokers.length ? "warn" : ""),
     tile("Topics", format.count(own.length), format.plural(sum(own, topic => topic.partitions), "partition")),
     tile("Produced", format.byteRate(now.bytes_in), `${format.short(now.records_in)} records/s`),
     tile("Consumed", format.byteRate(now.bytes_out), format.plural(groups.length, "group")),
-    tile("Stored", format.bytes(sum(topics, topic => topic.size)), "before replication"),
+    tile("Stored", format.bytes(sum(topics, topic => topic.size)), remote ? `and ${format.bytes(remote)} remote` : "before replication"),
     tile("Consumer lag", format.short(sum(groups, group => group.lag)), lagMs ? `up to ${format.duration(lagMs)}` : "records"),
   ];
 }

@@ -137,6 +137,15 @@ const partitionTable = () => new Table({heading: "Partitions", pageSize: 12, col
   numberColumn("Size", "size_bytes", format.bytes, "optional"),
 ]});
 
+const tieredTable = () => new Table({heading: "Tiered storage", pageSize: 12, columns: [
+  {title: "Partition", value: row => row.index},
+  numberColumn("Local start", "local_start_offset", format.count, "optional"),
+  numberColumn("Local", "size_bytes", format.bytes),
+  numberColumn("Remote", "remote_bytes", format.bytes),
+  numberColumn("Upload lag", "copy_lag_bytes", format.bytes, "optional"),
+  {title: "Upload", value: row => row.copy_state},
+]});
+
 async function loadTopic(name) {
   const detail = await get("api/topic", {name});
   detail.partitions.forEach((partition, index) => (partition.index = index));
@@ -152,7 +161,8 @@ function topicTiles(topic, settings) {
   const limit = deletes && settings.retention_bytes !== null ? `, ${format.bytes(settings.retention_bytes)} per partition` : "";
   return [
     tile("Partitions", format.count(topic.partitions), `Replication factor ${topic.replicas}`),
-    tile("Size", format.bytes(topic.size), `${format.short(topic.offsets)} offsets`),
+    tile(topic.remoteSize ? "Local size" : "Size", format.bytes(topic.size), `${format.short(topic.offsets)} offsets`),
+    ...(topic.remoteSize ? [tile("Remote size", format.bytes(topic.remoteSize), "in tiered storage")] : []),
     tile("Produced", format.byteRate(topic.bytesIn), `${format.short(topic.recordsIn)} records/s`),
     tile("Consumed", format.byteRate(topic.bytesOut), "by all consumers"),
     tile("Retention", retention, settings ? `Policy ${settings.cleanup_policy}${limit}` : ""),
@@ -161,10 +171,12 @@ function topicTiles(topic, settings) {
 
 export function topicPage(name) {
   const heading = h(".title"), notices = h(".notices"), tiles = h(".tiles"), records = new RecordList(name);
-  const partitions = partitionTable(), groups = groupTable({heading: "Consumer groups", isCompact: true});
+  const partitions = partitionTable(), tiered = tieredTable(), groups = groupTable({heading: "Consumer groups", isCompact: true});
   const overrides = new Table({heading: "Settings", note: "that differ from the broker's defaults", columns: [
     {title: "Key", value: row => row.key, kind: "mono"}, {title: "Value", value: row => row.value, kind: "mono.wrap"}]});
-  const body = h(".stack", tiles, records.element, partitions.element, h(".columns", groups.element, overrides.element));
+  const body = h(".stack", tiles, records.element, partitions.element, tiered.element,
+    h(".columns", groups.element, overrides.element));
+  tiered.element.hidden = true;
   let detail = null;
   return {
     element: h(".stack", heading, notices, body),
@@ -173,6 +185,9 @@ export function topicPage(name) {
         detail = await loadTopic(name);
         fill(notices);
         partitions.setRows(detail.partitions);
+        const tieredRows = detail.partitions.filter(partition => partition.copy_state);
+        tiered.setRows(tieredRows);
+        tiered.element.hidden = tieredRows.length === 0;
         overrides.emptyText = detail.settings ? "The topic uses the defaults." : "This needs the DescribeConfigs permission.";
         overrides.setRows(detail.settings?.overrides ?? []);
         records.setPartitions(detail.partitions);

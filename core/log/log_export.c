@@ -1,0 +1,239 @@
+#include "core/log/log_export.h"
+
+#include "core/log/log_internal.h"
+#include "core/log/walk.h"
+
+enum {
+    EXPORT_WINDOW_BYTES = 2 << 20,
+    EXPORT_STEP_BYTES = 16 << 20, /* of one job, so that other jobs do not wait long */
+    EXPORT_STEP_BATCHES = 1024,
+    EXPORT_STEP_MARKERS = 128,
+    EXPORT_MARKER_BYTES = 128, /* a transaction marker has 78 */
+    EXPORT_TXN_INDEX_MAX = 256 << 20,
+};
+
+struct log_export_scan {
+    struct io_job job;
+    struct log_export *export;
+    struct segment shadow; /* collects the indexes */
+    struct walk walk;
+    uint32_t cuts;
+    bool is_canceled;
+    char txn_index_path[SEGMENT_PATH_MAX]; /* empty: the index is in memory */
+    /* What the last job has read: */
+    enum err err; /* ERR_NOT_FOUND: the end */
+    struct log_damage damage;
+    int64_t first_pos;
+    int batch_count, marker_count;
+    struct batch_header headers[EXPORT_STEP_BATCHES];
+    uint8_t markers[EXPORT_STEP_MARKERS][EXPORT_MARKER_BYTES];
+};
+
+static void export_work(struct io_job *job, struct fs *fs);
+static void export_work_done(struct io_job *job);
+
+enum err log_export_start(struct log *log, int64_t offset, struct log_export *export)
+{
+    struct segment *segment = log_segment_of(log, offset);
+    ASSERT(segment != log_active(log) && export->_segment == NULL);
+    enum err err = log_segment_file(log, segment);
+    if (err != ERR_OK)
+        return err;
+    struct log_export_scan *scan = MEM_NEW(log->mem, struct log_export_scan);
+    if (scan == NULL)
+        return ERR_NO_MEMORY;
+    scan->job = (struct io_job){.work = export_work, .done = export_work_done};
+    scan->export = export;
+    scan->shadow = (struct segment){.base_offset = segment->base_offset, .max_timestamp = -1, .first_timestamp = -1};
+    scan->walk = (struct walk){.file = segment->file,
+                               .size = segment->size,
+                               .next_offset = segment->base_offset,
+                               .below_offset = SEGMENT_OF(segment->link.next)->base_offset,
+                               .crc = true};
+    scan->cuts = log->cuts;
+    if (!segment->aborted_loaded &&
+        !segment_path(log->directory, segment->base_offset, ".txnindex", scan->txn_index_path))
+        scan->txn_index_path[0] = '\0';
+    log_hold(segment);
+    export->_segment = segment;
+    export->_scan = scan;
+    export->body.file = segment->file;
+    export->body.pos = 0;
+    export->body.length = segment->size;
+    export->first_epoch = -1;
+    io_job_start(log->io, &scan->job);
+    return ERR_OK;
+}
+
+/* ---- in the job ---- */
+
+static enum err export_read_batch(struct log_export_scan *scan)
+{
+    struct batch_header *header = &scan->headers[scan->batch_count];
+    int64_t pos;
+    enum err err = walk_next(&scan->walk, header, &pos);
+    for (size_t done = 0; err == ERR_OK && done < header->size;) {
+        struct slice bytes;
+        err = walk_bytes(&scan->walk, pos + (int64_t)done, header->size - done, &bytes);
+        if (err != ERR_OK || bytes.length == 0)
+            return err == ERR_OK ? ERR_IO : err;
+        if (done == 0 && (header->attributes & BATCH_CONTROL))
+            memcpy(scan->markers[scan->marker_count++], bytes.data, size_min(bytes.length, EXPORT_MARKER_BYTES));
+        s3_digest_add(&scan->export->body.digest, bytes.data, bytes.length);
+        done += bytes.length;
+    }
+    scan->batch_count += err == ERR_OK;
+    return err;
+}
+
+static void export_measure_damage(struct log_export_scan *scan)
+{
+    struct walk *walk = &scan->walk;
+    scan->damage =
+        (struct log_damage){.offset = walk->next_offset, .segment_offset = scan->shadow.base_offset, .pos = walk->pos};
+    enum err err = walk_resync(walk, walk->below_offset);
+    if (err != ERR_OK && err != ERR_NOT_FOUND)
+        scan->err = err;
+    scan->damage.end_offset = err == ERR_OK ? walk->next_offset : walk->below_offset;
+    scan->damage.end_pos = err == ERR_OK ? walk->pos : walk->size;
+}
+
+/* The shard reads it right afterwards, from the page cache, and sees any error then. */
+static void export_warm_txn_index(const struct log_export_scan *scan, struct fs *fs, struct mem *mem)
+{
+    void *bytes;
+    size_t length;
+    if (scan->txn_index_path[0] != '\0' &&
+        fs_read_file(fs, mem, scan->txn_index_path, EXPORT_TXN_INDEX_MAX, &bytes, &length) == ERR_OK)
+        mem_free(mem, bytes, length + 1);
+}
+
+static void export_work(struct io_job *job, struct fs *fs)
+{
+    struct log_export_scan *scan = CONTAINER_OF(job, struct log_export_scan, job);
+    struct walk *walk = &scan->walk;
+    /* A step of small batches ends early, so its window need not be large. */
+    size_t usual = scan->batch_count == EXPORT_STEP_BATCHES ? WALK_BYTES : EXPORT_WINDOW_BYTES;
+    walk->fs = fs;
+    walk->capacity = size_max(size_min(usual, (size_t)(walk->size - walk->pos)), WALK_BYTES_MIN);
+    walk->bytes = mem_alloc(io_job_mem(job), walk->capacity);
+    walk->_length = 0;
+    scan->first_pos = walk->pos;
+    scan->batch_count = scan->marker_count = 0;
+    scan->err = walk->bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
+    while (scan->err == ERR_OK && scan->batch_count < EXPORT_STEP_BATCHES && scan->marker_count < EXPORT_STEP_MARKERS &&
+           walk->pos - scan->first_pos < EXPORT_STEP_BYTES)
+        scan->err = export_read_batch(scan);
+    if (scan->err == ERR_CORRUPT)
+        export_measure_damage(scan);
+    if (scan->err == ERR_NOT_FOUND)
+        export_warm_txn_index(scan, fs, io_job_mem(job));
+    mem_free(io_job_mem(job), walk->bytes, walk->capacity);
+}
+
+/* ---- on the shard ---- */
+
+static enum err export_note_batches(struct log_export_scan *scan, struct log *log)
+{
+    struct log_export *export = scan->export;
+    int64_t pos = scan->first_pos;
+    for (int i = 0, marker = 0; i < scan->batch_count; i++) {
+        const struct batch_header *header = &scan->headers[i];
+        struct log_aborted ignored;
+        struct slice bytes = SLICE_NULL;
+        if (!segment_note(log->mem, &scan->shadow, header, header->base_offset, pos, log->config->index_interval_bytes))
+            return ERR_NO_MEMORY;
+        if (pos == 0)
+            export->first_epoch = header->leader_epoch;
+        if (header->attributes & BATCH_CONTROL)
+            bytes = slice_of(scan->markers[marker++], size_min(header->size, EXPORT_MARKER_BYTES));
+        export->observer->batch(export->observer, header, bytes, &ignored);
+        pos += (int64_t)header->size;
+    }
+    return ERR_OK;
+}
+
+static enum err export_make_indexes(struct log_export_scan *scan, struct log *log)
+{
+    struct log_export *export = scan->export;
+    struct segment *segment = export->_segment;
+    struct segment_image image;
+    enum err err = log_load_aborted(log, io_fs(log->io), segment);
+    if (err == ERR_OK)
+        err = segment_make_image(log->mem, &scan->shadow, &image);
+    if (err != ERR_OK)
+        return err;
+    size_t both_bytes = image.index_bytes + image.time_bytes;
+    size_t txn_bytes = (size_t)segment->aborted_count * LOG_ABORTED_BYTES;
+    uint8_t *bytes = arena_reserve(export->arena, both_bytes + txn_bytes + 1);
+    if (bytes != NULL) {
+        memcpy(bytes, image.bytes, both_bytes);
+        for (int32_t i = 0; i < segment->aborted_count; i++)
+            log_put_aborted(bytes + both_bytes + (size_t)i * LOG_ABORTED_BYTES, &segment->aborted[i]);
+        export->offset_index = slice_of(bytes, image.index_bytes);
+        export->time_index = slice_of(bytes + image.index_bytes, image.time_bytes);
+        export->txn_index = slice_of(bytes + both_bytes, txn_bytes);
+        export->max_timestamp = scan->shadow.max_timestamp;
+    }
+    mem_free(log->mem, image.bytes, image.size);
+    return bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+static void export_report_damage(const struct log_export_scan *scan, struct log *log)
+{
+    int32_t before = log->damage_count;
+    if (log_note_damage(log, &scan->damage) && log->damage_count > before && log->listener != NULL &&
+        log->listener->damaged != NULL)
+        log->listener->damaged(log->listener, &scan->damage);
+}
+
+/* ERR_AGAIN: there is more to read. */
+static enum err export_take_step(struct log_export_scan *scan, struct log *log)
+{
+    /* In all these cases the transaction index may have lost its name, and would seem to be empty. */
+    if (scan->is_canceled || scan->cuts != log->cuts || log->cut != NULL || log->retired || log->is_renamed ||
+        scan->export->_segment->remove_ms != 0)
+        return ERR_CANCELED;
+    if (scan->err == ERR_CORRUPT)
+        export_report_damage(scan, log);
+    if (scan->err != ERR_OK && scan->err != ERR_NOT_FOUND)
+        return scan->err;
+    enum err err = export_note_batches(scan, log);
+    if (err != ERR_OK)
+        return err;
+    return scan->err == ERR_OK ? ERR_AGAIN : export_make_indexes(scan, log);
+}
+
+static void export_work_done(struct io_job *job)
+{
+    struct log_export_scan *scan = CONTAINER_OF(job, struct log_export_scan, job);
+    struct log_export *export = scan->export;
+    struct log *log = export->_segment->ref.log;
+    export->err = export_take_step(scan, log);
+    if (export->err == ERR_AGAIN && scan->err == ERR_OK) {
+        io_job_start(log->io, &scan->job);
+        return;
+    }
+    segment_drop_index(log->mem, &scan->shadow);
+    MEM_DELETE(log->mem, scan);
+    export->_scan = NULL;
+    export->done(export);
+}
+
+bool log_export_is_running(const struct log_export *export)
+{
+    return export->_scan != NULL;
+}
+
+void log_export_cancel(struct log_export *export)
+{
+    export->_scan->is_canceled = true;
+}
+
+void log_export_close(struct log_export *export)
+{
+    ASSERT(export->_scan == NULL);
+    if (export->_segment != NULL)
+        log_ref_release(&export->_segment->ref);
+    export->_segment = NULL;
+}

@@ -1,0 +1,40 @@
+/* core/log/log_export.h -- prepares a sealed segment for its upload to remote storage.
+ *
+ * Jobs read the segment once, a few megabytes at a time. They verify the CRC of every batch and compute the object's
+ * checksum. The offset and time index are built anew from the batches, so a damaged index file is never uploaded.
+ *
+ * Core:   the log's shard.
+ * Memory: the results are in the caller's arena. The segment's file is held until log_export_close.
+ * Errors: ERR_CORRUPT: the segment is damaged, and the log's listener has been told. ERR_CANCELED: by the caller, or
+ *         the segment has left the log. Others are those of the disk, or shortages.
+ */
+#ifndef RINGMAIN_CORE_LOG_LOG_EXPORT_H
+#define RINGMAIN_CORE_LOG_LOG_EXPORT_H
+
+#include "core/log/log.h"
+#include "core/s3/s3.h"
+
+struct log_export {
+    /* Set by the caller, with body.digest: */
+    void (*done)(struct log_export *export); /* never inside log_export_start */
+    struct log_observer *observer;           /* is told of every batch, on the shard; its answer is ignored */
+    struct arena *arena;
+
+    /* Results: */
+    enum err err;
+    struct s3_file_body body;
+    struct slice offset_index, time_index, txn_index; /* as Kafka's files */
+    int64_t max_timestamp;                            /* -1: none */
+    int32_t first_epoch;                              /* of the first batch; -1: none */
+
+    struct segment *_segment;
+    struct log_export_scan *_scan;
+};
+
+/* For the sealed segment that holds `offset`. After an error done() does not follow. */
+enum err log_export_start(struct log *log, int64_t offset, struct log_export *export) MUST_CHECK;
+bool log_export_is_running(const struct log_export *export);
+void log_export_cancel(struct log_export *export); /* while it runs; done() still follows */
+void log_export_close(struct log_export *export);  /* when it does not run; harmless if it holds nothing */
+
+#endif

@@ -1,0 +1,101 @@
+#include "core/log/log_sealed.h"
+
+#include "core/log/log_internal.h"
+
+static int64_t sealed_end_offset(const struct log *log, const struct segment *segment)
+{
+    return segment == log_active(log) ? log->end_offset : SEGMENT_OF(segment->link.next)->base_offset;
+}
+
+bool log_sealed_at(const struct log *log, int64_t offset, struct log_sealed *sealed)
+{
+    const struct segment *segment = log_segment_of(log, offset);
+    *sealed = (struct log_sealed){segment->base_offset, sealed_end_offset(log, segment)};
+    return segment != log_active(log);
+}
+
+struct log_backlog log_backlog_from(const struct log *log, int64_t offset)
+{
+    struct log_backlog backlog = {0};
+    for (const struct list *link = log->segments.prev; link != &log->segments; link = link->prev) {
+        const struct segment *segment = SEGMENT_OF(link);
+        int64_t end_offset = sealed_end_offset(log, segment);
+        if (end_offset <= offset)
+            break;
+        double share = 1;
+        if (segment->base_offset < offset)
+            share = (double)(end_offset - offset) / (double)(end_offset - segment->base_offset);
+        backlog.bytes += (int64_t)((double)segment->size * share);
+        backlog.sealed_count += segment != log_active(log);
+        backlog.sealed_bytes += segment != log_active(log) ? segment->size : 0;
+    }
+    return backlog;
+}
+
+/* A segment with timestamps in the future ages by its file's time (KAFKA-20609). INT64_MAX: not known yet. */
+static int64_t sealed_newest_ms(struct log *log, struct segment *segment, int64_t now_ms)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct fs_info info;
+    if (segment->max_timestamp < 0 && !segment->index_loaded) {
+        enum err err = log_want_index(log, segment, NULL);
+        MAYBE(err != ERR_OK); /* it is requested again at the next check */
+        return INT64_MAX;
+    }
+    if (segment->max_timestamp >= 0 && segment->max_timestamp <= now_ms)
+        return segment->max_timestamp;
+    bool is_known = segment_path(log->directory, segment->base_offset, ".log", path) &&
+                    fs_info(io_fs(log->io), path, &info) == ERR_OK;
+    return is_known ? info.modified_ms : INT64_MAX;
+}
+
+static int64_t sealed_local_limit(const struct topic_config *config, int64_t local, int64_t total)
+{
+    if (local != CONFIG_AS_TOTAL_RETENTION && !config->remote_log_copy_disable)
+        return local;
+    return total;
+}
+
+int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below)
+{
+    const struct topic_config *config = log->config;
+    int64_t limit_ms = sealed_local_limit(config, config->local_retention_ms, config->retention_ms);
+    int64_t limit_bytes = sealed_local_limit(config, config->local_retention_bytes, config->retention_bytes);
+    int64_t end_offset = log->local_start_offset, left_bytes = log->size_bytes;
+    if (log->sealed || log->retired || log->cut != NULL)
+        return end_offset;
+    LIST_EACH(link, &log->segments)
+    {
+        struct segment *segment = SEGMENT_OF(link);
+        int64_t segment_end = sealed_end_offset(log, segment);
+        left_bytes -= segment->size;
+        if (segment_end > below)
+            break;
+        if (segment_end <= end_offset)
+            continue;
+        bool is_due = (limit_bytes >= 0 && left_bytes >= limit_bytes) ||
+                      (limit_ms >= 0 && now_ms - sealed_newest_ms(log, segment, now_ms) > limit_ms);
+        if (!is_due)
+            break;
+        end_offset = segment_end;
+    }
+    return end_offset;
+}
+
+int64_t log_active_base_offset(const struct log *log)
+{
+    return log_active(log)->base_offset;
+}
+
+bool log_segment_ms_has_passed(const struct log *log, int64_t now_ms)
+{
+    return now_ms - log_active(log)->created_ms > log->config->segment_ms;
+}
+
+void log_seal_active(struct log *log)
+{
+    if (log->sealed || log->retired || log->torn || log->writing != NULL || log->cut != NULL ||
+        log_active(log)->size == 0 || log_roll(log) != ERR_OK)
+        return;
+    log_flush(log);
+}

@@ -1,0 +1,31 @@
+/* core/log/log_sealed.h -- the local segments of a tiered log: which are sealed, and which local retention lets go.
+ *
+ * A sealed segment is taken to end where the next one begins, as in Kafka's remote segment metadata.
+ * Core: the log's shard. Offsets are between the local start and the log end.
+ */
+#ifndef RINGMAIN_CORE_LOG_LOG_SEALED_H
+#define RINGMAIN_CORE_LOG_LOG_SEALED_H
+
+#include "core/log/log.h"
+
+struct log_sealed {
+    int64_t base_offset, end_offset;
+};
+
+struct log_backlog {
+    int32_t sealed_count;
+    int64_t sealed_bytes;
+    int64_t bytes; /* of the records from the offset on, in all segments; estimated inside the first */
+};
+
+bool log_sealed_at(const struct log *log, int64_t offset, struct log_sealed *sealed); /* false: it is the active one */
+struct log_backlog log_backlog_from(const struct log *log, int64_t offset);
+/* The end of the last segment that local.retention.ms and .bytes let go, among those that end at or below `below`. If
+ * `below` is the log end offset, that may be the active segment. */
+int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below);
+int64_t log_active_base_offset(const struct log *log);
+bool log_segment_ms_has_passed(const struct log *log, int64_t now_ms);
+/* Rolls the active segment, unless it is empty or the log is being changed. */
+void log_seal_active(struct log *log);
+
+#endif

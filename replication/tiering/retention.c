@@ -1,0 +1,182 @@
+/* Retention of a tiered partition. Every replica deletes the local segments that are in the store. The leader moves the
+ * log start offset through the remote segments, and the followers take it over. Once the start has reached the local
+ * segments, log_retain() continues as for any topic. */
+#include "core/log/log_sealed.h"
+#include "replication/tiering/internal.h"
+
+/* How long the catalog must list nothing at the log start before the start is moved for that reason alone. */
+#define RETENTION_GAP_NS (10 * TIERING_SECOND)
+
+static void retention_advance_start(struct partition *partition, int64_t offset)
+{
+    enum err err = log_advance_start(partition->log, offset);
+    MAYBE(err != ERR_OK); /* the start has moved; files go later */
+    partition_moved(partition);
+}
+
+void retention_apply_local(struct tier_worker *worker, struct partition *partition)
+{
+    int64_t local_start = log_local_start_offset(partition->log);
+    if (!partition->config->remote_storage_enable) {
+        if (partition_log_start(partition) < local_start && partition->_follow == NULL)
+            retention_advance_start(partition, local_start);
+        return;
+    }
+    int64_t end_offset = local_start;
+    if (remote_log_is_current(partition, 0))
+        end_offset =
+            log_local_retention_end(partition->log, io_wall_ms(worker->io), remote_log_pending_offset(partition));
+    shard_data_drop_local(partition, end_offset);
+}
+
+/* So that an idle partition ends up in the store. Local retention rolls only when all sealed segments are uploaded. */
+void retention_roll(struct partition *partition)
+{
+    struct log *log = partition->log;
+    int64_t now_ms = io_wall_ms(partition_io(partition)), end_offset = log_end_offset(log);
+    int64_t base_offset = log_active_base_offset(log), pending = remote_log_pending_offset(partition);
+    if (base_offset == end_offset || partition->_move != NULL || partition->_follow != NULL ||
+        (partition->config->remote_log_copy_disable && pending < end_offset))
+        return;
+    if ((partition->leads && log_segment_ms_has_passed(log, now_ms)) ||
+        (pending >= base_offset && log_local_retention_end(log, now_ms, end_offset) == end_offset))
+        log_seal_active(log);
+}
+
+/* ---- retention.ms and retention.bytes ---- */
+
+/* The bytes of a span from `offset` on. Segments overlap after a change of leader, and each offset counts once. */
+static int64_t retention_span_bytes(struct catalog_span span, int64_t offset)
+{
+    const struct catalog_segment *segment = span.segment;
+    int64_t first = offset > segment->start_offset ? offset : segment->start_offset;
+    double share = (double)(span.end_offset - first) / (double)(segment->end_offset + 1 - segment->start_offset);
+    return (int64_t)((double)segment->size_bytes * share);
+}
+
+/* By how much the whole log exceeds retention.bytes; negative if it does not. */
+static int64_t retention_excess_bytes(const struct partition *partition, const struct catalog_log *log)
+{
+    int64_t limit = partition->config->retention_bytes, pending = remote_log_pending_offset(partition);
+    if (limit < 0 || log->finished_bytes + log_size_bytes(partition->log) < limit)
+        return -1;
+    int64_t bytes = log_backlog_from(partition->log, pending).bytes;
+    for (int64_t offset = partition_log_start(partition); offset < pending;) {
+        struct catalog_span span = remote_log_span_from(partition, offset);
+        if (span.segment == NULL || span.segment->start_offset >= pending)
+            break;
+        bytes += retention_span_bytes(span, offset);
+        offset = span.end_offset;
+    }
+    return bytes - limit;
+}
+
+static int64_t retention_new_start(const struct partition *partition, int64_t now_ms)
+{
+    const struct topic_config *config = partition->config;
+    const struct catalog_log *log = remote_log_of(partition);
+    int64_t offset = partition_log_start(partition);
+    if (log == NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
+        return offset;
+    for (int64_t excess_bytes = retention_excess_bytes(partition, log);;) {
+        struct catalog_span span = remote_log_span_from(partition, offset);
+        if (span.segment == NULL || span.end_offset > partition->high_watermark)
+            return offset;
+        /* The records in between are on this disk only, and are not this segment's to expire. */
+        if (span.segment->start_offset > offset && span.segment->start_offset > log_local_start_offset(partition->log))
+            return offset;
+        int64_t bytes = retention_span_bytes(span, offset);
+        int64_t newest_ms =
+            span.segment->max_timestamp_ms >= 0 ? span.segment->max_timestamp_ms : span.segment->started_ms;
+        bool is_old = config->retention_ms >= 0 && newest_ms < now_ms - config->retention_ms;
+        if (!is_old && excess_bytes < bytes)
+            return offset;
+        excess_bytes -= bytes;
+        offset = span.end_offset;
+    }
+}
+
+static void retention_expire(struct tier_partition *owner, struct partition *partition)
+{
+    struct tier_worker *worker = owner->worker;
+    int64_t now_ns = io_now_ns(worker->io), start = partition_log_start(partition);
+    if (worker_has_confirmed(worker, &owner->new_start)) {
+        int64_t offset = retention_new_start(partition, io_wall_ms(worker->io)); /* the settings may have changed */
+        offset = offset < owner->new_start.offset ? offset : owner->new_start.offset;
+        owner->new_start.made_ns = 0;
+        if (offset > start)
+            retention_advance_start(partition, offset);
+        return;
+    }
+    if (owner->new_start.made_ns > 0 || now_ns < owner->next_expiry_ns)
+        return;
+    /* The jitter spreads the partitions over the rounds. */
+    enum { INTERVAL_MAX_MS = 86400000 };
+    int64_t interval_ms = worker->context->config->remote_log_manager_task_interval_ms;
+    interval_ms = interval_ms < INTERVAL_MAX_MS ? interval_ms : INTERVAL_MAX_MS;
+    interval_ms -= (int64_t)(io_random(worker->io) % (uint64_t)(interval_ms / 4 + 1));
+    owner->next_expiry_ns = now_ns + interval_ms * TIERING_MS;
+    owner->must_look_at_all = true;
+    int64_t offset = retention_new_start(partition, io_wall_ms(worker->io));
+    if (offset > start)
+        owner->new_start = (struct tier_proposal){offset, now_ns};
+}
+
+/* ---- a log start that is too low ---- */
+
+/* A partition of the catalog with too few in-sync replicas may hide committed records behind its high watermark. */
+static bool retention_catalog_is_healthy(const struct tier_partition *owner)
+{
+    const struct tier_worker *worker = owner->worker;
+    const struct image_topic *topic = image_topic_by_name(worker->context->image, SLICE_LITERAL(CATALOG_TOPIC));
+    if (topic == NULL || io_now_ns(worker->io) - worker->metadata_ns > TIERING_FRESH_NS)
+        return false;
+    const struct image_partition *partition =
+        &topic->partitions[catalog_partition_of(owner->topic_id, owner->index, topic->partition_count)];
+    return partition_has_enough_in_sync(&topic->config, partition->replica_count, partition->isr_count);
+}
+
+/* The start of the first finished segment of any lineage that ends at or above the offset. */
+static int64_t retention_first_listed(const struct catalog_log *log, int64_t offset)
+{
+    for (int32_t i = 0; log != NULL && i < log->count; i++)
+        if (log->segments[i]->state == CATALOG_COPY_FINISHED && log->segments[i]->end_offset >= offset)
+            return log->segments[i]->start_offset;
+    return INT64_MAX;
+}
+
+/* A crash or an unclean election can leave a leader with a start whose records have been deleted. The start moves at
+ * once if the catalog shows that deletion, and after a delay if it only lacks the records. */
+static void retention_close_gap(struct tier_partition *owner, struct partition *partition)
+{
+    const struct catalog_log *log = remote_log_of(partition);
+    int64_t start = partition_log_start(partition), offset = log_local_start_offset(partition->log);
+    int64_t now_ns = io_now_ns(owner->worker->io), since_ns = owner->gap_since_ns;
+    struct catalog_span span = remote_log_span_from(partition, start);
+    owner->gap_since_ns = 0;
+    if (span.segment != NULL && span.segment->start_offset < offset)
+        offset = span.segment->start_offset;
+    if (offset <= start)
+        return;
+    int64_t bound = log == NULL ? 0 : log->deleted_end_offset;
+    if (bound <= start && retention_catalog_is_healthy(owner)) {
+        owner->gap_since_ns = since_ns > 0 ? since_ns : now_ns;
+        if (now_ns - owner->gap_since_ns >= RETENTION_GAP_NS)
+            bound = retention_first_listed(log, start);
+    }
+    offset = bound < offset ? bound : offset;
+    if (offset <= start)
+        return;
+    DIAG(owner->worker->io, DIAG_INFO, "moving the log start offset past records that are not in remote storage",
+         "topic=%s partition=%d from=%lld to=%lld", partition->topic, partition->index, (long long)start,
+         (long long)offset);
+    retention_advance_start(partition, offset);
+}
+
+void retention_visit(struct tier_partition *owner, struct partition *partition)
+{
+    if (!partition->config->remote_storage_enable)
+        return;
+    retention_close_gap(owner, partition);
+    retention_expire(owner, partition);
+}

@@ -1,0 +1,56 @@
+/* What the metrics, the console and `ringmain tier status` show of a tiered partition. */
+#include "core/log/log_sealed.h"
+#include "replication/tiering/internal.h"
+
+static const char *status_copy_state(const struct tier_worker *worker, const struct partition *partition,
+                                     const struct tiering_status *status)
+{
+    const struct tier_partition *owner = worker_find(worker, partition->topic_id, partition->index);
+    const char *obstacle = upload_obstacle(worker, partition, status->pending_upload_offset);
+    if (obstacle != NULL)
+        return obstacle;
+    if (owner != NULL && owner->copy_problem != NULL)
+        return owner->copy_problem;
+    return owner == NULL || list_empty(&owner->tasks[TIER_UPLOAD].running) ? "queued" : "uploading";
+}
+
+bool tiering_status_of(const struct tiering *tiering, const struct partition *partition, struct tiering_status *status)
+{
+    if (tiering == NULL || partition->state != PARTITION_ONLINE || !partition->config->remote_storage_enable)
+        return false;
+    const struct catalog_log *log = remote_log_of(partition);
+    int64_t start = partition_log_start(partition), pending = remote_log_pending_offset(partition);
+    struct log_backlog backlog = log_backlog_from(partition->log, pending);
+    *status = (struct tiering_status){.local_start_offset = log_local_start_offset(partition->log),
+                                      .pending_upload_offset = pending,
+                                      .remote_bytes = log == NULL ? 0 : log->finished_bytes,
+                                      .remote_segments = log == NULL ? 0 : log->finished_count,
+                                      .copy_lag_bytes = backlog.sealed_bytes,
+                                      .copy_lag_segments = backlog.sealed_count};
+    for (int32_t i = 0; log != NULL && i < log->count && log->segments[i]->start_offset < start; i++)
+        if (log->segments[i]->end_offset < start) {
+            status->delete_lag_segments++;
+            status->delete_lag_bytes += log->segments[i]->size_bytes;
+        }
+    status->copy_state = status_copy_state(tiering->workers[io_shard(partition_io(partition))], partition, status);
+    return true;
+}
+
+void tiering_clear_gauges(struct metrics *metrics)
+{
+    uint64_t *values = metrics->values;
+    values[METRIC_REMOTE_COPY_LAG_BYTES] = values[METRIC_REMOTE_COPY_LAG_SEGMENTS] = 0;
+    values[METRIC_REMOTE_DELETE_LAG_BYTES] = values[METRIC_REMOTE_DELETE_LAG_SEGMENTS] = 0;
+    values[METRIC_REMOTE_LOG_BYTES] = values[METRIC_REMOTE_LOG_SEGMENTS] = 0;
+}
+
+void tiering_add_gauges(const struct tiering_status *status, struct metrics *metrics)
+{
+    uint64_t *values = metrics->values;
+    values[METRIC_REMOTE_COPY_LAG_BYTES] += (uint64_t)status->copy_lag_bytes;
+    values[METRIC_REMOTE_COPY_LAG_SEGMENTS] += (uint64_t)status->copy_lag_segments;
+    values[METRIC_REMOTE_DELETE_LAG_BYTES] += (uint64_t)status->delete_lag_bytes;
+    values[METRIC_REMOTE_DELETE_LAG_SEGMENTS] += (uint64_t)status->delete_lag_segments;
+    values[METRIC_REMOTE_LOG_BYTES] += (uint64_t)status->remote_bytes;
+    values[METRIC_REMOTE_LOG_SEGMENTS] += (uint64_t)status->remote_segments;
+}

@@ -1,0 +1,68 @@
+/* replication/tiering/tiering.h -- uploads sealed segments to the object store and expires them: the role of Kafka's
+ * RemoteLogManager and TopicBasedRemoteLogMetadataManager (KIP-405). core/remote_read reads them.
+ *
+ *   control shard   catalog_reader.c   fetches __remote_log_metadata and delivers its records to the data shards
+ *                   catalog_trim.c     deletes the records that no segment needs any more
+ *   data shards     worker.c           folds the records, and visits each partition once a second
+ *                   upload.c           leader: COPY_STARTED, three objects, COPY_FINISHED
+ *                   producer_chain.c   the producer snapshots that go with them
+ *                   retention.c        every replica: local retention. Leader: the log start offset
+ *                   removal.c          leader: DELETE_STARTED, three objects, DELETE_FINISHED
+ *                   catalog_writer.c   produces those records with acks=all
+ *
+ * The rules that keep every offset from the log start readable:
+ *   1. A segment is uploaded only when it is durable and below the last stable offset, and every CRC matches.
+ *   2. A local segment is deleted only when finished remote segments of this log's lineage cover it, as read back from
+ *      __remote_log_metadata.
+ *   3. Retention moves the log start only on metadata that was confirmed to be current after the decision.
+ *   4. A finished remote segment is deleted only when it ends below the log start of every in-sync replica, and this
+ *      broker is confirmed to have been the leader after that start was chosen. Every later leader has that start, so a
+ *      deletion that is delayed does no harm. Turning tiering off and deleting the topic need the same confirmation.
+ *
+ * Core: control shard, unless a function says otherwise. Memory: each shard's own. Errors: everything is retried; a
+ * store or catalog that is unavailable only makes local segments stay.
+ */
+#ifndef RINGMAIN_REPLICATION_TIERING_TIERING_H
+#define RINGMAIN_REPLICATION_TIERING_TIERING_H
+
+#include "core/s3/settings.h"
+#include "replication/cluster/controller_channel.h"
+
+struct partition;
+struct tiering;
+
+struct tiering_options {
+    const struct cluster_node *node; /* its data shards are open and do not run yet */
+    struct controller_channel *channel;
+    const struct broker_config *config; /* outlives the broker */
+    char *(*environment)(const char *name);
+};
+
+/* Blocking. Sends nothing before a tiered topic or __remote_log_metadata exists. */
+enum err tiering_open(const struct tiering_options *options, struct tiering **opened, char why[512]) MUST_CHECK;
+const struct s3_settings *tiering_settings(const struct tiering *tiering);
+
+/* For these four `tiering` may be NULL. */
+void tiering_apply(struct tiering *tiering, const struct image *image); /* every shard has applied it */
+void tiering_stop(struct tiering *tiering);                             /* does not wait for the store */
+bool tiering_is_stopped(const struct tiering *tiering);                 /* no log is in use any more */
+void tiering_close(struct tiering *tiering); /* when it is stopped or never ran, before the data shards are closed */
+
+/* While the bucket may belong to another cluster, nothing is uploaded or deleted. */
+enum tiering_block { TIERING_UNBLOCKED, TIERING_OWNER_UNKNOWN, TIERING_FOREIGN_OWNER };
+void tiering_set_block(struct tiering *tiering, enum tiering_block block);
+
+struct tiering_status {
+    int64_t local_start_offset, pending_upload_offset;
+    int64_t remote_bytes, copy_lag_bytes, delete_lag_bytes;
+    int32_t remote_segments, copy_lag_segments, delete_lag_segments;
+    const char *copy_state; /* constant text: what the upload is doing or waiting for */
+};
+/* On the partition's shard. False: it is not a tiered partition with a log, or `tiering` is NULL. */
+bool tiering_status_of(const struct tiering *tiering, const struct partition *partition,
+                       struct tiering_status *status) MUST_CHECK;
+/* The sums over the partitions that a shard leads. */
+void tiering_clear_gauges(struct metrics *metrics);
+void tiering_add_gauges(const struct tiering_status *status, struct metrics *metrics);
+
+#endif

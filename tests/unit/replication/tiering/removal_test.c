@@ -1,0 +1,177 @@
+/* Goal:   remote segments are deleted when they are no longer needed, and never before.
+ * Method: a simulated broker and store; see fixture.h. A watcher in the store checks every deletion. */
+#include "tests/unit/replication/tiering/fixture.h"
+
+static void before_request(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method,
+                           const char *key)
+{
+    struct object_name name;
+    enum object_kind kind;
+    if (method == IO_HTTP_DELETE && object_key_parse("", key, &name, &kind))
+        assert_true(name.start_offset < log_start());
+}
+
+static void expect_the_start_to_move_before_objects_go(void)
+{
+    static struct sim_store_watch watch = {before_request};
+    sim_store_set_watch(handler.host.sim, &watch);
+}
+
+static void retention_bytes_counts_each_offset_once(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=300"));
+    produce(10);
+    pass(SETTLE_MS);
+    int64_t each = (int64_t)object_of(0, OBJECT_LOG).length;
+    assert_true(status().local_start_offset == 6 && object_count() == 27);
+    expect_the_start_to_move_before_objects_go();
+    alter(SETTINGS(arena_printf(&handler.arena, "retention.bytes=%lld", (long long)each * 7)));
+    cut_power();
+    pass(SETTLE_MS);
+    assert_true(log_start() == 3 && object_count() == 18);
+    assert_int_equal(handler_fetch(&topic, 0, 2, 0)->error_code, KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+    expect_readable(3, 10);
+}
+
+static void retention_ms_applies_to_both_tiers_while_the_store_is_down(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=20000"));
+    expect_the_start_to_move_before_objects_go();
+    produce(3);
+    pass(SETTLE_MS);
+    set_store_down(true);
+    produce(3);
+    pass(16000);
+    assert_true(log_start() == 3 && object_count() == 9);
+    pass(SETTLE_MS);
+    assert_int_equal(log_start(), 6);
+    set_store_down(false);
+    pass(80000);
+    assert_true(object_count() == 0 && remote_log_of(replica_of(topic.id))->count == 0);
+}
+
+static void delete_records_inside_a_remote_segment_survives_a_power_cut(void **state)
+{
+    create(SETTINGS(TIERED, "internal.segment.bytes=250", "local.retention.bytes=1"));
+    produce(10);
+    pass(SETTLE_MS);
+    assert_true(status().local_start_offset == 9 && object_count() == 9);
+    expect_the_start_to_move_before_objects_go();
+    delete_records(&topic, 4);
+    cut_power();
+    assert_int_equal(handler_fetch(&topic, 0, 3, 0)->error_code, KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 6);
+    expect_readable(4, 10);
+}
+
+static void a_start_that_was_lost_is_raised_to_the_first_remote_record(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(6);
+    pass(SETTLE_MS);
+    delete_records(&topic, 2);
+    pass(SETTLE_MS);
+    client_close(&handler.client);
+    sim_node_crash(handler.host.node, SIM_KILL);
+    assert_int_equal(fs_unlink(sim_disk_fs(sim_node_disk(handler.host.node)), "/data/log-start-offset-checkpoint"),
+                     ERR_OK);
+    start_again();
+    pass(SETTLE_MS);
+    assert_int_equal(log_start(), 2);
+    expect_readable(2, 6);
+}
+
+static void switching_off_and_on_leaves_no_gap(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=100"));
+    produce(6);
+    pass(SETTLE_MS);
+    alter(SETTINGS("remote.log.copy.disable=true", "local.retention.bytes=-2"));
+    produce(3);
+    pass(SETTLE_MS);
+    assert_int_equal(status().pending_upload_offset, 5);
+    alter(SETTINGS("remote.log.copy.disable=false", "local.retention.bytes=100"));
+    pass(SETTLE_MS);
+    assert_true(status().local_start_offset == 7 && object_count() == 24);
+    expect_readable(0, 9);
+    for (int off_ms = 0; off_ms <= 2000; off_ms += 250) {
+        int64_t local_start = status().local_start_offset;
+        alter(SETTINGS("remote.storage.enable=false", "remote.log.delete.on.disable=true"));
+        assert_int_equal(log_start(), local_start);
+        pass(off_ms);
+        alter(SETTINGS(TIERED));
+        produce(3);
+        pass(SETTLE_MS);
+        assert_true(log_start() == local_start && status().local_start_offset == local_start + 3);
+        expect_readable(local_start, local_start + 5);
+    }
+    alter(SETTINGS("remote.storage.enable=false"));
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 0);
+}
+
+static void a_topic_that_is_deleted_while_the_store_is_down_loses_its_objects_later(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(30);
+    pass(SETTLE_MS);
+    set_store_down(true);
+    struct delete_topics_request_delete_topic_state deleted = {.topic_id = topic.id};
+    struct delete_topics_request request = {.topics = {&deleted, 1}, .timeout_ms = 1000};
+    struct delete_topics_response response;
+    handler_ask(API_DELETE_TOPICS, &request, &response);
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    pass(SETTLE_MS);
+    cut_power();
+    produce(3);
+    assert_int_equal(object_count(), 87);
+    set_store_down(false);
+    pass(80000);
+    assert_int_equal(object_count(), 6);
+    expect_readable(0, 3);
+}
+
+static void the_catalog_is_trimmed_to_its_first_segment_that_exists(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(4);
+    pass(SETTLE_MS);
+    produce(2);
+    delete_records(&topic, 3);
+    pass(620000);
+    assert_int_equal(partition_log_start(replica_of(catalog_topic().id)), 6);
+    restart();
+    expect_readable(3, 6);
+    assert_int_equal(status().remote_segments, 2);
+}
+
+static void an_unknown_record_stops_only_the_deletions(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(4);
+    pass(SETTLE_MS);
+    struct topic catalog = catalog_topic();
+    assert_int_equal(handler_produce(&catalog, 0, handler_text("\1\11"), -1)->error_code, KAFKA_ERROR_NONE);
+    delete_records(&topic, 2);
+    produce(2);
+    pass(SETTLE_MS);
+    assert_true(object_count() == 15 && status().delete_lag_segments == 2);
+    assert_int_equal(broker_control(handler.host.broker)->metrics.values[METRIC_REMOTE_METADATA_BAD_RECORDS], 1);
+    expect_readable(2, 6);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TIERING_TEST(retention_bytes_counts_each_offset_once),
+        TIERING_TEST(retention_ms_applies_to_both_tiers_while_the_store_is_down),
+        TIERING_TEST(delete_records_inside_a_remote_segment_survives_a_power_cut),
+        TIERING_TEST(a_start_that_was_lost_is_raised_to_the_first_remote_record),
+        TIERING_TEST(switching_off_and_on_leaves_no_gap),
+        TIERING_TEST(a_topic_that_is_deleted_while_the_store_is_down_loses_its_objects_later),
+        TIERING_TEST(the_catalog_is_trimmed_to_its_first_segment_that_exists),
+        TIERING_TEST(an_unknown_record_stops_only_the_deletions),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

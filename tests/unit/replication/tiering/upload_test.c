@@ -1,0 +1,245 @@
+/* Goal:   sealed segments reach the store whole, in order and with their producer state, and leave the disk only then.
+ * Method: a simulated broker and store; see fixture.h. */
+#include "tests/unit/replication/tiering/fixture.h"
+
+static void expect_refusal(const char *const *settings, const char *text)
+{
+    const struct create_topics_response_creatable_topic_result *result = try_create(settings);
+    assert_int_equal(result->error_code, KAFKA_ERROR_INVALID_CONFIG);
+    assert_non_null(memmem(result->error_message.data, result->error_message.length, text, strlen(text)));
+}
+
+static void invalid_settings_are_refused_with_kafkas_texts(void **state)
+{
+    expect_refusal(SETTINGS(TIERED, "cleanup.policy=compact,delete"),
+                   "only supports topics with cleanup.policy=delete");
+    expect_refusal(SETTINGS(TIERED, "local.retention.ms=-1"),
+                   "Invalid value -1 for configuration local.retention.ms: Value must not be -1 as retention.ms value "
+                   "is set as 604800000.");
+    expect_refusal(SETTINGS(TIERED, "local.retention.bytes=6", "retention.bytes=5"),
+                   "Value must not be more than retention.bytes property value: 5");
+    expect_refusal(SETTINGS(TIERED, "local.retention.ms=5", "remote.log.copy.disable=true"), "the identical value");
+    create(SETTINGS("local.retention.ms=-1"));
+    assert_int_equal(try_alter(OF_TOPIC, SETTINGS(TIERED))->error_code, KAFKA_ERROR_INVALID_CONFIG);
+    alter(SETTINGS(TIERED, "retention.ms=-1"));
+    alter(SETTINGS("cleanup.policy="));
+    assert_int_equal(try_alter(OF_TOPIC, SETTINGS("cleanup.policy=compact"))->error_code, KAFKA_ERROR_INVALID_CONFIG);
+    assert_int_equal(try_alter(OF_TOPIC, SETTINGS("remote.storage.enable=false"))->error_code,
+                     KAFKA_ERROR_INVALID_CONFIG);
+}
+
+static void sealed_segments_are_uploaded_and_then_deleted_locally(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    produce(6);
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 15);
+    assert_int_equal(catalog_records(), 10);
+    assert_string_equal(status().copy_state, "up to date");
+    assert_true(status().local_start_offset == 0 && status().pending_upload_offset == 5);
+    struct slice object = object_of(3, OBJECT_LOG), local = handler_fetch(&topic, 0, 3, 0)->records.data;
+    assert_true(slice_equal(object, slice_of(local.data, object.length)));
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("log.local.retention.bytes=100"))->error_code, KAFKA_ERROR_NONE);
+    pass(SETTLE_MS);
+    assert_true(status().local_start_offset == 4 && log_start() == 0);
+    cut_power();
+    expect_readable(0, 6);
+    pass(SETTLE_MS);
+    assert_int_equal(catalog_records(), 10);
+}
+
+static void an_idle_partition_ends_up_in_the_store_even_with_future_timestamps(void **state)
+{
+    create(SETTINGS(TIERED, "local.retention.ms=2000"));
+    sim_node_jump_clock(handler.host.other, 3000000);
+    produce(3);
+    pass(SETTLE_MS);
+    assert_true(status().local_start_offset == 3 && status().remote_segments == 1);
+    restart();
+    expect_readable(0, 3);
+}
+
+static void segment_ms_rolls_an_idle_partition(void **state)
+{
+    create(SETTINGS(TIERED, "segment.ms=2000"));
+    produce(3);
+    pass(SETTLE_MS);
+    assert_true(status().pending_upload_offset == 3 && status().remote_segments == 1);
+}
+
+static struct slice index_of(int64_t offset, enum manifest_index index)
+{
+    struct manifest manifest;
+    assert_int_equal(manifest_parse(object_of(offset, OBJECT_MANIFEST), &handler.arena, &manifest), ERR_OK);
+    return slice_of(object_of(offset, OBJECT_INDEXES).data + manifest.indexes[index].pos,
+                    (size_t)manifest.indexes[index].length);
+}
+
+static void produce_as(int64_t producer_id, int32_t sequence)
+{
+    struct batch_header header = {.producer_id = producer_id, .base_sequence = sequence};
+    struct slice batch = handler_batch(SLICE_NULL, SLICE_LITERAL("value"), &header);
+    assert_int_equal(handler_produce(&topic, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+}
+
+/* -1: the snapshot of that segment does not have the producer. */
+static int32_t sequence_in_snapshot(int64_t offset, int64_t producer_id)
+{
+    struct producer_state producers;
+    producer_state_init(&producers, handler.arena.mem);
+    assert_int_equal(producer_snapshot_read(&producers, index_of(offset, MANIFEST_PRODUCER_SNAPSHOT)), ERR_OK);
+    const struct producer_entry *entry = producer_find(&producers, producer_id);
+    int32_t sequence = entry == NULL ? -1 : producer_last_sequence(entry);
+    producer_state_fini(&producers);
+    return sequence;
+}
+
+static void each_segment_has_the_producer_state_at_its_end_also_after_a_restart(void **state)
+{
+    create(SETTINGS(SMALL));
+    produce_as(7, 0);
+    for (int32_t sequence = 0; sequence < 8; sequence++)
+        produce_as(8, sequence);
+    alter(SETTINGS(TIERED, "local.retention.bytes=1"));
+    pass(SETTLE_MS);
+    assert_int_equal(status().local_start_offset, 8);
+    restart();
+    produce_as(8, 8);
+    pass(SETTLE_MS);
+    for (int32_t offset = 0; offset < 9; offset++) {
+        assert_int_equal(sequence_in_snapshot(offset, 7), 0);
+        assert_int_equal(sequence_in_snapshot(offset, 8), offset - 1);
+    }
+}
+
+static struct batch_header begin_transaction(void)
+{
+    struct slice id = SLICE_LITERAL("id");
+    struct find_coordinator_request find = {.key_type = 1, .coordinator_keys = {&id, 1}};
+    struct find_coordinator_response found;
+    struct init_producer_id_request init = {
+        .transactional_id = id, .transaction_timeout_ms = 60000, .producer_id = -1, .producer_epoch = -1};
+    struct init_producer_id_response producer;
+    handler_ask(API_FIND_COORDINATOR, &find, &found);
+    pass(1000);
+    handler_ask(API_INIT_PRODUCER_ID, &init, &producer);
+    assert_int_equal(producer.error_code, KAFKA_ERROR_NONE);
+    struct batch_header header = {.producer_id = producer.producer_id,
+                                  .producer_epoch = producer.producer_epoch,
+                                  .attributes = BATCH_TRANSACTIONAL};
+    struct produce_request_partition_produce_data part = {.records.data = handler_batch(SLICE_NULL, id, &header)};
+    struct produce_request_topic_produce_data data = {.topic_id = topic.id, .partition_data = {&part, 1}};
+    struct produce_request request = {.acks = -1, .timeout_ms = 1000, .transactional_id = id, .topic_data = {&data, 1}};
+    struct produce_response response;
+    handler_ask(API_PRODUCE, &request, &response);
+    assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code, KAFKA_ERROR_NONE);
+    return header;
+}
+
+static void an_open_transaction_holds_the_upload_back(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    produce(1);
+    struct batch_header header = begin_transaction();
+    produce(2);
+    pass(SETTLE_MS);
+    assert_int_equal(status().pending_upload_offset, 1);
+    assert_string_equal(status().copy_state, "a transaction is open");
+    struct end_txn_request end = {.transactional_id = SLICE_LITERAL("id"),
+                                  .producer_id = header.producer_id,
+                                  .producer_epoch = header.producer_epoch};
+    struct end_txn_response ended;
+    handler_ask(API_END_TXN, &end, &ended);
+    pass(100);
+    produce(1);
+    pass(SETTLE_MS);
+    assert_int_equal(status().pending_upload_offset, 5);
+    assert_int_equal(index_of(3, MANIFEST_TXN_INDEX).length, 0);
+    assert_int_equal(index_of(4, MANIFEST_TXN_INDEX).length, LOG_ABORTED_BYTES);
+    assert_false(remote_log_span_from(replica_of(topic.id), 4).segment->is_txn_index_empty);
+}
+
+static void an_outage_of_the_store_only_delays_uploads(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    pass(SETTLE_MS);
+    set_store_down(true);
+    produce(9);
+    pass(20000);
+    int64_t records = catalog_records();
+    pass(100000);
+    assert_int_equal(catalog_records(), records);
+    assert_true(status().local_start_offset == 0 && status().copy_lag_segments == 8);
+    assert_true(strcmp(status().copy_state, "up to date") != 0);
+    set_store_down(false);
+    pass(80000);
+    assert_true(status().local_start_offset == 8 && object_count() == 24);
+    expect_readable(0, 9);
+}
+
+static void a_stop_does_not_wait_for_the_store_and_its_abandoned_uploads_are_deleted(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    pass(SETTLE_MS);
+    sim_store_faults(handler.host.sim)->is_stalled = true;
+    produce(3);
+    pass(3000);
+    restart();
+    sim_store_faults(handler.host.sim)->is_stalled = false;
+    pass(80000);
+    assert_int_equal(remote_log_of(replica_of(topic.id))->count, 4);
+    sim_node_jump_clock(handler.host.node, 1200000);
+    pass(SETTLE_MS);
+    assert_true(remote_log_of(replica_of(topic.id))->count == 2 && object_count() == 6);
+}
+
+static void a_damaged_segment_is_not_uploaded_until_it_is_repaired(void **state)
+{
+    static const char path[] = "/data/t-0/00000000000000000001.log";
+    create(SETTINGS(SMALL));
+    produce(4);
+    assert_true(sim_disk_rot(sim_node_disk(handler.host.node), path, 70, 1));
+    alter(SETTINGS(TIERED, "local.retention.bytes=1"));
+    pass(SETTLE_MS);
+    assert_true(status().pending_upload_offset == 1 && status().local_start_offset == 1);
+    assert_string_equal(status().copy_state, "a local segment is damaged");
+    assert_int_equal(log_damage_count(replica_of(topic.id)->log), 1);
+    assert_true(sim_disk_rot(sim_node_disk(handler.host.node), path, 70, 1));
+    restart();
+    pass(SETTLE_MS);
+    assert_int_equal(status().pending_upload_offset, 3);
+    expect_readable(0, 4);
+}
+
+static void the_copy_quota_limits_the_rate(void **state)
+{
+    enum { RECORD_BYTES = 50000, RATE = 100000 };
+    create(SETTINGS("internal.segment.bytes=60000"));
+    struct slice value = slice_of(arena_alloc(&handler.arena, RECORD_BYTES), RECORD_BYTES);
+    for (int i = 0; i < 41; i++)
+        handler_produce(&topic, 0, handler_batch(SLICE_NULL, value, NULL), -1);
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("remote.log.manager.copy.max.bytes.per.second=100000"))->error_code,
+                     KAFKA_ERROR_NONE);
+    alter(SETTINGS(TIERED));
+    pass(5000);
+    uint64_t before = sim_store_stats(handler.host.sim)->put_bytes;
+    pass(10000);
+    assert_in_range(sim_store_stats(handler.host.sim)->put_bytes - before, 9 * RATE, 11 * RATE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TIERING_TEST(invalid_settings_are_refused_with_kafkas_texts),
+        TIERING_TEST(sealed_segments_are_uploaded_and_then_deleted_locally),
+        TIERING_TEST(an_idle_partition_ends_up_in_the_store_even_with_future_timestamps),
+        TIERING_TEST(segment_ms_rolls_an_idle_partition),
+        TIERING_TEST(each_segment_has_the_producer_state_at_its_end_also_after_a_restart),
+        TIERING_TEST(an_open_transaction_holds_the_upload_back),
+        TIERING_TEST(an_outage_of_the_store_only_delays_uploads),
+        TIERING_TEST(a_stop_does_not_wait_for_the_store_and_its_abandoned_uploads_are_deleted),
+        TIERING_TEST(a_damaged_segment_is_not_uploaded_until_it_is_repaired),
+        TIERING_TEST(the_copy_quota_limits_the_rate),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
