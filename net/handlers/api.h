@@ -73,6 +73,10 @@ void handle_sync_group(struct request *request);
 void handle_describe_groups(struct request *request);
 void handle_list_groups(struct request *request);
 void handle_delete_groups(struct request *request);
+void handle_share_group_heartbeat(struct request *request);
+void handle_share_group_describe(struct request *request);
+void handle_streams_group_heartbeat(struct request *request);
+void handle_streams_group_describe(struct request *request);
 void handle_offset_delete(struct request *request);
 void handle_share_fetch(struct request *request);       /* and ShareAcknowledge */
 void handle_share_group_state(struct request *request); /* the five APIs of the share coordinator */

@@ -37,6 +37,7 @@ static const struct acl_condition
     auto_creation = {.text = "to create it automatically"},
     other_owner = {.text = "for another owner"},
     other_token = {.text = "for a token of others; either of the two is enough"},
+    missing_internal = {.text = "to have a missing internal topic created; a denial is reported in the status"},
     group_key = {"for key type GROUP", "key_type", BIT(0)},
     transaction_key = {"for key type TRANSACTION", "key_type", BIT(1)},
     share_key = {"for key type SHARE", "key_type", BIT(2)},
@@ -177,6 +178,10 @@ static const struct handler table[] = {
      &assign_replicas_to_dirs_api},
     {API_LIST_CONFIG_RESOURCES, AT_BROKERS, 0, handle_list_config_resources, ACLS(CLUSTER(DESCRIBE_CONFIGS))},
     {API_DESCRIBE_TOPIC_PARTITIONS, AT_BROKERS, 0, handle_describe_topic_partitions, ACLS(AT_LOOKUP(DESCRIBE, TOPIC))},
+    {API_SHARE_GROUP_HEARTBEAT, AT_BROKERS, ON_CONTROL, handle_share_group_heartbeat,
+     ACLS(NAMED(READ, GROUP, "group_id"), AT_LOOKUP(DESCRIBE, TOPIC))},
+    {API_SHARE_GROUP_DESCRIBE, AT_BROKERS, ON_CONTROL, handle_share_group_describe,
+     ACLS(EACH(DESCRIBE, GROUP, "group_ids", "groups"), AT_LOOKUP(DESCRIBE, TOPIC))},
     {API_SHARE_FETCH, AT_BROKERS, 0, handle_share_fetch, ACLS(AT_LOOKUP(READ, GROUP), AT_LOOKUP(READ, TOPIC))},
     {API_SHARE_ACKNOWLEDGE, AT_BROKERS, 0, handle_share_fetch, ACLS(AT_LOOKUP(READ, GROUP), AT_LOOKUP(READ, TOPIC))},
     {API_ADD_RAFT_VOTER, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(ALTER))},
@@ -189,6 +194,11 @@ static const struct handler table[] = {
     {API_WRITE_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
     {API_DELETE_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
     {API_READ_SHARE_GROUP_STATE_SUMMARY, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
+    {API_STREAMS_GROUP_HEARTBEAT, AT_BROKERS, ON_CONTROL, handle_streams_group_heartbeat,
+     ACLS(NAMED(READ, GROUP, "group_id"), AT_LOOKUP(DESCRIBE, TOPIC),
+          AT_LOOKUP(CREATE, TOPIC, .or_cluster = ACL_CREATE, .when = &missing_internal))},
+    {API_STREAMS_GROUP_DESCRIBE, AT_BROKERS, ON_CONTROL, handle_streams_group_describe,
+     ACLS(EACH(DESCRIBE, GROUP, "group_ids", "groups"), AT_LOOKUP(DESCRIBE, TOPIC))},
 };
 // clang-format on
 

@@ -1,4 +1,5 @@
 /* DeleteGroups (KIP-229): each group by its own machine, answered when the last one has gone. */
+#include "core/coordinator/share_groups.h"
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
 
@@ -7,7 +8,7 @@ typedef struct delete_groups_response_deletable_group_result result;
 struct delete_groups;
 
 struct one_group {
-    struct group_request base;
+    struct share_group_change change;
     struct delete_groups *all;
     result *result;
 };
@@ -26,26 +27,23 @@ static void one_is_done(struct delete_groups *state)
         request_answer(state->request, &state->response);
 }
 
-static void answered(struct group_call *call)
+static void deleted(struct share_group_change *change)
 {
-    struct one_group *group = CONTAINER_OF(call, struct one_group, base.call);
-    group->result->error_code = call->error;
+    struct one_group *group = CONTAINER_OF(change, struct one_group, change);
+    group->result->error_code = change->error;
     one_is_done(group->all);
 }
 
 static void delete_one(struct one_group *group, struct slice group_id)
 {
     struct request *request = group->all->request;
-    struct group_machine *machine;
-    group_request_init(&group->base, request, answered);
     group->result->group_id = group_id;
-    group->result->error_code = groups_enter(request_groups(request), group_id, &machine);
-    if (group->result->error_code != KAFKA_ERROR_NONE) {
-        one_is_done(group->all);
-        return;
-    }
-    group_delete(machine, group_id, &group->base.call);
-    groups_leave(machine);
+    group->change = (struct share_group_change){.done = deleted,
+                                                .groups = request_groups(request),
+                                                .shares = request->shard->control->shares,
+                                                .arena = &request->arena,
+                                                .group_id = group_id};
+    share_groups_delete(&group->change);
 }
 
 static bool is_repeated(const struct delete_groups_request *asked, int32_t at)

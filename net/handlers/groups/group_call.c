@@ -1,5 +1,7 @@
 #include "net/handlers/groups/group_call.h"
 
+#include "core/group/modern.h"
+
 void group_request_init(struct group_request *group_request, struct request *request,
                         void (*answered)(struct group_call *call))
 {
@@ -29,4 +31,12 @@ bool group_request_begin(struct group_request *group_request, struct request *re
         return false;
     group_request_init(group_request, request, answered);
     return true;
+}
+
+int16_t group_request_enter_typed(const struct request *request, enum group_type type, struct slice group_id,
+                                  struct group_machine **machine)
+{
+    if (!modern_is_enabled(request->shard->image, type))
+        return KAFKA_ERROR_UNSUPPORTED_VERSION;
+    return group_id.length == 0 ? KAFKA_ERROR_INVALID_GROUP_ID : groups_enter(request_groups(request), group_id, machine);
 }

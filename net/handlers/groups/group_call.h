@@ -28,6 +28,9 @@ void group_request_init(struct group_request *group_request, struct request *req
 bool group_request_begin(struct group_request *group_request, struct request *request, void *asked,
                          void (*answered)(struct group_call *call)) MUST_CHECK;
 bool group_request_refuse(struct request *request) MUST_CHECK; /* false */
+/* groups_enter for an API of one type of group: also UNSUPPORTED_VERSION if that type is off, and INVALID_GROUP_ID. */
+int16_t group_request_enter_typed(const struct request *request, enum group_type type, struct slice group_id,
+                                  struct group_machine **machine) MUST_CHECK;
 static inline struct group_request *group_request_of(struct group_call *call)
 {
     return CONTAINER_OF(call, struct group_request, call);
