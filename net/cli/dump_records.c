@@ -15,11 +15,34 @@ struct kind {
     const struct wire_schema *key, *value;
 };
 
+#define KIND(topic, key_version, name) {topic, key_version, &name##_key_schema, &name##_value_schema}
+
 static const struct kind kinds[] = {
-    {"__consumer_offsets-", 0, &offset_commit_key_schema, &offset_commit_value_schema},
-    {"__consumer_offsets-", 1, &offset_commit_key_schema, &offset_commit_value_schema},
-    {"__consumer_offsets-", 2, &group_metadata_key_schema, &group_metadata_value_schema},
-    {"__transaction_state-", 0, &transaction_log_key_schema, &transaction_log_value_schema},
+    KIND("__consumer_offsets-", 0, offset_commit),
+    KIND("__consumer_offsets-", 1, offset_commit),
+    KIND("__consumer_offsets-", 2, group_metadata),
+    KIND("__consumer_offsets-", 3, consumer_group_metadata),
+    KIND("__consumer_offsets-", 4, consumer_group_partition_metadata),
+    KIND("__consumer_offsets-", 5, consumer_group_member_metadata),
+    KIND("__consumer_offsets-", 6, consumer_group_target_assignment_metadata),
+    KIND("__consumer_offsets-", 7, consumer_group_target_assignment_member),
+    KIND("__consumer_offsets-", 8, consumer_group_current_member_assignment),
+    KIND("__consumer_offsets-", 10, share_group_member_metadata),
+    KIND("__consumer_offsets-", 11, share_group_metadata),
+    KIND("__consumer_offsets-", 12, share_group_target_assignment_metadata),
+    KIND("__consumer_offsets-", 13, share_group_target_assignment_member),
+    KIND("__consumer_offsets-", 14, share_group_current_member_assignment),
+    KIND("__consumer_offsets-", 15, share_group_state_partition_metadata),
+    KIND("__consumer_offsets-", 16, consumer_group_regular_expression),
+    KIND("__consumer_offsets-", 17, streams_group_metadata),
+    KIND("__consumer_offsets-", 19, streams_group_member_metadata),
+    KIND("__consumer_offsets-", 20, streams_group_target_assignment_metadata),
+    KIND("__consumer_offsets-", 21, streams_group_target_assignment_member),
+    KIND("__consumer_offsets-", 22, streams_group_current_member_assignment),
+    KIND("__consumer_offsets-", 23, streams_group_topology),
+    KIND("__share_group_state-", 0, share_snapshot),
+    KIND("__share_group_state-", 1, share_update),
+    KIND("__transaction_state-", 0, transaction_log),
 };
 
 static const struct kind *kind_of(const char *path, struct slice key)

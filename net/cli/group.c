@@ -1,5 +1,6 @@
 /* ringmain group list|describe|lag|reset-offsets|delete|delete-offsets */
 #include "core/wire/error.h"
+#include "core/wire/text.h"
 #include "net/cli/admin_commands.h"
 #include "net/cli/group_view.h"
 
@@ -8,12 +9,12 @@
 struct group_options {
     const char *states[CLI_REPEAT_MAX], *topics[CLI_REPEAT_MAX];
     int state_count, topic_count;
-    const char *partition, *offset, *timestamp, *duration;
+    const char *type, *partition, *offset, *timestamp, *duration;
     bool earliest, latest, dry_run;
     struct group_lag_options lag;
 };
 
-enum { AT_END = -1, AT_BEGINNING = -2 };
+enum { AT_END = -1, AT_BEGINNING = -2, NAME_SHOWN_BYTES = 300 };
 
 /* ---- list ---------------------------------------------------------------------------------------------------------
  */
@@ -24,7 +25,24 @@ static int by_id(const void *a, const void *b)
     return cli_order(left->group_id, right->group_id);
 }
 
-static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_request *request, json_t *groups)
+/* GROUP_TYPE_COUNT: there is no such type. */
+static enum group_type type_named(struct slice name)
+{
+    enum group_type type = GROUP_TYPE_CLASSIC;
+    while (type < GROUP_TYPE_COUNT && (name.length != strlen(group_type_name(type)) ||
+                                       strncasecmp((const char *)name.data, group_type_name(type), name.length) != 0))
+        type++;
+    return type;
+}
+
+/* Brokers before Kafka 3.8 have only classic groups, and name no type. */
+static const char *type_name_of(struct slice listed)
+{
+    enum group_type type = listed.length == 0 ? GROUP_TYPE_CLASSIC : type_named(listed);
+    return type == GROUP_TYPE_COUNT ? "unknown" : group_type_name(type);
+}
+
+static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_request *request, const char *wanted_type, json_t *groups)
 {
     struct list_groups_response response;
     if (!cli_call(cli, node, API_LIST_GROUPS, request, &response))
@@ -35,10 +53,13 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_
         qsort(response.groups.items, (size_t)response.groups.count, sizeof *response.groups.items, by_id);
     for (int32_t i = 0; i < response.groups.count; i++) {
         const struct list_groups_response_listed_group *group = &response.groups.items[i];
+        const char *type = type_name_of(group->group_type);
+        if (wanted_type != NULL && strcasecmp(wanted_type, type) != 0)
+            continue;
         if (!cli->json)
-            printf("%-40.*s %-20.*s %.*s\n", SLICE_ARG(group->group_id), SLICE_ARG(group->group_state),
-                   SLICE_ARG(group->protocol_type));
-        json_array_append_new(groups, json_pack("{s:o,s:o,s:o,s:i}", "group", cli_json_text(group->group_id), "state",
+            printf("%-40.*s %-20.*s %-10.*s %s\n", SLICE_ARG(group->group_id), SLICE_ARG(group->group_state),
+                   SLICE_ARG(group->protocol_type), type);
+        json_array_append_new(groups, json_pack("{s:o,s:s,s:o,s:o,s:i}", "group", cli_json_text(group->group_id), "type", type, "state",
                                                 cli_json_text(group->group_state), "protocol_type",
                                                 cli_json_text(group->protocol_type), "coordinator", node));
     }
@@ -68,6 +89,8 @@ static bool list(struct cli *cli, const struct group_options *options)
     for (int i = 0; i < options->state_count; i++)
         if (!is_state(options->states[i]))
             return false;
+    if (options->type != NULL && type_named(slice_from_string(options->type)) == GROUP_TYPE_COUNT)
+        return cli_error("There is no type %s. A group's type is classic, consumer, share or streams.", options->type);
     WIRE_DEFAULTS(list_groups_request_schema, &request);
     for (int i = 0; i < options->state_count; i++)
         states[i] = slice_from_string(options->states[i]);
@@ -80,7 +103,7 @@ static bool list(struct cli *cli, const struct group_options *options)
     json_t *groups = json_array();
     bool ok = true;
     for (int32_t i = 0; ok && i < metadata.brokers.count; i++)
-        ok = list_broker(cli, metadata.brokers.items[i].node_id, &request, groups);
+        ok = list_broker(cli, metadata.brokers.items[i].node_id, &request, options->type, groups);
     if (cli->json && ok)
         cli_print_json(groups);
     else
@@ -108,11 +131,11 @@ static json_t *describe_positions(const struct group_view *view)
 {
     json_t *list = json_array();
     if (!view->cli->json && view->count > 0)
-        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition", "committed", "end offset", "lag",
+        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition", view->type == GROUP_TYPE_SHARE ? "start offset" : "committed", "end offset", "lag",
                "member");
     for (int32_t i = 0; i < view->count; i++) {
         const struct group_position *p = &view->items[i];
-        int64_t lag = p->committed >= 0 && p->end >= 0 ? p->end - p->committed : -1;
+        int64_t lag = group_position_lag(p);
         if (!view->cli->json) {
             printf("  %-30.*s  %9d", SLICE_ARG(p->topic), p->partition);
             print_number(p->committed, 12);
@@ -129,47 +152,92 @@ static json_t *describe_positions(const struct group_view *view)
     return list;
 }
 
-static json_t *describe_members(const struct group_view *view, const group_described *described)
+/* Prints a line with the names, if there are any, and adds them to the member's JSON. */
+static void describe_names(const struct cli *cli, json_t *member, const char *key, const char *label, const struct names *names)
 {
     json_t *list = json_array();
-    if (!view->cli->json && described->members.count > 0)
-        printf("  %-60s  %-20s  %-16s  %s\n", "member", "client", "host", "partitions");
-    for (int32_t i = 0; i < described->members.count; i++) {
-        const group_described_member *member = &described->members.items[i];
-        int partitions = 0;
-        for (int32_t k = 0; k < view->count; k++)
-            partitions += view->items[k].member == member;
-        if (!view->cli->json)
-            printf("  %-60.*s  %-20.*s  %-16.*s  %d\n", SLICE_ARG(member->member_id), SLICE_ARG(member->client_id),
-                   SLICE_ARG(member->client_host), partitions);
-        json_array_append_new(list, json_pack("{s:o,s:o,s:o,s:o,s:i}", "id", cli_json_text(member->member_id),
-                                              "instance", cli_json_text(member->group_instance_id), "client",
-                                              cli_json_text(member->client_id), "host",
-                                              cli_json_text(member->client_host), "partitions", partitions));
+    char text[NAME_SHOWN_BYTES];
+    for (int i = 0; i < names->count; i++) {
+        json_array_append_new(list, cli_json_word(names->items[i]));
+        if (!cli->json)
+            printf("%s %s%s", i == 0 ? label : "", text_quotable(slice_from_string(names->items[i]), text, sizeof text),
+                   i == names->count - 1 ? "\n" : "");
     }
+    json_object_set_new(member, key, list);
+}
+
+static struct names partition_names(struct cli *cli, const struct group_overview_member *member)
+{
+    struct names names = {0};
+    for (int32_t t = 0; t < member->topic_count; t++)
+        for (int32_t p = 0; p < member->topics[t].partitions.count; p++)
+            names_add(&names, &cli->arena,
+                      arena_printf(&cli->arena, "%.*s-%d", SLICE_ARG(member->topics[t].topic_name), member->topics[t].partitions.items[p]));
+    return names;
+}
+
+static json_t *describe_member(const struct group_view *view, const group_described_member *member,
+                               const struct group_overview_member *more)
+{
+    struct cli *cli = view->cli;
+    struct names shared = view->type == GROUP_TYPE_SHARE ? partition_names(cli, more) : (struct names){0};
+    int partitions = shared.count;
+    for (int32_t k = 0; k < view->count; k++)
+        partitions += view->items[k].member == member;
+    if (!cli->json)
+        printf("  %-60.*s  %-20.*s  %-16.*s  %d\n", SLICE_ARG(member->member_id), SLICE_ARG(member->client_id),
+               SLICE_ARG(member->client_host), partitions);
+    json_t *json = json_pack("{s:o,s:o,s:o,s:o,s:i}", "id", cli_json_text(member->member_id), "instance",
+                             cli_json_text(member->group_instance_id), "client", cli_json_text(member->client_id), "host",
+                             cli_json_text(member->client_host), "partitions", partitions);
+    if (more == NULL)
+        return json;
+    json_object_set_new(json, "epoch", json_integer(more->epoch));
+    if (view->type == GROUP_TYPE_SHARE)
+        describe_names(cli, json, "assignment", "    partitions:", &shared);
+    if (view->type == GROUP_TYPE_STREAMS) {
+        describe_names(cli, json, "active_tasks", "    active tasks:", &more->active_tasks);
+        describe_names(cli, json, "standby_tasks", "    standby tasks:", &more->standby_tasks);
+    }
+    return json;
+}
+
+static json_t *describe_members(const struct group_view *view, const struct group_overview *overview)
+{
+    json_t *list = json_array();
+    if (!view->cli->json && overview->described.members.count > 0)
+        printf("  %-60s  %-20s  %-16s  %s\n", "member", "client", "host", "partitions");
+    for (int32_t i = 0; i < overview->described.members.count; i++)
+        json_array_append_new(list, describe_member(view, &overview->described.members.items[i],
+                                                    overview->members == NULL ? NULL : &overview->members[i]));
     return list;
 }
 
 static bool describe_one(struct cli *cli, const char *id, json_t *documents)
 {
     struct group_view view;
-    group_described described;
-    if (!group_open(&view, cli, id) || !group_describe_one(&view, &described) || !group_read_offsets(&view) ||
-        !group_read_assignments(&view, &described) || !group_ask_offsets(&view, AT_END, false))
+    struct group_overview overview;
+    const group_described *described = &overview.described;
+    if (!group_open(&view, cli, id) || !group_describe_one(&view, &overview) || !group_read_offsets(&view) ||
+        !group_read_assignments(&view, &overview) || !group_ask_offsets(&view, AT_END, false))
         return false;
+    bool is_classic = view.type == GROUP_TYPE_CLASSIC;
     if (!cli->json) {
-        printf("%s  %.*s, coordinator %d", id, SLICE_ARG(described.group_state), view.coordinator);
-        if (described.protocol_data.length > 0)
-            printf(", %.*s", SLICE_ARG(described.protocol_data));
-        printf(", %d members\n", described.members.count);
+        printf("%s  %.*s, coordinator %d", id, SLICE_ARG(described->group_state), view.coordinator);
+        if (!is_classic)
+            printf(", %s group, epoch %d", group_type_name(view.type), overview.epoch);
+        if (described->protocol_data.length > 0)
+            printf(", %.*s", SLICE_ARG(described->protocol_data));
+        printf(", %d members\n", described->members.count);
     }
-    json_t *members = describe_members(&view, &described);
-    json_array_append_new(documents, json_pack("{s:o,s:o,s:o,s:o,s:i,s:o,s:o}", "group", cli_json_word(id), "state",
-                                               cli_json_text(described.group_state), "protocol_type",
-                                               cli_json_text(described.protocol_type), "protocol",
-                                               cli_json_text(described.protocol_data), "coordinator", view.coordinator,
+    json_t *members = describe_members(&view, &overview);
+    json_array_append_new(documents, json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:i,s:o,s:o}", "group", cli_json_word(id), "type",
+                                               group_type_name(view.type), "epoch", known(is_classic ? -1 : overview.epoch), "state",
+                                               cli_json_text(described->group_state), "protocol_type",
+                                               cli_json_text(described->protocol_type), "protocol",
+                                               cli_json_text(described->protocol_data), "coordinator", view.coordinator,
                                                "members", members, "offsets", describe_positions(&view)));
-    return true;
+    return !cli->arena.failed || cli_out_of_memory();
 }
 
 static bool describe(struct cli *cli)
@@ -303,6 +371,9 @@ static bool choose_partitions(struct group_view *view, const struct group_option
     int64_t partition = -1;
     if (options->partition != NULL && !cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition))
         return false;
+    struct group_overview overview;
+    if (!group_describe_as(view, GROUP_TYPE_SHARE, &overview))
+        return false;
     struct group_view committed = *view;
     committed.items = NULL;
     committed.count = committed.capacity = 0;
@@ -334,7 +405,7 @@ static bool reset_offsets(struct cli *cli, const struct group_options *options)
         if (view.items[i].chosen < 0)
             return cli_refused("Cannot list the offsets of topic", view.items[i].topic,
                                KAFKA_ERROR_LEADER_NOT_AVAILABLE, SLICE_NULL);
-    if (!options->dry_run && !commit(&view))
+    if (!options->dry_run && !(view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view) : commit(&view)))
         return false;
     json_t *told = tell_reset(&view);
     if (cli->json)
@@ -389,39 +460,47 @@ static bool delete_groups(struct cli *cli)
 typedef struct offset_delete_request_offset_delete_request_topic delete_topic;
 typedef struct offset_delete_request_offset_delete_request_partition delete_partition;
 
-static bool delete_offsets(struct cli *cli, const struct group_options *options)
+static bool delete_committed(struct group_view *view)
 {
-    struct group_view view;
+    struct cli *cli = view->cli;
     struct offset_delete_request request;
     struct offset_delete_response response;
-    if (!group_open(&view, cli, cli->words[1]) || !choose_partitions(&view, options))
-        return false;
-    group_sort(&view);
-    delete_topic *topics = ARENA_ARRAY(&cli->arena, delete_topic, (size_t)view.count + 1);
-    delete_partition *partitions = ARENA_ARRAY(&cli->arena, delete_partition, (size_t)view.count + 1);
+    delete_topic *topics = ARENA_ARRAY(&cli->arena, delete_topic, (size_t)view->count + 1);
+    delete_partition *partitions = ARENA_ARRAY(&cli->arena, delete_partition, (size_t)view->count + 1);
     int32_t count = 0;
     if (topics == NULL || partitions == NULL)
         return cli_out_of_memory();
-    for (int32_t i = 0; i < view.count; i++) {
-        if (count == 0 || !slice_equal(topics[count - 1].name, view.items[i].topic)) {
-            topics[count] = (delete_topic){.name = view.items[i].topic};
+    for (int32_t i = 0; i < view->count; i++) {
+        if (count == 0 || !slice_equal(topics[count - 1].name, view->items[i].topic)) {
+            topics[count] = (delete_topic){.name = view->items[i].topic};
             topics[count++].partitions.items = partitions + i;
         }
-        partitions[i].partition_index = view.items[i].partition;
+        partitions[i].partition_index = view->items[i].partition;
         topics[count - 1].partitions.count++;
     }
     WIRE_DEFAULTS(offset_delete_request_schema, &request);
-    request.group_id = view.id;
+    request.group_id = view->id;
     request.topics.items = topics;
     request.topics.count = count;
-    if (!cli_call(cli, view.coordinator, API_OFFSET_DELETE, &request, &response))
+    if (!cli_call(cli, view->coordinator, API_OFFSET_DELETE, &request, &response))
         return false;
     int16_t error = response.error_code;
     for (int32_t t = 0; t < response.topics.count; t++)
         for (int32_t p = 0; p < response.topics.items[t].partitions.count && error == KAFKA_ERROR_NONE; p++)
             error = response.topics.items[t].partitions.items[p].error_code;
-    if (error != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot delete the offsets of group", view.id, error, SLICE_NULL);
+    return error == KAFKA_ERROR_NONE || cli_refused("Cannot delete the offsets of group", view->id, error, SLICE_NULL);
+}
+
+static bool delete_offsets(struct cli *cli, const struct group_options *options)
+{
+    struct group_view view;
+    if (!group_open(&view, cli, cli->words[1]) || !choose_partitions(&view, options))
+        return false;
+    if (view.type == GROUP_TYPE_SHARE && options->partition != NULL)
+        return cli_error("The offsets of a share group can be deleted only for whole topics. Leave out --partition.");
+    group_sort(&view);
+    if (!(view.type == GROUP_TYPE_SHARE ? group_delete_share_offsets(&view) : delete_committed(&view)))
+        return false;
     if (cli->json)
         cli_print_json(json_pack("{s:o,s:i}", "group", cli_json_word(cli->words[1]), "partitions", view.count));
     else
@@ -437,6 +516,8 @@ static bool is_sensible(const struct cli *cli, const struct group_options *optio
     const char *what = cli->word_count > 0 ? cli->words[0] : "";
     int targets = options->earliest + options->latest + (options->offset != NULL) + (options->timestamp != NULL) +
                   (options->duration != NULL);
+    if (options->type != NULL && strcmp(what, "list") != 0)
+        return false;
     if (strcmp(what, "lag") == 0)
         return targets == 0 && options->state_count + options->topic_count == 0 && options->partition == NULL;
     if (options->lag.watches || options->lag.interval != NULL || options->lag.count != NULL)
@@ -467,6 +548,7 @@ int group_command(int argc, char **argv)
     const struct cli_option list_of[] = {
         {"--state", "STATE", "List only groups in this state. May be repeated.", options.states, &options.state_count,
          NULL},
+        {"--type", "TYPE", "List only classic, consumer, share or streams groups.", .texts = &options.type},
         {"--topic", "TOPIC", "Select this topic (default: all with committed offsets). May be repeated.",
          options.topics, &options.topic_count, NULL},
         {"--partition", "N", "Select only partition N of each topic.", .texts = &options.partition},

@@ -79,8 +79,8 @@ static void lag_add_partition(struct lag_row *row, const struct group_position *
         row->unknown++;
         return;
     }
-    int64_t lag = position->end > position->committed ? position->end - position->committed : 0;
-    row->committed += position->committed;
+    int64_t lag = group_position_lag(position) > 0 ? group_position_lag(position) : 0;
+    row->committed += position->share_lag >= 0 ? position->end - lag : position->committed;
     row->end += position->end;
     row->lag += lag;
     row->max_lag = lag > row->max_lag ? lag : row->max_lag;
@@ -90,10 +90,10 @@ static bool lag_read_group(struct cli *cli, const struct metadata_response *meta
                            struct lag_sample *sample)
 {
     struct group_view view = {.cli = cli, .id = name, .metadata = *metadata};
-    group_described described;
+    struct group_overview overview;
     if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_GROUP, name, &view.coordinator) ||
-        !group_describe_one(&view, &described) || !group_read_offsets(&view) ||
-        !group_read_assignments(&view, &described) || !group_ask_offsets(&view, LAG_LATEST, false))
+        !group_describe_one(&view, &overview) || !group_read_offsets(&view) ||
+        !group_read_assignments(&view, &overview) || !group_ask_offsets(&view, LAG_LATEST, false))
         return false;
     struct lag_row *row = NULL;
     for (int32_t i = 0; i < view.count; i++) {
@@ -102,9 +102,9 @@ static bool lag_read_group(struct cli *cli, const struct metadata_response *meta
             if (row == NULL)
                 return cli_out_of_memory();
             *row = (struct lag_row){.group = name,
-                                    .state = described.group_state,
+                                    .state = overview.described.group_state,
                                     .topic = view.items[i].topic,
-                                    .members = described.members.count};
+                                    .members = overview.described.members.count};
             *sample->end = row;
             sample->end = &row->next;
         }

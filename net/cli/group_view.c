@@ -18,7 +18,7 @@ bool group_open(struct group_view *view, struct cli *cli, const char *id)
     return false;
 }
 
-bool group_describe_one(struct group_view *view, group_described *described)
+static bool describe_classic(struct group_view *view, group_described *described)
 {
     struct describe_groups_request request;
     struct describe_groups_response response;
@@ -37,6 +37,23 @@ bool group_describe_one(struct group_view *view, group_described *described)
     }
     if (described->error_code == KAFKA_ERROR_NONE && slice_equal_string(described->group_state, "Dead"))
         described->error_code = KAFKA_ERROR_GROUP_ID_NOT_FOUND; /* as older brokers say it */
+    return true;
+}
+
+bool group_describe_one(struct group_view *view, struct group_overview *overview)
+{
+    const group_described *described = &overview->described;
+    *overview = (struct group_overview){.type = GROUP_TYPE_CLASSIC};
+    if (!describe_classic(view, &overview->described))
+        return false;
+    for (enum group_type type = GROUP_TYPE_CONSUMER;
+         type < GROUP_TYPE_COUNT && described->error_code == KAFKA_ERROR_GROUP_ID_NOT_FOUND; type++) {
+        struct group_overview other;
+        if (!group_describe_as(view, type, &other))
+            return false;
+        if (other.described.error_code != KAFKA_ERROR_GROUP_ID_NOT_FOUND)
+            *overview = other;
+    }
     return described->error_code == KAFKA_ERROR_NONE ||
            cli_refused("Cannot describe group", view->id, described->error_code, described->error_message);
 }
@@ -63,7 +80,7 @@ static struct group_position *find_position(struct group_view *view, struct slic
     return NULL;
 }
 
-static struct group_position *add_position(struct group_view *view, struct slice name, struct uuid id,
+struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id,
                                            int32_t partition)
 {
     const struct metadata_response_metadata_response_topic *topic = find_topic(view, name, id);
@@ -87,12 +104,20 @@ static struct group_position *add_position(struct group_view *view, struct slice
                                         .leader = -1,
                                         .leader_epoch = -1,
                                         .committed = -1,
+.share_lag = -1,
                                         .end = -1,
                                         .chosen = GROUP_NOT_TOLD};
     for (int32_t i = 0; topic != NULL && i < topic->partitions.count; i++)
         if (topic->partitions.items[i].partition_index == partition)
             position->leader = topic->partitions.items[i].leader_id;
     return position;
+}
+
+int64_t group_position_lag(const struct group_position *position)
+{
+    if (position->share_lag >= 0)
+        return position->share_lag;
+    return position->committed >= 0 && position->end >= 0 ? position->end - position->committed : -1;
 }
 
 bool group_add_topic(struct group_view *view, const char *name, int32_t partition)
@@ -108,7 +133,7 @@ bool group_add_topic(struct group_view *view, const char *name, int32_t partitio
         if (partition >= 0 && index != partition)
             continue;
         found = true;
-        if (add_position(view, topic->name, topic->topic_id, index) == NULL)
+        if (group_add_position(view, topic->name, topic->topic_id, index) == NULL)
             return cli_out_of_memory();
     }
     if (!found)
@@ -137,7 +162,7 @@ static bool take_committed(struct group_view *view, struct slice name, struct uu
 {
     if (error != KAFKA_ERROR_NONE)
         return cli_refused("Cannot fetch the committed offsets of group", view->id, error, SLICE_NULL);
-    struct group_position *position = add_position(view, name, id, partition);
+    struct group_position *position = group_add_position(view, name, id, partition);
     if (position == NULL)
         return cli_out_of_memory();
     position->committed = offset;
@@ -179,6 +204,8 @@ bool group_read_offsets(struct group_view *view)
     struct offset_fetch_request_offset_fetch_request_group group;
     struct offset_fetch_request request;
     struct offset_fetch_response response;
+    if (view->type == GROUP_TYPE_SHARE)
+        return group_read_share_offsets(view);
     wire_set_defaults(&offset_fetch_request_offset_fetch_request_group_struct, &group);
     WIRE_DEFAULTS(offset_fetch_request_schema, &request);
     group.group_id = view->id;
@@ -229,7 +256,7 @@ static bool take_assignment(struct group_view *view, const group_described_membe
         if (partitions < 0 || (in.length - at) / 4 < (size_t)partitions)
             return true;
         for (int32_t p = 0; p < partitions; p++, at += 4) {
-            struct group_position *position = add_position(view, name, UUID_ZERO, get_i32(in.data + at));
+            struct group_position *position = group_add_position(view, name, UUID_ZERO, get_i32(in.data + at));
             if (position == NULL)
                 return cli_out_of_memory();
             position->member = member;
@@ -238,9 +265,31 @@ static bool take_assignment(struct group_view *view, const group_described_membe
     return true;
 }
 
-bool group_read_assignments(struct group_view *view, const group_described *described)
+/* A stream task may have a number that one of its topics does not have. */
+static bool take_partitions(struct group_view *view, const struct group_overview_member *from,
+                            const group_described_member *member)
 {
+    for (int32_t t = 0; t < from->topic_count; t++) {
+        const struct group_named_partitions *assigned = &from->topics[t];
+        const struct metadata_response_metadata_response_topic *topic = find_topic(view, assigned->topic_name, assigned->topic_id);
+        for (int32_t p = 0; topic != NULL && p < assigned->partitions.count; p++) {
+            if (assigned->partitions.items[p] >= topic->partitions.count)
+                continue;
+            struct group_position *position = group_add_position(view, topic->name, topic->topic_id, assigned->partitions.items[p]);
+            if (position == NULL)
+                return cli_out_of_memory();
+            position->member = view->type == GROUP_TYPE_SHARE ? NULL : member;
+        }
+    }
+    return true;
+}
+
+bool group_read_assignments(struct group_view *view, const struct group_overview *overview)
+{
+    const group_described *described = &overview->described;
     bool taken = true;
+    for (int32_t i = 0; taken && overview->members != NULL && i < described->members.count; i++)
+        taken = take_partitions(view, &overview->members[i], &described->members.items[i]);
     bool readable = slice_equal_string(described->protocol_type, "consumer");
     for (int32_t i = 0; taken && readable && i < described->members.count; i++)
         taken = take_assignment(view, &described->members.items[i]);

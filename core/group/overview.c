@@ -1,0 +1,113 @@
+#include "core/group/overview.h"
+
+/* The three schemas name these fields alike. */
+#define OVERVIEW_OF(type_, group, assignor)                                                                            \
+    (struct group_overview)                                                                                            \
+    {                                                                                                                  \
+        .type = (type_), .epoch = (group)->group_epoch, .described = {                                                 \
+            .error_code = (group)->error_code,                                                                         \
+            .error_message = (group)->error_message,                                                                   \
+            .group_id = (group)->group_id,                                                                             \
+            .group_state = (group)->group_state,                                                                       \
+            .protocol_data = (assignor),                                                                               \
+            .members.count = (group)->members.count                                                                    \
+        }                                                                                                              \
+    }
+#define OVERVIEW_OF_MEMBER(member, instance)                                                                           \
+    (struct describe_groups_response_described_group_member)                                                           \
+    {                                                                                                                  \
+        .member_id = (member)->member_id, .group_instance_id = (instance), .client_id = (member)->client_id,           \
+        .client_host = (member)->client_host                                                                           \
+    }
+
+static bool overview_reserve(struct group_overview *out, struct arena *arena)
+{
+    size_t count = (size_t)out->described.members.count + 1;
+    out->described.protocol_type = slice_from_string(group_type_name(out->type));
+    out->described.members.items = ARENA_ARRAY(arena, struct describe_groups_response_described_group_member, count);
+    out->members = ARENA_ARRAY(arena, struct group_overview_member, count);
+    return out->described.members.items != NULL && out->members != NULL;
+}
+
+static struct group_overview_member overview_of_assignment(int32_t epoch, const struct group_named_assignment *assignment)
+{
+    return (struct group_overview_member){
+        .epoch = epoch, .topics = assignment->topic_partitions.items, .topic_count = assignment->topic_partitions.count};
+}
+
+bool group_overview_of_consumer(const struct consumer_group_describe_response_group *group, struct arena *arena,
+                                struct group_overview *out)
+{
+    *out = OVERVIEW_OF(GROUP_TYPE_CONSUMER, group, group->assignor_name);
+    if (!overview_reserve(out, arena))
+        return false;
+    for (int32_t i = 0; i < group->members.count; i++) {
+        const struct consumer_group_describe_response_member *member = &group->members.items[i];
+        out->described.members.items[i] = OVERVIEW_OF_MEMBER(member, member->instance_id);
+        out->members[i] = overview_of_assignment(member->member_epoch, &member->assignment);
+    }
+    return true;
+}
+
+bool group_overview_of_share(const struct share_group_describe_response_group *group, struct arena *arena,
+                             struct group_overview *out)
+{
+    *out = OVERVIEW_OF(GROUP_TYPE_SHARE, group, group->assignor_name);
+    if (!overview_reserve(out, arena))
+        return false;
+    for (int32_t i = 0; i < group->members.count; i++) {
+        const struct share_group_describe_response_member *member = &group->members.items[i];
+        out->described.members.items[i] = OVERVIEW_OF_MEMBER(member, SLICE_NULL);
+        out->members[i] = overview_of_assignment(member->member_epoch, &member->assignment);
+    }
+    return true;
+}
+
+static struct names overview_name_tasks(const struct streams_task_ids *lists, int32_t count, struct arena *arena)
+{
+    struct names names = {0};
+    for (int32_t i = 0; i < count; i++)
+        for (int32_t p = 0; p < lists[i].partitions.count && !arena->failed; p++)
+            names_add(&names, arena,
+                      arena_printf(arena, "%.*s_%d", SLICE_ARG(lists[i].subtopology_id), lists[i].partitions.items[p]));
+    return names;
+}
+
+static void overview_add_inputs(struct group_overview_member *member, const struct streams_task_ids *tasks,
+                                const struct streams_group_describe_response_topology *topology, struct arena *arena)
+{
+    struct group_named_partitions input = {.partitions = {tasks->partitions.items, tasks->partitions.count}};
+    for (int32_t s = 0; topology != NULL && s < topology->subtopologies.count; s++) {
+        const struct streams_group_describe_response_subtopology *sub = &topology->subtopologies.items[s];
+        if (!slice_equal(sub->subtopology_id, tasks->subtopology_id))
+            continue;
+        for (int32_t i = 0; i < sub->source_topics.count; i++) {
+            input.topic_name = sub->source_topics.items[i];
+            ARRAY_APPEND(arena, member->topics, member->topic_count, &input);
+        }
+        for (int32_t i = 0; i < sub->repartition_source_topics.count; i++) {
+            input.topic_name = sub->repartition_source_topics.items[i].name;
+            ARRAY_APPEND(arena, member->topics, member->topic_count, &input);
+        }
+    }
+}
+
+bool group_overview_of_streams(const struct streams_group_describe_response_group *group, struct arena *arena,
+                               struct group_overview *out)
+{
+    *out = OVERVIEW_OF(GROUP_TYPE_STREAMS, group, SLICE_LITERAL("sticky"));
+    if (!overview_reserve(out, arena))
+        return false;
+    for (int32_t i = 0; i < group->members.count; i++) {
+        const struct streams_group_describe_response_member *member = &group->members.items[i];
+        const struct streams_group_describe_response_assignment *tasks = &member->assignment;
+        out->described.members.items[i] = OVERVIEW_OF_MEMBER(member, member->instance_id);
+        out->members[i] = (struct group_overview_member){
+            .epoch = member->member_epoch,
+            .active_tasks = overview_name_tasks(tasks->active_tasks.items, tasks->active_tasks.count, arena),
+            .standby_tasks = overview_name_tasks(tasks->standby_tasks.items, tasks->standby_tasks.count, arena)};
+        for (int32_t t = 0; t < tasks->active_tasks.count; t++)
+            overview_add_inputs(&out->members[i], &tasks->active_tasks.items[t], group->topology, arena);
+    }
+    return !arena->failed;
+}
