@@ -29,10 +29,12 @@ static bool overview_reserve(struct group_overview *out, struct arena *arena)
     return out->described.members.items != NULL && out->members != NULL;
 }
 
-static struct group_overview_member overview_of_assignment(int32_t epoch, const struct group_named_assignment *assignment)
+static struct group_overview_member overview_of_assignment(int32_t epoch,
+                                                           const struct group_named_assignment *assignment)
 {
-    return (struct group_overview_member){
-        .epoch = epoch, .topics = assignment->topic_partitions.items, .topic_count = assignment->topic_partitions.count};
+    return (struct group_overview_member){.epoch = epoch,
+                                          .topics = assignment->topic_partitions.items,
+                                          .topic_count = assignment->topic_partitions.count};
 }
 
 bool group_overview_of_consumer(const struct consumer_group_describe_response_group *group, struct arena *arena,

@@ -15,7 +15,10 @@ struct kind {
     const struct wire_schema *key, *value;
 };
 
-#define KIND(topic, key_version, name) {topic, key_version, &name##_key_schema, &name##_value_schema}
+#define KIND(topic, key_version, name)                                                                                 \
+    {                                                                                                                  \
+        topic, key_version, &name##_key_schema, &name##_value_schema                                                   \
+    }
 
 static const struct kind kinds[] = {
     KIND("__consumer_offsets-", 0, offset_commit),

@@ -42,7 +42,8 @@ static const char *type_name_of(struct slice listed)
     return type == GROUP_TYPE_COUNT ? "unknown" : group_type_name(type);
 }
 
-static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_request *request, const char *wanted_type, json_t *groups)
+static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_request *request,
+                        const char *wanted_type, json_t *groups)
 {
     struct list_groups_response response;
     if (!cli_call(cli, node, API_LIST_GROUPS, request, &response))
@@ -59,9 +60,10 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_
         if (!cli->json)
             printf("%-40.*s %-20.*s %-10.*s %s\n", SLICE_ARG(group->group_id), SLICE_ARG(group->group_state),
                    SLICE_ARG(group->protocol_type), type);
-        json_array_append_new(groups, json_pack("{s:o,s:s,s:o,s:o,s:i}", "group", cli_json_text(group->group_id), "type", type, "state",
-                                                cli_json_text(group->group_state), "protocol_type",
-                                                cli_json_text(group->protocol_type), "coordinator", node));
+        json_array_append_new(groups,
+                              json_pack("{s:o,s:s,s:o,s:o,s:i}", "group", cli_json_text(group->group_id), "type", type,
+                                        "state", cli_json_text(group->group_state), "protocol_type",
+                                        cli_json_text(group->protocol_type), "coordinator", node));
     }
     return true;
 }
@@ -131,8 +133,8 @@ static json_t *describe_positions(const struct group_view *view)
 {
     json_t *list = json_array();
     if (!view->cli->json && view->count > 0)
-        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition", view->type == GROUP_TYPE_SHARE ? "start offset" : "committed", "end offset", "lag",
-               "member");
+        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition",
+               view->type == GROUP_TYPE_SHARE ? "start offset" : "committed", "end offset", "lag", "member");
     for (int32_t i = 0; i < view->count; i++) {
         const struct group_position *p = &view->items[i];
         int64_t lag = group_position_lag(p);
@@ -153,7 +155,8 @@ static json_t *describe_positions(const struct group_view *view)
 }
 
 /* Prints a line with the names, if there are any, and adds them to the member's JSON. */
-static void describe_names(const struct cli *cli, json_t *member, const char *key, const char *label, const struct names *names)
+static void describe_names(const struct cli *cli, json_t *member, const char *key, const char *label,
+                           const struct names *names)
 {
     json_t *list = json_array();
     char text[NAME_SHOWN_BYTES];
@@ -172,7 +175,8 @@ static struct names partition_names(struct cli *cli, const struct group_overview
     for (int32_t t = 0; t < member->topic_count; t++)
         for (int32_t p = 0; p < member->topics[t].partitions.count; p++)
             names_add(&names, &cli->arena,
-                      arena_printf(&cli->arena, "%.*s-%d", SLICE_ARG(member->topics[t].topic_name), member->topics[t].partitions.items[p]));
+                      arena_printf(&cli->arena, "%.*s-%d", SLICE_ARG(member->topics[t].topic_name),
+                                   member->topics[t].partitions.items[p]));
     return names;
 }
 
@@ -188,8 +192,8 @@ static json_t *describe_member(const struct group_view *view, const group_descri
         printf("  %-60.*s  %-20.*s  %-16.*s  %d\n", SLICE_ARG(member->member_id), SLICE_ARG(member->client_id),
                SLICE_ARG(member->client_host), partitions);
     json_t *json = json_pack("{s:o,s:o,s:o,s:o,s:i}", "id", cli_json_text(member->member_id), "instance",
-                             cli_json_text(member->group_instance_id), "client", cli_json_text(member->client_id), "host",
-                             cli_json_text(member->client_host), "partitions", partitions);
+                             cli_json_text(member->group_instance_id), "client", cli_json_text(member->client_id),
+                             "host", cli_json_text(member->client_host), "partitions", partitions);
     if (more == NULL)
         return json;
     json_object_set_new(json, "epoch", json_integer(more->epoch));
@@ -231,12 +235,13 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
         printf(", %d members\n", described->members.count);
     }
     json_t *members = describe_members(&view, &overview);
-    json_array_append_new(documents, json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:i,s:o,s:o}", "group", cli_json_word(id), "type",
-                                               group_type_name(view.type), "epoch", known(is_classic ? -1 : overview.epoch), "state",
-                                               cli_json_text(described->group_state), "protocol_type",
-                                               cli_json_text(described->protocol_type), "protocol",
-                                               cli_json_text(described->protocol_data), "coordinator", view.coordinator,
-                                               "members", members, "offsets", describe_positions(&view)));
+    json_array_append_new(documents,
+                          json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:i,s:o,s:o}", "group", cli_json_word(id), "type",
+                                    group_type_name(view.type), "epoch", known(is_classic ? -1 : overview.epoch),
+                                    "state", cli_json_text(described->group_state), "protocol_type",
+                                    cli_json_text(described->protocol_type), "protocol",
+                                    cli_json_text(described->protocol_data), "coordinator", view.coordinator, "members",
+                                    members, "offsets", describe_positions(&view)));
     return !cli->arena.failed || cli_out_of_memory();
 }
 

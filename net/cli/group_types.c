@@ -65,13 +65,15 @@ bool group_describe_as(struct group_view *view, enum group_type type, struct gro
 
 /* ---- the offsets of a share group -------------------------------------------------------------------------------- */
 
-static bool group_types_take_start(struct group_view *view, const struct describe_share_group_offsets_response_topic *topic,
+static bool group_types_take_start(struct group_view *view,
+                                   const struct describe_share_group_offsets_response_topic *topic,
                                    const struct describe_share_group_offsets_response_partition *from)
 {
     if (from->error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot fetch the start offsets of topic", topic->topic_name, from->error_code,
                            from->error_message);
-    struct group_position *position = group_add_position(view, topic->topic_name, topic->topic_id, from->partition_index);
+    struct group_position *position =
+        group_add_position(view, topic->topic_name, topic->topic_id, from->partition_index);
     if (position == NULL)
         return cli_out_of_memory();
     position->committed = from->start_offset;
@@ -90,7 +92,8 @@ bool group_read_share_offsets(struct group_view *view)
         return cli_unfit("DescribeShareGroupOffsets");
     const struct describe_share_group_offsets_response_group *result = response.groups.items;
     if (result->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot fetch the start offsets of group", view->id, result->error_code, result->error_message);
+        return cli_refused("Cannot fetch the start offsets of group", view->id, result->error_code,
+                           result->error_message);
     for (int32_t t = 0; t < result->topics.count; t++)
         for (int32_t p = 0; p < result->topics.items[t].partitions.count; p++)
             if (!group_types_take_start(view, &result->topics.items[t], &result->topics.items[t].partitions.items[p]))

@@ -80,8 +80,7 @@ static struct group_position *find_position(struct group_view *view, struct slic
     return NULL;
 }
 
-struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id,
-                                           int32_t partition)
+struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id, int32_t partition)
 {
     const struct metadata_response_metadata_response_topic *topic = find_topic(view, name, id);
     struct group_position *has = find_position(view, topic == NULL ? name : topic->name, partition);
@@ -104,7 +103,7 @@ struct group_position *group_add_position(struct group_view *view, struct slice 
                                         .leader = -1,
                                         .leader_epoch = -1,
                                         .committed = -1,
-.share_lag = -1,
+                                        .share_lag = -1,
                                         .end = -1,
                                         .chosen = GROUP_NOT_TOLD};
     for (int32_t i = 0; topic != NULL && i < topic->partitions.count; i++)
@@ -271,11 +270,13 @@ static bool take_partitions(struct group_view *view, const struct group_overview
 {
     for (int32_t t = 0; t < from->topic_count; t++) {
         const struct group_named_partitions *assigned = &from->topics[t];
-        const struct metadata_response_metadata_response_topic *topic = find_topic(view, assigned->topic_name, assigned->topic_id);
+        const struct metadata_response_metadata_response_topic *topic =
+            find_topic(view, assigned->topic_name, assigned->topic_id);
         for (int32_t p = 0; topic != NULL && p < assigned->partitions.count; p++) {
             if (assigned->partitions.items[p] >= topic->partitions.count)
                 continue;
-            struct group_position *position = group_add_position(view, topic->name, topic->topic_id, assigned->partitions.items[p]);
+            struct group_position *position =
+                group_add_position(view, topic->name, topic->topic_id, assigned->partitions.items[p]);
             if (position == NULL)
                 return cli_out_of_memory();
             position->member = view->type == GROUP_TYPE_SHARE ? NULL : member;

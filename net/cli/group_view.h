@@ -28,7 +28,7 @@ struct group_view {
     struct cli *cli;
     struct slice id;
     int32_t coordinator;
-    enum group_type type; /* classic until a description says otherwise */
+    enum group_type type;              /* classic until a description says otherwise */
     struct metadata_response metadata; /* of all topics */
     struct group_position *items;      /* sorted by topic and partition */
     int32_t count, capacity;
@@ -48,7 +48,8 @@ bool group_add_topic(struct group_view *view, const char *topic, int32_t partiti
 bool group_ask_offsets(struct group_view *view, int64_t timestamp, bool chosen);
 void group_sort(struct group_view *view);
 /* Finds or adds the item. The topic is given by name or, if that is empty, by id. NULL: no memory. */
-struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id, int32_t partition);
+struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id,
+                                          int32_t partition);
 int64_t group_position_lag(const struct group_position *position); /* -1: unknown */
 
 /* ---- group_types.c ----------------------------------------------------------------------------------------------- */

@@ -139,8 +139,8 @@ static bool configure_agree(struct streams_topology *topology, const struct stre
                           SLICE_ARG(a->name), configure_count(a), SLICE_ARG(b->name), configure_count(b));
 }
 
-/* Source topics decide; without one, a repartition topic with a fixed count does, and otherwise the largest. Like Kafka,
- * that takes `any_fixed` from the whole topology, so that both derive the same counts for an application. */
+/* Source topics decide; without one, a repartition topic with a fixed count does, and otherwise the largest. Like
+ * Kafka, that takes `any_fixed` from the whole topology, so that both derive the same counts for an application. */
 static bool configure_copartition_group(struct streams_topology *topology, const struct streams_subtopology *sub,
                                         const struct streams_copartition_group *group,
                                         const struct streams_topic *any_fixed)

@@ -38,5 +38,6 @@ int16_t group_request_enter_typed(const struct request *request, enum group_type
 {
     if (!modern_is_enabled(request->shard->image, type))
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
-    return group_id.length == 0 ? KAFKA_ERROR_INVALID_GROUP_ID : groups_enter(request_groups(request), group_id, machine);
+    return group_id.length == 0 ? KAFKA_ERROR_INVALID_GROUP_ID
+                                : groups_enter(request_groups(request), group_id, machine);
 }

@@ -4,7 +4,8 @@
 #include "net/handlers/authorize.h"
 #include "net/handlers/groups/group_call.h"
 
-static bool share_describe_hides_topic(const struct request *request, const struct share_group_describe_response_group *group)
+static bool share_describe_hides_topic(const struct request *request,
+                                       const struct share_group_describe_response_group *group)
 {
     for (int32_t m = 0; m < group->members.count; m++) {
         const struct group_named_assignment *assignment = &group->members.items[m].assignment;
@@ -16,7 +17,8 @@ static bool share_describe_hides_topic(const struct request *request, const stru
 }
 
 /* NONE: `out` is complete. */
-static int16_t share_describe_group(struct request *request, struct slice group_id, struct share_group_describe_response_group *out)
+static int16_t share_describe_group(struct request *request, struct slice group_id,
+                                    struct share_group_describe_response_group *out)
 {
     struct group_machine *machine;
     int16_t error = group_request_enter_typed(request, GROUP_TYPE_SHARE, group_id, &machine);
@@ -26,7 +28,8 @@ static int16_t share_describe_group(struct request *request, struct slice group_
     groups_leave(machine);
     if (!is_described)
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
-    return share_describe_hides_topic(request, out) ? authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED) : KAFKA_ERROR_NONE;
+    return share_describe_hides_topic(request, out) ? authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED)
+                                                    : KAFKA_ERROR_NONE;
 }
 
 void handle_share_group_describe(struct request *request)
@@ -35,7 +38,8 @@ void handle_share_group_describe(struct request *request)
     struct share_group_describe_response response = {0};
     if (!request_decode(request, &asked))
         return;
-    response.groups.items = ARENA_ARRAY(&request->arena, struct share_group_describe_response_group, (size_t)asked.group_ids.count + 1);
+    response.groups.items =
+        ARENA_ARRAY(&request->arena, struct share_group_describe_response_group, (size_t)asked.group_ids.count + 1);
     if (response.groups.items == NULL) {
         request_close(request);
         return;

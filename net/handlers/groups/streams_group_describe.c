@@ -4,7 +4,8 @@
 #include "net/handlers/authorize.h"
 #include "net/handlers/groups/group_call.h"
 
-static bool streams_describe_hides_topic(const struct request *request, const struct streams_group_describe_response_group *group)
+static bool streams_describe_hides_topic(const struct request *request,
+                                         const struct streams_group_describe_response_group *group)
 {
     bool is_hidden = false;
     for (int32_t s = 0; group->topology != NULL && s < group->topology->subtopologies.count && !is_hidden; s++) {
@@ -14,7 +15,8 @@ static bool streams_describe_hides_topic(const struct request *request, const st
         for (int32_t i = 0; i < sub->repartition_sink_topics.count; i++)
             is_hidden |= authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, sub->repartition_sink_topics.items[i]);
         for (int32_t i = 0; i < sub->repartition_source_topics.count; i++)
-            is_hidden |= authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, sub->repartition_source_topics.items[i].name);
+            is_hidden |=
+                authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, sub->repartition_source_topics.items[i].name);
         for (int32_t i = 0; i < sub->state_changelog_topics.count; i++)
             is_hidden |= authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, sub->state_changelog_topics.items[i].name);
     }
@@ -22,7 +24,8 @@ static bool streams_describe_hides_topic(const struct request *request, const st
 }
 
 /* NONE: `out` is complete. */
-static int16_t streams_describe_group(struct request *request, struct slice group_id, struct streams_group_describe_response_group *out)
+static int16_t streams_describe_group(struct request *request, struct slice group_id,
+                                      struct streams_group_describe_response_group *out)
 {
     struct group_machine *machine;
     int16_t error = group_request_enter_typed(request, GROUP_TYPE_STREAMS, group_id, &machine);
@@ -32,7 +35,8 @@ static int16_t streams_describe_group(struct request *request, struct slice grou
     groups_leave(machine);
     if (!is_described)
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
-    return streams_describe_hides_topic(request, out) ? authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED) : KAFKA_ERROR_NONE;
+    return streams_describe_hides_topic(request, out) ? authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED)
+                                                      : KAFKA_ERROR_NONE;
 }
 
 void handle_streams_group_describe(struct request *request)
@@ -41,7 +45,8 @@ void handle_streams_group_describe(struct request *request)
     struct streams_group_describe_response response = {0};
     if (!request_decode(request, &asked))
         return;
-    response.groups.items = ARENA_ARRAY(&request->arena, struct streams_group_describe_response_group, (size_t)asked.group_ids.count + 1);
+    response.groups.items =
+        ARENA_ARRAY(&request->arena, struct streams_group_describe_response_group, (size_t)asked.group_ids.count + 1);
     if (response.groups.items == NULL) {
         request_close(request);
         return;

@@ -81,8 +81,9 @@ static void streams_heartbeat_created(struct internal_request *creation)
         const struct create_topics_response_creatable_topic_result *topic = &response->topics.items[i];
         if (topic->error_code != KAFKA_ERROR_NONE && topic->error_code != KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
             streams_failures_add(&failures, &request->arena, topic->name,
-                                 topic->error_message.length > 0 ? topic->error_message
-                                                                 : slice_from_string(kafka_error_text(topic->error_code)));
+                                 topic->error_message.length > 0
+                                     ? topic->error_message
+                                     : slice_from_string(kafka_error_text(topic->error_code)));
     }
     request->abandoned = NULL;
     internal_request_close(creation);
@@ -103,12 +104,14 @@ static void streams_heartbeat_create(struct streams_heartbeat_handler *state)
         if (authorize_denies(request, ACL_TOPIC, ACL_CREATE, missing->topics.items[i].name))
             streams_failures_add(&denied, &request->arena, missing->topics.items[i].name, SLICE_NULL);
     missing->timeout_ms = STREAMS_CREATE_TIMEOUT_MS;
-    state->creation = (struct internal_request){
-        .done = streams_heartbeat_created,
-        .session = *request->session,
-        .header = {.api_key = API_CREATE_TOPICS, .version = STREAMS_CREATE_VERSION, .client_id = request->header.client_id},
-        .message = missing};
-    if (denied.count > 0 || request->is_abandoned || internal_request_submit(&state->creation, request->shard) != ERR_OK) {
+    state->creation = (struct internal_request){.done = streams_heartbeat_created,
+                                                .session = *request->session,
+                                                .header = {.api_key = API_CREATE_TOPICS,
+                                                           .version = STREAMS_CREATE_VERSION,
+                                                           .client_id = request->header.client_id},
+                                                .message = missing};
+    if (denied.count > 0 || request->is_abandoned ||
+        internal_request_submit(&state->creation, request->shard) != ERR_OK) {
         streams_heartbeat_respond(state, &denied);
         return;
     }
@@ -136,7 +139,8 @@ static int16_t streams_heartbeat_admit_topics(struct request *request, const str
         if (slice_equal_string(names[i], CONTROLLER_GROUP_TOPIC) ||
             slice_equal_string(names[i], CONTROLLER_TRANSACTION_TOPIC) ||
             slice_equal_string(names[i], CONTROLLER_SHARE_TOPIC))
-            *message = arena_printf(&request->arena, "Use of Kafka internal topics %.*s in a Kafka Streams topology is prohibited.",
+            *message = arena_printf(&request->arena,
+                                    "Use of Kafka internal topics %.*s in a Kafka Streams topology is prohibited.",
                                     SLICE_ARG(names[i]));
     for (int32_t i = 0; i < count && *message == NULL; i++)
         if (controller_topic_name_problem(names[i], &request->arena) != NULL)
@@ -159,8 +163,8 @@ static int16_t streams_heartbeat_admit(struct request *request, const struct str
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
     if (asked->topology != NULL) {
         int32_t count;
-        const struct slice *names = streams_topology_names(asked->topology->subtopologies.items,
-                                                           asked->topology->subtopologies.count, &request->arena, &count);
+        const struct slice *names = streams_topology_names(
+            asked->topology->subtopologies.items, asked->topology->subtopologies.count, &request->arena, &count);
         int16_t error = streams_heartbeat_admit_topics(request, names, count, message);
         if (error != KAFKA_ERROR_NONE)
             return error;

@@ -44,11 +44,13 @@ static struct share_set assign_shared(struct shared *group, int count)
         subscribed |= group->subscriptions[m];
         for (int t = 0; t < TOPICS_MAX; t++)
             if (group->subscriptions[m] & 1U << t)
-                share_set_add(&member->topics, &arena, &(struct share_group_partition){.topic_id = topic_id(t), .partition = SHARE_WHOLE_TOPIC});
+                share_set_add(&member->topics, &arena,
+                              &(struct share_group_partition){.topic_id = topic_id(t), .partition = SHARE_WHOLE_TOPIC});
     }
     for (int t = 0; t < TOPICS_MAX; t++)
         for (int32_t p = 0; (subscribed & 1U << t) && p < group->partition_counts[t]; p++)
-            share_set_add(&partitions, &arena, &(struct share_group_partition){.topic_id = topic_id(t), .partition = p});
+            share_set_add(&partitions, &arena,
+                          &(struct share_group_partition){.topic_id = topic_id(t), .partition = p});
     assert_true(share_assign(group->members, count, &partitions, &arena));
     return partitions;
 }
@@ -110,11 +112,13 @@ static struct streams_topology *topology_of(int32_t stateful_count, int32_t stat
     static struct streams_subtopology subtopologies[2];
     static int32_t task_counts[2];
     static struct streams_topology topology;
-    subtopologies[0] = (struct streams_subtopology){.subtopology_id = SLICE_LITERAL("0"), .state_changelog_topics = {&changelog, 1}};
+    subtopologies[0] =
+        (struct streams_subtopology){.subtopology_id = SLICE_LITERAL("0"), .state_changelog_topics = {&changelog, 1}};
     subtopologies[1] = (struct streams_subtopology){.subtopology_id = SLICE_LITERAL("1")};
     task_counts[0] = stateful_count;
     task_counts[1] = stateless_count;
-    topology = (struct streams_topology){.value.subtopologies = {subtopologies, 2}, .status = STREAMS_READY, .task_counts = task_counts};
+    topology = (struct streams_topology){
+        .value.subtopologies = {subtopologies, 2}, .status = STREAMS_READY, .task_counts = task_counts};
     return &topology;
 }
 
@@ -124,12 +128,15 @@ struct streamed {
 };
 
 /* `processes` has a letter for each member. */
-static void assign_tasks(struct streamed *group, const struct streams_topology *topology, const char *processes, int32_t standby_count)
+static void assign_tasks(struct streamed *group, const struct streams_topology *topology, const char *processes,
+                         int32_t standby_count)
 {
     int32_t count = (int32_t)strlen(processes);
     for (int32_t m = 0; m < MEMBERS_MAX; m++) {
         group->previous[m] = group->members[m].next;
-        group->members[m] = (struct sticky_member){.id = slice_of(ids + m, 1), .process_id = slice_of(processes + (m < count ? m : 0), 1), .previous = &group->previous[m]};
+        group->members[m] = (struct sticky_member){.id = slice_of(ids + m, 1),
+                                                   .process_id = slice_of(processes + (m < count ? m : 0), 1),
+                                                   .previous = &group->previous[m]};
     }
     assert_true(sticky_assign(topology, standby_count, group->members, count, &arena));
 }
@@ -142,7 +149,8 @@ static const char *tasks_text(const struct streamed *group, int count, enum stre
         text = arena_printf(&arena, "%s%s%c", text, m == 0 ? "" : ", ", ids[m]);
         for (int32_t i = 0; i < tasks->count; i++)
             if (tasks->items[i].role == role)
-                text = arena_printf(&arena, "%s %.*s_%d", text, SLICE_ARG(tasks->items[i].subtopology), tasks->items[i].partition);
+                text = arena_printf(&arena, "%s %.*s_%d", text, SLICE_ARG(tasks->items[i].subtopology),
+                                    tasks->items[i].partition);
     }
     return text;
 }
@@ -155,7 +163,8 @@ static void the_sticky_assignor_gives_kafkas_results(void **state)
     assert_string_equal(tasks_text(&group, 3, STREAMS_STANDBY), "a 0_3, b 0_1, c 0_0 0_2");
 }
 
-static void check_holders(const struct streamed *group, const char *processes, struct streams_task task, int wanted_standbys)
+static void check_holders(const struct streamed *group, const char *processes, struct streams_task task,
+                          int wanted_standbys)
 {
     int counts[STREAMS_ROLE_COUNT] = {0};
     unsigned all = 0, holding = 0;
@@ -185,11 +194,15 @@ static void every_task_has_one_owner_and_its_standbys_on_other_processes(void **
         for (int m = (int)prng_below(&prng, MEMBERS_MAX); m >= 0; m--)
             processes[m] = (char)('p' + prng_below(&prng, 4));
         int32_t standby_count = (int32_t)prng_below(&prng, 5);
-        const struct streams_topology *topology = topology_of(1 + (int32_t)prng_below(&prng, PARTITIONS_MAX), 1 + (int32_t)prng_below(&prng, PARTITIONS_MAX));
+        const struct streams_topology *topology =
+            topology_of(1 + (int32_t)prng_below(&prng, PARTITIONS_MAX), 1 + (int32_t)prng_below(&prng, PARTITIONS_MAX));
         assign_tasks(&group, topology, processes, standby_count);
         for (int s = 0; s < 2; s++)
             for (int32_t p = 0; p < topology->task_counts[s]; p++)
-                check_holders(&group, processes, (struct streams_task){.subtopology = topology->value.subtopologies.items[s].subtopology_id, .partition = p}, s == 0 ? standby_count : 0);
+                check_holders(&group, processes,
+                              (struct streams_task){
+                                  .subtopology = topology->value.subtopologies.items[s].subtopology_id, .partition = p},
+                              s == 0 ? standby_count : 0);
     }
 }
 

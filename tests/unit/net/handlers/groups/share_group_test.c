@@ -79,7 +79,8 @@ static void a_partition_is_assigned_once_its_state_exists(void **state)
 static void members_share_a_partition_and_keep_it_across_a_restart(void **state)
 {
     handler_topic("jobs", 1, NULL);
-    struct member members[] = {{.id = "a", .topic = "jobs"}, {.id = "b", .topic = "jobs"}, {.id = "c", .topic = "jobs"}};
+    struct member members[] = {
+        {.id = "a", .topic = "jobs"}, {.id = "b", .topic = "jobs"}, {.id = "c", .topic = "jobs"}};
     settle(members, 3);
     assert_int_equal(beat(&(struct member){.id = "d", .topic = "jobs"}), KAFKA_ERROR_GROUP_MAX_SIZE_REACHED);
     int32_t epoch = describe().group_epoch;
@@ -90,7 +91,8 @@ static void members_share_a_partition_and_keep_it_across_a_restart(void **state)
     assert_int_equal(group.members.count, 3);
     for (int i = 0; i < 3; i++) {
         assert_true(members[i].epoch == epoch && members[i].partition_count == 1);
-        assert_string_equal(fixture_text(group.members.items[i].assignment.topic_partitions.items[0].topic_name), "jobs");
+        assert_string_equal(fixture_text(group.members.items[i].assignment.topic_partitions.items[0].topic_name),
+                            "jobs");
     }
 }
 
@@ -167,7 +169,8 @@ static void invalid_and_unauthorized_heartbeats_are_refused(void **state)
 {
     struct topic jobs = handler_topic("jobs", 1, NULL);
     assert_int_equal(beat(&(struct member){.id = " ", .topic = "jobs"}), KAFKA_ERROR_INVALID_REQUEST);
-    assert_int_equal(beat(&(struct member){.id = "0123456789012345678901234567890123456", .topic = "jobs"}), KAFKA_ERROR_INVALID_REQUEST);
+    assert_int_equal(beat(&(struct member){.id = "0123456789012345678901234567890123456", .topic = "jobs"}),
+                     KAFKA_ERROR_INVALID_REQUEST);
     assert_int_equal(beat(&(struct member){.id = "a"}), KAFKA_ERROR_INVALID_REQUEST);
     assert_int_equal(beat(&(struct member){.id = "a", .epoch = -2}), KAFKA_ERROR_INVALID_REQUEST);
     assert_int_equal(beat(&(struct member){.id = "a", .epoch = 1}), KAFKA_ERROR_GROUP_ID_NOT_FOUND);

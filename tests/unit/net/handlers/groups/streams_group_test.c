@@ -12,7 +12,7 @@ struct application {
 };
 
 struct member {
-    bool holds_back;         /* it does not report its tasks */
+    bool holds_back; /* it does not report its tasks */
     struct streams_group_heartbeat_request request;
     struct streams_group_heartbeat_response response;
 };
@@ -21,25 +21,23 @@ static struct application app;
 
 static void word_count(void)
 {
-    app = (struct application){
-        .source = SLICE_LITERAL("lines"),
-        .sink = SLICE_LITERAL("words"),
-        .config = {.key = SLICE_LITERAL("cleanup.policy"), .value = SLICE_LITERAL("compact")},
-        .repartition = {.name = SLICE_LITERAL("words")},
-        .changelog = {.name = SLICE_LITERAL("counts"), .topic_configs = {&app.config, 1}},
-        .subtopologies = {{.subtopology_id = SLICE_LITERAL("0"),
-                           .source_topics = {&app.source, 1},
-                           .repartition_sink_topics = {&app.sink, 1}},
-                          {.subtopology_id = SLICE_LITERAL("1"),
-                           .repartition_source_topics = {&app.repartition, 1},
-                           .state_changelog_topics = {&app.changelog, 1}}},
-        .topology.subtopologies = {app.subtopologies, 2}};
+    app = (struct application){.source = SLICE_LITERAL("lines"),
+                               .sink = SLICE_LITERAL("words"),
+                               .config = {.key = SLICE_LITERAL("cleanup.policy"), .value = SLICE_LITERAL("compact")},
+                               .repartition = {.name = SLICE_LITERAL("words")},
+                               .changelog = {.name = SLICE_LITERAL("counts"), .topic_configs = {&app.config, 1}},
+                               .subtopologies = {{.subtopology_id = SLICE_LITERAL("0"),
+                                                  .source_topics = {&app.source, 1},
+                                                  .repartition_sink_topics = {&app.sink, 1}},
+                                                 {.subtopology_id = SLICE_LITERAL("1"),
+                                                  .repartition_source_topics = {&app.repartition, 1},
+                                                  .state_changelog_topics = {&app.changelog, 1}}},
+                               .topology.subtopologies = {app.subtopologies, 2}};
 }
 
 static struct member joining(const char *id, const char *process)
 {
-    return (struct member){
-                           .request = {.group_id = fixture_group,
+    return (struct member){.request = {.group_id = fixture_group,
                                        .member_id = slice_from_string(id),
                                        .process_id = slice_from_string(process),
                                        .rebalance_timeout_ms = 10000,
@@ -127,7 +125,8 @@ static void internal_topics_are_created_and_tasks_come_after_the_initial_delay(v
     assert_non_null(status(&a, STREAMS_ASSIGNMENT_DELAYED));
     assert_string_equal(status(&a, STREAMS_MISSING_INTERNAL_TOPICS), "Internal topics are missing: counts, words");
     assert_string_equal(fixture_text(describe().group_state), "NotReady");
-    const struct image_topic *counts = image_topic_by_name(broker_control(handler.host.broker)->image, app.changelog.name);
+    const struct image_topic *counts =
+        image_topic_by_name(broker_control(handler.host.broker)->image, app.changelog.name);
     assert_true(counts->partition_count == 2 && counts->config.cleanup_policy == CONFIG_CLEANUP_COMPACT);
 
     assert_int_equal(beat(&a), KAFKA_ERROR_NONE);
@@ -222,7 +221,8 @@ static void a_member_that_has_missed_a_response_is_told_its_tasks_again(void **s
 static void standbys_are_on_another_process_and_endpoints_list_their_partitions(void **state)
 {
     begin(2);
-    struct streams_endpoint endpoints[] = {{.host = SLICE_LITERAL("p"), .port = 1}, {.host = SLICE_LITERAL("q"), .port = 1}};
+    struct streams_endpoint endpoints[] = {{.host = SLICE_LITERAL("p"), .port = 1},
+                                           {.host = SLICE_LITERAL("q"), .port = 1}};
     struct member members[] = {joining("a", "p"), joining("b", "p"), joining("c", "q")};
     for (int i = 0; i < 3; i++)
         members[i].request.user_endpoint = &endpoints[i / 2];
@@ -234,7 +234,8 @@ static void standbys_are_on_another_process_and_endpoints_list_their_partitions(
     assert_int_equal(response->partitions_by_user_endpoint.count, 2);
     int active_count = 0, standby_count = 0;
     for (int i = 0; i < 2; i++) {
-        const struct streams_group_heartbeat_response_endpoint_to_partitions *entry = &response->partitions_by_user_endpoint.items[i];
+        const struct streams_group_heartbeat_response_endpoint_to_partitions *entry =
+            &response->partitions_by_user_endpoint.items[i];
         for (int32_t t = 0; t < entry->active_partitions.count; t++)
             active_count += entry->active_partitions.items[t].partitions.count;
         for (int32_t t = 0; t < entry->standby_partitions.count; t++)
