@@ -5,6 +5,7 @@
 #include "tests/sim/cluster_compaction.h"
 #include "tests/sim/cluster_power.h"
 #include "tests/sim/cluster_stale.h"
+#include "tests/sim/cluster_tiered.h"
 #include "tests/sim/cluster_world.h"
 
 #include <inttypes.h>
@@ -60,6 +61,7 @@ bool cluster_one_in(struct cluster *cluster, int count)
 void cluster_pass(struct cluster *cluster)
 {
     sim_run_for(cluster->sim, MS);
+    cluster_tiered_pass(cluster);
     int64_t now_ns = sim_now_ns(cluster->sim);
     if (now_ns < cluster->next_tick_ns)
         return;
@@ -322,6 +324,7 @@ static void close_cluster(struct cluster *cluster)
     for (int i = 0; i < PARTITIONS; i++)
         free(cluster->parts[i].ids);
     free(cluster->gray);
+    cluster_tiered_close(cluster);
 }
 
 static void storm(struct cluster *cluster, int duration_ms)
@@ -336,25 +339,8 @@ static void storm(struct cluster *cluster, int duration_ms)
     cluster_end_faults(cluster);
 }
 
-uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_size)
+static void try_rare_failures(struct cluster *cluster)
 {
-    enum { STORM_MIN_MS = 1000, STORM_MAX_MS = 20000, MOSTLY_PPM = 980000 };
-    struct cluster *cluster = calloc(1, sizeof *cluster);
-    cluster->seed = seed;
-    cluster->inside.committed = -1;
-    cluster->verbose = verbose;
-    cluster->sim = sim_open(&(struct sim_options){.seed = seed, .print = verbose ? cluster_print_line : NULL});
-    prng_seed(&cluster->prng, seed);
-    draw(cluster);
-    cluster_draw_network(cluster);
-    sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
-    open_cluster(cluster);
-    if (cluster->clocks && cluster_one_in(cluster, 4))
-        jump_clocks_in_peace(cluster);
-    if (cluster_one_in(cluster, 6))
-        cluster_fail_gray(cluster);
-    storm(cluster, cluster_between(cluster, STORM_MIN_MS, STORM_MAX_MS));
-    come_right(cluster);
     if (cluster_one_in(cluster, 6)) {
         cluster_try_firewall(cluster);
         come_right(cluster);
@@ -381,6 +367,31 @@ uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_si
         delete_everywhere(cluster);
     if (cluster_one_in(cluster, 4))
         cluster_abandon_request(cluster);
+}
+
+uint64_t cluster_run(uint64_t seed, enum cluster_topic topic, bool verbose, char *report, size_t report_size)
+{
+    enum { STORM_MIN_MS = 1000, STORM_MAX_MS = 20000, MOSTLY_PPM = 980000 };
+    struct cluster *cluster = calloc(1, sizeof *cluster);
+    cluster->seed = seed;
+    cluster->inside.committed = -1;
+    cluster->verbose = verbose;
+    cluster->sim = sim_open(&(struct sim_options){.seed = seed, .print = verbose ? cluster_print_line : NULL});
+    prng_seed(&cluster->prng, seed);
+    draw(cluster);
+    if (topic == CLUSTER_TOPIC_TIERED)
+        cluster_tiered_open(cluster);
+    cluster_draw_network(cluster);
+    sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
+    open_cluster(cluster);
+    if (cluster->clocks && cluster_one_in(cluster, 4))
+        jump_clocks_in_peace(cluster);
+    if (cluster_one_in(cluster, 6))
+        cluster_fail_gray(cluster);
+    storm(cluster, cluster_between(cluster, STORM_MIN_MS, STORM_MAX_MS));
+    come_right(cluster);
+    try_rare_failures(cluster);
+    cluster_tiered_finish(cluster);
     uint64_t trace = sim_trace_hash(cluster->sim);
     snprintf(
         report, report_size,

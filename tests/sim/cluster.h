@@ -15,7 +15,9 @@ struct sim;
 
 /* What a node says, with the simulated time: sim_options.print of a run that is looked at. */
 void cluster_print_line(const struct sim *sim, int node, const char *line, size_t length);
+enum cluster_topic { CLUSTER_TOPIC_LOCAL, CLUSTER_TOPIC_TIERED };
+
 /* Ends the process when something does not hold. Returns the trace's hash. */
-uint64_t cluster_run(uint64_t seed, bool verbose, char *report, size_t report_size);
+uint64_t cluster_run(uint64_t seed, enum cluster_topic topic, bool verbose, char *report, size_t report_size);
 
 #endif

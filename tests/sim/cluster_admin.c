@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { CONFIGS_MAX = 8, CONFIG_SIZE = 40, START_MS = 60000 /* until a new cluster serves */ };
+enum { CONFIGS_MAX = 12, CONFIG_SIZE = 40, START_MS = 60000 /* until a new cluster serves */ };
 
 static int32_t any_node(struct cluster *cluster)
 {
@@ -98,6 +98,15 @@ static int draw_configs(struct cluster *cluster, drawn_config *configs, char val
         snprintf(values[count++], CONFIG_SIZE, "*");
         configs[count].name = SLICE_LITERAL("follower.replication.throttled.replicas");
         snprintf(values[count++], CONFIG_SIZE, "0:1,1:1,2:2,3:4");
+    }
+    if (cluster->tiered != NULL) {
+        configs[count].name = SLICE_LITERAL("remote.storage.enable");
+        snprintf(values[count++], CONFIG_SIZE, "true");
+        configs[count].name = SLICE_LITERAL("internal.segment.bytes");
+        snprintf(values[count++], CONFIG_SIZE, "%d", cluster_between(cluster, BATCH_BYTES, 3000));
+        configs[count].name =
+            slice_from_string(cluster_one_in(cluster, 2) ? "local.retention.ms" : "local.retention.bytes");
+        snprintf(values[count++], CONFIG_SIZE, "%d", cluster_between(cluster, 0, 2000));
     }
     for (int i = 0; i < count; i++)
         configs[i].value = slice_from_string(values[i]);

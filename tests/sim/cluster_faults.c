@@ -1,4 +1,5 @@
 /* What goes wrong in a simulated cluster, and its end. */
+#include "tests/sim/cluster_tiered.h"
 #include "tests/sim/cluster_world.h"
 
 #include <stdio.h>
@@ -180,6 +181,7 @@ void cluster_make_trouble(struct cluster *cluster)
 {
     enum { TRIES = 3, SOON_MS = 100 };
     cluster_commit_foreign(cluster);
+    cluster_tiered_disturb(cluster);
     for (int tries = 0; tries < TRIES; tries++) {
         enum trouble what = (enum trouble)cluster_between(cluster, 0, TROUBLE_KINDS - 1);
         if (try_trouble(cluster, what, cluster_between(cluster, 0, cluster->count - 1)))
@@ -195,6 +197,7 @@ void cluster_end_faults(struct cluster *cluster)
     cluster_say(cluster, "calm");
     cluster->is_stormy = false;
     cluster_repair_names(cluster);
+    cluster_tiered_repair(cluster);
     unblock_all(cluster);
     *sim_network(cluster->sim) = cluster->calm_network;
     for (int i = 0; i < cluster->count; i++) {

@@ -1,4 +1,5 @@
 /* The nodes of a simulated cluster: their settings, and whoever starts them again. */
+#include "io/sim/sim_store.h"
 #include "tests/sim/cluster_world.h"
 
 #include <inttypes.h>
@@ -68,6 +69,20 @@ static void set_paces(struct cluster *cluster, struct settings *settings)
     }
 }
 
+static void set_tiering(struct cluster *cluster, struct settings *settings)
+{
+    set(settings, "ringmain.tier.url=s3://" SIM_STORE_BUCKET);
+    set(settings, "ringmain.tier.endpoint=" SIM_STORE_ENDPOINT);
+    set(settings, "rsm.config.storage.aws.access.key.id=" SIM_STORE_ACCESS_KEY);
+    set(settings, "rsm.config.storage.aws.secret.access.key=secret");
+    set(settings, "rlmm.config.remote.log.metadata.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
+    set(settings, "remote.log.manager.task.interval.ms=%d", cluster_between(cluster, 50, 1000));
+    set(settings, "log.retention.ms=-1");
+    set(settings, "log.retention.check.interval.ms=%d", cluster_between(cluster, 500, 10000));
+    set(settings, "ringmain.tier.abandoned.upload.ms=%d", cluster_between(cluster, 4000, 20000));
+    set(settings, "follower.fetch.last.tiered.offset.enable=%s", cluster_one_in(cluster, 2) ? "true" : "false");
+}
+
 void cluster_format_node(struct cluster *cluster, int i)
 {
     char identity[SETTING_BYTES];
@@ -86,6 +101,8 @@ void cluster_open_node(struct cluster *cluster, int i)
     set(&settings, "node.id=%d", i + 1);
     set_listeners(cluster, &settings, i);
     set_paces(cluster, &settings);
+    if (cluster->tiered != NULL)
+        set_tiering(cluster, &settings);
     set(&settings, cluster->has_dirs ? "log.dirs=/data0,/data1" : "log.dirs=/data0");
     set(&settings, "log.message.timestamp.after.max.ms=%" PRId64, INT64_MAX); /* clocks jump */
     set(&settings, "offsets.topic.num.partitions=%d", COORDINATOR_PARTITIONS);

@@ -272,16 +272,19 @@ static bool make_topic(struct cluster_txns *txns)
 {
     struct create_topics_request request;
     struct create_topics_request_creatable_topic topic;
-    struct create_topics_request_creatable_topic_config least = {.name = SLICE_LITERAL("min.insync.replicas"),
-                                                                 .value = SLICE_LITERAL("2")};
+    struct create_topics_request_creatable_topic_config configs[] = {
+        {.name = SLICE_LITERAL("min.insync.replicas"), .value = SLICE_LITERAL("2")},
+        {.name = SLICE_LITERAL("remote.storage.enable"), .value = SLICE_LITERAL("true")},
+        {.name = SLICE_LITERAL("local.retention.bytes"), .value = SLICE_LITERAL("100")},
+        {.name = SLICE_LITERAL("internal.segment.bytes"), .value = SLICE_LITERAL("250")}};
     struct create_topics_response response;
     WIRE_DEFAULTS(create_topics_request_schema, &request);
     wire_set_defaults(&create_topics_request_creatable_topic_struct, &topic);
     topic.name = topic_name;
     topic.num_partitions = CLUSTER_TXNS_PARTITIONS;
     topic.replication_factor = REPLICAS;
-    topic.configs.items = &least;
-    topic.configs.count = 1;
+    topic.configs.items = configs;
+    topic.configs.count = txns->is_tiered ? COUNT_OF(configs) : 1;
     request.topics.items = &topic;
     request.topics.count = 1;
     request.timeout_ms = 3000;

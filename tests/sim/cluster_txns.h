@@ -17,6 +17,7 @@ struct cluster_txns {
     struct client *client; /* the cluster's: time passes in its calls */
     struct arena arena;
     struct uuid topic_id;
+    bool is_tiered; /* set before cluster_txns_open */
     int count, committed, aborted;
     uint8_t outcomes[CLUSTER_TXNS_MAX]; /* by number */
     int8_t seen[CLUSTER_TXNS_MAX][CLUSTER_TXNS_PARTITIONS];

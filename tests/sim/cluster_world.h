@@ -6,6 +6,7 @@
  *   cluster_faults.c   what goes wrong
  *   cluster_gray.c     one link or disk fails, and the time that this costs is limited
  *   cluster_network.c  names, addresses that move, firewalls
+ *   cluster_tiered.c   the object store of a tiered topic, and crashes during uploads and deletions
  *   cluster_inside.c   what must hold between the nodes at any moment
  *   cluster_group.c    members of a group, and who watches its offsets
  *   cluster_clients.c  questions to nodes; writers and a reader
@@ -200,7 +201,8 @@ struct cluster {
     struct reader reader;
     struct admin admin;
     struct cluster_group group;
-    struct cluster_gray *gray; /* NULL: this seed has no gray failure */
+    struct cluster_gray *gray;     /* NULL: this seed has no gray failure */
+    struct cluster_tiered *tiered; /* NULL: the topic is not tiered */
     struct cluster_inside inside;
     struct foreign_change foreign[FOREIGN_CHANGES_MAX];
     int foreign_count;

@@ -1,6 +1,6 @@
 /* sim [--seeds N] [--first SEED]: that many seeds of the whole-broker simulation, over all cores.
  * sim --seed SEED: one of them, with what it did.
- * --cluster with either: several brokers, cluster.h.
+ * --cluster with either: several brokers, cluster.h. --tiered too: their topic uses tiered storage.
  * sim --walk cuts|io|allocations|quorum [--workers N] [--compacts] [--moves] [--every N] [--first SEED]:
  * walk.c; every N-th step of it, or --step N --variant N. docs/simulation.md says how to read a failure. */
 #include "tests/sim/cluster.h"
@@ -22,10 +22,11 @@ enum {
 };
 
 static bool is_cluster;
+static enum cluster_topic topic;
 
 static uint64_t run_seed(uint64_t seed, bool verbose, char *report, size_t report_size)
 {
-    return is_cluster ? cluster_run(seed, verbose, report, report_size)
+    return is_cluster ? cluster_run(seed, topic, verbose, report, report_size)
                       : scenario_run(seed, verbose, report, report_size);
 }
 
@@ -81,8 +82,8 @@ static int run_many(uint64_t first, uint64_t count, const char *program)
             if (place->pid != pid)
                 continue;
             if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-                printf("FAIL seed %" PRIu64 "; again: %s%s --seed %" PRIu64 "\n", place->seed, program,
-                       is_cluster ? " --cluster" : "", place->seed);
+                printf("FAIL seed %" PRIu64 "; again: %s%s%s --seed %" PRIu64 "\n", place->seed, program,
+                       is_cluster ? " --cluster" : "", topic == CLUSTER_TOPIC_TIERED ? " --tiered" : "", place->seed);
             fflush(stdout);
             if (board->next < board->end)
                 start_worker(board, place);
@@ -124,6 +125,7 @@ int main(int argc, char **argv)
             return strcmp(walk.kind, "quorum") == 0 ? quorum_walk_run(&walk) : walk_run(&walk);
         }
     is_cluster = is_given(argc, argv, "--cluster");
+    topic = is_given(argc, argv, "--tiered") ? CLUSTER_TOPIC_TIERED : CLUSTER_TOPIC_LOCAL;
     if (seed == 0)
         return run_many(first, number_of(argc, argv, "--seeds", 100), argv[0]);
     char report[REPORT_SIZE];

@@ -1,0 +1,372 @@
+/* Tiered storage in a simulated cluster: a store that fails, nodes that crash just as a PUT or DELETE takes effect or
+ * while its record is written to __remote_log_metadata, and K16. The other files read every record through both
+ * tiers. */
+#include "tests/sim/cluster_tiered.h"
+
+#include "core/objects/names.h"
+#include "core/partition/remote_log.h"
+#include "io/sim/sim_store.h"
+#include "replication/tiering/tiering.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { TIERED_CLEAN_UP_MS = 60000, TIERED_CRASH_DELAY_MS = 12 };
+
+struct cluster_tiered {
+    struct cluster *cluster;
+    struct sim_store_watch watch;
+    bool expires; /* from now on the brokers choose the log start */
+    int crash_one_in;
+    int victim; /* -1: no crash is planned */
+    int64_t crash_ns;
+    uint64_t checked_deletes;
+    int64_t checked_starts[PARTITIONS]; /* the store was seen to have everything below */
+};
+
+static void tiered_before_request(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method,
+                                  const char *key)
+{
+    struct cluster_tiered *tiered = CONTAINER_OF(watch, struct cluster_tiered, watch);
+    struct cluster *cluster = tiered->cluster;
+    if (method == IO_HTTP_GET)
+        return;
+    cluster_say(cluster, "%s %s", method == IO_HTTP_PUT ? "PUT" : "DELETE", key);
+    if (!cluster->is_stormy || tiered->victim >= 0 || !cluster_one_in(cluster, tiered->crash_one_in))
+        return;
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->hosts[i].node == node)
+            tiered->victim = i;
+    tiered->crash_ns = sim_now_ns(cluster->sim);
+    if (cluster_one_in(cluster, 2))
+        tiered->crash_ns += cluster_between(cluster, 1, TIERED_CRASH_DELAY_MS) * MS;
+    else
+        sim_halt(cluster->sim);
+}
+
+void cluster_tiered_open(struct cluster *cluster)
+{
+    struct cluster_tiered *tiered = cluster->tiered = malloc(sizeof *tiered);
+    *tiered = (struct cluster_tiered){.cluster = cluster,
+                                      .watch.before = tiered_before_request,
+                                      .crash_one_in = cluster_between(cluster, 5, 100),
+                                      .victim = -1};
+    sim_store_set_watch(cluster->sim, &tiered->watch);
+    cluster->txns.is_tiered = true;
+    cluster->deletes = !cluster->may_lose && !cluster_one_in(cluster, 4);
+    if (cluster->think_ms > 300) /* so that there are many segments */
+        cluster->think_ms /= 4;
+}
+
+void cluster_tiered_close(struct cluster *cluster)
+{
+    free(cluster->tiered);
+}
+
+/* ---- faults ---- */
+
+void cluster_tiered_disturb(struct cluster *cluster)
+{
+    if (cluster->tiered == NULL || !cluster_one_in(cluster, 3))
+        return;
+    int kind = cluster_between(cluster, 0, 7);
+    cluster_say(cluster, "the store has faults of kind %d", kind);
+    *sim_store_faults(cluster->sim) = (struct sim_store_faults){
+        .is_down = kind == 0,
+        .delay_min_ns = kind == 1 ? MS : 0,
+        .delay_max_ns = kind == 1 ? 300 * MS : 0,
+        .error_ppm = kind == 2 ? (uint32_t)cluster_between(cluster, 0, 300000) : 0,
+        .lost_response_ppm = kind == 3 ? (uint32_t)cluster_between(cluster, 0, 300000) : 0,
+        .ignored_range_ppm = kind == 4 ? 200000 : 0,
+    };
+}
+
+void cluster_tiered_repair(struct cluster *cluster)
+{
+    if (cluster->tiered == NULL)
+        return;
+    *sim_store_faults(cluster->sim) = (struct sim_store_faults){0};
+    cluster->tiered->victim = -1;
+}
+
+static void tiered_crash(struct cluster *cluster, int victim)
+{
+    bool takes_all = cluster_one_in(cluster, 6);
+    for (int i = 0; i < cluster->count; i++)
+        if ((i == victim || takes_all) && cluster->hosts[i].state != HOST_OFF)
+            cluster_crash_node(cluster, i, cluster->cuts);
+}
+
+/* ---- K16 ---- */
+
+static int64_t tiered_end_of(struct slice log)
+{
+    struct batch_header header;
+    int64_t end_offset = -1;
+    for (size_t pos = 0; pos < log.length && batch_read_header(log.data + pos, log.length - pos, &header) == ERR_OK;
+         pos += header.size)
+        end_offset = batch_last_offset(&header) + 1;
+    return end_offset;
+}
+
+static bool tiered_is_complete(struct sim *sim, const struct object_name *name)
+{
+    char key[OBJECT_KEY_SIZE];
+    for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
+        if (!object_key_format("", name, (enum object_kind)kind, key) || slice_is_null(sim_store_get(sim, key)))
+            return false;
+    return true;
+}
+
+/* The first offset from `offset` on that no complete segment holds. The keys are in order of their start offsets. */
+static int64_t tiered_stored_end(struct cluster *cluster, int32_t partition, int64_t offset)
+{
+    for (int i = 0; i < sim_store_count(cluster->sim); i++) {
+        const char *key = sim_store_key(cluster->sim, i);
+        struct object_name name;
+        enum object_kind kind;
+        if (!object_key_parse("", key, &name, &kind) || kind != OBJECT_LOG || name.partition != partition ||
+            !uuid_equal(name.topic_id, cluster->topic_id) || name.start_offset > offset ||
+            !tiered_is_complete(cluster->sim, &name))
+            continue;
+        int64_t end_offset = tiered_end_of(sim_store_get(cluster->sim, key));
+        offset = end_offset > offset ? end_offset : offset;
+    }
+    return offset;
+}
+
+static const struct partition *tiered_replica(const struct cluster *cluster, int i, int32_t index)
+{
+    const struct broker *broker = cluster->hosts[i].broker;
+    if (cluster->hosts[i].state != HOST_READY)
+        return NULL;
+    struct shard_data *data = broker->shards[partition_shard(cluster->topic_id, index, broker->data_shards)].data;
+    const struct partition *partition = shard_data_find(data, cluster->topic_id, index);
+    return partition != NULL && partition->state == PARTITION_ONLINE ? partition : NULL;
+}
+
+static void tiered_check_partition(struct cluster *cluster, int32_t index, bool has_lost_objects)
+{
+    int64_t start = cluster->parts[index].start_most, *checked = &cluster->tiered->checked_starts[index];
+    int64_t local_start = *checked;
+    for (int i = 0; i < cluster->count; i++) {
+        const struct partition *partition = tiered_replica(cluster, i, index);
+        if (partition == NULL)
+            continue;
+        if (partition_log_start(partition) > start)
+            cluster_broke(cluster, "K16: node %d starts partition %d at %" PRId64 ", but nobody has deleted %" PRId64,
+                          i + 1, index, partition_log_start(partition), start);
+        if (log_local_start_offset(partition->log) > local_start)
+            local_start = log_local_start_offset(partition->log);
+    }
+    if (local_start == *checked && !has_lost_objects)
+        return;
+    int64_t end_offset = tiered_stored_end(cluster, index, start);
+    if (end_offset < local_start)
+        cluster_broke(cluster, "K16: partition %d offset %" PRId64 " was deleted locally and is not in the store",
+                      index, end_offset);
+    *checked = local_start;
+}
+
+void cluster_tiered_pass(struct cluster *cluster)
+{
+    struct cluster_tiered *tiered = cluster->tiered;
+    if (tiered == NULL || tiered->expires)
+        return;
+    if (tiered->victim >= 0 && sim_now_ns(cluster->sim) >= tiered->crash_ns) {
+        tiered_crash(cluster, tiered->victim);
+        tiered->victim = -1;
+    }
+    uint64_t deletes = sim_store_stats(cluster->sim)->deletes;
+    for (int32_t index = 0; index < PARTITIONS && !cluster->may_lose; index++)
+        tiered_check_partition(cluster, index, deletes != tiered->checked_deletes);
+    tiered->checked_deletes = deletes;
+}
+
+/* ---- the end ---- */
+
+static const struct partition *tiered_leader(const struct cluster *cluster, int32_t index,
+                                             struct tiering_status *status)
+{
+    for (int i = 0; i < cluster->count; i++) {
+        const struct partition *partition = tiered_replica(cluster, i, index);
+        if (partition != NULL && partition->leads &&
+            tiering_status_of(cluster->hosts[i].broker->tiering, partition, status))
+            return partition;
+    }
+    return NULL;
+}
+
+/* NULL: every leader has uploaded its sealed segments, and deleted the expired ones and the abandoned uploads. */
+static const char *tiered_backlog(const struct cluster *cluster)
+{
+    for (int32_t index = 0; index < PARTITIONS; index++) {
+        struct tiering_status status;
+        const struct partition *leader = tiered_leader(cluster, index, &status);
+        if (leader == NULL)
+            return "there is no leader";
+        if (status.copy_lag_segments > 0)
+            return status.copy_state;
+        if (status.delete_lag_segments > 0)
+            return "expired segments are not deleted";
+        /* The age of an upload is taken from the wall clocks, and a lost branch stays until the start passes it. */
+        const struct catalog_log *log = remote_log_of(leader);
+        for (int32_t i = 0; log != NULL && i < log->count && !cluster->clocks && !cluster->may_lose; i++)
+            if (log->segments[i]->state != CATALOG_COPY_FINISHED &&
+                log->segments[i]->end_offset < status.pending_upload_offset)
+                return "an abandoned upload is not deleted";
+    }
+    return NULL;
+}
+
+static void tiered_catch_up(struct cluster *cluster)
+{
+    cluster->right_by_ns = sim_now_ns(cluster->sim) + TIERED_CLEAN_UP_MS * MS;
+    for (const char *backlog; (backlog = tiered_backlog(cluster)) != NULL; cluster_wait_ms(cluster, 200))
+        if (cluster_is_late(cluster))
+            cluster_broke(cluster, "K17: tiering does not catch up: %s", backlog);
+}
+
+static void tiered_alter(struct cluster *cluster, int32_t node, const char *name, int64_t value)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%" PRId64, value);
+    struct incremental_alter_configs_request_alterable_config config = {.name = slice_from_string(name),
+                                                                        .value = slice_from_string(text)};
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = SLICE_LITERAL(TOPIC), .configs = {&config, 1}};
+    struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
+    struct incremental_alter_configs_response response;
+    cluster_say(cluster, "%s=%s", name, text);
+    cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
+    while (!cluster_ask(cluster, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response) ||
+           response.responses.count != 1 || response.responses.items[0].error_code != KAFKA_ERROR_NONE) {
+        if (cluster_is_late(cluster))
+            cluster_broke(cluster, "K10: %s cannot be set", name);
+        cluster_wait_ms(cluster, 100);
+    }
+}
+
+/* A broker that reaches the others and the store, but no controller, misses that the retention has been raised. */
+static void tiered_try_outdated_retention(struct cluster *cluster, int i)
+{
+    enum { DAY_MS = 86400000, CONTROLLER_PORT = 9093 };
+    int32_t other = (i + 1) % cluster->count + 1;
+    for (int32_t index = 0; index < PARTITIONS; index++) { /* local records expire on each replica, as in Kafka */
+        const struct partition *partition = tiered_replica(cluster, i, index);
+        if (partition != NULL && partition_log_start(partition) == log_local_start_offset(partition->log) &&
+            partition_log_start(partition) < partition_log_end(partition))
+            return;
+    }
+    tiered_alter(cluster, i + 1, "retention.ms", DAY_MS);
+    cluster_wait_ms(cluster, 1000);
+    for (int k = 0; k < cluster->count; k++)
+        if (k != i) {
+            sim_block_port(cluster->sim, cluster->hosts[i].node, cluster->hosts[k].node, CONTROLLER_PORT);
+            sim_block_port(cluster->sim, cluster->hosts[k].node, cluster->hosts[i].node, CONTROLLER_PORT);
+        }
+    tiered_alter(cluster, other, "retention.ms", -1);
+    sim_node_jump_clock(cluster->hosts[i].node, (int64_t)2 * DAY_MS);
+    cluster_wait_ms(cluster, 4000);
+    sim_node_jump_clock(cluster->hosts[i].node, (int64_t)-2 * DAY_MS);
+    for (int k = 0; k < cluster->count; k++)
+        if (k != i) {
+            sim_block_port(cluster->sim, cluster->hosts[i].node, cluster->hosts[k].node, SIM_NO_PORT);
+            sim_block_port(cluster->sim, cluster->hosts[k].node, cluster->hosts[i].node, SIM_NO_PORT);
+        }
+    cluster_wait_ms(cluster, 3000);
+}
+
+/* The bytes of the log from its start on, as a consumer gets them; -1: not now. */
+static int64_t tiered_count_bytes(struct cluster *cluster, int32_t index)
+{
+    struct tiering_status status;
+    const struct partition *leader = tiered_leader(cluster, index, &status);
+    if (leader == NULL)
+        return -1;
+    int32_t node = leader->image->leader;
+    int64_t bytes = 0, end_offset = leader->high_watermark;
+    for (int64_t offset = partition_log_start(leader); offset < end_offset;) {
+        struct fetching fetching;
+        struct fetch_response response;
+        struct batch_header header;
+        fetching_init(&fetching, cluster, index, offset);
+        if (cluster_is_late(cluster) || !cluster_ask(cluster, node, API_FETCH, &fetching.request, &response) ||
+            response.responses.items[0].partitions.items[0].error_code != KAFKA_ERROR_NONE)
+            return -1;
+        struct slice rest = response.responses.items[0].partitions.items[0].records.data;
+        for (; batch_read_header(rest.data, rest.length, &header) == ERR_OK && header.size <= rest.length;
+             rest = slice_of(rest.data + header.size, rest.length - header.size)) {
+            bytes += (int64_t)header.size;
+            offset = batch_last_offset(&header) + 1;
+        }
+    }
+    return bytes;
+}
+
+/* Where segments overlap, the brokers estimate the bytes from the offsets. */
+static void tiered_try_retention_bytes(struct cluster *cluster)
+{
+    enum { SEGMENT_BYTES_MAX = 3000 };
+    int64_t limit = cluster_between(cluster, 2000, 10000), before[PARTITIONS];
+    for (int32_t index = 0; index < PARTITIONS; index++)
+        before[index] = tiered_count_bytes(cluster, index);
+    tiered_alter(cluster, 1, "retention.bytes", limit);
+    cluster_wait_ms(cluster, 4000);
+    tiered_catch_up(cluster);
+    for (int32_t index = 0; index < PARTITIONS; index++) {
+        int64_t bytes = tiered_count_bytes(cluster, index), least = before[index] < limit ? before[index] : limit;
+        if (bytes >= 0 && (bytes < least - least / 4 || bytes > limit + limit / 4 + SEGMENT_BYTES_MAX))
+            cluster_broke(cluster, "K17: partition %d keeps %" PRId64 " of %" PRId64 " bytes; the limit is %" PRId64,
+                          index, bytes, before[index], limit);
+    }
+}
+
+/* NULL: the topic has none. */
+static const char *tiered_any_object(struct cluster *cluster)
+{
+    for (int i = 0; i < sim_store_count(cluster->sim); i++)
+        if (strncmp(sim_store_key(cluster->sim, i), TOPIC "-", strlen(TOPIC "-")) == 0)
+            return sim_store_key(cluster->sim, i);
+    return NULL;
+}
+
+static void tiered_delete_topic(struct cluster *cluster)
+{
+    struct delete_topics_request_delete_topic_state topic = {.topic_id = cluster->topic_id};
+    struct delete_topics_request request = {.topics = {&topic, 1}, .timeout_ms = CALL_MS};
+    struct delete_topics_response response;
+    while (!cluster_ask(cluster, 1, API_DELETE_TOPICS, &request, &response) || response.responses.count != 1 ||
+           (response.responses.items[0].error_code != KAFKA_ERROR_NONE &&
+            response.responses.items[0].error_code != KAFKA_ERROR_UNKNOWN_TOPIC_ID)) {
+        if (cluster_is_late(cluster))
+            cluster_broke(cluster, "K10: the topic cannot be deleted");
+        cluster_wait_ms(cluster, 100);
+    }
+}
+
+void cluster_tiered_finish(struct cluster *cluster)
+{
+    if (cluster->tiered == NULL)
+        return;
+    tiered_catch_up(cluster);
+    for (int32_t index = 0; index < PARTITIONS; index++)
+        cluster_audit(cluster, index);
+    if (cluster_one_in(cluster, 2))
+        tiered_try_outdated_retention(cluster, cluster_between(cluster, 0, cluster->count - 1));
+    cluster->tiered->expires = true;
+    if (cluster_one_in(cluster, 2))
+        tiered_try_retention_bytes(cluster);
+    cluster_say(cluster, "the topic is deleted");
+    cluster->right_by_ns = sim_now_ns(cluster->sim) + TIERED_CLEAN_UP_MS * MS;
+    sim_store_faults(cluster->sim)->is_down = cluster_one_in(cluster, 2);
+    tiered_delete_topic(cluster);
+    cluster_wait_ms(cluster, cluster_between(cluster, 0, 5000));
+    if (cluster_one_in(cluster, 2))
+        cluster_crash_node(cluster, cluster_between(cluster, 0, cluster->count - 1), cluster->cuts);
+    cluster_tiered_repair(cluster);
+    for (const char *key; (key = tiered_any_object(cluster)) != NULL; cluster_wait_ms(cluster, 200))
+        if (cluster_is_late(cluster))
+            cluster_broke(cluster, "K17: %s outlives its topic", key);
+}

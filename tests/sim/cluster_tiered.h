@@ -1,0 +1,16 @@
+/* tests/sim/cluster_tiered.h -- the seeds of `sim --cluster --tiered`, whose topic uses tiered storage. */
+#ifndef RINGMAIN_TESTS_SIM_CLUSTER_TIERED_H
+#define RINGMAIN_TESTS_SIM_CLUSTER_TIERED_H
+
+#include "tests/sim/cluster_world.h"
+
+void cluster_tiered_open(struct cluster *cluster); /* before the nodes are opened */
+void cluster_tiered_close(struct cluster *cluster);
+/* The others do nothing in a seed without tiered storage. */
+void cluster_tiered_pass(struct cluster *cluster); /* between two events */
+void cluster_tiered_disturb(struct cluster *cluster);
+void cluster_tiered_repair(struct cluster *cluster);
+/* In a calm cluster: everything is uploaded, expired segments go, and deleting the topic empties the bucket. */
+void cluster_tiered_finish(struct cluster *cluster);
+
+#endif
