@@ -190,5 +190,5 @@ enum err controller_alter_partition(struct controller *controller, const struct 
         if (told->partitions.items == NULL)
             return ERR_NO_MEMORY;
     }
-    return controller_raise_transaction_min_isr(controller);
+    return controller_raise_internal_min_isr(controller);
 }

@@ -66,7 +66,7 @@ struct verdict controller_begin_reassignment(struct controller *controller, cons
 
 /* internal_topics.c. The first is for a broker that the image does not have yet, the second follows ISR changes. */
 enum err controller_grow_internal_topics(struct controller *controller, int32_t broker_id) MUST_CHECK;
-enum err controller_raise_transaction_min_isr(struct controller *controller) MUST_CHECK;
+enum err controller_raise_internal_min_isr(struct controller *controller) MUST_CHECK;
 
 /* cordons.c */
 bool controller_is_cordoned(const struct controller *controller, const struct image_broker *broker);

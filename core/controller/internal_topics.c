@@ -1,5 +1,5 @@
-/* __consumer_offsets and __transaction_state are created with fewer replicas than configured while the cluster has too
- * few brokers (auto_create.c). They grow as brokers join.
+/* The internal topics are created with fewer replicas than configured while the cluster has too few brokers
+ * (auto_create.c). They grow as brokers join.
  *
  * The metadata does not record why a topic has few replicas. A partition grows only at the first registration of a
  * broker, and only if every broker has a replica of it until then: so a factor that somebody chose is left alone. */
@@ -48,6 +48,9 @@ enum err controller_grow_internal_topics(struct controller *controller, int32_t 
     if (err == ERR_OK)
         err = internal_grow_topic(controller, CATALOG_TOPIC, "rlmm.config.remote.log.metadata.topic.replication.factor",
                                   config->rlmm_replication_factor, broker_id);
+    if (err == ERR_OK)
+        err = internal_grow_topic(controller, CONTROLLER_SHARE_TOPIC, "share.coordinator.state.topic.replication.factor",
+                                  config->share_coordinator_state_topic_replication_factor, broker_id);
     if (err != ERR_OK)
         return err;
     return internal_grow_topic(controller, CONTROLLER_TRANSACTION_TOPIC, "transaction.state.log.replication.factor",
@@ -67,14 +70,14 @@ static bool internal_completes_growth(const struct controller *controller, const
 }
 
 /* Not earlier: with two replicas and a minimum of two, any restart would stop all transactions. */
-enum err controller_raise_transaction_min_isr(struct controller *controller)
+static enum err internal_raise_min_isr(struct controller *controller, const char *name, const char *key, int32_t factor,
+                                       int32_t min_isr)
 {
     const struct image *image = controller->image;
-    const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC));
-    int32_t factor = image->config->transaction_state_log_replication_factor;
-    int32_t min_isr = image->config->transaction_state_log_min_isr, completed = 0;
+    const struct image_topic *topic = image_topic_by_name(image, slice_from_string(name));
+    int32_t completed = 0;
     if (topic == NULL || topic->config.min_insync_replicas >= min_isr || min_isr > factor ||
-        !internal_knows_setting(image, "transaction.state.log.min.isr"))
+        !internal_knows_setting(image, key))
         return ERR_OK;
     for (int32_t index = 0; index < topic->partition_count; index++) {
         const struct image_partition *partition = &topic->partitions[index];
@@ -90,8 +93,21 @@ enum err controller_raise_transaction_min_isr(struct controller *controller)
     if (value == NULL || record == NULL)
         return ERR_NO_MEMORY;
     record->config.resource_type = CONFIG_RESOURCE_TOPIC;
-    record->config.resource_name = SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC);
+    record->config.resource_name = slice_from_string(name);
     record->config.name = SLICE_LITERAL("min.insync.replicas");
     record->config.value = slice_from_string(value);
     return ERR_OK;
+}
+
+enum err controller_raise_internal_min_isr(struct controller *controller)
+{
+    const struct broker_config *config = controller->image->config;
+    enum err err =
+        internal_raise_min_isr(controller, CONTROLLER_TRANSACTION_TOPIC, "transaction.state.log.min.isr",
+                               config->transaction_state_log_replication_factor, config->transaction_state_log_min_isr);
+    if (err != ERR_OK)
+        return err;
+    return internal_raise_min_isr(controller, CONTROLLER_SHARE_TOPIC, "share.coordinator.state.topic.min.isr",
+                                  config->share_coordinator_state_topic_replication_factor,
+                                  config->share_coordinator_state_topic_min_isr);
 }

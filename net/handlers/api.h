@@ -80,6 +80,9 @@ void handle_streams_group_describe(struct request *request);
 void handle_offset_delete(struct request *request);
 void handle_share_fetch(struct request *request);       /* and ShareAcknowledge */
 void handle_share_group_state(struct request *request); /* the five APIs of the share coordinator */
+void handle_describe_share_group_offsets(struct request *request);
+void handle_alter_share_group_offsets(struct request *request);
+void handle_delete_share_group_offsets(struct request *request);
 void handle_find_coordinator(struct request *request);
 void handle_init_producer_id(struct request *request);
 void handle_init_transactional(struct request *request); /* the same with a transactional id, on the control shard */

@@ -199,6 +199,13 @@ static const struct handler table[] = {
           AT_LOOKUP(CREATE, TOPIC, .or_cluster = ACL_CREATE, .when = &missing_internal))},
     {API_STREAMS_GROUP_DESCRIBE, AT_BROKERS, ON_CONTROL, handle_streams_group_describe,
      ACLS(EACH(DESCRIBE, GROUP, "group_ids", "groups"), AT_LOOKUP(DESCRIBE, TOPIC))},
+    {API_DESCRIBE_SHARE_GROUP_OFFSETS, AT_BROKERS, ON_CONTROL, handle_describe_share_group_offsets,
+     ACLS(EACH(DESCRIBE, GROUP, "groups", "groups"),
+          EACH(DESCRIBE, TOPIC, "groups.topics", "groups.topics"), LISTED(DESCRIBE, TOPIC, "groups.topics"))},
+    {API_ALTER_SHARE_GROUP_OFFSETS, AT_BROKERS, ON_CONTROL, handle_alter_share_group_offsets,
+     ACLS(NAMED(READ, GROUP, "group_id"), EACH(READ, TOPIC, "topics", "responses"))},
+    {API_DELETE_SHARE_GROUP_OFFSETS, AT_BROKERS, ON_CONTROL, handle_delete_share_group_offsets,
+     ACLS(NAMED(DELETE, GROUP, "group_id"), EACH(READ, TOPIC, "topics", "responses"))},
 };
 // clang-format on
 

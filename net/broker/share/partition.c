@@ -309,7 +309,7 @@ static void share_store_start(struct share_partition *partition, int64_t offset)
     share_request_send(partition, SHARE_WRITE);
 }
 
-static void share_find_start_done(struct log_find *find)
+static void share_find_start_done(struct remote_find *find)
 {
     struct share_partition *partition = CONTAINER_OF(find, struct share_partition, _find);
     struct share_service *service = partition->_shard->service;
@@ -336,9 +336,9 @@ static void share_choose_start(struct share_partition *partition)
     } else {
         int64_t at = io_wall_ms(share_owner(partition)->io) - partition->config.share_reset_duration_ms;
         partition->_find =
-            (struct log_find){.done = share_find_start_done, .at = at > 0 ? at : 0, .below = log->high_watermark};
+            (struct remote_find){.done = share_find_start_done, .at = at > 0 ? at : 0, .below = log->high_watermark};
         share_set_busy(partition);
-        log_find(log->log, &partition->_find);
+        remote_find(log, &partition->_find);
     }
 }
 

@@ -18,6 +18,7 @@
 #define RINGMAIN_NET_BROKER_SHARE_PARTITION_H
 
 #include "core/meta/group_config.h"
+#include "core/remote_read/remote_find.h"
 #include "core/share/window.h"
 #include "io/reactor/scatter.h"
 #include "net/broker/share/service.h"
@@ -41,7 +42,7 @@ struct share_partition {
     struct io_timer _timer;
     struct share_request _request;
     struct io_call _call;
-    struct log_find _find;
+    struct remote_find _find;
     struct list _queued, _writing; /* struct share_acknowledge that wait for the next write, and for this one */
     bool _is_busy;                 /* _request or _find is in progress */
     bool _drops_when_quiet;

@@ -127,6 +127,9 @@ static const struct expected {
     {API_SHARE_ACKNOWLEDGE, GROUP_DENIED, NONE},
     {API_STREAMS_GROUP_HEARTBEAT, GROUP_DENIED, NONE},
     {API_STREAMS_GROUP_DESCRIBE, GROUP_DENIED, GROUP_DENIED},
+    {API_DESCRIBE_SHARE_GROUP_OFFSETS, GROUP_DENIED, GROUP_DENIED},
+    {API_ALTER_SHARE_GROUP_OFFSETS, GROUP_DENIED, NONE}, /* "open" is a classic group; see share_offsets_test.c */
+    {API_DELETE_SHARE_GROUP_OFFSETS, GROUP_DENIED, NONE},
 };
 
 /* Everything else, and everything that only controllers serve, is an operation on the cluster. */

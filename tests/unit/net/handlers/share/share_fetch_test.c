@@ -330,6 +330,47 @@ static void the_broker_stops_cleanly_with_locks_and_a_waiting_fetch(void **state
     assert_true(now_ms() - begun_ms < 10000);
 }
 
+static bool deny_topics(const struct request *request, const struct acl_action *action)
+{
+    return action->resource != ACL_TOPIC || action->operation != ACL_READ;
+}
+
+static void the_right_to_read_is_checked_for_every_request_of_a_session(void **state)
+{
+    produce(1, 1);
+    assert_string_equal(share_test_fetch(&a), "0-0/1");
+    produce(1, 1);
+    handler.host.broker->hooks.authorize = deny_topics;
+    a.request.topics.count = 0;
+    assert_string_equal(share_test_fetch(&a), "TOPIC_AUTHORIZATION_FAILED");
+    assert_int_equal(share_test_acknowledge(&a, 0, 0, SHARE_ACCEPT), KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
+    handler.host.broker->hooks.authorize = NULL;
+    assert_string_equal(share_test_fetch(&a), "1-1/1");
+}
+
+static void a_consumer_above_its_quota_is_slowed_and_gets_each_record_once(void **state)
+{
+    enum { BATCHES = 40, RECORDS = 40 }; /* about 500 bytes a batch */
+    struct client_quota_record_entity everyone = {.entity_type = SLICE_LITERAL("client-id")};
+    handler_commit(&(struct meta_record){
+        .type = META_CLIENT_QUOTA,
+        .client_quota = {.entity = {&everyone, 1}, .key = SLICE_LITERAL("consumer_byte_rate"), .value = 500}});
+    produce(BATCHES, RECORDS);
+    a.request.max_records = RECORDS;
+    int64_t begun_ms = now_ms();
+    for (int batch = 0; batch < BATCHES;) {
+        const char *got = share_test_fetch(&a);
+        if (got[0] == '\0') {
+            assert_true(a.response.throttle_time_ms > 0);
+            continue;
+        }
+        assert_string_equal(got, arena_printf(&handler.arena, "%d-%d/1", batch * RECORDS, (batch + 1) * RECORDS - 1));
+        assert_int_equal(share_test_acknowledge(&a, (int64_t)batch * RECORDS, (batch + 1) * RECORDS - 1, SHARE_ACCEPT), 0);
+        batch++;
+    }
+    assert_in_range(now_ms() - begun_ms, 20000, 60000);
+}
+
 #define SHARE_TEST(test, open) cmocka_unit_test_setup_teardown(test, open, close_all)
 
 int main(void)
@@ -351,6 +392,8 @@ int main(void)
         SHARE_TEST(partitions_that_cannot_be_read_have_errors_of_their_own, open_one),
         SHARE_TEST(a_session_beyond_the_limit_is_refused_after_its_wait, open_few_sessions),
         SHARE_TEST(the_broker_stops_cleanly_with_locks_and_a_waiting_fetch, open_one),
+        SHARE_TEST(the_right_to_read_is_checked_for_every_request_of_a_session, open_one),
+        SHARE_TEST(a_consumer_above_its_quota_is_slowed_and_gets_each_record_once, open_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,144 @@
+/* Goal: a share group's offsets show its lag, and can be altered and deleted while it has no members. */
+#include "net/broker/shard.h"
+#include "net/client/coordinator.h"
+#include "net/client/share_consumer.h"
+#include "tests/support/share_test.h"
+
+static struct topic topic;
+static struct share_consumer consumer;
+
+static int open_broker(void **state)
+{
+    static const char *const settings[] = {"share.coordinator.state.topic.num.partitions=2",
+                                           "offsets.topic.num.partitions=1"};
+    int32_t node;
+    int16_t error;
+    sim_broker_open(&handler.host, 1, settings, (int)COUNT_OF(settings));
+    handler_connect();
+    arena_init(&handler.arena, test_mem(), 64 << 20);
+    topic = handler_topic("t", 1, NULL);
+    share_test_produce(&topic, 0, 10, NULL);
+    consumer = (struct share_consumer){
+        .client = &handler.client, .group_id = SLICE_LITERAL("g"), .topic = topic.name, .max_wait_ms = 100};
+    share_consumer_open(&consumer);
+    assert_int_equal(client_find_coordinator(&handler.client, CLIENT_COORDINATOR_GROUP, consumer.group_id,
+                                             &handler.arena, &node, &error),
+                     ERR_OK);
+    client_pause(&handler.client, 500);
+    return 0;
+}
+
+static int close_broker(void **state)
+{
+    share_consumer_close(&consumer);
+    return handler_close(state);
+}
+
+/* Accepts all of the next `count` records but the first, which it releases, and returns that one's offset. */
+static int64_t consume(int count)
+{
+    struct share_record record;
+    for (int tries = 0; share_consumer_next(&consumer, &record) != ERR_OK; tries++) {
+        assert_true(tries < 100);
+        assert_int_equal(share_consumer_poll(&consumer, count), KAFKA_ERROR_NONE);
+    }
+    int64_t first = record.data.offset;
+    while (share_consumer_next(&consumer, &record) == ERR_OK)
+        *record.type = SHARE_ACCEPT;
+    assert_int_equal(share_consumer_commit(&consumer), KAFKA_ERROR_NONE);
+    return first;
+}
+
+/* "start offset/lag", or "none". */
+static const char *describe(void)
+{
+    struct describe_share_group_offsets_request_group group = {.group_id = consumer.group_id, .topics.count = -1};
+    struct describe_share_group_offsets_response response;
+    handler_ask(API_DESCRIBE_SHARE_GROUP_OFFSETS, &(struct describe_share_group_offsets_request){.groups = {&group, 1}},
+                &response);
+    assert_int_equal(response.groups.items[0].error_code, KAFKA_ERROR_NONE);
+    if (response.groups.items[0].topics.count == 0)
+        return "none";
+    const struct describe_share_group_offsets_response_partition *partition =
+        response.groups.items[0].topics.items[0].partitions.items;
+    return arena_printf(&handler.arena, "%lld/%lld", (long long)partition->start_offset, (long long)partition->lag);
+}
+
+static int16_t alter(int32_t index, int64_t offset)
+{
+    struct alter_share_group_offsets_request_partition partition = {.partition_index = index, .start_offset = offset};
+    struct alter_share_group_offsets_request_topic named = {.topic_name = topic.name, .partitions = {&partition, 1}};
+    struct alter_share_group_offsets_response response;
+    handler_ask(API_ALTER_SHARE_GROUP_OFFSETS,
+                &(struct alter_share_group_offsets_request){.group_id = consumer.group_id, .topics = {&named, 1}},
+                &response);
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return response.error_code;
+    return response.responses.items[0].partitions.items[0].error_code;
+}
+
+static int16_t delete_offsets(void)
+{
+    struct delete_share_group_offsets_request_topic named = {.topic_name = topic.name};
+    struct delete_share_group_offsets_response response;
+    handler_ask(API_DELETE_SHARE_GROUP_OFFSETS,
+                &(struct delete_share_group_offsets_request){.group_id = consumer.group_id, .topics = {&named, 1}},
+                &response);
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return response.error_code;
+    return response.responses.items[0].error_code;
+}
+
+static void altered_offsets_take_effect_for_the_next_member(void **state)
+{
+    assert_int_equal(alter(1, 0), KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(alter(0, 4), KAFKA_ERROR_NONE);
+    assert_string_equal(describe(), "4/6");
+    assert_int_equal(consume(3), 4);
+    assert_string_equal(describe(), "4/4");
+    assert_int_equal(alter(0, 1), KAFKA_ERROR_NON_EMPTY_GROUP);
+    share_consumer_leave(&consumer);
+    assert_int_equal(alter(0, 1), KAFKA_ERROR_NONE);
+    assert_int_equal(consume(9), 1);
+    assert_string_equal(describe(), "1/1");
+}
+
+static void deleted_offsets_are_chosen_again(void **state)
+{
+    assert_int_equal(delete_offsets(), KAFKA_ERROR_GROUP_ID_NOT_FOUND);
+    assert_int_equal(alter(0, 4), KAFKA_ERROR_NONE);
+    assert_int_equal(consume(3), 4);
+    assert_int_equal(delete_offsets(), KAFKA_ERROR_NON_EMPTY_GROUP);
+    share_consumer_leave(&consumer);
+    assert_int_equal(delete_offsets(), KAFKA_ERROR_NONE);
+    assert_string_equal(describe(), "none");
+    assert_int_equal(delete_offsets(), KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    share_test_configure("share.auto.offset.reset", "earliest");
+    assert_int_equal(consume(10), 0);
+}
+
+static bool deny_topics(const struct request *request, const struct acl_action *action)
+{
+    return action->resource != ACL_TOPIC;
+}
+
+static void offsets_of_a_forbidden_topic_are_neither_shown_nor_changed(void **state)
+{
+    assert_int_equal(alter(0, 4), KAFKA_ERROR_NONE);
+    handler.host.broker->hooks.authorize = deny_topics;
+    assert_string_equal(describe(), "none");
+    assert_int_equal(alter(0, 1), KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(delete_offsets(), KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
+    handler.host.broker->hooks.authorize = NULL;
+    assert_string_equal(describe(), "4/6");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(altered_offsets_take_effect_for_the_next_member, open_broker, close_broker),
+        cmocka_unit_test_setup_teardown(deleted_offsets_are_chosen_again, open_broker, close_broker),
+        cmocka_unit_test_setup_teardown(offsets_of_a_forbidden_topic_are_neither_shown_nor_changed, open_broker, close_broker),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
