@@ -1,4 +1,4 @@
-/* ringmain config describe|alter topic|broker NAME */
+/* ringmain config describe|alter topic|broker|group NAME */
 #include "core/wire/error.h"
 #include "net/cli/cli.h"
 #include "net/cli/key_hints.h"
@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, OPERATION_SET = 0, OPERATION_DELETE = 1 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32, OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
 /* A broker's settings are its own affair: the others refuse to speak for it. */
 static bool find_node(struct cli *cli, int8_t type, const char *name, int32_t *node)
@@ -111,7 +111,7 @@ static int alter(struct cli *cli, int8_t type, const char *name, const char **se
         return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
     if (type == RESOURCE_TOPIC)
         key_hints_for_topic(sets, set_count);
-    else
+    else if (type == RESOURCE_BROKER)
         key_hints_for_broker(sets, set_count);
     int count = 0;
     for (int i = 0; i < set_count; i++) {
@@ -160,10 +160,11 @@ int config_command(int argc, char **argv)
         {"--set", "KEY=VALUE", "Set a key. May be repeated.", .texts = sets, .count = &set_count},
         {"--delete", "KEY", "Reset a key to its default. May be repeated.", .texts = deletes, .count = &delete_count},
     };
-    struct cli cli = {.usage = "ringmain config describe|alter topic|broker NAME [OPTION]...",
+    struct cli cli = {.usage = "ringmain config describe|alter topic|broker|group NAME [OPTION]...",
                       .examples = "  ringmain config describe topic orders --all\n"
                                   "  ringmain config alter topic orders --set retention.ms=3600000\n"
-                                  "  ringmain config alter broker 1 --delete log.retention.ms\n",
+                                  "  ringmain config alter broker 1 --delete log.retention.ms\n"
+                                  "  ringmain config alter group workers --set share.auto.offset.reset=earliest\n",
                       .options = options,
                       .option_count = COUNT_OF(options)};
     int code = cli_parse(&cli, argc, argv);
@@ -171,13 +172,14 @@ int config_command(int argc, char **argv)
         return code;
     bool is_topic = cli.word_count == 3 && strcmp(cli.words[1], "topic") == 0;
     bool is_broker = cli.word_count == 3 && strcmp(cli.words[1], "broker") == 0;
+    bool is_group = cli.word_count == 3 && strcmp(cli.words[1], "group") == 0;
     bool is_describe = cli.word_count == 3 && strcmp(cli.words[0], "describe") == 0;
     bool is_alter = cli.word_count == 3 && strcmp(cli.words[0], "alter") == 0;
-    if ((!is_topic && !is_broker) || (!is_describe && !is_alter) || (is_alter && set_count + delete_count == 0))
+    if ((!is_topic && !is_broker && !is_group) || (!is_describe && !is_alter) || (is_alter && set_count + delete_count == 0))
         return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    int8_t type = is_topic ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    int8_t type = is_topic ? RESOURCE_TOPIC : is_group ? RESOURCE_GROUP : RESOURCE_BROKER;
     code = is_describe ? describe(&cli, type, cli.words[2], all)
                        : alter(&cli, type, cli.words[2], sets, set_count, deletes, delete_count);
     cli_disconnect(&cli);
