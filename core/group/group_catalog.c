@@ -3,7 +3,6 @@
 #include "core/wire/wire.h"
 
 #include <endian.h>
-#include <stdlib.h>
 
 #define XXH_INLINE_ALL /* no library is linked */
 #include <xxhash.h>
@@ -173,18 +172,12 @@ static const struct group_catalog_entry *group_catalog_entry_of(struct group_cat
     return NULL;
 }
 
-static int group_catalog_compare_names(const void *a, const void *b)
-{
-    return strcmp((*(const struct image_topic *const *)a)->name, (*(const struct image_topic *const *)b)->name);
-}
-
 bool group_catalog_hash(struct group_catalog *catalog, const struct image_topic **topics, size_t count, int64_t *hash)
 {
     struct wire_writer out;
     *hash = 0;
     if (count == 0)
         return true;
-    qsort(topics, count, sizeof(const struct image_topic *), group_catalog_compare_names);
     wire_writer_init(&out, catalog->_hashes.mem);
     for (size_t i = 0; i < count && !out.failed; i++) {
         const struct group_catalog_entry *entry = group_catalog_entry_of(catalog, topics[i]);

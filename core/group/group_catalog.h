@@ -19,7 +19,7 @@ void group_catalog_init(struct group_catalog *catalog, struct mem *mem);
 void group_catalog_fini(struct group_catalog *catalog);
 /* The previous image must still be valid. */
 void group_catalog_apply(struct group_catalog *catalog, const struct image *image);
-/* The MetadataHash of these topics, which are sorted by name as a side effect. False: no memory. */
+/* The MetadataHash of these topics, which are sorted by name. False: no memory. */
 bool group_catalog_hash(struct group_catalog *catalog, const struct image_topic **topics, size_t count,
                         int64_t *hash) MUST_CHECK;
 

@@ -190,6 +190,8 @@ bool modern_timer_is_running(const struct modern_group *group);
 bool modern_topic_add(struct modern_group *group, struct slice name) MUST_CHECK;
 void modern_topic_remove(struct modern_group *group, struct slice name);
 bool modern_is_subscribed(const struct modern_group *group, struct slice name);
+/* Those that exist, sorted by name. NULL: no memory. */
+const struct image_topic **modern_topics(const struct modern_group *group, struct arena *arena, int32_t *count);
 /* Kafka's MetadataHash of those topics that exist in machine->catalog->image. It is cached, so every heartbeat may
  * compare it with group->metadata_hash. False: no memory, and the change has failed. */
 bool modern_metadata_hash(struct modern_group *group, int64_t *hash) MUST_CHECK;

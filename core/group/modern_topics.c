@@ -1,6 +1,8 @@
 /* The topics that a modern group subscribes to, and their hash. */
 #include "core/group/internal.h"
 
+#include <stdlib.h>
+
 struct modern_topic {
     int32_t use_count;
     uint32_t length;
@@ -68,21 +70,36 @@ bool modern_is_subscribed(const struct modern_group *group, struct slice name)
     return group->member_count > 0 && modern_topic_find(group, name) != NULL;
 }
 
-static bool modern_compute_hash(struct modern_group *group)
+static int modern_compare_topics(const void *a, const void *b)
 {
-    struct group_catalog *catalog = group->machine->catalog;
-    size_t size = (group->_topics.count + 1) * sizeof(const struct image_topic *), count = 0;
-    const struct image_topic **topics = mem_alloc(group->machine->mem, size);
+    return strcmp((*(const struct image_topic *const *)a)->name, (*(const struct image_topic *const *)b)->name);
+}
+
+const struct image_topic **modern_topics(const struct modern_group *group, struct arena *arena, int32_t *count)
+{
+    const struct image_topic **topics = ARENA_ARRAY(arena, const struct image_topic *, group->_topics.count + 1);
+    *count = 0;
     if (topics == NULL)
-        return false;
+        return NULL;
     MAP_EACH(i, &group->_topics)
     {
         const struct modern_topic *topic = group->_topics.entries[i].value;
-        topics[count] = image_topic_by_name(catalog->image, slice_of(topic->name, topic->length));
-        count += topics[count] != NULL;
+        topics[*count] = image_topic_by_name(group->machine->catalog->image, slice_of(topic->name, topic->length));
+        *count += topics[*count] != NULL;
     }
-    bool is_computed = group_catalog_hash(catalog, topics, count, &group->_hash);
-    mem_free(group->machine->mem, topics, size);
+    qsort(topics, (size_t)*count, sizeof(const struct image_topic *), modern_compare_topics);
+    return topics;
+}
+
+static bool modern_compute_hash(struct modern_group *group)
+{
+    struct arena arena;
+    int32_t count;
+    arena_init(&arena, group->machine->mem, SIZE_MAX / 2);
+    const struct image_topic **topics = modern_topics(group, &arena, &count);
+    bool is_computed =
+        topics != NULL && group_catalog_hash(group->machine->catalog, topics, (size_t)count, &group->_hash);
+    arena_fini(&arena);
     return is_computed;
 }
 

@@ -18,6 +18,7 @@ static void answer(struct request *request, struct join_group_response *response
 
 static void answered(struct group_call *call)
 {
+    call->join.error_code = call->error;
     answer(group_request_of(call)->request, &call->join);
 }
 

@@ -11,6 +11,7 @@ struct sync_group {
 
 static void answered(struct group_call *call)
 {
+    call->sync.error_code = call->error;
     request_answer(group_request_of(call)->request, &call->sync);
 }
 
