@@ -73,6 +73,8 @@ void handle_sync_group(struct request *request);
 void handle_describe_groups(struct request *request);
 void handle_list_groups(struct request *request);
 void handle_delete_groups(struct request *request);
+void handle_consumer_group_heartbeat(struct request *request);
+void handle_consumer_group_describe(struct request *request);
 void handle_share_group_heartbeat(struct request *request);
 void handle_share_group_describe(struct request *request);
 void handle_streams_group_heartbeat(struct request *request);
