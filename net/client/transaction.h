@@ -1,4 +1,5 @@
-/* net/client/transaction.h -- one transaction of a transactional id: opened, written by a sender, ended.
+/* net/client/transaction.h -- the transactions of a transactional id: opened once, then written by a sender and ended,
+ * any number of times.
  *
  * The brokers add the partitions that are written to (KIP-890), so they have to know Produce from version 12 on: Apache
  * Kafka from 4.0 on, ringmain. Whoever had the id before is fenced off, and what it left open is aborted.
@@ -11,6 +12,8 @@
 
 #include "net/client/client.h"
 
+struct group_position; /* net/client/group_client.h */
+
 struct transaction {
     struct slice id; /* the caller's */
     int64_t producer_id;
@@ -22,7 +25,14 @@ struct transaction {
 /* timeout_ms: after it the coordinator aborts what is still open. */
 enum err transaction_open(struct transaction *transaction, struct client *client, struct arena *arena, struct slice id,
                           int32_t timeout_ms) MUST_CHECK;
-/* Not when nothing was written: there is nothing to end. */
+/* Commits the offsets for the group, as no member of it, if and when the current transaction commits. */
+enum err transaction_add_offsets(struct transaction *transaction, struct client *client, struct slice group,
+                                 const struct group_position *positions, int32_t count) MUST_CHECK;
+/* Fills in the group's committed offsets, or -1, once no transaction has any pending. Their metadata is copied into the
+ * arena, which is not reset. */
+enum err transaction_read_offsets(struct transaction *transaction, struct client *client, struct arena *arena,
+                                  struct slice group, struct group_position *positions, int32_t count) MUST_CHECK;
+/* After sender_flush, and not when nothing was written or added. The next write begins the next transaction. */
 enum err transaction_end(struct transaction *transaction, struct client *client, struct arena *arena,
                          bool commit) MUST_CHECK;
 
