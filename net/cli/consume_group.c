@@ -1,7 +1,7 @@
 /* ringmain consume --group: one member of a consumer group (KIP-62, 345, 394, 429). Partitions that it keeps are read
  * on through a rebalance; those that go are committed and given up first, then it joins again. */
 #include "core/wire/error.h"
-#include "net/cli/assignor.h"
+#include "net/client/assignor.h"
 #include "net/cli/consumer.h"
 #include "net/cli/group_view.h"
 

@@ -1,4 +1,4 @@
-#include "net/cli/assignor.h"
+#include "net/client/assignor.h"
 
 enum { SUBSCRIPTION_VERSION = 2, ASSIGNMENT_VERSION = 1 };
 

@@ -1,6 +1,6 @@
 /* Goal: assignments are balanced, sticky and cooperative: no partition has two owners, none moves without need.
  * Method: a small group whose members follow what they are told, changed by hand and at random. */
-#include "net/cli/assignor.h"
+#include "net/client/assignor.h"
 
 #include "io/base/prng.h"
 #include "tests/support/test.h"

@@ -1,4 +1,4 @@
-/* net/cli/assignor.h -- who reads what in a consumer group: the leader's decision, balanced, and with as few moves as
+/* net/client/assignor.h -- who reads what in a consumer group: the leader's decision, balanced, and with as few moves as
  * can be. It is made in two steps, as KIP-429's cooperative rebalance wants it: a partition that moves is first given
  * up by its old owner, and handed out when that one has joined again.
  *
@@ -6,8 +6,8 @@
  * any client may lead. Pure. Memory: the arena. Errors: false without memory; what a member says that cannot be read
  * counts as a member that wants nothing.
  */
-#ifndef RINGMAIN_NET_CLI_ASSIGNOR_H
-#define RINGMAIN_NET_CLI_ASSIGNOR_H
+#ifndef RINGMAIN_NET_CLIENT_ASSIGNOR_H
+#define RINGMAIN_NET_CLIENT_ASSIGNOR_H
 
 #include "io/base/arena.h"
 #include "io/base/bytes.h"
