@@ -1,16 +1,17 @@
 #include "net/client/assignor.h"
 
+#include <stdlib.h>
+
 enum { SUBSCRIPTION_VERSION = 2, ASSIGNMENT_VERSION = 1 };
 
-/* ---- reading ------------------------------------------------------------------------------------------------------
- */
+/* ---- reading ---- */
 
-struct reader {
+struct assignor_input {
     struct slice left;
     bool failed;
 };
 
-static struct slice take(struct reader *in, size_t length)
+static struct slice assignor_take(struct assignor_input *in, size_t length)
 {
     if (in->failed || in->left.length < length) {
         in->failed = true;
@@ -21,44 +22,43 @@ static struct slice take(struct reader *in, size_t length)
     return taken;
 }
 
-static int32_t take_i16(struct reader *in)
+static int32_t assignor_take_i16(struct assignor_input *in)
 {
-    struct slice bytes = take(in, 2);
+    struct slice bytes = assignor_take(in, 2);
     return in->failed ? 0 : get_i16(bytes.data);
 }
 
-static int32_t take_i32(struct reader *in)
+static int32_t assignor_take_i32(struct assignor_input *in)
 {
-    struct slice bytes = take(in, 4);
+    struct slice bytes = assignor_take(in, 4);
     return in->failed ? 0 : get_i32(bytes.data);
 }
 
-static struct slice take_name(struct reader *in)
+static struct slice assignor_take_name(struct assignor_input *in)
 {
-    int32_t length = take_i16(in);
+    int32_t length = assignor_take_i16(in);
     in->failed = in->failed || length < 0;
-    return take(in, in->failed ? 0 : (size_t)length);
+    return assignor_take(in, in->failed ? 0 : (size_t)length);
 }
 
-/* ---- one round ----------------------------------------------------------------------------------------------------
- */
+/* ---- one round ---- */
 
-struct place {            /* of one partition */
+struct assignor_place {   /* of one partition */
     int32_t owner, given; /* members' indexes; -1: none */
 };
 
-struct round {
+struct assignor_round {
     struct assignor_member *members;
     int32_t member_count;
     const struct assignor_topic *topics;
     int32_t topic_count;
-    bool *wants;           /* member x topic */
-    struct place **places; /* by topic and partition */
-    int32_t *loads;        /* by member */
+    bool *wants;                    /* member x topic */
+    struct assignor_place **places; /* by topic and partition */
+    int32_t *loads;                 /* by member */
     struct arena *arena;
 };
 
-static int32_t topic_index(const struct round *round, struct slice name)
+static int32_t assignor_topic_index(const struct assignor_round *round, struct slice name)
 {
     for (int32_t i = 0; i < round->topic_count; i++)
         if (slice_equal(round->topics[i].name, name))
@@ -66,14 +66,14 @@ static int32_t topic_index(const struct round *round, struct slice name)
     return -1;
 }
 
-/* Who claims a partition that another one has claimed before does not own it. */
-static void read_owned(struct round *round, int32_t member, struct reader *in)
+/* If two members claim a partition, the first one owns it. */
+static void assignor_read_owned(struct assignor_round *round, int32_t member, struct assignor_input *in)
 {
-    int32_t topics = take_i32(in);
+    int32_t topics = assignor_take_i32(in);
     for (int32_t t = 0; t < topics && !in->failed; t++) {
-        int32_t topic = topic_index(round, take_name(in)), partitions = take_i32(in);
+        int32_t topic = assignor_topic_index(round, assignor_take_name(in)), partitions = assignor_take_i32(in);
         for (int32_t p = 0; p < partitions && !in->failed; p++) {
-            int32_t partition = take_i32(in);
+            int32_t partition = assignor_take_i32(in);
             bool known = !in->failed && topic >= 0 && partition >= 0 &&
                          partition < round->topics[topic].partition_count &&
                          round->wants[member * round->topic_count + topic];
@@ -83,44 +83,45 @@ static void read_owned(struct round *round, int32_t member, struct reader *in)
     }
 }
 
-static void read_member(struct round *round, int32_t member)
+static void assignor_read_member(struct assignor_round *round, int32_t member)
 {
-    struct reader in = {.left = round->members[member].subscription};
-    int32_t version = take_i16(&in), topics = take_i32(&in);
+    struct assignor_input in = {.left = round->members[member].subscription};
+    int32_t version = assignor_take_i16(&in), topics = assignor_take_i32(&in);
     for (int32_t t = 0; t < topics && !in.failed; t++) {
-        int32_t topic = topic_index(round, take_name(&in));
+        int32_t topic = assignor_topic_index(round, assignor_take_name(&in));
         if (!in.failed && topic >= 0)
             round->wants[member * round->topic_count + topic] = true;
     }
-    int32_t user_data = take_i32(&in);
+    int32_t user_data = assignor_take_i32(&in);
     if (user_data > 0)
-        take(&in, (size_t)user_data);
+        assignor_take(&in, (size_t)user_data);
     if (version >= 1 && !in.failed)
-        read_owned(round, member, &in);
+        assignor_read_owned(round, member, &in);
 }
 
-static bool begin(struct round *round)
+static bool assignor_begin(struct assignor_round *round)
 {
     size_t members = (size_t)round->member_count, topics = (size_t)round->topic_count;
-    round->wants = ARENA_ARRAY(round->arena, bool, members *topics + 1);
+    round->wants = ARENA_ARRAY(round->arena, bool, (members * topics) + 1);
     round->loads = ARENA_ARRAY(round->arena, int32_t, members + 1);
-    round->places = ARENA_ARRAY(round->arena, struct place *, topics + 1);
+    round->places = ARENA_ARRAY(round->arena, struct assignor_place *, topics + 1);
     if (round->wants == NULL || round->loads == NULL || round->places == NULL)
         return false;
     for (size_t t = 0; t < topics; t++) {
-        round->places[t] = ARENA_ARRAY(round->arena, struct place, (size_t)round->topics[t].partition_count + 1);
+        round->places[t] =
+            ARENA_ARRAY(round->arena, struct assignor_place, (size_t)round->topics[t].partition_count + 1);
         if (round->places[t] == NULL)
             return false;
         for (int32_t p = 0; p < round->topics[t].partition_count; p++)
-            round->places[t][p] = (struct place){-1, -1};
+            round->places[t][p] = (struct assignor_place){-1, -1};
     }
     for (int32_t m = 0; m < round->member_count; m++)
-        read_member(round, m);
+        assignor_read_member(round, m);
     return true;
 }
 
 /* What is owned stays as far as it is a fair share: with 7 partitions for 3 members two each, and one has three. */
-static void keep_owned(struct round *round)
+static void assignor_keep_owned(struct assignor_round *round)
 {
     int32_t total = 0;
     for (int32_t t = 0; t < round->topic_count; t++)
@@ -129,7 +130,7 @@ static void keep_owned(struct round *round)
     int32_t more = round->member_count == 0 ? 0 : total % round->member_count; /* so many may have one more */
     for (int32_t t = 0; t < round->topic_count; t++)
         for (int32_t p = 0; p < round->topics[t].partition_count; p++) {
-            struct place *place = &round->places[t][p];
+            struct assignor_place *place = &round->places[t][p];
             if (place->owner < 0)
                 continue;
             int32_t *load = &round->loads[place->owner];
@@ -141,7 +142,7 @@ static void keep_owned(struct round *round)
         }
 }
 
-static void give_rest(struct round *round)
+static void assignor_give_rest(struct assignor_round *round)
 {
     for (int32_t t = 0; t < round->topic_count; t++)
         for (int32_t p = 0; p < round->topics[t].partition_count; p++) {
@@ -157,16 +158,39 @@ static void give_rest(struct round *round)
         }
 }
 
-/* ---- writing ------------------------------------------------------------------------------------------------------
- */
+/* Each topic is cut into consecutive ranges, in the order of the member ids. Nobody owns anything at this point. */
+static bool assignor_give_ranges(struct assignor_round *round)
+{
+    int32_t *order = ARENA_ARRAY(round->arena, int32_t, (size_t)round->member_count);
+    if (order == NULL)
+        return false;
+    for (int32_t m = 0, at; m < round->member_count; order[at] = m++)
+        for (at = m; at > 0 && slice_compare(round->members[order[at - 1]].id, round->members[m].id) > 0; at--)
+            order[at] = order[at - 1];
+    for (int32_t t = 0; t < round->topic_count; t++) {
+        int32_t takers = 0, next = 0, count = round->topics[t].partition_count;
+        for (int32_t m = 0; m < round->member_count; m++)
+            takers += round->wants[m * round->topic_count + t];
+        for (int32_t i = 0; i < round->member_count && takers > 0; i++) {
+            if (!round->wants[order[i] * round->topic_count + t])
+                continue;
+            int32_t end = next + (count - next + takers - 1) / takers;
+            for (takers--; next < end; next++)
+                round->places[t][next] = (struct assignor_place){.owner = -1, .given = order[i]};
+        }
+    }
+    return true;
+}
 
-/* Not yet: it is another one's until that one has joined again without it. */
-static bool is_told(const struct place *place, int32_t member)
+/* ---- writing ---- */
+
+/* A partition that moves is assigned only after its owner has joined again without it. */
+static bool assignor_is_told(const struct assignor_place *place, int32_t member)
 {
     return place->given == member && (place->owner < 0 || place->owner == member);
 }
 
-static bool write_assignment(const struct round *round, int32_t member)
+static bool assignor_write_assignment(const struct assignor_round *round, int32_t member)
 {
     size_t size = 10;
     int32_t topics = 0;
@@ -180,7 +204,7 @@ static bool write_assignment(const struct round *round, int32_t member)
     for (int32_t t = 0; t < round->topic_count; t++) {
         int32_t count = 0;
         for (int32_t p = 0; p < round->topics[t].partition_count; p++)
-            count += is_told(&round->places[t][p], member);
+            count += assignor_is_told(&round->places[t][p], member);
         if (count == 0)
             continue;
         topics++;
@@ -190,7 +214,7 @@ static bool write_assignment(const struct round *round, int32_t member)
         put_i32(at, count);
         at += 4;
         for (int32_t p = 0; p < round->topics[t].partition_count; p++)
-            if (is_told(&round->places[t][p], member)) {
+            if (assignor_is_told(&round->places[t][p], member)) {
                 put_i32(at, p);
                 at += 4;
             }
@@ -201,48 +225,67 @@ static bool write_assignment(const struct round *round, int32_t member)
     return true;
 }
 
-bool assignor_assign(struct assignor_member *members, int32_t count, const struct assignor_topic *topics,
-                     int32_t topic_count, struct arena *arena)
+bool assignor_assign(struct slice protocol, struct assignor_member *members, int32_t count,
+                     const struct assignor_topic *topics, int32_t topic_count, struct arena *arena)
 {
-    struct round round = {
+    struct assignor_round round = {
         .members = members, .member_count = count, .topics = topics, .topic_count = topic_count, .arena = arena};
-    if (!begin(&round))
+    if (!assignor_begin(&round))
         return false;
-    keep_owned(&round);
-    give_rest(&round);
+    if (!slice_equal_string(protocol, ASSIGNOR_RANGE)) {
+        assignor_keep_owned(&round);
+        assignor_give_rest(&round);
+    } else if (!assignor_give_ranges(&round)) {
+        return false;
+    }
     bool written = true;
     for (int32_t m = 0; m < count && written; m++)
-        written = write_assignment(&round, m);
+        written = assignor_write_assignment(&round, m);
     return written;
 }
 
-/* ---- one member's side --------------------------------------------------------------------------------------------
- */
+/* ---- one member's side ---- */
 
-struct slice assignor_subscription(const struct assignor_owned *owned, struct arena *arena)
+static uint8_t *assignor_put_name(uint8_t *at, struct slice name)
 {
-    size_t name = owned->topic.length;
-    size_t size = 2 + 4 + 2 + name + 4 + 4 + 2 + name + 4 + 4 * (size_t)owned->count + 4;
+    put_i16(at, (int16_t)name.length);
+    return mempcpy(at + 2, name.data, name.length);
+}
+
+static uint8_t *assignor_put_owned(uint8_t *at, const struct group_position *owned, int32_t count)
+{
+    uint8_t *topic_count = at, *partition_count = NULL;
+    at += 4;
+    for (int32_t i = 0; i < count; i++, at += 4) {
+        if (i == 0 || !slice_equal(owned[i].topic, owned[i - 1].topic)) {
+            put_i32(topic_count, get_i32(topic_count) + 1);
+            partition_count = assignor_put_name(at, owned[i].topic);
+            at = partition_count + 4;
+        }
+        put_i32(partition_count, get_i32(partition_count) + 1);
+        put_i32(at, owned[i].partition);
+    }
+    return at;
+}
+
+struct slice assignor_subscription(const struct assignor_wish *wish, struct arena *arena)
+{
+    size_t size = 2 + 4 + 4 + 4 + 4;
+    for (int32_t i = 0; i < wish->topic_count; i++)
+        size += 2 + wish->topics[i].length;
+    for (int32_t i = 0; i < wish->owned_count; i++)
+        size += 2 + wish->owned[i].topic.length + 4 + 4;
     uint8_t *bytes = arena_alloc(arena, size), *at = bytes;
     if (bytes == NULL)
         return SLICE_NULL;
     put_i16(at, SUBSCRIPTION_VERSION);
-    put_i32(at + 2, 1);
-    put_i16(at + 6, (int16_t)name);
-    memcpy(at + 8, owned->topic.data, name);
-    at += 8 + name;
+    put_i32(at + 2, wish->topic_count);
+    at += 6;
+    for (int32_t i = 0; i < wish->topic_count; i++)
+        at = assignor_put_name(at, wish->topics[i]);
     put_i32(at, -1); /* no user data */
-    put_i32(at + 4, owned->count > 0 ? 1 : 0);
-    at += 8;
-    if (owned->count > 0) {
-        put_i16(at, (int16_t)name);
-        memcpy(at + 2, owned->topic.data, name);
-        put_i32(at + 2 + name, owned->count);
-        at += 6 + name;
-        for (int32_t i = 0; i < owned->count; i++, at += 4)
-            put_i32(at, owned->partitions[i]);
-    }
-    put_i32(at, owned->generation);
+    at = assignor_put_owned(at + 4, wish->owned, wish->owned_count);
+    put_i32(at, wish->generation);
     return slice_of(bytes, (size_t)(at + 4 - bytes));
 }
 
@@ -255,11 +298,11 @@ int32_t assignor_topics(const struct assignor_member *members, int32_t count, st
     if (*names == NULL)
         return -1;
     for (int32_t m = 0; m < count; m++) {
-        struct reader in = {.left = members[m].subscription};
-        take_i16(&in);
-        int32_t topics = take_i32(&in);
+        struct assignor_input in = {.left = members[m].subscription};
+        assignor_take_i16(&in);
+        int32_t topics = assignor_take_i32(&in);
         for (int32_t t = 0; t < topics && !in.failed; t++) {
-            struct slice name = take_name(&in);
+            struct slice name = assignor_take_name(&in);
             int32_t at = 0;
             while (at < found && !slice_equal((*names)[at], name))
                 at++;
@@ -270,26 +313,32 @@ int32_t assignor_topics(const struct assignor_member *members, int32_t count, st
     return found;
 }
 
-bool assignor_read(struct slice assignment, struct slice topic, int32_t **partitions, int32_t *count,
-                   struct arena *arena)
+bool assignor_read(struct slice assignment, struct group_position **positions, int32_t *count, struct arena *arena)
 {
-    struct reader in = {.left = assignment};
+    struct assignor_input in = {.left = assignment};
     *count = 0;
-    *partitions = ARENA_ARRAY(arena, int32_t, assignment.length / 4 + 1);
-    if (*partitions == NULL)
+    *positions = ARENA_ARRAY(arena, struct group_position, assignment.length / 4);
+    if (*positions == NULL)
         return false;
     if (assignment.length == 0)
-        return true; /* nothing to do */
-    take_i16(&in);
-    int32_t topics = take_i32(&in);
+        return true;
+    assignor_take_i16(&in);
+    int32_t topics = assignor_take_i32(&in), listed = 0;
     for (int32_t t = 0; t < topics && !in.failed; t++) {
-        struct slice name = take_name(&in);
-        int32_t more = take_i32(&in);
+        struct slice name = assignor_take_name(&in);
+        int32_t more = assignor_take_i32(&in);
+        name.data = arena_copy(arena, name.data, name.length);
         for (int32_t p = 0; p < more && !in.failed; p++) {
-            int32_t partition = take_i32(&in);
-            if (!in.failed && slice_equal(name, topic))
-                (*partitions)[(*count)++] = partition;
+            int32_t partition = assignor_take_i32(&in);
+            if (!in.failed)
+                (*positions)[listed++] = (struct group_position){.topic = name, .partition = partition, .offset = -1};
         }
     }
-    return !in.failed;
+    if (in.failed || arena->failed)
+        return false;
+    qsort(*positions, (size_t)listed, sizeof **positions, group_position_compare);
+    for (int32_t i = 0; i < listed; i++)
+        if (*count == 0 || group_position_compare(&(*positions)[*count - 1], &(*positions)[i]) != 0)
+            (*positions)[(*count)++] = (*positions)[i];
+    return true;
 }

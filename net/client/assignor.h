@@ -1,18 +1,19 @@
-/* net/client/assignor.h -- who reads what in a consumer group: the leader's decision, balanced, and with as few moves as
- * can be. It is made in two steps, as KIP-429's cooperative rebalance wants it: a partition that moves is first given
- * up by its old owner, and handed out when that one has joined again.
+/* net/client/assignor.h -- the partition assignment of a classic consumer group, which its leader computes.
  *
- * Speaks Kafka's ConsumerProtocolSubscription and -Assignment and the rules of "cooperative-sticky", so that members of
- * any client may lead. Pure. Memory: the arena. Errors: false without memory; what a member says that cannot be read
- * counts as a member that wants nothing.
+ * "range" gives each member a consecutive range of every topic that it subscribes to. "cooperative-sticky" balances the
+ * partitions with as few moves as possible, in the two steps of KIP-429: a partition that moves is first revoked, and
+ * assigned when its old owner has joined again. The bytes are Kafka's ConsumerProtocolSubscription and
+ * ConsumerProtocolAssignment, so a member of any client may be the leader.
+ *
+ * Pure. Memory: the arena. Errors: false without memory. A subscription that cannot be read counts as an empty one.
  */
 #ifndef RINGMAIN_NET_CLIENT_ASSIGNOR_H
 #define RINGMAIN_NET_CLIENT_ASSIGNOR_H
 
-#include "io/base/arena.h"
-#include "io/base/bytes.h"
+#include "net/client/group_client.h"
 
-#define ASSIGNOR_PROTOCOL "cooperative-sticky"
+#define ASSIGNOR_COOPERATIVE_STICKY "cooperative-sticky"
+#define ASSIGNOR_RANGE              "range"
 
 struct assignor_topic {
     struct slice name;
@@ -21,25 +22,26 @@ struct assignor_topic {
 
 struct assignor_member {
     struct slice id, subscription;
-    struct slice assignment; /* out */
+    struct slice assignment; /* the result */
 };
 
-struct assignor_owned {
-    struct slice topic;
-    const int32_t *partitions;
-    int32_t count;
+struct assignor_wish {
+    const struct slice *topics;
+    int32_t topic_count;
+    const struct group_position *owned; /* sorted */
+    int32_t owned_count;
     int32_t generation; /* -1: none yet */
 };
 
-/* What one member tells the leader. Null: no memory. */
-struct slice assignor_subscription(const struct assignor_owned *owned, struct arena *arena);
+/* What a member tells the leader. Null: no memory. */
+struct slice assignor_subscription(const struct assignor_wish *wish, struct arena *arena);
 /* The names that the members subscribe to, each once; -1: no memory. */
 int32_t assignor_topics(const struct assignor_member *members, int32_t count, struct slice **names,
                         struct arena *arena);
-bool assignor_assign(struct assignor_member *members, int32_t count, const struct assignor_topic *topics,
-                     int32_t topic_count, struct arena *arena) MUST_CHECK;
-/* The partitions of `topic` in an assignment. False: it cannot be read, or no memory. */
-bool assignor_read(struct slice assignment, struct slice topic, int32_t **partitions, int32_t *count,
+bool assignor_assign(struct slice protocol, struct assignor_member *members, int32_t count,
+                     const struct assignor_topic *topics, int32_t topic_count, struct arena *arena) MUST_CHECK;
+/* The partitions of an assignment, sorted, with their names copied. False: it cannot be read, or no memory. */
+bool assignor_read(struct slice assignment, struct group_position **positions, int32_t *count,
                    struct arena *arena) MUST_CHECK;
 
 #endif

@@ -386,7 +386,7 @@ static void producer_retry_fired(struct io_timer *timer)
 }
 
 struct producer *producer_create(struct network *network, const struct producer_options *options,
-                               struct producer_listener *listener)
+                                 struct producer_listener *listener)
 {
     struct producer *producer = MEM_NEW(network->mem, struct producer);
     if (producer == NULL)

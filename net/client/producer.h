@@ -75,7 +75,7 @@ struct producer_lookup {
 };
 
 struct producer *producer_create(struct network *network, const struct producer_options *options,
-                               struct producer_listener *listener); /* NULL: out of memory */
+                                 struct producer_listener *listener); /* NULL: out of memory */
 /* Records and lookups that are pending get no callback. NULL is allowed. */
 void producer_destroy(struct producer *producer);
 

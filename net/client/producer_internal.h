@@ -43,7 +43,7 @@ struct producer_batch {
     bool is_closed; /* it takes no more records */
     bool may_be_stored, has_rejected_entries;
     struct producer_failure failure; /* of the last attempt */
-    int64_t queued_ns; /* since when it could be sent */
+    int64_t queued_ns;               /* since when it could be sent */
 };
 
 struct producer_partition {

@@ -118,8 +118,7 @@ static enum err sender_ask_max_bytes(struct sender *sender, struct slice topic, 
     resource.configuration_keys.count = 1;
     request.resources.items = &resource;
     request.resources.count = 1;
-    enum err err =
-        client_call(sender->client, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response, arena);
+    enum err err = client_call(sender->client, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response, arena);
     if (err != ERR_OK || response.results.count != 1 || response.results.items[0].configs.count != 1)
         return err == ERR_CANCELED || err == ERR_NO_MEMORY ? err : ERR_OK;
     struct slice value = response.results.items[0].configs.items[0].value;
