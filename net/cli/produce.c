@@ -341,6 +341,8 @@ static bool run(struct produce *produce)
     if (ok && cli->word_count == 1)
         ok = add_input(produce, 0, stdin);
     ok = ok && fine(produce, sender_flush(produce->sender));
+    if (!ok && produce->sender != NULL)
+        sender_settle(produce->sender);
     return end_transaction(produce, ok);
 }
 

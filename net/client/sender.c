@@ -206,6 +206,12 @@ enum err sender_flush(struct sender *sender)
     return sender->err;
 }
 
+void sender_settle(struct sender *sender)
+{
+    while (sender->producer != NULL && producer_queued_bytes(sender->producer) > 0 && sender_may_wait(sender))
+        sender->client->turn(sender->client);
+}
+
 enum err sender_add(struct sender *sender, int32_t partition, const struct sender_record *record)
 {
     struct client *client = sender->client;

@@ -51,6 +51,8 @@ int32_t sender_choose(const struct sender *sender, struct slice key);
 enum err sender_add(struct sender *sender, int32_t partition, const struct sender_record *record) MUST_CHECK;
 /* Sends all records and waits for their results. */
 enum err sender_flush(struct sender *sender) MUST_CHECK;
+/* Waits for the full batches only. Before an abort, this keeps their requests from racing with it. */
+void sender_settle(struct sender *sender);
 const struct sender_refusal *sender_refusal(const struct sender *sender);
 int64_t sender_answered(const struct sender *sender); /* records that were acknowledged */
 bool sender_is_idempotent(const struct sender *sender);
