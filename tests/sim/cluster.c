@@ -95,6 +95,9 @@ static void open_transactions(struct cluster *cluster)
                        "10.0.0.1:9092,10.0.0.2:9092,10.0.0.3:9092", CALL_MS) != ERR_OK ||
         !cluster_txns_open(&cluster->txns, &cluster->client, sim_now_ns(cluster->sim) + CALM_MS * MS))
         cluster_broke(cluster, "K10: a new cluster commits no transaction: %s", cluster->client.why);
+    if (cluster->has_share &&
+        !cluster_share_open(&cluster->share, &cluster->txns, cluster->seed, sim_now_ns(cluster->sim) + CALM_MS * MS))
+        cluster_broke(cluster, "%s", cluster->share.why);
 }
 
 static void open_cluster(struct cluster *cluster)
@@ -226,6 +229,8 @@ static void come_right(struct cluster *cluster)
     wait_until(cluster, writes_are_over, "not every write has an answer");
     if (cluster->has_txns && !cluster_txns_check(&cluster->txns, cluster->right_by_ns))
         cluster_broke(cluster, "%s", cluster->txns.why);
+    if (cluster->has_share && !cluster_share_check(&cluster->share, sim_now_ns(cluster->sim) + CALM_MS * MS))
+        cluster_broke(cluster, "%s", cluster->share.why);
     wait_until(cluster, is_whole, "not every partition stays in sync");
     for (int32_t i = 0; i < PARTITIONS; i++)
         cluster_audit(cluster, i);
@@ -298,6 +303,7 @@ static void draw(struct cluster *cluster)
     cluster->sick = cluster_between(cluster, 0, 3) == 0 ? cluster_between(cluster, 0, cluster->count - 1) : -1;
     cluster->rotting = cluster_one_in(cluster, 5) ? cluster_between(cluster, 0, cluster->count - 1) : -1;
     cluster->has_txns = cluster_one_in(cluster, 2);
+    cluster->has_share = cluster->has_txns && cluster->seed % 2 == 0;
     cluster->may_lose = cluster_between(cluster, 0, 7) == 0;
     cluster->has_dirs = cluster->sick < 0 && cluster_one_in(cluster, 2);
     if (cluster->may_lose) {
@@ -308,6 +314,8 @@ static void draw(struct cluster *cluster)
 
 static void close_cluster(struct cluster *cluster)
 {
+    if (cluster->has_share)
+        cluster_share_close(&cluster->share);
     if (cluster->has_txns) {
         cluster_txns_close(&cluster->txns);
         client_close(&cluster->client);
@@ -335,6 +343,9 @@ static void storm(struct cluster *cluster, int duration_ms)
         cluster_wait_ms(cluster, cluster_think_ms(cluster, 100 + cluster->think_ms) + 1);
         if (cluster->has_txns)
             cluster_txns_step(&cluster->txns, cluster_between(cluster, 0, 3) > 0);
+        for (int i = 0; cluster->has_share && i < CLUSTER_TXNS_PARTITIONS; i++)
+            if (!cluster_share_step(&cluster->share))
+                cluster_broke(cluster, "%s", cluster->share.why);
     }
     cluster_end_faults(cluster);
 }
@@ -397,10 +408,10 @@ uint64_t cluster_run(uint64_t seed, enum cluster_topic topic, bool verbose, char
         report, report_size,
         "trace %016" PRIx64 " events %" PRIu64 " virtual %" PRId64
         " ms acked %d read %d unknown %d kills %d cuts %d stops %d moved %d deleted %d nodes %d transactions %d of %d"
-        " commits %d",
+        " accepted %d commits %d",
         trace, sim_event_count(cluster->sim), sim_now_ns(cluster->sim) / MS, cluster->acked, cluster->read,
         cluster->unknown, cluster->kills, cluster->power_cuts, cluster->clean_stops, cluster->moved, cluster->deleted,
-        cluster->count, cluster->txns.committed, cluster->txns.count, cluster->group.commits);
+        cluster->count, cluster->txns.committed, cluster->txns.count, cluster->share.accepted_count, cluster->group.commits);
     close_cluster(cluster);
     free(cluster);
     return trace;

@@ -107,6 +107,14 @@ void cluster_open_node(struct cluster *cluster, int i)
     set(&settings, "log.message.timestamp.after.max.ms=%" PRId64, INT64_MAX); /* clocks jump */
     set(&settings, "offsets.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
     set(&settings, "transaction.state.log.num.partitions=%d", COORDINATOR_PARTITIONS);
+    set(&settings, "share.coordinator.state.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
+    if (cluster->has_share) {
+        set(&settings, "group.share.min.record.lock.duration.ms=2000");
+        set(&settings, "group.share.record.lock.duration.ms=2000");
+        set(&settings, "share.coordinator.snapshot.update.records.per.snapshot=3");
+        set(&settings, "share.coordinator.state.topic.prune.interval.ms=1500");
+        set(&settings, "share.coordinator.cold.partition.snapshot.interval.ms=4000");
+    }
     set(&settings, "ringmain.journal.bytes=%d", cluster_between(cluster, 0, 1) << 20);
     set(&settings, "replica.lag.time.max.ms=%d",
         cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));

@@ -24,6 +24,7 @@
 #include "core/wire/messages.h"
 #include "net/client/client.h"
 #include "replication/quorum/metadata.h"
+#include "tests/sim/cluster_share.h"
 #include "tests/sim/cluster_txns.h"
 #include "tests/sim/host.h"
 
@@ -209,6 +210,8 @@ struct cluster {
     bool has_txns; /* in their time the scenario's own road waits */
     struct client client;
     struct cluster_txns txns;
+    bool has_share; /* a share consumer reads their topic */
+    struct cluster_share share;
     int writer_count, think_ms;
     int64_t next_tick_ns, next_trouble_ns, right_by_ns;
     int trouble_every_ms;

@@ -1,0 +1,289 @@
+"""Share groups with real clients: `ringmain consume --share`, Java, franz-go and librdkafka, also beside Apache Kafka's brokers.
+
+The three libraries run in programs that take one command a line and print one reply, which begins with "> ":
+
+    join NAME GROUP TOPIC LIMIT      LIMIT: at most so many records in a poll (record_limit mode); 0 for whole batches
+    poll NAME MILLISECONDS           replies with VALUE/DELIVERY_COUNT for each record
+    acknowledge NAME TYPE...         a type for each record of the poll; the last one repeats. Replies "ok" or the error
+    close NAME
+
+Run as a script with a bootstrap address, this file is the program for librdkafka."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import subprocess
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+from tests.cluster.migration import compile_java
+from tests.harness import topics
+from tests.harness.nodes import JAVA, TOP, Cluster, Node
+from tests.harness.programs import python_with
+from tests.harness.scenario import Need, Tier, scenario
+
+STATE_TOPIC = "__share_group_state"
+GO_PROGRAM = TOP / "build/programs/share_consumer"
+PATIENCE_S = 120
+SETTINGS = {
+    "offsets.topic.num.partitions": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
+    "group.share.heartbeat.interval.ms": "500",
+    "group.share.min.heartbeat.interval.ms": "500",
+    "group.share.assignment.interval.ms": "0",
+    "group.share.min.record.lock.duration.ms": "1000",
+}
+
+
+def serve_librdkafka(bootstrap: str) -> None:
+    kafka = importlib.import_module("confluent_kafka")
+    consumers: dict[str, Any] = {}
+    records: dict[str, list[Any]] = {}
+    for line in sys.stdin:
+        command, name, *words = line.split()
+        reply = "ok"
+        if command == "join":
+            settings = {"bootstrap.servers": bootstrap, "group.id": words[0], "share.acknowledgement.mode": "explicit"}
+            consumers[name] = kafka.ShareConsumer(settings)
+            consumers[name].subscribe([words[1]])
+        elif command == "poll":
+            records[name] = list(consumers[name].poll(int(words[0]) / 1000))
+            reply = " ".join(f"{record.value().decode()}/{record.delivery_count()}" for record in records[name])
+        elif command == "acknowledge":
+            for i, record in enumerate(records[name]):
+                consumers[name].acknowledge(record, kafka.AcknowledgeType[words[min(i, len(words) - 1)].upper()])
+            reply = next((str(error) for error in consumers[name].commit_sync().values() if error), "ok")
+        else:
+            consumers.pop(name).close()
+        print(">", reply, flush=True)
+
+
+def librdkafka_python() -> Path:
+    return python_with("share-consumer", "confluent-kafka==2.16.2") / "bin/python"
+
+
+def prepare_clients() -> None:
+    librdkafka_python()
+    subprocess.run(["go", "build", "-o", GO_PROGRAM, "."], cwd=TOP / "tests/cluster/share_consumer", check=True)
+
+
+class Client:
+    def __init__(self, process: subprocess.Popen[str]) -> None:
+        self.process = process
+
+    def ask(self, command: str) -> str:
+        assert self.process.stdin is not None and self.process.stdout is not None
+        print(command, file=self.process.stdin, flush=True)
+        for line in self.process.stdout:
+            if line.startswith(">"):
+                return line[1:].strip()
+        raise RuntimeError(f"the client ended at: {command}")
+
+    def take(self, name: str) -> list[str]:
+        """The next records that arrive."""
+        until = time.monotonic() + PATIENCE_S
+        while not (records := self.ask(f"poll {name} 300").split()):
+            if time.monotonic() > until:
+                raise RuntimeError(f"{name} got no record")
+        return records
+
+
+@contextlib.contextmanager
+def client(cluster: Cluster, library: str) -> Iterator[Client]:
+    command: list[str | Path] = [GO_PROGRAM]
+    if library == "java":
+        command = [*JAVA[:-1], f"{JAVA[-1]}:{compile_java(cluster, 'ShareConsumers')}", "ShareConsumers"]
+    elif library == "librdkafka":
+        command = [librdkafka_python(), __file__]
+    with (
+        (cluster.folder / f"{library}.log").open("a") as log,
+        subprocess.Popen([*command, cluster.bootstrap], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True) as process,
+    ):
+        try:
+            yield Client(process)
+        finally:
+            process.kill()
+
+
+def expect(what: str, got: object, wanted: object) -> None:
+    if got != wanted:
+        raise RuntimeError(f"{what}: {got!r}, not {wanted!r}")
+
+
+def send(cluster: Cluster, topic: str, values: Sequence[object]) -> None:
+    expect(f"producing to {topic}", topics.produce(cluster, topic, "".join(f"{value}\n" for value in values)), True)
+
+
+def make_queue(cluster: Cluster, name: str, *settings: str, partitions: int = 1) -> None:
+    """A topic, and a group of the same name that starts at its beginning."""
+    cluster.create(name, partitions=partitions, replicas=min(3, len(cluster.brokers())))
+    done = cluster.run("config", "alter", "group", name, *(f"--set={each}" for each in ("share.auto.offset.reset=earliest", *settings)))
+    expect(f"configuring {name}: {done.stderr}", done.returncode, 0)
+
+
+def consume(cluster: Cluster, name: str, count: int) -> list[int]:
+    done = cluster.run("consume", name, "--share", name, "--count", str(count), "--timeout", "60000", seconds=PATIENCE_S)
+    expect(f"consume --share: {done.stderr}", (done.returncode, "acknowledgement failed" in done.stderr), (0, False))
+    return [int(line) for line in done.stdout.split()]
+
+
+@scenario(Tier.CI, settings=SETTINGS)
+def a_share_group_goes_on_without_the_node_that_held_its_state(cluster: Cluster) -> list[str]:
+    make_queue(cluster, "jobs", partitions=3)
+    for partition in range(3):
+        lines = "".join(f"{value}\n" for value in range(partition, 90, 3))
+        expect("producing", topics.produce(cluster, "jobs", lines, "--partition", str(partition)), True)
+    before = consume(cluster, "jobs", 40)
+    cluster.wait_for_isr(STATE_TOPIC, 3)
+    coordinator = cluster.wait_for_leader(STATE_TOPIC)
+    expect("stopping the share coordinator", coordinator.stop(), True)
+    cluster.wait_for_leader(STATE_TOPIC, other_than=coordinator)
+    expect("the records", sorted(before + consume(cluster, "jobs", 50)), list(range(90)))
+    return []
+
+
+def check_acknowledgement_types(cluster: Cluster, program: Client, name: str) -> None:
+    make_queue(cluster, name)
+    send(cluster, name, ["a", "b", "c"])
+    program.ask(f"join {name} {name} {name} 0")
+    expect(f"{name}: the first delivery", program.take(name), ["a/1", "b/1", "c/1"])
+    expect(f"{name}: acknowledging", program.ask(f"acknowledge {name} accept release reject"), "ok")
+    for count in range(2, 6):
+        expect(f"{name}: a released record", program.take(name), [f"b/{count}"])
+        expect(f"{name}: releasing", program.ask(f"acknowledge {name} release"), "ok")
+    send(cluster, name, ["d"])
+    expect(f"{name}: after the delivery limit", program.take(name), ["d/1"])
+    expect(f"{name}: accepting", program.ask(f"acknowledge {name} accept"), "ok")
+    program.ask(f"close {name}")
+
+
+def check_record_limit(cluster: Cluster, program: Client, name: str) -> None:
+    make_queue(cluster, name)
+    send(cluster, name, range(100))
+    program.ask(f"join {name} {name} {name} 1")
+    for value in range(3):
+        expect(f"{name}: record_limit", program.take(name), [f"{value}/1"])
+        expect(f"{name}: accepting", program.ask(f"acknowledge {name} accept"), "ok")
+    program.ask(f"close {name}")
+
+
+def check_one_group(cluster: Cluster, programs: Sequence[Client]) -> None:
+    make_queue(cluster, "all")
+    for program in programs:
+        program.ask("join all all all 0")
+    got: list[list[str]] = [[] for _ in programs]
+    sent, until = 0, time.monotonic() + PATIENCE_S
+    while not all(got) or sum(map(len, got)) < sent:
+        if time.monotonic() > until:
+            raise RuntimeError(f"of {sent} records the members got {[len(each) for each in got]}")
+        if not all(got):
+            send(cluster, "all", range(sent, sent + 5))
+            sent += 5
+        for program, records in zip(programs, got, strict=True):
+            if polled := program.ask("poll all 200").split():
+                records += polled
+                expect("accepting", program.ask("acknowledge all accept"), "ok")
+    expect("one group of three libraries", sorted(each for records in got for each in records), sorted(f"{i}/1" for i in range(sent)))
+
+
+def check_locks(cluster: Cluster, java: Client, other: Client) -> None:
+    make_queue(cluster, "locks", "share.record.lock.duration.ms=8000")
+    send(cluster, "locks", ["kept", "lost"])
+    java.ask("join slow locks locks 0")
+    expect("the first delivery", java.take("slow"), ["kept/1", "lost/1"])
+    other.ask("join next locks locks 0")
+    until = time.monotonic() + 12
+    expect("releasing one", java.ask("acknowledge slow renew release"), "ok")
+    expect("the released record", other.take("next"), ["lost/2"])
+    while time.monotonic() < until:
+        expect("a renewed record", java.take("slow")[0], "kept/1")
+        expect("renewing", java.ask("acknowledge slow renew accept"), "ok")
+        time.sleep(1)
+    java.process.kill()
+    expect("an expired lock", other.ask("acknowledge next accept") != "ok", True)
+
+
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.GO], nodes="Rbc", settings=SETTINGS, prepare=prepare_clients, seconds=900)
+def share_consumers_of_three_libraries(cluster: Cluster) -> list[str]:
+    with client(cluster, "java") as java, client(cluster, "franz-go") as go, client(cluster, "librdkafka") as rdkafka:
+        for name, program in {"java": java, "go": go, "rdkafka": rdkafka}.items():
+            check_acknowledgement_types(cluster, program, name)
+        check_record_limit(cluster, java, "java-limit")
+        check_record_limit(cluster, go, "go-limit")
+        check_one_group(cluster, [java, go, rdkafka])
+        check_locks(cluster, java, rdkafka)
+    return []
+
+
+def move(cluster: Cluster, topic: str, to: Node) -> None:
+    plan = cluster.folder / "plan.json"
+    plan.write_text(f'{{"version": 1, "partitions": [{{"topic": "{topic}", "partition": 0, "replicas": [{to.id}]}}]}}')
+    done = cluster.kafka("reassign.ReassignPartitionsCommand", "--reassignment-json-file", str(plan), "--execute")
+    expect(f"moving {topic}: {done.stderr}", (done.returncode, cluster.wait_for_replicas(topic, [to.id])), (0, True))
+
+
+@scenario(Tier.ALL, nodes="Rbc,Ab", seconds=900, settings=SETTINGS | {
+    "offsets.topic.replication.factor": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+    "share.coordinator.snapshot.update.records.per.snapshot": "2",
+})
+def share_state_moves_between_ringmain_and_apache_kafka(cluster: Cluster) -> list[str]:
+    """All four pairs of leader and share coordinator. One record stays unfinished, so the state has batches."""
+    ours, theirs = cluster.brokers()
+    make_queue(cluster, "jobs", "share.delivery.count.limit=10")
+    send(cluster, "jobs", ["stuck"])
+    with client(cluster, "java") as java:
+        java.ask("join first jobs jobs 0")
+        expect("the first delivery", java.take("first"), ["stuck/1"])
+        java.ask("close first")
+        move(cluster, "jobs", ours)
+        for count, (topic, node) in enumerate([(STATE_TOPIC, ours), (STATE_TOPIC, theirs), ("jobs", theirs), (STATE_TOPIC, ours)], 2):
+            move(cluster, topic, node)
+            send(cluster, "jobs", [count])
+            java.ask(f"join m{count} jobs jobs 0")
+            expect(f"after {topic} moved to {node.id}", java.take(f"m{count}"), [f"stuck/{count}", f"{count}/1"])
+            expect("acknowledging", java.ask(f"acknowledge m{count} renew accept"), "ok")
+            java.ask(f"close m{count}")
+    return []
+
+
+@scenario(Tier.ALL, needs=[Need.KAFKA], settings=SETTINGS, seconds=900)
+def java_follows_a_share_partitions_leader_and_kafkas_tool_manages_the_offsets(cluster: Cluster) -> list[str]:
+    def tool(*words: str) -> str:
+        done = cluster.kafka("consumer.group.ShareGroupCommand", "--group", "jobs", *words, seconds=PATIENCE_S)
+        return " ".join((done.stdout + done.stderr).split())
+
+    reset = ["--reset-offsets", "--topic", "jobs", "--to-earliest", "--execute"]
+    make_queue(cluster, "jobs")
+    send(cluster, "jobs", ["done"])
+    with client(cluster, "java") as java:
+        java.ask("join m jobs jobs 0")
+        expect("before the change", (java.take("m"), java.ask("acknowledge m accept")), (["done/1"], "ok"))
+        send(cluster, "jobs", ["held"])
+        expect("a held record", java.take("m"), ["held/1"])
+        cluster.wait_for_isr(STATE_TOPIC, 3)
+        leader = cluster.wait_for_leader("jobs")
+        leader.kill()
+        cluster.wait_for_leader("jobs", other_than=leader)
+        expect("acknowledging at a leader that is gone", java.ask("acknowledge m accept") != "ok", True)
+        expect("after the change", (java.take("m"), java.ask("acknowledge m accept")), (["held/1"], "ok"))
+        expect("the lag", tool("--describe").split()[-1], "0")
+        expect("a reset with members", "not empty" in tool(*reset), True)
+        java.ask("close m")
+        tool(*reset)
+        java.ask("join m jobs jobs 0")
+        expect("after a reset", java.take("m"), ["done/1", "held/1"])
+        java.ask("close m")
+    expect("deleting the offsets", "Successful" in tool("--delete-offsets", "--topic", "jobs"), True)
+    expect("deleting the group", "was successful" in tool("--delete"), True)
+    return []
+
+
+if __name__ == "__main__":
+    serve_librdkafka(sys.argv[1])
