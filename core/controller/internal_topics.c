@@ -49,8 +49,9 @@ enum err controller_grow_internal_topics(struct controller *controller, int32_t 
         err = internal_grow_topic(controller, CATALOG_TOPIC, "rlmm.config.remote.log.metadata.topic.replication.factor",
                                   config->rlmm_replication_factor, broker_id);
     if (err == ERR_OK)
-        err = internal_grow_topic(controller, CONTROLLER_SHARE_TOPIC, "share.coordinator.state.topic.replication.factor",
-                                  config->share_coordinator_state_topic_replication_factor, broker_id);
+        err =
+            internal_grow_topic(controller, CONTROLLER_SHARE_TOPIC, "share.coordinator.state.topic.replication.factor",
+                                config->share_coordinator_state_topic_replication_factor, broker_id);
     if (err != ERR_OK)
         return err;
     return internal_grow_topic(controller, CONTROLLER_TRANSACTION_TOPIC, "transaction.state.log.replication.factor",

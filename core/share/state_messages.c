@@ -4,7 +4,10 @@
 
 #include <stddef.h>
 
-#define MEMBER(name, member) {name, offsetof(struct share_request, member), sizeof((struct share_request *)0)->member}
+#define MEMBER(name, member)                                                                                           \
+    {                                                                                                                  \
+        name, offsetof(struct share_request, member), sizeof((struct share_request *)0)->member                        \
+    }
 
 static const struct message_member {
     const char *name;
@@ -63,7 +66,8 @@ static void message_put_partition(const struct wire_struct *of, char *to, const 
             memcpy(to + field->offset, &(struct wire_array){from->batches, from->batch_count},
                    sizeof(struct wire_array));
         } else if (from->error != KAFKA_ERROR_NONE) {
-            struct slice text = slice_from_string(from->message != NULL ? from->message : kafka_error_text(from->error));
+            struct slice text =
+                slice_from_string(from->message != NULL ? from->message : kafka_error_text(from->error));
             memcpy(to + field->offset, &text, sizeof text);
         }
     }

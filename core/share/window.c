@@ -152,7 +152,9 @@ void share_window_skip_to(struct share_window *window, int64_t log_start_offset)
 static void run_queue(const struct share_window *window, struct share_run *run, int8_t type)
 {
     bool is_released = type == SHARE_RELEASE && run->count < window->rules.delivery_limit;
-    run->next_state = (int8_t)(type == SHARE_ACCEPT ? SHARE_ACKNOWLEDGED : is_released ? SHARE_AVAILABLE : SHARE_ARCHIVED);
+    run->next_state = (int8_t)(type == SHARE_ACCEPT ? SHARE_ACKNOWLEDGED
+                               : is_released        ? SHARE_AVAILABLE
+                                                    : SHARE_ARCHIVED);
     run->change = SHARE_QUEUED;
 }
 

@@ -71,9 +71,9 @@ struct share_log_batch {
 
 struct share_acquisition {
     uint64_t member;
-    int32_t max_records; /* lowered by what was acquired; whole batches may take it below zero */
-    int32_t batch_size;  /* ranges of new records are cut at the first batch boundary after so many */
-    bool is_record_limit; /* never more than max_records */
+    int32_t max_records;                   /* lowered by what was acquired; whole batches may take it below zero */
+    int32_t batch_size;                    /* ranges of new records are cut at the first batch boundary after so many */
+    bool is_record_limit;                  /* never more than max_records */
     struct share_acquired_records *ranges; /* the result is appended here */
     int32_t range_count, range_capacity;
 };

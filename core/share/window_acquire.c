@@ -101,7 +101,7 @@ static int64_t acquire_new(struct acquire *acquire, int64_t first, int64_t limit
     return last + 1;
 }
 
-/* From this count on, records come in ever smaller parts, so that one that kills its consumer takes few others along. */
+/* From this count on, records come in ever smaller parts: one that kills its consumer takes few others along. */
 static int acquire_suspect_count(const struct share_window *window)
 {
     return (int)offset_max(2, (window->rules.delivery_limit + 1) / 2);

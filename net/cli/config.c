@@ -175,7 +175,8 @@ int config_command(int argc, char **argv)
     bool is_group = cli.word_count == 3 && strcmp(cli.words[1], "group") == 0;
     bool is_describe = cli.word_count == 3 && strcmp(cli.words[0], "describe") == 0;
     bool is_alter = cli.word_count == 3 && strcmp(cli.words[0], "alter") == 0;
-    if ((!is_topic && !is_broker && !is_group) || (!is_describe && !is_alter) || (is_alter && set_count + delete_count == 0))
+    if ((!is_topic && !is_broker && !is_group) || (!is_describe && !is_alter) ||
+        (is_alter && set_count + delete_count == 0))
         return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;

@@ -166,7 +166,8 @@ static bool share_prepare_acknowledgements(struct arena *arena, const struct sha
                                            struct share_request_partition *to)
 {
     int32_t count = got->acquired_records.count;
-    struct share_acknowledgement_batch *batches = ARENA_ARRAY(arena, struct share_acknowledgement_batch, (size_t)count + 1);
+    struct share_acknowledgement_batch *batches =
+        ARENA_ARRAY(arena, struct share_acknowledgement_batch, (size_t)count + 1);
     *to = (struct share_request_partition){.partition_index = got->partition_index,
                                            .acknowledgement_batches = {batches, count}};
     for (int32_t i = 0; batches != NULL && i < count; i++) {
@@ -198,7 +199,8 @@ static int16_t share_take_records(struct share_consumer *consumer, const struct 
             error = got->partitions.items[i].error_code;
     }
     consumer->_got = *got;
-    consumer->_acknowledged = (struct share_request_topic){.topic_id = got->topic_id, .partitions = {acknowledged, count}};
+    consumer->_acknowledged =
+        (struct share_request_topic){.topic_id = got->topic_id, .partitions = {acknowledged, count}};
     consumer->_knows_leaders &= error == KAFKA_ERROR_NONE;
     return error;
 }
@@ -266,7 +268,8 @@ int16_t share_consumer_poll(struct share_consumer *consumer, int64_t max_records
  * the batch that contains the offset, or NULL if it was not acquired. */
 static struct share_acknowledgement_batch *share_advance(struct share_consumer *consumer, int64_t offset)
 {
-    const struct share_request_partition *partition = &consumer->_acknowledged.partitions.items[consumer->_partition_at];
+    const struct share_request_partition *partition =
+        &consumer->_acknowledged.partitions.items[consumer->_partition_at];
     for (; consumer->_range_at < partition->acknowledgement_batches.count; consumer->_range_at++) {
         struct share_acknowledgement_batch *batch = &partition->acknowledgement_batches.items[consumer->_range_at];
         int64_t at = consumer->_next_offset > batch->first_offset ? consumer->_next_offset : batch->first_offset;
@@ -335,7 +338,8 @@ int16_t share_consumer_commit(struct share_consumer *consumer)
     topic->partitions.count = kept;
     int16_t error = KAFKA_ERROR_NONE;
     if (kept > 0)
-        error = share_after_request(consumer, share_send_acknowledgements(consumer, consumer->_session->epoch, &response));
+        error =
+            share_after_request(consumer, share_send_acknowledgements(consumer, consumer->_session->epoch, &response));
     for (int32_t t = 0; kept > 0 && error == KAFKA_ERROR_NONE && t < response.responses.count; t++)
         for (int32_t p = 0; error == KAFKA_ERROR_NONE && p < response.responses.items[t].partitions.count; p++)
             error = response.responses.items[t].partitions.items[p].error_code;

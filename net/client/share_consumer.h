@@ -21,7 +21,8 @@ struct share_record {
     struct fetched_record data;
     int32_t partition;
     int16_t delivery_count;
-    int8_t *type; /* how it will be acknowledged: SHARE_RELEASE, until the caller sets another. Valid until the commit */
+    int8_t
+        *type; /* how it will be acknowledged: SHARE_RELEASE, until the caller sets another. Valid until the commit */
 };
 
 struct share_consumer {
@@ -46,7 +47,7 @@ struct share_consumer {
         bool is_leader;
     } _sessions[CLIENT_LINKS_MAX], *_session;
     int _session_count;
-    struct share_fetch_response_topic _got;    /* of the last poll */
+    struct share_fetch_response_topic _got;   /* of the last poll */
     struct share_request_topic _acknowledged; /* the same partitions and ranges */
     int32_t _partition_at, _range_at;
     int64_t _next_offset; /* in that range; -1: the partition has not been begun */

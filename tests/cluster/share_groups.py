@@ -121,8 +121,9 @@ def send(cluster: Cluster, topic: str, values: Sequence[object]) -> None:
 
 def make_queue(cluster: Cluster, name: str, *settings: str, partitions: int = 1) -> None:
     """A topic, and a group of the same name that starts at its beginning."""
-    cluster.create(name, partitions=partitions, replicas=min(3, len(cluster.brokers())))
-    done = cluster.run("config", "alter", "group", name, *(f"--set={each}" for each in ("share.auto.offset.reset=earliest", *settings)))
+    cluster.create(name, partitions=partitions, replicas=min(3, len(cluster.brokers)))
+    options = [word for each in ("share.auto.offset.reset=earliest", *settings) for word in ("--set", each)]
+    done = cluster.run("config", "alter", "group", name, *options)
     expect(f"configuring {name}: {done.stderr}", done.returncode, 0)
 
 
@@ -204,8 +205,10 @@ def check_locks(cluster: Cluster, java: Client, other: Client) -> None:
         expect("a renewed record", java.take("slow")[0], "kept/1")
         expect("renewing", java.ask("acknowledge slow renew accept"), "ok")
         time.sleep(1)
+    expect("acknowledging after the lock has expired", other.ask("acknowledge next accept") != "ok", True)
     java.process.kill()
-    expect("an expired lock", other.ask("acknowledge next accept") != "ok", True)
+    while "kept/2" not in other.take("next"):
+        other.ask("acknowledge next accept")
 
 
 @scenario(Tier.ALL, needs=[Need.KAFKA, Need.GO], nodes="Rbc", settings=SETTINGS, prepare=prepare_clients, seconds=900)
@@ -235,7 +238,7 @@ def move(cluster: Cluster, topic: str, to: Node) -> None:
 })
 def share_state_moves_between_ringmain_and_apache_kafka(cluster: Cluster) -> list[str]:
     """All four pairs of leader and share coordinator. One record stays unfinished, so the state has batches."""
-    ours, theirs = cluster.brokers()
+    ours, theirs = cluster.brokers
     make_queue(cluster, "jobs", "share.delivery.count.limit=10")
     send(cluster, "jobs", ["stuck"])
     with client(cluster, "java") as java:

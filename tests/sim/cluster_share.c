@@ -32,10 +32,9 @@ static bool share_configure(struct cluster_share *share)
         {.name = SLICE_LITERAL("share.isolation.level"), .value = SLICE_LITERAL("read_committed")},
         {.name = SLICE_LITERAL("share.auto.offset.reset"), .value = SLICE_LITERAL("earliest")},
         {.name = SLICE_LITERAL("share.delivery.count.limit"), .value = SLICE_LITERAL("10")}};
-    struct incremental_alter_configs_request_alter_configs_resource group = {
-        .resource_type = CONFIG_RESOURCE_GROUP,
-        .resource_name = share->consumer.group_id,
-        .configs = {settings, COUNT_OF(settings)}};
+    struct incremental_alter_configs_request_alter_configs_resource group = {.resource_type = CONFIG_RESOURCE_GROUP,
+                                                                             .resource_name = share->consumer.group_id,
+                                                                             .configs = {settings, COUNT_OF(settings)}};
     struct incremental_alter_configs_request request = {.resources = {&group, 1}};
     struct incremental_alter_configs_response response;
     arena_reset(&share->txns->arena);
@@ -104,7 +103,8 @@ static bool share_has_no_lag(struct cluster_share *share)
 {
     struct client *client = share->consumer.client;
     struct arena *arena = &share->txns->arena;
-    struct describe_share_group_offsets_request_group group = {.group_id = share->consumer.group_id, .topics.count = -1};
+    struct describe_share_group_offsets_request_group group = {.group_id = share->consumer.group_id,
+                                                               .topics.count = -1};
     struct describe_share_group_offsets_request request = {.groups = {&group, 1}};
     struct describe_share_group_offsets_response response;
     int32_t node, finished = 0;

@@ -112,8 +112,10 @@ struct share_request share_test_state(struct share_request request, const struct
 
 void share_test_initialize(const struct topic *topic, int32_t partition, int32_t state_epoch, int64_t start_offset)
 {
-    struct share_request request = {
-        .action = SHARE_INITIALIZE, .key.partition = partition, .state_epoch = state_epoch, .start_offset = start_offset};
+    struct share_request request = {.action = SHARE_INITIALIZE,
+                                    .key.partition = partition,
+                                    .state_epoch = state_epoch,
+                                    .start_offset = start_offset};
     assert_int_equal(share_test_state(request, topic).error, KAFKA_ERROR_NONE);
 }
 

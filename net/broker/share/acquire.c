@@ -52,8 +52,9 @@ bool share_acquire_start(struct share_shard *shard, struct share_acquire *acquir
     result->_seen = wait_queue_seen(&partition->waits);
     result->_seen_log = wait_queue_seen(&log->waits);
     int64_t first;
-    result->_waits_for_log = partition->phase == SHARE_ACTIVE &&
-                             share_window_plan(&partition->window, &acquire->acquisition, &first, &acquire->_last_offset);
+    result->_waits_for_log =
+        partition->phase == SHARE_ACTIVE &&
+        share_window_plan(&partition->window, &acquire->acquisition, &first, &acquire->_last_offset);
     if (!result->_waits_for_log)
         return true;
     bool is_committed = partition->config.share_read_committed;
@@ -71,9 +72,17 @@ bool share_acquire_start(struct share_shard *shard, struct share_acquire *acquir
 
 /* ---- finding the bytes ------------------------------------------------------------------------------------------- */
 
+/* After a wait for the disk: the log may have failed, or have been truncated as a follower's. */
+static bool acquire_is_outdated(const struct partition_read *read)
+{
+    return read->ref != NULL && partition_check_access(read->partition, read->leader_epoch) != KAFKA_ERROR_NONE;
+}
+
 static void acquire_read_done(struct partition_read *read)
 {
     struct share_acquire *acquire = CONTAINER_OF(read, struct share_acquire, _read);
+    if (acquire_is_outdated(read))
+        read->error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (acquire_after_read(acquire))
         acquire->done(acquire);
 }
@@ -144,8 +153,9 @@ static enum scan_step acquire_add_batch(struct share_acquire *acquire, const str
         return SCAN_ENOUGH;
     if (count == acquire->_batch_capacity) {
         int32_t capacity = count == 0 ? BATCHES_AT_FIRST : 2 * count;
-        struct share_log_batch *batches = mem_resize(io_mem(acquire_io(acquire)), acquire->_batches,
-                                                     (size_t)count * sizeof *batches, (size_t)capacity * sizeof *batches);
+        struct share_log_batch *batches =
+            mem_resize(io_mem(acquire_io(acquire)), acquire->_batches, (size_t)count * sizeof *batches,
+                       (size_t)capacity * sizeof *batches);
         if (batches == NULL)
             return SCAN_NO_MEMORY;
         acquire->_batches = batches;
@@ -191,9 +201,8 @@ static bool acquire_after_scan(struct share_acquire *acquire, enum scan_step ste
 static void acquire_scan_done(struct io_op *op)
 {
     struct share_acquire *acquire = CONTAINER_OF(op, struct share_acquire, _op);
-    int16_t error = partition_check_access(acquire->_read.partition, acquire->_read.leader_epoch);
     bool has_ended;
-    if (error != KAFKA_ERROR_NONE) { /* a follower may have truncated the file */
+    if (acquire_is_outdated(&acquire->_read)) {
         has_ended = acquire_end(acquire, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     } else {
         enum scan_step step =
@@ -263,8 +272,9 @@ static void acquire_lock(struct share_acquire *acquire)
     }
     int32_t before = acquisition->range_count;
     int64_t first, last;
-    int64_t count = share_window_acquire(&partition->window, acquisition, acquire->_read.fetch_offset, acquire->_batches,
-                                         acquire->_batch_count, io_now_ns(acquire_io(acquire)) / NS_PER_MS);
+    int64_t count =
+        share_window_acquire(&partition->window, acquisition, acquire->_read.fetch_offset, acquire->_batches,
+                             acquire->_batch_count, io_now_ns(acquire_io(acquire)) / NS_PER_MS);
     if (count > 0) {
         result->ranges = &acquisition->ranges[before];
         result->range_count = acquisition->range_count - before;

@@ -33,8 +33,8 @@ struct share_acquire {
     void (*done)(struct share_acquire *acquire);
     struct share_key key;
     struct share_acquisition acquisition;
-    int64_t max_bytes;  /* lowered by what was acquired. The first batch of a response may exceed it (KIP-74) */
-    bool only_measures; /* nothing is acquired */
+    int64_t max_bytes;   /* lowered by what was acquired. The first batch of a response may exceed it (KIP-74) */
+    bool only_measures;  /* nothing is acquired */
     int64_t found_bytes; /* raised by what could be acquired */
     bool may_retry;      /* set when nothing was acquired, but another attempt would read elsewhere */
 

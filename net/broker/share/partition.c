@@ -394,6 +394,14 @@ static void share_write(struct share_partition *partition)
     }
 }
 
+/* Where the next fetch would read; -1: the window is full. */
+static int64_t share_next_offset(const struct share_partition *partition)
+{
+    int64_t first, last;
+    return share_window_plan(&partition->window, &(struct share_acquisition){.max_records = 1}, &first, &last) ? first : -1;
+}
+
+/* Most writes only finish records, and then the fetches that wait for the log are left alone. */
 static void share_write_done(struct share_partition *partition)
 {
     int16_t error = share_client_error(partition->_request.error);
@@ -401,9 +409,11 @@ static void share_write_done(struct share_partition *partition)
         share_drop(partition);
         return;
     }
+    int64_t next_offset = share_next_offset(partition);
     share_window_end_write(&partition->window, error == KAFKA_ERROR_NONE);
     partition->_used_ms = share_now_ms(partition);
-    wait_queue_move(&partition->waits);
+    if (share_next_offset(partition) != next_offset)
+        wait_queue_move(&partition->waits);
     share_partition_changed(partition);
 }
 

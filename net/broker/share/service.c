@@ -26,7 +26,8 @@ static void service_create_topic(struct shares_needs *needs)
     auto_create_topics(broker_control(service->broker), &service->create);
 }
 
-enum err share_service_open(struct control *control, struct shard_data *const *datas, const struct broker_config *config)
+enum err share_service_open(struct control *control, struct shard_data *const *datas,
+                            const struct broker_config *config)
 {
     struct broker *broker = control->shard->broker;
     struct io *io = control->shard->io;

@@ -40,7 +40,8 @@ static void answer_released(struct request *request)
 
 static struct slice answer_text(int16_t error, const char *message)
 {
-    return error == KAFKA_ERROR_NONE ? SLICE_NULL : slice_from_string(message != NULL ? message : kafka_error_text(error));
+    return error == KAFKA_ERROR_NONE ? SLICE_NULL
+                                     : slice_from_string(message != NULL ? message : kafka_error_text(error));
 }
 
 static bool answer_is_shown(const struct share_part *part)
@@ -126,10 +127,11 @@ static bool answer_as_acknowledge(struct arena *arena, const struct share_fetch_
             .topic_id = topic->topic_id, .partitions = {partitions, topic->partitions.count}};
         for (int32_t p = 0; p < topic->partitions.count; p++) {
             const struct share_fetch_response_partition *part = &topic->partitions.items[p];
-            partitions[p] = (struct share_acknowledge_response_partition){.partition_index = part->partition_index,
-                                                                          .error_code = part->acknowledge_error_code,
-                                                                          .error_message = part->acknowledge_error_message,
-                                                                          .current_leader = part->current_leader};
+            partitions[p] =
+                (struct share_acknowledge_response_partition){.partition_index = part->partition_index,
+                                                              .error_code = part->acknowledge_error_code,
+                                                              .error_message = part->acknowledge_error_message,
+                                                              .current_leader = part->current_leader};
         }
     }
     return to->responses.items != NULL;

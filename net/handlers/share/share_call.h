@@ -66,8 +66,8 @@ struct share_call {
     int32_t throttle_ms;
 
     struct share_slice *slices;
-    struct share_slice *visited;    /* of the ACQUIRE in progress */
-    struct share_part *acquiring;   /* likewise */
+    struct share_slice *visited;  /* of the ACQUIRE in progress */
+    struct share_part *acquiring; /* likewise */
     struct share_acquire acquire;
     struct io_scatter scatter;
     struct io_timer timer;

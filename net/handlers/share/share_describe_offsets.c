@@ -116,9 +116,9 @@ static int16_t describe_list_all(struct request *request, asked_group *group)
         if (topic == NULL)
             continue;
         if (i == 0 || !uuid_equal(topic->id, all.items[i - 1].topic_id))
-            topics[count++] = (asked_topic){
-                .topic_name = slice_from_string(arena_string(arena, topic->name, topic->name_length)),
-                .partitions.items = &indexes[i]};
+            topics[count++] =
+                (asked_topic){.topic_name = slice_from_string(arena_string(arena, topic->name, topic->name_length)),
+                              .partitions.items = &indexes[i]};
         indexes[i] = all.items[i].partition;
         topics[count - 1].partitions.count++;
     }
@@ -153,8 +153,8 @@ void handle_describe_share_group_offsets(struct request *request)
         request_close(request);
         return;
     }
-    *call = (struct describe_call){
-        .request = request, .response.groups = {groups, asked.groups.count}, .waiting_count = 1};
+    *call =
+        (struct describe_call){.request = request, .response.groups = {groups, asked.groups.count}, .waiting_count = 1};
     for (int32_t i = 0; i < asked.groups.count; i++)
         describe_group(call, &asked.groups.items[i], &groups[i]);
     describe_finish_one(call);

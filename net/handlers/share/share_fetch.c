@@ -59,7 +59,8 @@ static int16_t share_check(const struct share_call *call, const char **message)
         return authorize_error(call->request, KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED);
     else if (!share_member_id_is_valid(asked->member_id))
         *message = "Invalid member id in the request.";
-    else if (asked->is_renew_ack && (asked->max_bytes | asked->min_bytes | asked->max_records | asked->max_wait_ms) != 0)
+    else if (asked->is_renew_ack &&
+             (asked->max_bytes | asked->min_bytes | asked->max_records | asked->max_wait_ms) != 0)
         *message = "With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0.";
     else if (asked->share_acquire_mode < 0 || asked->share_acquire_mode > MODE_RECORD_LIMIT)
         *message = "The ShareAcquireMode is not known.";
@@ -117,7 +118,8 @@ static int16_t share_enter_session(struct share_call *call, struct share_session
                                         ? share_session_open(call->request, &call->key)
                                         : share_session_find(share_shard_of(call->request->shard), &call->key);
     if (session == NULL)
-        return epoch == SHARE_EPOCH_OPEN ? KAFKA_ERROR_SHARE_SESSION_LIMIT_REACHED : KAFKA_ERROR_SHARE_SESSION_NOT_FOUND;
+        return epoch == SHARE_EPOCH_OPEN ? KAFKA_ERROR_SHARE_SESSION_LIMIT_REACHED
+                                         : KAFKA_ERROR_SHARE_SESSION_NOT_FOUND;
     if (epoch != SHARE_EPOCH_OPEN && epoch != SHARE_EPOCH_CLOSE) {
         if (epoch != session->epoch)
             return KAFKA_ERROR_INVALID_SHARE_SESSION_EPOCH;
@@ -209,7 +211,8 @@ static void share_admit_parts(struct share_call *call)
         if (part == call->parts || !uuid_equal(part->id.topic_id, part[-1].id.topic_id)) {
             topic = image_topic_by_id(request->shard->image, part->id.topic_id);
             topic_error = topic == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_ID : KAFKA_ERROR_NONE;
-            if (topic != NULL && authorize_denies(request, ACL_TOPIC, ACL_READ, slice_of(topic->name, topic->name_length)))
+            if (topic != NULL &&
+                authorize_denies(request, ACL_TOPIC, ACL_READ, slice_of(topic->name, topic->name_length)))
                 topic_error = authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
         }
         int16_t error = topic_error;
@@ -276,11 +279,11 @@ static void share_begin(struct share_call *call)
     call->session_serial = session->serial;
     call->rotation = session->fetch_count;
     session->fetch_count += fetches;
-    call->acquire.acquisition =
-        (struct share_acquisition){.member = share_member_hash(share_service_of(call->request->shard->broker), call->key.member_id),
-                                   .max_records = call->message.max_records,
-                                   .batch_size = call->message.batch_size,
-                                   .is_record_limit = call->message.share_acquire_mode == MODE_RECORD_LIMIT};
+    call->acquire.acquisition = (struct share_acquisition){
+        .member = share_member_hash(share_service_of(call->request->shard->broker), call->key.member_id),
+        .max_records = call->message.max_records,
+        .batch_size = call->message.batch_size,
+        .is_record_limit = call->message.share_acquire_mode == MODE_RECORD_LIMIT};
     if (share_make_parts(call, fetches ? session : NULL))
         share_rounds_begin(call);
     else

@@ -65,7 +65,8 @@ static void alter_done(struct share_group_change *change)
         response->responses.count = 0;
     for (int32_t t = 0; t < response->responses.count; t++) {
         for (int32_t p = 0; p < response->responses.items[t].partitions.count; p++) {
-            struct alter_share_group_offsets_response_partition *out = &response->responses.items[t].partitions.items[p];
+            struct alter_share_group_offsets_response_partition *out =
+                &response->responses.items[t].partitions.items[p];
             if (out->error_code == KAFKA_ERROR_NONE)
                 out->error_code = item++->error;
             out->error_message = offsets_text(out->error_code);
@@ -78,8 +79,9 @@ static void alter_done(struct share_group_change *change)
 static bool alter_add_topic(struct offsets_call *call, const struct alter_share_group_offsets_request_topic *asked)
 {
     const struct image_topic *topic = image_topic_by_name(call->request->shard->image, asked->topic_name);
-    struct alter_share_group_offsets_response_partition *out = ARENA_ARRAY(
-        &call->request->arena, struct alter_share_group_offsets_response_partition, (size_t)asked->partitions.count + 1);
+    struct alter_share_group_offsets_response_partition *out =
+        ARENA_ARRAY(&call->request->arena, struct alter_share_group_offsets_response_partition,
+                    (size_t)asked->partitions.count + 1);
     if (out == NULL)
         return false;
     call->altered.responses.items[call->altered.responses.count++] =

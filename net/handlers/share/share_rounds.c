@@ -194,7 +194,8 @@ static void rounds_visit_next(struct share_call *call, struct share_slice *slice
 {
     while (slice != NULL && !slice->has_fetches)
         slice = slice->next;
-    if (call->request->is_abandoned || rounds_session(call) == NULL || (slice != NULL && !rounds_reserve_holds(slice))) {
+    if (call->request->is_abandoned || rounds_session(call) == NULL ||
+        (slice != NULL && !rounds_reserve_holds(slice))) {
         share_answer(call, KAFKA_ERROR_NONE, NULL);
     } else if (slice == NULL || !rounds_has_room(call)) {
         rounds_acquire_done(call);

@@ -116,7 +116,8 @@ static void acknowledge_some(uint64_t member)
 {
     int8_t types[8];
     int32_t count = 0;
-    int64_t first = model.window.start_offset + (int64_t)prng_below(&model.prng, 3) * (int64_t)prng_below(&model.prng, 20);
+    int64_t first =
+        model.window.start_offset + (int64_t)prng_below(&model.prng, 3) * (int64_t)prng_below(&model.prng, 20);
     while (first < OFFSETS && model.records[first].holder != member)
         first++;
     for (; count < 8 && first + count < OFFSETS && model.records[first + count].holder == member; count++)
@@ -134,8 +135,8 @@ static void write_step(bool is_stored)
     struct share_request *write = &model.write;
     int32_t count = share_window_queued_count(&model.window);
     if (!model.is_writing) {
-        *write = (struct share_request){.batches = ARENA_ARRAY(&model.arena, struct share_state_batch, (size_t)count + 1),
-                                        .batch_capacity = count};
+        *write = (struct share_request){
+            .batches = ARENA_ARRAY(&model.arena, struct share_state_batch, (size_t)count + 1), .batch_capacity = count};
         share_window_begin_write(&model.window, write);
     } else {
         share_window_end_write(&model.window, is_stored);

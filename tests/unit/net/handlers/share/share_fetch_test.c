@@ -9,8 +9,8 @@ static struct client second;
 /* Two members, of which `b` has a connection of its own, and a topic whose state starts at 0. */
 static int open_with(int partition_count, const char *setting)
 {
-    const char *settings[] = {"share.coordinator.state.topic.num.partitions=2", "transaction.state.log.num.partitions=1",
-                              setting};
+    const char *settings[] = {"share.coordinator.state.topic.num.partitions=2",
+                              "transaction.state.log.num.partitions=1", setting};
     sim_broker_open(&handler.host, 1, settings, setting == NULL ? 2 : 3);
     handler_connect();
     arena_init(&handler.arena, test_mem(), 64 << 20);
@@ -19,7 +19,8 @@ static int open_with(int partition_count, const char *setting)
         share_test_initialize(&topic, i, 1, 0);
     share_test_join(&a, "a", &topic, partition_count);
     share_test_join(&b, "b", &topic, partition_count);
-    assert_int_equal(client_open_on(&second, handler.client.io, handler.client.turn, SIM_BROKER_ADDRESS, 60000), ERR_OK);
+    assert_int_equal(client_open_on(&second, handler.client.io, handler.client.turn, SIM_BROKER_ADDRESS, 60000),
+                     ERR_OK);
     b.client = &second;
     return 0;
 }
@@ -300,7 +301,8 @@ static void partitions_that_cannot_be_read_have_errors_of_their_own(void **state
     assert_string_equal(share_test_fetch(&a), "UNKNOWN_SERVER_ERROR");
     share_test_join(&a, "a", &unknown, 1);
     assert_string_equal(share_test_fetch(&a), "UNKNOWN_TOPIC_ID");
-    handler_commit(&(struct meta_record){.type = META_FEATURE_LEVEL, .feature_level.name = SLICE_LITERAL("share.version")});
+    handler_commit(
+        &(struct meta_record){.type = META_FEATURE_LEVEL, .feature_level.name = SLICE_LITERAL("share.version")});
     assert_string_equal(share_test_fetch(&a), "UNSUPPORTED_VERSION");
 }
 
@@ -365,7 +367,8 @@ static void a_consumer_above_its_quota_is_slowed_and_gets_each_record_once(void 
             continue;
         }
         assert_string_equal(got, arena_printf(&handler.arena, "%d-%d/1", batch * RECORDS, (batch + 1) * RECORDS - 1));
-        assert_int_equal(share_test_acknowledge(&a, (int64_t)batch * RECORDS, (batch + 1) * RECORDS - 1, SHARE_ACCEPT), 0);
+        assert_int_equal(share_test_acknowledge(&a, (int64_t)batch * RECORDS, (batch + 1) * RECORDS - 1, SHARE_ACCEPT),
+                         0);
         batch++;
     }
     assert_in_range(now_ms() - begun_ms, 20000, 60000);

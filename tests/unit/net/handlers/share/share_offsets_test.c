@@ -138,7 +138,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(altered_offsets_take_effect_for_the_next_member, open_broker, close_broker),
         cmocka_unit_test_setup_teardown(deleted_offsets_are_chosen_again, open_broker, close_broker),
-        cmocka_unit_test_setup_teardown(offsets_of_a_forbidden_topic_are_neither_shown_nor_changed, open_broker, close_broker),
+        cmocka_unit_test_setup_teardown(offsets_of_a_forbidden_topic_are_neither_shown_nor_changed, open_broker,
+                                        close_broker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
