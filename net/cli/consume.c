@@ -1,13 +1,10 @@
 /* ringmain consume TOPIC: prints records, from where it is told, until it is told to stop. */
-#include "core/wire/batch.h"
-#include "core/wire/compress.h"
-#include "core/wire/old_messages.h"
 #include "core/wire/error.h"
-#include "net/client/aborted.h"
 #include "net/cli/consumer.h"
 #include "net/cli/print.h"
 
-enum { PARTITION_BYTES = 4 << 20, UNPACKED_MAX_BYTES = 512 << 20, WAIT_MS = 500, PAUSE_MS = 200 };
+enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200 };
+
 bool consumer_find_leaders(struct consumer *consumer)
 {
     struct metadata_response response;
@@ -24,11 +21,6 @@ bool consumer_find_leaders(struct consumer *consumer)
                            SLICE_NULL);
     consumer->topic_id = topic->topic_id;
     consumer->partition_count = topic->partitions.count;
-    for (int32_t i = 0; i < consumer->position_count; i++)
-        for (int32_t j = 0; j < topic->partitions.count; j++)
-            if (topic->partitions.items[j].partition_index == consumer->positions[i].partition)
-                consumer->positions[i].leader = topic->partitions.items[j].leader_id;
-    consumer->stale = false;
     return true;
 }
 
@@ -45,85 +37,66 @@ static bool take_all_partitions(struct consumer *consumer)
     if (consumer->position_count == 0)
         fprintf(stderr, "ringmain: Topic %.*s has no partition %lld.\n", SLICE_ARG(consumer->topic),
                 (long long)consumer->only);
-    return consumer->position_count > 0 && consumer_find_leaders(consumer);
+    return consumer->position_count > 0;
 }
 
 /* ---- where to begin ---------------------------------------------------------------------------------------------- */
 
-/* Why there is no answer; KAFKA_ERROR_NONE: *offset is one. A leader that cannot be reached is none. */
-static int16_t ask_leader(struct consumer *consumer, const struct position *position, int64_t timestamp,
-                          int64_t *offset)
+/* Sets items[i].offset for each of the positions. False: said why. */
+static bool list_offsets(struct consumer *consumer, const struct position *positions, struct offsets_query *query,
+                         int64_t timestamp)
 {
-    struct list_offsets_request_list_offsets_partition partition;
-    struct list_offsets_request_list_offsets_topic topic;
-    struct list_offsets_request request;
-    struct list_offsets_response response;
-    struct client *client = &consumer->cli->client;
-    wire_set_defaults(&list_offsets_request_list_offsets_partition_struct, &partition);
-    wire_set_defaults(&list_offsets_request_list_offsets_topic_struct, &topic);
-    WIRE_DEFAULTS(list_offsets_request_schema, &request);
-    partition.partition_index = position->partition;
-    partition.timestamp = timestamp;
-    topic.name = consumer->topic;
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
-    request.replica_id = -1;
-    request.isolation_level = consumer->reads_committed; /* the end is then the last stable offset */
-    request.timeout_ms = client->timeout_ms;
-    request.topics.items = &topic;
-    request.topics.count = 1;
-    if (position->leader < 0 || client_call(client, position->leader, API_LIST_OFFSETS, &request, &response,
-                                            &consumer->cli->arena) != ERR_OK)
-        return KAFKA_ERROR_LEADER_NOT_AVAILABLE;
-    if (response.topics.count != 1 || response.topics.items[0].partitions.count != 1)
-        return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
-    *offset = response.topics.items[0].partitions.items[0].offset;
-    return response.topics.items[0].partitions.items[0].error_code;
+    for (size_t i = 0; i < query->count; i++)
+        query->items[i] =
+            (struct offsets_item){consumer->topic, positions[i].partition, .timestamp = timestamp};
+    if (offsets_wait(query, &consumer->cli->client))
+        return true;
+    if (consumer->cli->client.interrupts > 0)
+        return false;
+    for (size_t i = 0; i < query->count && query->err != ERR_NO_MEMORY; i++)
+        if (query->items[i].error != KAFKA_ERROR_NONE)
+            return cli_refused("Cannot list the offsets of topic", consumer->topic, query->items[i].error, SLICE_NULL);
+    return cli_out_of_memory();
 }
 
-/* Leaders may be on the move. */
 bool consumer_ask_offset(struct consumer *consumer, const struct position *position, int64_t timestamp, int64_t *offset)
 {
-    struct client *client = &consumer->cli->client;
-    int64_t until_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
-    for (;;) {
-        int16_t error = ask_leader(consumer, position, timestamp, offset);
-        if (error == KAFKA_ERROR_NONE)
-            return true;
-        if (client->interrupts > 0)
-            return false;
-        if (!kafka_error_retriable(error) || client_gives_up(client, until_ns))
-            return cli_refused("Cannot list the offsets of topic", consumer->topic, error, SLICE_NULL);
-        client_retry(client, PAUSE_MS, until_ns, error);
-        if (!consumer_find_leaders(consumer))
-            return false;
-    }
+    struct offsets_item item;
+    struct offsets_query query = {.items = &item, .count = 1, .reads_committed = consumer->reads_committed};
+    bool is_found = list_offsets(consumer, position, &query, timestamp);
+    *offset = item.offset;
+    return is_found;
 }
 
 /* With --isolation committed, an offset above the last stable offset may still be below the high watermark. */
 static bool is_in_log(struct consumer *consumer, const struct position *position)
 {
-    struct consumer uncommitted = *consumer;
-    int64_t end;
-    uncommitted.reads_committed = false;
-    return consumer->reads_committed && consumer_ask_offset(&uncommitted, position, FROM_END, &end) &&
-           consumer->offset <= end;
+    struct offsets_item item;
+    struct offsets_query query = {.items = &item, .count = 1};
+    return consumer->reads_committed && list_offsets(consumer, position, &query, FROM_END) &&
+           consumer->offset <= item.offset;
 }
 
 static bool find_offsets(struct consumer *consumer)
 {
-    for (int32_t i = 0; i < consumer->position_count; i++) {
+    size_t count = (size_t)consumer->position_count;
+    struct offsets_query query = {.items = ARENA_ARRAY(&consumer->kept, struct offsets_item, count),
+                                  .count = count,
+                                  .reads_committed = consumer->reads_committed};
+    if (query.items == NULL)
+        return cli_out_of_memory();
+    if (!list_offsets(consumer, consumer->positions, &query, FROM_END))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        consumer->positions[i].stop = query.items[i].offset;
+    if (consumer->offset < 0 && consumer->timestamp != FROM_END &&
+        !list_offsets(consumer, consumer->positions, &query, consumer->timestamp))
+        return false;
+    for (size_t i = 0; i < count; i++) {
         struct position *position = &consumer->positions[i];
-        if (!consumer_ask_offset(consumer, position, FROM_END, &position->stop))
-            return false;
         if (consumer->exit_at_end && consumer->offset > position->stop && !is_in_log(consumer, position))
             return cli_refused("Cannot fetch from topic", consumer->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
-        if (consumer->offset >= 0)
-            position->next = consumer->offset;
-        else if (consumer->timestamp == FROM_END)
-            position->next = position->stop;
-        else if (!consumer_ask_offset(consumer, position, consumer->timestamp, &position->next))
-            return false;
+        position->next = consumer->offset >= 0 ? consumer->offset : query.items[i].offset;
         if (position->next < 0) /* no record is that young */
             position->next = position->stop;
         position->written = position->next;
@@ -138,183 +111,6 @@ bool consumer_finished(const struct consumer *consumer)
     return consumer->count >= 0 && consumer->printed >= consumer->count;
 }
 
-static enum err print_one(struct consumer *consumer, struct position *position, const struct format_record *one)
-{
-    if (consumer->cli->json && !format_print_json(stdout, one))
-        return ERR_NO_MEMORY;
-    if (!consumer->cli->json)
-        format_print(stdout, consumer->format, one);
-    if (ferror(stdout))
-        return ERR_CLOSED; /* consumer_round says why */
-    consumer->printed++;
-    position->next = one->offset + 1;
-    return ERR_OK;
-}
-
-static enum err print_records(struct consumer *consumer, struct position *position, const struct batch_header *header,
-                              struct slice body)
-{
-    struct batch_records records;
-    struct batch_record record;
-    enum err err = ERR_OK;
-    batch_records_init(&records, body, header->record_count);
-    while (!consumer_finished(consumer) && (err = batch_records_next(&records, &record)) == ERR_OK) {
-        int64_t offset = header->base_offset + record.offset_delta;
-        if (offset < position->next)
-            continue;
-        struct format_record one = {.topic = consumer->topic,
-                                    .partition = position->partition,
-                                    .offset = offset,
-                                    .timestamp = header->attributes & BATCH_LOG_APPEND_TIME
-                                                     ? header->max_timestamp
-                                                     : header->base_timestamp + record.timestamp_delta,
-                                    .record = &record};
-        err = print_one(consumer, position, &one);
-        if (err != ERR_OK)
-            return err;
-    }
-    return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-/* Formats 0 and 1: what Kafka stored before 0.11. */
-static enum err print_old_messages(struct consumer *consumer, struct position *position,
-                                   const struct batch_header *header, const uint8_t *data)
-{
-    struct old_messages messages;
-    struct old_message message;
-    if (!old_message_crc_matches(data, header))
-        return ERR_CORRUPT;
-    enum err err = old_messages_begin(&messages, consumer->cli->client.mem, data, header, UNPACKED_MAX_BYTES);
-    while (err == ERR_OK && !consumer_finished(consumer) &&
-           (err = old_messages_next(&messages, &message)) == ERR_OK) {
-        const struct batch_record record = {.key = message.key, .value = message.value};
-        const struct format_record one = {.topic = consumer->topic,
-                                          .partition = position->partition,
-                                          .offset = message.offset,
-                                          .timestamp = message.timestamp,
-                                          .record = &record};
-        if (message.offset >= position->next)
-            err = print_one(consumer, position, &one);
-    }
-    old_messages_end(&messages);
-    return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-static enum err print_batch(struct consumer *consumer, struct position *position, const struct batch_header *header,
-                            const uint8_t *batch)
-{
-    struct slice body = slice_of(batch + BATCH_HEADER_BYTES, header->size - BATCH_HEADER_BYTES);
-    enum compress_codec codec = (enum compress_codec)(header->attributes & BATCH_CODEC_MASK);
-    if (!batch_crc_matches(batch, header))
-        return ERR_CORRUPT;
-    if (header->attributes & BATCH_CONTROL)
-        return ERR_OK;
-    if (codec == COMPRESS_NONE)
-        return print_records(consumer, position, header, body);
-    struct compress_buffer plain;
-    compress_buffer_init(&plain, consumer->cli->client.mem);
-    enum err err = compress_unpack(codec, body, UNPACKED_MAX_BYTES, &plain);
-    if (err == ERR_OK)
-        err = print_records(consumer, position, header, slice_of(plain.data, plain.length));
-    compress_buffer_fini(&plain);
-    return err;
-}
-
-/* The batches of one partition's answer; the last may be cut off. */
-static bool print_batches(struct consumer *consumer, struct position *position,
-                          const struct fetch_response_partition_data *fetched)
-{
-    struct batch_header header;
-    struct slice data = fetched->records.data;
-    struct aborted_filter aborted;
-    aborted_begin(&aborted, fetched->aborted_transactions.items,
-                  consumer->reads_committed ? fetched->aborted_transactions.count : 0);
-    while (!consumer_finished(consumer) && data.length > 0) {
-        enum err err = batch_read_stored(data.data, data.length, &header);
-        if (err == ERR_AGAIN || (err == ERR_OK && header.size > data.length))
-            return true;
-        if (err == ERR_OK && header.magic < BATCH_MAGIC)
-            err = print_old_messages(consumer, position, &header, data.data);
-        else if (err == ERR_OK && !aborted_skips(&aborted, &header, data))
-            err = header.magic == BATCH_MAGIC ? print_batch(consumer, position, &header, data.data) : ERR_UNSUPPORTED;
-        if (err == ERR_CLOSED)
-            return false;
-        if (err != ERR_OK) {
-            fprintf(stderr, "ringmain: Cannot read partition %d at offset %lld: %s.\n", position->partition,
-                    (long long)position->next, err_text(err));
-            return false;
-        }
-        if (!consumer_finished(consumer) && batch_last_offset(&header) >= position->next)
-            position->next = batch_last_offset(&header) + 1;
-        data = slice_of(data.data + header.size, data.length - header.size);
-    }
-    return true;
-}
-
-static bool take_answer(struct consumer *consumer, const struct fetch_response *response)
-{
-    if (response->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot fetch from topic", consumer->topic, response->error_code, SLICE_NULL);
-    for (int32_t i = 0; i < response->responses.count; i++)
-        for (int32_t j = 0; j < response->responses.items[i].partitions.count; j++) {
-            const struct fetch_response_partition_data *data = &response->responses.items[i].partitions.items[j];
-            struct position *position = NULL;
-            for (int32_t k = 0; k < consumer->position_count; k++)
-                if (consumer->positions[k].partition == data->partition_index)
-                    position = &consumer->positions[k];
-            if (position == NULL)
-                continue;
-            if (data->error_code != KAFKA_ERROR_NONE && !kafka_error_retriable(data->error_code))
-                return cli_refused("Cannot fetch from topic", consumer->topic, data->error_code, SLICE_NULL);
-            consumer->stale |= data->error_code != KAFKA_ERROR_NONE;
-            if (data->error_code != KAFKA_ERROR_NONE)
-                consumer->trouble = data->error_code;
-            else if (!print_batches(consumer, position, data))
-                return false;
-        }
-    return true;
-}
-
-/* One fetch of all partitions that `leader` has. */
-static bool fetch(struct consumer *consumer, int32_t leader, bool wait)
-{
-    struct fetch_request_fetch_topic topic;
-    struct fetch_request request;
-    struct fetch_response response;
-    wire_set_defaults(&fetch_request_fetch_topic_struct, &topic);
-    WIRE_DEFAULTS(fetch_request_schema, &request);
-    arena_reset(&consumer->cli->arena);
-    topic.topic = consumer->topic;
-    topic.topic_id = consumer->topic_id;
-    topic.partitions.items =
-        ARENA_ARRAY(&consumer->cli->arena, struct fetch_request_fetch_partition, (size_t)consumer->position_count);
-    if (topic.partitions.items == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < consumer->position_count; i++) {
-        const struct position *position = &consumer->positions[i];
-        if (position->leader != leader || (consumer->exit_at_end && position->next >= position->stop))
-            continue;
-        struct fetch_request_fetch_partition *partition = &topic.partitions.items[topic.partitions.count++];
-        wire_set_defaults(&fetch_request_fetch_partition_struct, partition);
-        partition->partition = position->partition;
-        partition->fetch_offset = position->next;
-        partition->partition_max_bytes = PARTITION_BYTES;
-    }
-    request.max_wait_ms = wait ? WAIT_MS : 0;
-    request.isolation_level = consumer->reads_committed;
-    request.min_bytes = 1;
-    request.max_bytes = 16 * PARTITION_BYTES;
-    request.topics.items = &topic;
-    request.topics.count = 1;
-    if (topic.partitions.count == 0)
-        return true;
-    if (client_call(&consumer->cli->client, leader, API_FETCH, &request, &response, &consumer->cli->arena) == ERR_OK)
-        return take_answer(consumer, &response);
-    consumer->trouble = KAFKA_ERROR_LEADER_NOT_AVAILABLE; /* another one may lead by now */
-    consumer->stale = true;
-    return consumer->cli->client.interrupts == 0;
-}
-
 bool consumer_at_end(const struct consumer *consumer)
 {
     for (int32_t i = 0; i < consumer->position_count; i++)
@@ -323,63 +119,121 @@ bool consumer_at_end(const struct consumer *consumer)
     return true;
 }
 
-/* Leaders may be on the move; but who waits for an end wants to hear that none will come. False: gives up. */
-static bool bear_trouble(struct consumer *consumer)
+/* A group changes the positions between two rounds. */
+static bool reader_has_positions(const struct consumer *consumer)
+{
+    bool is_same = consumer->range_count == consumer->position_count;
+    for (int32_t i = 0; is_same && i < consumer->position_count; i++) {
+        const struct position *position = &consumer->positions[i];
+        is_same = position->range != NULL && position->range->next_offset == position->next;
+    }
+    return is_same;
+}
+
+static bool give_positions_to_reader(struct consumer *consumer)
+{
+    reader_clear(&consumer->reader);
+    consumer->range_count = -1;
+    for (int32_t i = 0; i < consumer->position_count; i++) {
+        struct position *position = &consumer->positions[i];
+        position->range = reader_add(&consumer->reader, consumer->topic, position->partition, position->next,
+                                     consumer->exit_at_end ? position->stop : READER_NO_END);
+        if (position->range == NULL)
+            return cli_out_of_memory();
+    }
+    consumer->range_count = consumer->position_count;
+    return true;
+}
+
+static bool print_record(struct consumer *consumer, const struct reader_record *record)
+{
+    const struct fetched_record *data = &record->data;
+    const struct batch_record content = {
+        .key = data->key, .value = data->value, .header_count = data->header_count, .headers = data->headers};
+    const struct format_record one = {.topic = consumer->topic,
+                                      .partition = record->range->partition,
+                                      .offset = data->offset,
+                                      .timestamp = data->timestamp,
+                                      .record = &content};
+    bool is_printed = true;
+    if (consumer->cli->json)
+        is_printed = format_print_json(stdout, &one) || cli_out_of_memory();
+    else
+        format_print(stdout, consumer->format, &one);
+    is_printed = is_printed && !ferror(stdout); /* consumer_round says why */
+    consumer->printed += is_printed;
+    if (!is_printed)
+        reader_unread(&consumer->reader);
+    return is_printed;
+}
+
+/* Without --exit, an error that may pass is reported, and the command goes on. */
+static bool report_failure(struct consumer *consumer)
+{
+    const struct reader_failure *failure = &consumer->reader.failure;
+    if (failure->range == NULL || failure->err == ERR_NO_MEMORY)
+        return cli_out_of_memory();
+    if (failure->error == KAFKA_ERROR_NONE)
+        return cli_error("Cannot read partition %d at offset %lld: %s.", failure->range->partition,
+                         (long long)failure->range->next_offset, err_text(failure->err));
+    if (!failure->may_pass && failure->err != ERR_OK)
+        return cli_error("%s", failure->why);
+    cli_refused("Cannot fetch from topic", consumer->topic, failure->error, SLICE_NULL);
+    return failure->may_pass && !consumer->exit_at_end;
+}
+
+/* Prints what is buffered, or else what the next response brings. */
+static bool print_fetched(struct consumer *consumer)
+{
+    struct reader *reader = &consumer->reader;
+    struct client *client = &consumer->cli->client;
+    int64_t fetch_count = reader->fetch_count, printed = consumer->printed;
+    while (!consumer_finished(consumer) && client->interrupts == 0) {
+        struct reader_record record;
+        enum reader_result result = reader_next(reader, &record);
+        if (result == READER_RECORD && !print_record(consumer, &record))
+            return false;
+        if (result == READER_FAILED)
+            return report_failure(consumer);
+        if (result == READER_END && consumer->position_count == 0) /* a group's member may have no partition */
+            client_pause(client, PAUSE_MS);
+        bool has_news = reader->fetch_count != fetch_count || consumer->printed != printed || reader->trouble != 0;
+        if (result == READER_END || (result == READER_WAIT && has_news))
+            break;
+        if (result == READER_WAIT)
+            client->turn(client);
+    }
+    return true;
+}
+
+/* The reader retries by itself. The command ends if the topic or the whole cluster is gone. */
+static bool check_trouble(struct consumer *consumer)
 {
     struct client *client = &consumer->cli->client;
     int64_t now_ns = io_now_ns(client->io);
-    if (consumer->trouble_since_ns == 0)
-        consumer->trouble_since_ns = now_ns;
-    if (now_ns - consumer->trouble_since_ns < (int64_t)client->timeout_ms * 1000000)
+    int16_t trouble = consumer->reader.trouble;
+    if (trouble == KAFKA_ERROR_NONE || client->interrupts > 0 || consumer_finished(consumer))
         return true;
-    consumer->trouble_since_ns = 0;
-    cli_refused("Cannot fetch from topic", consumer->topic, consumer->trouble, SLICE_NULL);
-    return !consumer->exit_at_end;
-}
-
-/* The other partitions may be fine, but the metadata has to be refreshed until this one has a leader again. */
-static bool waits_for_a_leader(const struct consumer *consumer)
-{
-    for (int32_t i = 0; i < consumer->position_count; i++) {
-        const struct position *position = &consumer->positions[i];
-        if (position->leader < 0 && !(consumer->exit_at_end && position->next >= position->stop))
-            return true;
-    }
-    return false;
+    if (now_ns - consumer->trouble_last_ns > (int64_t)CLIENT_SLOW_MS * 1000000)
+        consumer->trouble_since_ns = now_ns;
+    consumer->trouble_last_ns = now_ns;
+    consumer->reader.trouble = KAFKA_ERROR_NONE;
+    client_retry(client, PAUSE_MS, consumer->trouble_since_ns + (int64_t)client->timeout_ms * 1000000, trouble);
+    return client->interrupts > 0 || consumer_find_leaders(consumer);
 }
 
 bool consumer_round(struct consumer *consumer)
 {
-    int32_t leaders[CLIENT_LINKS_MAX];
-    int count = 0;
-    bool ok = true;
-    for (int32_t i = 0; i < consumer->position_count; i++) {
-        bool known = false;
-        for (int j = 0; j < count; j++)
-            known = known || leaders[j] == consumer->positions[i].leader;
-        if (!known && count < CLIENT_LINKS_MAX && consumer->positions[i].leader >= 0)
-            leaders[count++] = consumer->positions[i].leader;
-    }
-    for (int i = 0; ok && i < count && !consumer_finished(consumer); i++)
-        ok = fetch(consumer, leaders[i], count == 1);
+    if (!reader_has_positions(consumer) && !give_positions_to_reader(consumer))
+        return false;
+    bool ok = print_fetched(consumer);
+    for (int32_t i = 0; i < consumer->position_count; i++)
+        consumer->positions[i].next = consumer->positions[i].range->next_offset;
     if (!cli_flush())
         return false;
     for (int32_t i = 0; i < consumer->position_count; i++)
         consumer->positions[i].written = consumer->positions[i].next;
-    bool is_headless = waits_for_a_leader(consumer);
-    if (is_headless)
-        consumer->trouble = KAFKA_ERROR_LEADER_NOT_AVAILABLE;
-    else if (!consumer->stale)
-        consumer->trouble_since_ns = 0;
-    if (ok && (consumer->stale || is_headless || count == 0)) { /* a group's member may have no partition */
-        if ((consumer->stale || is_headless) && !bear_trouble(consumer))
-            return false;
-        struct client *client = &consumer->cli->client;
-        int64_t since_ns = consumer->trouble_since_ns != 0 ? consumer->trouble_since_ns : io_now_ns(client->io);
-        client_retry(client, PAUSE_MS, since_ns + (int64_t)client->timeout_ms * 1000000, consumer->trouble);
-        ok = consumer_find_leaders(consumer);
-    }
-    return ok;
+    return ok && check_trouble(consumer);
 }
 
 static bool run(struct consumer *consumer)
@@ -387,6 +241,24 @@ static bool run(struct consumer *consumer)
     bool ok = take_all_partitions(consumer) && find_offsets(consumer);
     while (ok && !consumer_finished(consumer) && !(consumer->exit_at_end && consumer_at_end(consumer)))
         ok = consumer_round(consumer);
+    return ok;
+}
+
+static bool consume(struct consumer *consumer, const char *group, const char *instance)
+{
+    struct network *network = client_network(&consumer->cli->client);
+    if (network == NULL)
+        return cli_out_of_memory();
+    const struct reader_options options = {.reads_committed = consumer->reads_committed,
+                                           .keeps_order = consumer->exit_at_end,
+                                           .first_fetch_bytes = FETCH_BYTES,
+                                           .fetch_bytes = FETCH_BYTES,
+                                           .buffer_bytes = BUFFER_BYTES};
+    reader_init(&consumer->reader, network, &options);
+    arena_init(&consumer->kept, network->mem, 64 << 20);
+    bool ok = group == NULL ? run(consumer) : consume_group(consumer, group, instance);
+    arena_fini(&consumer->kept);
+    reader_close(&consumer->reader);
     return ok;
 }
 
@@ -467,9 +339,7 @@ int consume_command(int argc, char **argv)
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    arena_init(&consumer.kept, cli.client.mem, 64 << 20);
-    bool ok = group == NULL ? run(&consumer) : consume_group(&consumer, group, instance);
-    arena_fini(&consumer.kept);
+    bool ok = consume(&consumer, group, instance);
     if (cli_is_terminal())
         fprintf(stderr, "Consumed %lld records.\n", (long long)consumer.printed);
     cli_disconnect(&cli);

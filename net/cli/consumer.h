@@ -6,6 +6,7 @@
 #define RINGMAIN_NET_CLI_CONSUMER_H
 
 #include "net/cli/cli.h"
+#include "net/client/reader.h"
 
 enum { FROM_BEGINNING = -2, FROM_END = -1 }; /* ListOffsets' special timestamps */
 
@@ -14,6 +15,7 @@ struct position { /* of one partition */
     int64_t next, stop; /* offsets; stop: the end when the command began */
     int64_t written;    /* what lies below has left the process: only that may be committed */
     int64_t committed;  /* in a group: what the others would begin with; -1: nothing yet */
+    struct reader_range *range; /* consumer_round sets it; NULL in a new position */
 };
 
 struct consumer {
@@ -29,15 +31,15 @@ struct consumer {
     bool exit_at_end;
     bool reads_committed; /* --isolation committed */
     int64_t printed;
-    bool stale;               /* leaders must be asked again */
-    int16_t trouble;          /* why */
-    int64_t trouble_since_ns; /* 0: there is none */
+    struct reader reader;
+    int32_t range_count;                       /* of the reader */
+    int64_t trouble_since_ns, trouble_last_ns; /* the first and the last of a series of retries */
 };
 
-bool consumer_find_leaders(struct consumer *consumer);
+bool consumer_find_leaders(struct consumer *consumer); /* checks that the topic exists; sets its id and size */
 bool consumer_ask_offset(struct consumer *consumer, const struct position *position, int64_t timestamp,
                          int64_t *offset);
-/* One fetch of everything; waits a little when there is nothing. */
+/* Prints the records of the next responses; waits a little when there is nothing. */
 bool consumer_round(struct consumer *consumer);
 bool consumer_finished(const struct consumer *consumer); /* --count */
 bool consumer_at_end(const struct consumer *consumer);   /* of what it has, as of when it got it */
