@@ -207,18 +207,15 @@ static int16_t check_read(const struct partition *partition, const struct partit
                : error;
 }
 
-/* A follower does not copy what is only in remote storage, but rebuilds its state from there (KIP-405).
- * False: the read continues at the local start. */
+/* False: the read continues at the local start. */
 static bool partition_read_remote(struct partition *partition, struct partition_read *read, int64_t below)
 {
     struct partition_remote_reader *reader = partition->_context->reader;
-    if (read->replica_id >= 0)
-        read->error = KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
-    else if (reader == NULL)
+    if (reader == NULL)
         read->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     else if (!reader->read(reader, partition, read, below))
         return false;
-    if (read->error != KAFKA_ERROR_NONE && read->replica_id < 0)
+    if (read->error != KAFKA_ERROR_NONE && read->error != KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE)
         refuse(read, read->error);
     return true;
 }

@@ -246,7 +246,7 @@ void remote_item_finish(struct remote_item *item, enum err err)
     remote_reader_schedule(segment->reader);
     struct partition *partition = shard_data_find(segment->reader->data, segment->topic_id, segment->partition);
     if (item->is_awaited && partition != NULL)
-        wait_queue_move(&partition->waits);
+        remote_reader_wake(partition);
 }
 
 enum err remote_part_get(struct remote_segment *segment, int kind, struct remote_item **item)

@@ -159,7 +159,7 @@ static enum err remote_fetch_serve(struct remote_fetch *fetch, struct remote_ite
                                    int64_t next_offset)
 {
     struct partition_read *read = fetch->read;
-    if (read->isolation == PARTITION_READ_COMMITTED && item->range.scan.has_transactions) {
+    if (read->isolation == PARTITION_READ_COMMITTED && read->replica_id < 0 && item->range.scan.has_transactions) {
         enum err err =
             remote_aborted_list(fetch->partition, item, read, next_offset < fetch->below ? next_offset : fetch->below);
         if (err != ERR_OK)
@@ -204,6 +204,23 @@ static enum err remote_fetch_from_segment(struct remote_fetch *fetch)
     return ERR_OK;
 }
 
+/* A follower restarts at the end of the remote segment before the local start (KIP-405). After an unclean election that
+ * end may lie on the lost branch, and the follower would truncate and restart for ever. It then copies the remote
+ * records through this broker, until the local start has moved on. */
+static bool remote_fetch_follower_can_restart(const struct partition *partition)
+{
+    int64_t offset = log_local_start_offset(partition->log) - 1;
+    const struct catalog_segment *segment =
+        catalog_segment_by_epoch(remote_log_of(partition), offset, log_epoch_of(partition->log, offset));
+    if (segment == NULL)
+        return true;
+    int32_t last = segment->epoch_count - 1;
+    while (last > 0 && segment->epochs[last].start_offset > segment->end_offset)
+        last--;
+    return segment->end_offset < log_end_offset(partition->log) &&
+           log_epoch_of(partition->log, segment->end_offset) == segment->epochs[last].epoch;
+}
+
 bool remote_fetch_read(struct partition_remote_reader *base, struct partition *partition, struct partition_read *read,
                        int64_t below)
 {
@@ -214,6 +231,10 @@ bool remote_fetch_read(struct partition_remote_reader *base, struct partition *p
                                  .offset = read->fetch_offset,
                                  .below = below < local_start ? below : local_start};
     enum err err = ERR_OK;
+    if (read->replica_id >= 0 && remote_fetch_follower_can_restart(partition)) {
+        read->error = KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
+        return true;
+    }
     fetch.stream = remote_stream_continue(&fetch);
     remote_fetch_plan(&fetch);
     while (err == ERR_OK && read->ref == NULL && fetch.offset < fetch.below)

@@ -133,6 +133,7 @@ static inline struct remote_item *remote_range_item(struct list *link)
 /* reader.c */
 void remote_reader_schedule(struct remote_reader *reader);  /* starts queued downloads at the end of the iteration */
 enum err remote_reader_sleep(struct remote_reader *reader); /* returns ERR_AGAIN, and wakes the caller's fetch soon */
+void remote_reader_wake(struct partition *partition);
 void remote_reader_wake_all(struct remote_reader *reader);
 /* The segment of the partition's lineage that holds the offset. */
 enum err remote_reader_span(struct remote_reader *reader, const struct partition *partition, int64_t offset,

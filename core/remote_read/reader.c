@@ -63,6 +63,13 @@ enum err remote_reader_sleep(struct remote_reader *reader)
     return ERR_AGAIN;
 }
 
+void remote_reader_wake(struct partition *partition)
+{
+    wait_queue_move(&partition->waits);
+    if (partition->replicas != NULL && partition->isr_count < partition->replica_count)
+        wait_queue_move(&partition->replica_waits);
+}
+
 void remote_reader_wake_all(struct remote_reader *reader)
 {
     reader->has_sleepers = false;
@@ -70,7 +77,7 @@ void remote_reader_wake_all(struct remote_reader *reader)
     {
         struct partition *partition = PARTITION_OF(link);
         if (partition->log != NULL && log_start_offset(partition->log) < log_local_start_offset(partition->log))
-            wait_queue_move(&partition->waits);
+            remote_reader_wake(partition);
     }
 }
 

@@ -181,7 +181,7 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
 /* With one replica all that is there was committed; else what is known to have been, until the others tell. */
 static int64_t first_watermark(const struct partition *partition)
 {
-    int64_t start = log_start_offset(partition->log), end = log_end_offset(partition->log);
+    int64_t start = log_local_start_offset(partition->log), end = log_end_offset(partition->log);
     if (partition->replica_count <= 1)
         return end;
     int64_t kept = partition->_checkpoint.high_watermark < end ? partition->_checkpoint.high_watermark : end;

@@ -32,7 +32,7 @@ struct following {
         int32_t epoch;                     /* of the last of them */
         int32_t leader_epoch;              /* in which the leader said so */
         int64_t until_ns;                  /* they are not used after that */
-        bool has_asked;
+        bool has_asked, has_restarted;
         struct log_history *history; /* during the restart */
     } remote;
 };

@@ -25,10 +25,11 @@ static bool remote_restart_has_target(const struct following *following)
            following->remote.last_offset >= partition_log_end(following->partition);
 }
 
+/* Only once: after an unclean election the newest remote segment may end on the lost branch. */
 static bool remote_restart_may_skip_uploaded(const struct following *following)
 {
     const struct partition *partition = following->partition;
-    return partition->_context->config->follower_fetch_last_tiered_offset_enable &&
+    return partition->_context->config->follower_fetch_last_tiered_offset_enable && !following->remote.has_restarted &&
            partition_log_start(partition) == partition_log_end(partition);
 }
 
@@ -55,6 +56,8 @@ static void remote_restart_done(struct partition_follow *follow)
     struct following *following = CONTAINER_OF(follow, struct following, follow);
     log_history_free(following->leader->fetchers->mem, following->remote.history);
     following->remote.history = NULL;
+    following->remote.until_ns = 0;
+    following->remote.has_restarted = true;
     following_done(following, follow->error != KAFKA_ERROR_NONE);
 }
 
