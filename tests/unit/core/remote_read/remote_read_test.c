@@ -233,6 +233,7 @@ static void a_restarted_replica_keeps_its_remote_state_through_a_power_cut_and_a
         assert_int_equal(partition_log_start(partition), 0);
         assert_int_equal(log_start_epoch(partition->log), EPOCH);
         assert_int_equal(partition->producers.entries.count, 4);
+        assert_true(partition->high_watermark >= written.segment_offset);
         partition->high_watermark = written.next_offset;
         expect_aborted(0, 1 << 20, "1@0 2@3 3@6 ");
         int dir = 1 - partition->_dir;

@@ -70,6 +70,7 @@ static void the_end_counts_what_was_acknowledged(void **state)
     struct topic topic = topic_with_records(0);
     for (int i = 0; i < SOME; i++)
         for (int32_t index = 0; index < PARTITIONS; index++) {
+            sim_run_for(handler.host.sim, 1000000); /* of equal timestamps the first would be the largest */
             assert_int_equal(handler_produce(&topic, index, handler_text("some text"), 1)->base_offset, i);
             assert_int_equal(list(topic.name, index, i % 2 == 0 ? AT_LATEST : AT_MAX_TIMESTAMP)->offset,
                              i + (i % 2 == 0));
