@@ -1,0 +1,75 @@
+"""A tiered topic moves from Apache Kafka to Ringmain and back, node by node and under load. Both use one bucket."""
+
+from __future__ import annotations
+
+import json
+import time
+
+from tests.cluster.migration import compile_java, switch
+from tests.cluster.tiered_reads import EARLIEST, EARLIEST_LOCAL, LATEST, SETTINGS, TIERED, add_replica, first_segment, offset
+from tests.harness.load import Load, check
+from tests.harness.minio import Minio
+from tests.harness.nodes import Cluster, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+TOPIC = "orders"
+PATIENCE_SECONDS = 240
+
+
+def apache_settings(cluster: Cluster, store: Minio) -> dict[str, str]:
+    """The test's bucket is opened to unsigned requests, so that the plugin needs no S3 library."""
+    actions = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"]
+    statement = {"Effect": "Allow", "Principal": {"AWS": ["*"]}, "Action": actions, "Resource": [f"arn:aws:s3:::{store.bucket}/*"]}
+    status, why = store.request("PUT", "", json.dumps({"Version": "2012-10-17", "Statement": [statement]}).encode(), {"policy": ""})
+    if status // 100 != 2:
+        raise RuntimeError(f"MinIO refuses the bucket policy: {why!r}")
+    return {
+        "remote.log.storage.system.enable": "true",
+        "remote.log.storage.manager.class.name": "BucketStorage",
+        "remote.log.storage.manager.class.path": compile_java(cluster, "BucketStorage"),
+        "rsm.config.url": f"{store.endpoint}/{store.bucket}/{store.prefix}",
+        "remote.log.metadata.manager.listener.name": "PLAINTEXT",
+        "remote.log.manager.task.interval.ms": "500",
+        "log.initial.task.delay.ms": "200",
+        "log.cleaner.enable": "false",
+    }
+
+
+def wait_until_more_is_remote(cluster: Cluster) -> None:
+    """Until the present leader has uploaded, and deleted locally, all that the topic has now."""
+    leader = cluster.wait_for_leader(TOPIC, seconds=PATIENCE_SECONDS)
+    wait_for(lambda: offset(leader, TOPIC, LATEST) > 0, PATIENCE_SECONDS, 0.5)
+    end = offset(leader, TOPIC, LATEST)
+    if not wait_for(lambda: offset(leader, TOPIC, EARLIEST_LOCAL) >= end, PATIENCE_SECONDS, 0.5):
+        raise RuntimeError(f"node {leader.id} ({leader.plan.kind}) does not tier the offsets below {end}")
+
+
+def hand_over(cluster: Cluster, old: int, new: int) -> list[str]:
+    """The new replica builds its state from a segment that the old one uploaded, and then leads and uploads."""
+    wait_until_more_is_remote(cluster)
+    add_replica(cluster, TOPIC, [old, new])
+    problems = [f"node {new} copied the whole log"] * (first_segment(cluster.node(new), TOPIC) == 0)
+    add_replica(cluster, TOPIC, [new])
+    time.sleep(1)
+    wait_until_more_is_remote(cluster)
+    return problems + [f"node {new} has moved the log start"] * (offset(cluster.node(new), TOPIC, EARLIEST) != 0)
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO, Need.LIBRDKAFKA], nodes="Ab,Rb,Rc", settings=SETTINGS, start=False, seconds=900)
+def a_tiered_topic_moves_from_apache_kafka_and_back(cluster: Cluster) -> list[str]:
+    apache, ringmain, controller = cluster.nodes
+    with Minio(cluster.folder) as store:
+        theirs = apache.settings = apache_settings(cluster, store)
+        ours = ringmain.settings = controller.settings = store.settings()
+        cluster.settings["rlmm.config.remote.log.metadata.topic.replication.factor"] = "2"
+        cluster.start()
+        cluster.assign(TOPIC, [apache.id], *TIERED, "--config", "local.retention.ms=2000", "--config", "segment.ms=2000")
+        load = Load(cluster, TOPIC)
+        problems = hand_over(cluster, apache.id, ringmain.id) + hand_over(cluster, ringmain.id, apache.id)
+        problems += load.stop()  # read from Apache Kafka
+        wait_until_more_is_remote(cluster)
+        for kind, settings in (("R", ours), ("A", theirs)):  # on the same directory, which has remote-log-index-cache by now
+            switch(apache, kind, settings)
+            wait_for(lambda: offset(apache, TOPIC, LATEST) > 0, PATIENCE_SECONDS, 0.5)
+            problems += [f"as {kind}: {problem}" for problem in check(cluster, TOPIC, 1, load.acked)]
+        return problems
