@@ -13,6 +13,7 @@ import replicated
 import resting
 import secure
 import table
+import tiered
 from servers import LIMIT, Cores, Ringmain, drop_cache, remove
 
 
@@ -175,9 +176,9 @@ def many_shards(bench, found, number):
 
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
-         "tls": secure.run, "replicated": replicated.run}
+         "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "tls": 120, "replicated": 600}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "tls": 120, "tiered": 200, "replicated": 600}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -189,6 +190,7 @@ ROWS = {
     **durability.ROWS,
     **cluster_lines.ROWS,
     **secure.ROWS,
+    **tiered.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),
     "parts-many-rate": ("5,000 partitions, 16 KiB, same rate", "MB/s", None, None),
     "parts-few-p99": ("16 partitions, 16 KiB", "p99, us", None, None),
@@ -213,7 +215,7 @@ ROWS = {
     "start-killed": ("start, 1,000 partitions, SIGKILL while written to", "ms to the open port", None, None),
 }
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
-ABSOLUTE = {**durability.ABSOLUTE, **cluster_lines.ABSOLUTE,
+ABSOLUTE = {**durability.ABSOLUTE, **cluster_lines.ABSOLUTE, **tiered.ABSOLUTE,
             "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}
