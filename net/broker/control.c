@@ -5,6 +5,7 @@
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
+#include "replication/bucket/bucket.h"
 #include "replication/tiering/tiering.h"
 
 #include <stdio.h>
@@ -136,6 +137,7 @@ static void control_published(struct io_scatter *scatter)
     quotas_published(control, image);
     node_tls_apply(control->shard->broker->tls);
     cluster_member_apply(&control->member, image);
+    bucket_apply(control->bucket, image);
     tiering_apply(control->shard->broker->tiering, image);
     metadata_published(control->metadata, image);
 }

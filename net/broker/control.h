@@ -45,6 +45,7 @@ struct control {
     struct cluster_member member;
     struct forwardable forwardable;
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
+    struct bucket *bucket;           /* NULL: no tiered storage; replication/bucket/bucket.h */
     struct control_monitor *monitor; /* NULL: there is none */
 };
 

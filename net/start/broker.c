@@ -15,6 +15,7 @@
 #include "net/sasl/authenticator.h"
 #include "net/start/initial_users.h"
 #include "net/start/link_security.h"
+#include "replication/bucket/bucket.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
 #include "replication/tiering/tiering.h"
@@ -584,7 +585,11 @@ static enum err open_tiering(struct boot *boot, const struct broker_options *opt
                                             .channel = &boot->control.member.channel,
                                             .config = boot->config,
                                             .environment = options->environment};
-    return tiering_open(&tiering, &boot->broker.tiering, why);
+    enum err err = tiering_open(&tiering, &boot->broker.tiering, why);
+    if (err != ERR_OK)
+        return err;
+    boot->control.bucket = bucket_open(tiering.node, boot->broker.tiering, boot->control.groups);
+    return boot->control.bucket == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
 static enum err open_all(struct boot *boot, const struct broker_options *options, char why[512])
@@ -622,6 +627,7 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
 static void close_after_failure(struct boot *boot, struct io *io, enum err err)
 {
     struct broker *broker = &boot->broker;
+    bucket_close(boot->control.bucket);
     tiering_close(broker->tiering);
     share_service_close(boot->control.share_service);
     if (boot->control.txns != NULL)
@@ -698,6 +704,7 @@ void broker_free(struct broker *broker)
     struct io *io = boot_io(boot);
     struct mem *mem = io_mem(io);
     if (boot->clean && boot_is_idle(boot)) { /* otherwise recovery finds its way */
+        bucket_close(boot->control.bucket);
         tiering_close(broker->tiering);
         share_service_close(boot->control.share_service);
         for (int i = 0; i < broker->data_shards; i++) {

@@ -7,6 +7,7 @@
 #include "net/broker/share/service.h"
 #include "net/sasl/authenticator.h"
 #include "replication/partitions/fetchers.h"
+#include "replication/bucket/bucket.h"
 #include "replication/tiering/tiering.h"
 
 #include <stdio.h>
@@ -50,7 +51,7 @@ bool boot_is_idle(const struct boot *boot)
            metadata_is_idle(boot->control.metadata) && groups_is_idle(boot->control.groups) &&
            txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.away) &&
            share_service_is_idle(boot->control.share_service) && authenticator_is_idle(boot->broker.authenticator) &&
-           tiering_is_stopped(boot->broker.tiering);
+           tiering_is_stopped(boot->broker.tiering) && bucket_is_stopped(boot->control.bucket);
 }
 
 /* A change of the metadata may still be on its way to the device, its proposer gone. Within the deadline. */
@@ -137,7 +138,7 @@ static void stop_logs(struct boot *boot)
     struct io *io = boot_io(boot);
     boot->patience.fire = look_for_image;
     if ((metadata_stop(boot->control.metadata) && control_monitor_is_idle(&boot->control) &&
-         tiering_is_stopped(boot->broker.tiering)) ||
+         tiering_is_stopped(boot->broker.tiering) && bucket_is_stopped(boot->control.bucket)) ||
         io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) != ERR_OK)
         stop_on_all(boot, stop_logs_here, logs_are_stopped);
 }
@@ -190,6 +191,7 @@ void boot_stop(struct boot *boot)
     io_timer_stop(boot_io(boot), &boot->patience);
     conn_gate_stop(&boot->control.gate);
     boot->clean = true;
+    bucket_stop(boot->control.bucket);
     tiering_stop(boot->broker.tiering);
     control_stop(&boot->control);
     if (boot->is_joining) /* before its connections end: the other controllers need not wait for a time-out */

@@ -1,0 +1,90 @@
+/* core/objects/backup.h -- the objects with which a bucket describes its cluster, for `ringmain tier restore`.
+ *
+ *   <prefix>ringmain/owner                      JSON: the cluster that may upload and delete under this prefix
+ *   <prefix>ringmain/<id>/metadata              metadata records: features, topics, configurations, ACLs, quotas
+ *   <prefix>ringmain/<id>/offsets-<partition>   records of that partition of __consumer_offsets: committed offsets
+ *   <prefix>ringmain/<id>/bounds-<broker>       the log start and end of the broker's replicas of tiered partitions
+ *
+ * <id> is the topic id of the cluster's __remote_log_metadata. The cluster id would not do: a cluster that is started
+ * again with empty disks can have the same one, and would overwrite the only description of its predecessor.
+ *
+ * All but the owner are sequences of record batches, like a segment file. Pure; any thread.
+ */
+#ifndef RINGMAIN_CORE_OBJECTS_BACKUP_H
+#define RINGMAIN_CORE_OBJECTS_BACKUP_H
+
+#include "core/objects/names.h"
+#include "core/wire/batch.h"
+#include "core/wire/schema/group_records.h"
+
+#define BACKUP_FOLDER "ringmain/"
+#define BACKUP_OWNER  BACKUP_FOLDER "owner"
+
+enum { BACKUP_OWNER_BYTES = 4096 };
+
+enum backup_kind { BACKUP_METADATA, BACKUP_OFFSETS, BACKUP_BOUNDS };
+
+/* The number is ignored for the metadata. */
+void backup_key_format(const char *prefix, struct uuid id, enum backup_kind kind, int32_t number,
+                       char key[OBJECT_KEY_SIZE]);
+bool backup_key_parse(const char *prefix, struct uuid id, const char *key, enum backup_kind *kind,
+                      int32_t *number) MUST_CHECK;
+
+struct backup_owner {
+    char cluster_id[256]; /* for messages; safe to print */
+    struct uuid id;
+    struct uuid restored_from; /* whose backup applies until this cluster has written one; zero: none */
+};
+
+struct slice backup_owner_format(const struct backup_owner *owner, char text[BACKUP_OWNER_BYTES]); /* null: no memory */
+bool backup_owner_parse(struct slice text, struct backup_owner *owner) MUST_CHECK;
+
+/* ---- record batches ---- */
+
+/* A caller encodes a record into `key` and `value`, and then calls backup_writer_add. An empty key is null. */
+struct backup_writer {
+    struct wire_writer key, value;
+    uint32_t digest; /* of all keys and values */
+    int64_t record_count;
+    struct wire_writer _out;
+    struct batch_builder _batch;
+    int64_t _timestamp_ms;
+    int32_t _leader_epoch;
+};
+
+void backup_writer_init(struct backup_writer *writer, struct mem *mem, int64_t timestamp_ms, int32_t leader_epoch);
+void backup_writer_fini(struct backup_writer *writer);
+void backup_writer_add(struct backup_writer *writer);
+/* The batches, with offsets from 0, until backup_writer_fini. Null: memory was short at some point. */
+struct slice backup_writer_finish(struct backup_writer *writer) MUST_CHECK;
+
+/* Zero-initialize it and set `rest`. */
+struct backup_reader {
+    struct slice rest;
+    struct batch_records _records;
+};
+
+/* ERR_NOT_FOUND at the end, or ERR_CORRUPT. */
+enum err backup_reader_next(struct backup_reader *reader, struct batch_record *record) MUST_CHECK;
+
+/* ---- records ---- */
+
+struct backup_bounds {
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t start_offset, end_offset;
+};
+
+void backup_add_bounds(struct backup_writer *writer, const struct backup_bounds *bounds);
+bool backup_read_bounds(const struct batch_record *record, struct backup_bounds *bounds) MUST_CHECK;
+
+struct backup_offset {
+    struct offset_commit_key key;
+    struct offset_commit_value value;
+};
+
+void backup_add_offset(struct backup_writer *writer, const struct backup_offset *offset);
+enum err backup_read_offset(const struct batch_record *record, struct arena *arena,
+                            struct backup_offset *offset) MUST_CHECK;
+
+#endif

@@ -1,0 +1,30 @@
+/* replication/bucket/bucket.h -- a broker's duties towards the bucket as a whole.
+ *
+ *   bucket.c   reads or claims the owner object, and blocks uploads and deletions unless it names this cluster
+ *   backup.c   then saves what a restore needs (core/objects/backup.h), every ringmain.tier.backup.interval.ms
+ *   check.c    lists the partitions that this broker leads and reports missing and unknown objects; it deletes nothing
+ *
+ * The owner object guards against mistakes. It is not a lock: a cluster notices a new owner only at its next backup.
+ * Because reading it comes first, a wrong bucket, region, secret or certificate is logged here, once.
+ *
+ * Core: control shard. Memory: io_mem of that shard. Errors: everything is retried.
+ */
+#ifndef RINGMAIN_REPLICATION_BUCKET_BUCKET_H
+#define RINGMAIN_REPLICATION_BUCKET_BUCKET_H
+
+#include "replication/tiering/tiering.h"
+
+struct bucket;
+struct groups;
+
+/* All three outlive it. It blocks `tiering` until it knows the owner. NULL: out of memory. */
+struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tiering, struct groups *groups) MUST_CHECK;
+
+/* For the rest, `bucket` may be NULL. */
+void bucket_apply(struct bucket *bucket, const struct image *image); /* before tiering_apply; held until the next */
+void bucket_stop(struct bucket *bucket);                             /* does not wait for the store */
+bool bucket_is_stopped(const struct bucket *bucket);                 /* no call to a data shard is running */
+void bucket_close(struct bucket *bucket);                            /* when it is stopped or never ran */
+const char *bucket_problem(const struct bucket *bucket);             /* why the bucket cannot be used; NULL: it can */
+
+#endif

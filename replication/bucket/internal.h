@@ -1,0 +1,74 @@
+/* replication/bucket/internal.h -- what the files of this folder share; see bucket.h. */
+#ifndef RINGMAIN_REPLICATION_BUCKET_INTERNAL_H
+#define RINGMAIN_REPLICATION_BUCKET_INTERNAL_H
+
+#include "core/objects/backup.h"
+#include "core/s3/s3.h"
+#include "io/reactor/scatter.h"
+#include "replication/bucket/bucket.h"
+
+/* A backup writes its objects one at a time: the offsets by partition, the bounds, and last the metadata. */
+struct bucket_backup {
+    struct s3_request request;
+    struct backup_writer writer;
+    int32_t item, item_count;
+    uint64_t *digests; /* by item: of what this broker has written; 0: nothing */
+    int64_t rewrite_ns;
+    bool is_incomplete; /* a coordinator was loading */
+
+    struct io_call call; /* collects the bounds from one data shard after the other */
+    int shard;
+    struct backup_bounds *bounds;
+    size_t bounds_count;
+};
+
+struct check_segment;
+
+struct bucket_check {
+    struct io_timer timer;
+    struct s3_listing listing;
+    struct io_call call;
+    char topic[256]; /* the partition that is being checked; they are visited in order */
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t missing_count, unknown_count; /* of all partitions so far */
+
+    /* Of the partition: */
+    bool is_comparable;
+    int64_t first_offset, pending_offset, record_offset; /* of its catalog, before the listing */
+    struct check_segment *segments;
+    size_t count, capacity;
+    int64_t missing, unknown;
+    char first_missing[OBJECT_KEY_SIZE];
+};
+
+struct bucket {
+    const struct cluster_node *node;
+    struct tiering *tiering;
+    struct groups *groups;
+    const struct image *image;
+    struct s3_client *client;
+    const char *prefix;
+
+    struct uuid id; /* of __remote_log_metadata; zero: it does not exist */
+    bool is_owner, writes_metadata, is_stopping;
+    bool is_busy, is_due; /* a round is running; another one follows it at once */
+    int call_count;       /* that are on data shards */
+    int64_t retry_ms;
+    enum err problem;
+    char why[S3_WHY_SIZE];
+    struct io_timer timer;
+    struct s3_request request;
+    char owner_text[BACKUP_OWNER_BYTES];
+
+    struct bucket_backup backup;
+    struct bucket_check check;
+};
+
+void bucket_end_round(struct bucket *bucket, enum err err, const char *why);
+void bucket_backup_start(struct bucket *bucket); /* ends the round */
+void bucket_backup_fini(struct bucket *bucket);  /* also forgets what has been written */
+void bucket_check_schedule(struct bucket *bucket);
+void bucket_check_fini(struct bucket *bucket);
+
+#endif
