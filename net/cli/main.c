@@ -5,6 +5,7 @@
 #include "net/cli/cli.h"
 #include "net/cli/slow.h"
 #include "net/cli/setup.h"
+#include "net/cli/tier/tier.h"
 #include "net/cli/tune.h"
 #include "net/start/start.h"
 
@@ -35,6 +36,7 @@ static const char usage[] =
     "  token           List, create, renew and expire delegation tokens.\n"
     "  cluster         Check the cluster, manage brokers and voters, and reassign partitions.\n"
     "  log-dirs        Show the log directories, and move replicas between them.\n"
+    "  tier            Test, show and verify tiered storage, and restore a cluster from its bucket.\n"
     "  features        Show, upgrade and downgrade the feature levels of the cluster.\n"
     "  quota           Describe, alter and delete client quotas.\n"
     "  top             Show the live activity of a broker.\n"
@@ -55,7 +57,7 @@ static const struct {
 } commands[] = {
     {"slow", slow_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
-    {"log-dirs", log_dirs_command},
+    {"log-dirs", log_dirs_command}, {"tier", tier_command},
     {"setup", setup_command},     {"secure", secure_command},
     {"top", top_command},         {"start", start_command},     {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},

@@ -14,7 +14,7 @@ struct report_view {
 /* The node's report checks each of its parts. */
 static const struct report_view views[] = {
     {"node", 0, report_node},           {"topic", ACL_TOPIC, report_topic}, {"group", ACL_GROUP, report_group},
-    {"slow", ACL_CLUSTER, report_slow}, {"metrics", ACL_CLUSTER, NULL},
+    {"slow", ACL_CLUSTER, report_slow}, {"metrics", ACL_CLUSTER, NULL},     {"tier", ACL_CLUSTER, report_tier},
 };
 
 static const struct report_view *report_find_view(struct slice name)

@@ -11,6 +11,7 @@
  *   topic     a topic   this node's replicas of it
  *   group     a group   members and offsets, if this node is its coordinator
  *   slow                slow requests
+ *   tier                the tiered partitions that this node leads, and whether it can use the bucket
  *   metrics             the text of /metrics, not JSON
  *
  * A report has only what the viewer may describe. Naming another principal needs ClusterAction.
@@ -51,5 +52,6 @@ void report_topic_sums(struct report *report, const struct scrape_facts *facts);
 void report_group_sums(struct report *report, const struct scrape_facts *facts);
 void report_topic(struct report *report, const struct scrape_facts *facts);
 void report_group(struct report *report, const struct scrape_facts *facts);
+void report_tier(struct report *report, const struct scrape_facts *facts); /* report_tier.c */
 
 #endif

@@ -1,0 +1,57 @@
+/* net/cli/tier/restore.h -- `ringmain tier restore` writes the log directories of one node from a bucket.
+ *
+ *   restore.c           the command, and what it prints
+ *   restore_metadata.c  the image of the new cluster: the backup, and the topics that only their objects prove
+ *   restore_segments.c  the catalog, from the manifests; each partition's offsets, leader epochs and producer state
+ *   restore_files.c     the metadata log, __remote_log_metadata, __consumer_offsets, and the logs of all partitions
+ *
+ * The directories look like those of a node that has run alone and holds the only replica of every partition. Its logs
+ * are empty and begin where the uploaded records end. The node gets its meta.properties last, after the bucket has been
+ * given its new owner, so an interrupted restore cannot be mistaken for a finished one.
+ *
+ * Thread, memory, errors: see tier.h.
+ */
+#ifndef RINGMAIN_NET_CLI_TIER_RESTORE_H
+#define RINGMAIN_NET_CLI_TIER_RESTORE_H
+
+#include "core/catalog/catalog.h"
+#include "core/meta/image.h"
+#include "net/cli/tier/tier.h"
+
+struct restore_partition {
+    int64_t start_offset, end_offset; /* of the restored records; the local log begins at the end */
+    int64_t former_end_offset;        /* at the time of the backup */
+    int32_t leader_epoch;             /* the highest one that is known to have been used */
+    struct manifest_epoch *epochs;
+    int epoch_count;
+    struct slice producer_snapshot; /* at the end offset; null: none */
+    bool is_settled;
+};
+
+struct restore {
+    struct cli cli;
+    struct tier_store store;
+    bool is_dry_run;
+    struct backup_owner former, owner;
+    struct uuid backup_id; /* zero: there is no backup */
+    int64_t backup_ms;     /* when its metadata was written, by the store's clock */
+
+    struct image *image;
+    struct restore_partition **partitions; /* by the topic's position in the image, and by partition */
+    struct catalog catalog;
+    int64_t next_producer_id;
+    int64_t offset_count, clamped_count, aborted_count;
+};
+
+bool restore_read_metadata(struct restore *restore) MUST_CHECK; /* sets the image and allocates the partitions */
+bool restore_read_segments(struct restore *restore) MUST_CHECK;
+bool restore_check_directories(struct restore *restore) MUST_CHECK; /* they must be empty or absent */
+bool restore_write_files(struct restore *restore) MUST_CHECK;
+
+/* NULL: the image has no such partition. `topic` may be NULL. */
+struct restore_partition *restore_partition_of(const struct restore *restore, const struct image_topic *topic,
+                                               int32_t partition);
+struct uuid restore_random_id(const struct restore *restore);
+bool restore_damaged(const char *key); /* says that this object of the backup is damaged; always false */
+
+#endif

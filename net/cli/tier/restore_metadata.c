@@ -1,0 +1,270 @@
+/* The backup may be minutes older than the objects. A topic that it does not have as tiered was created or changed
+ * later if it has an object that is newer than the backup. Otherwise its objects were waiting to be deleted. */
+#include "core/dirs/checkpoint.h"
+#include "core/meta/builder.h"
+#include "io/base/array.h"
+#include "net/cli/tier/restore.h"
+#include "net/start/format_dirs.h"
+#include "net/start/initial_users.h"
+
+#include <stdlib.h>
+
+enum { RESTORE_PARTITIONS_MAX = 1000000 };
+
+struct listed_topic {
+    struct slice name;
+    struct uuid id;
+    int32_t partition_count;
+    int64_t newest_ms;
+};
+
+static int restore_topics_compare(const void *name, const void *topic)
+{
+    return strcmp(name, (*(struct image_topic *const *)topic)->name);
+}
+
+struct restore_partition *restore_partition_of(const struct restore *restore, const struct image_topic *topic,
+                                               int32_t partition)
+{
+    const struct image *image = restore->image;
+    if (topic == NULL || partition < 0 || partition >= topic->partition_count)
+        return NULL;
+    struct image_topic **found = bsearch(topic->name, image->topics, (size_t)image->topic_count,
+                                         sizeof(struct image_topic *), restore_topics_compare);
+    ASSERT(found != NULL);
+    return &restore->partitions[found - image->topics][partition];
+}
+
+/* The name becomes that of a directory. */
+static bool restore_is_topic_name(struct slice name)
+{
+    static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    for (size_t i = 0; i < name.length; i++)
+        if (memchr(legal, name.data[i], sizeof legal - 1) == NULL)
+            return false;
+    return name.length > 0 && name.length <= CHECKPOINT_TOPIC_MAX;
+}
+
+static enum err restore_apply(struct restore *restore, const struct meta_records *records)
+{
+    struct mem *mem = restore->cli.client.mem;
+    struct image_builder builder;
+    struct image *next = NULL;
+    enum err err = restore->cli.arena.failed ? ERR_NO_MEMORY : ERR_OK;
+    image_builder_init(&builder, mem, restore->image);
+    for (int i = 0; err == ERR_OK && i < records->count; i++)
+        err = image_builder_propose(&builder, &records->items[i]);
+    if (err == ERR_OK)
+        err = image_builder_finish(&builder, restore->image->offset + records->count, 0, &next);
+    image_builder_fini(&builder);
+    if (err == ERR_OK) {
+        image_release(mem, restore->image);
+        restore->image = next;
+    }
+    return err;
+}
+
+/* ---- the backup ---- */
+
+static enum err restore_decode_backup(struct slice bytes, struct arena *arena, struct meta_records *records)
+{
+    struct backup_reader reader = {.rest = bytes};
+    struct batch_record record;
+    enum err err;
+    while ((err = backup_reader_next(&reader, &record)) == ERR_OK) {
+        struct meta_record *decoded = meta_records_add(records, arena, META_NO_OP);
+        err = decoded == NULL ? ERR_NO_MEMORY : meta_record_decode(record.value, arena, decoded);
+        if (err != ERR_OK || (decoded->type == META_TOPIC && !restore_is_topic_name(decoded->topic.name)))
+            return err != ERR_OK ? err : ERR_CORRUPT;
+    }
+    return err == ERR_NOT_FOUND && records->count > 0 ? ERR_OK : ERR_CORRUPT;
+}
+
+static bool restore_read_backup(struct restore *restore)
+{
+    struct arena *arena = &restore->cli.arena;
+    struct meta_records records = {0};
+    char key[OBJECT_KEY_SIZE], why[512];
+    struct slice bytes;
+    if (uuid_is_zero(restore->backup_id))
+        return (format_levels(0, NULL, 0, arena, &records, why) && restore_apply(restore, &records) == ERR_OK) ||
+               cli_out_of_memory();
+    backup_key_format(restore->store.settings.prefix, restore->backup_id, BACKUP_METADATA, 0, key);
+    if (!tier_store_read(&restore->store, tier_store_find(&restore->store, key), &bytes))
+        return false;
+    enum err err = restore_decode_backup(bytes, arena, &records);
+    if (err == ERR_OK)
+        err = restore_apply(restore, &records);
+    return err == ERR_OK || (err == ERR_NO_MEMORY ? cli_out_of_memory() : restore_damaged(key));
+}
+
+/* ---- changes to it; a full arena shows in restore_apply ---- */
+
+struct restore_changes {
+    struct restore *restore;
+    struct meta_records records;
+    struct meta_record ignored;
+};
+
+static struct meta_record *restore_add(struct restore_changes *changes, enum meta_record_type type)
+{
+    struct meta_record *record = meta_records_add(&changes->records, &changes->restore->cli.arena, type);
+    return record != NULL ? record : &changes->ignored;
+}
+
+static void restore_add_config(struct restore_changes *changes, struct slice topic, const char *name, const char *value)
+{
+    restore_add(changes, META_CONFIG)->config = (struct config_record){.resource_type = CONFIG_RESOURCE_TOPIC,
+                                                                       .resource_name = topic,
+                                                                       .name = slice_from_string(name),
+                                                                       .value = slice_from_string(value)};
+}
+
+/* The real retention is not known, and a guess could delete the data that was just restored. */
+static void restore_keep_for_ever(struct restore_changes *changes, struct slice topic)
+{
+    restore_add_config(changes, topic, "cleanup.policy", "delete");
+    restore_add_config(changes, topic, "retention.ms", "-1");
+    restore_add_config(changes, topic, "retention.bytes", "-1");
+}
+
+static void restore_add_partitions(struct restore_changes *changes, struct uuid topic_id, int32_t from, int32_t count)
+{
+    int32_t *node = (int32_t *)&changes->restore->store.config->node;
+    for (int32_t i = from; i < count; i++) {
+        struct partition_record *record = &restore_add(changes, META_PARTITION)->partition;
+        record->topic_id = topic_id;
+        record->partition_id = i;
+        record->replicas.items = record->isr.items = node;
+        record->replicas.count = record->isr.count = 1;
+        record->leader_epoch = record->partition_epoch = 0;
+    }
+}
+
+/* It replaces a topic of the same name. */
+static void restore_add_topic(struct restore_changes *changes, const struct listed_topic *topic)
+{
+    const struct image_topic *former = image_topic_by_name(changes->restore->image, topic->name);
+    if (former != NULL)
+        restore_add(changes, META_REMOVE_TOPIC)->remove_topic.topic_id = former->id;
+    restore_add(changes, META_TOPIC)->topic = (struct topic_record){.name = topic->name, .topic_id = topic->id};
+    restore_add_partitions(changes, topic->id, 0, topic->partition_count);
+}
+
+/* The state of transactions and share groups refers to offsets that may be lost, so those topics begin anew. */
+static void restore_reset_internal_topics(struct restore_changes *changes)
+{
+    const struct restore *restore = changes->restore;
+    const struct broker_config *config = restore->store.config;
+    for (int32_t i = 0; i < restore->image->topic_count; i++) {
+        const struct image_topic *topic = restore->image->topics[i];
+        if (topic->is_internal && strcmp(topic->name, "__consumer_offsets") != 0 &&
+            strcmp(topic->name, CATALOG_TOPIC) != 0)
+            restore_add(changes, META_REMOVE_TOPIC)->remove_topic.topic_id = topic->id;
+    }
+    const struct listed_topic catalog = {SLICE_LITERAL(CATALOG_TOPIC), restore->owner.id, config->rlmm_num_partitions,
+                                         0};
+    restore_add_topic(changes, &catalog);
+    restore_keep_for_ever(changes, catalog.name);
+    restore_add_config(changes, catalog.name, "min.insync.replicas",
+                       arena_printf(&changes->restore->cli.arena, "%d", config->rlmm_min_isr));
+}
+
+static struct listed_topic *restore_list_topics(struct restore *restore, int *count)
+{
+    const struct tier_store *store = &restore->store;
+    struct listed_topic *topics = NULL;
+    for (const struct s3_entry *entry = store->entries; entry < store->entries + store->entry_count; entry++) {
+        struct object_name name;
+        enum object_kind kind;
+        if (!object_key_parse(store->settings.prefix, entry->key, &name, &kind) || kind != OBJECT_MANIFEST ||
+            !restore_is_topic_name(name.topic) || name.partition >= RESTORE_PARTITIONS_MAX)
+            continue;
+        const struct listed_topic listed = {.name = name.topic, .id = name.topic_id};
+        if (*count == 0 || !uuid_equal(topics[*count - 1].id, listed.id))
+            ARRAY_APPEND(&restore->cli.arena, topics, *count, &listed);
+        if (restore->cli.arena.failed)
+            break;
+        struct listed_topic *topic = &topics[*count - 1];
+        topic->partition_count = name.partition < topic->partition_count ? topic->partition_count : name.partition + 1;
+        topic->newest_ms = entry->modified_ms > topic->newest_ms ? entry->modified_ms : topic->newest_ms;
+    }
+    return topics;
+}
+
+static bool restore_has_successor(const struct listed_topic *topics, int count, const struct listed_topic *topic)
+{
+    for (const struct listed_topic *other = topics; other < topics + count; other++)
+        if (slice_equal(other->name, topic->name) &&
+            (other->newest_ms > topic->newest_ms || (other->newest_ms == topic->newest_ms && other > topic)))
+            return true;
+    return false;
+}
+
+static void restore_adopt_topics(struct restore_changes *changes)
+{
+    struct restore *restore = changes->restore;
+    int count = 0;
+    const struct listed_topic *topics = restore_list_topics(restore, &count);
+    for (const struct listed_topic *topic = topics; topic != NULL && topic < topics + count; topic++) {
+        const struct image_topic *known = image_topic_by_id(restore->image, topic->id);
+        const struct image_topic *namesake = image_topic_by_name(restore->image, topic->name);
+        bool is_tiered = known != NULL && known->config.remote_storage_enable;
+        char id[UUID_TEXT_SIZE];
+        uuid_format(topic->id, id);
+        if (!is_tiered &&
+            (topic->newest_ms < restore->backup_ms || restore_has_successor(topics, count, topic) ||
+             (namesake != NULL && namesake->is_internal) || slice_equal_string(topic->name, CATALOG_TOPIC))) {
+            printf("The objects of %.*s-%s are not restored: the topic was deleted, or tiering was turned off.\n",
+                   SLICE_ARG(topic->name), id);
+            continue;
+        }
+        if (known == NULL)
+            restore_add_topic(changes, topic);
+        else
+            restore_add_partitions(changes, topic->id, known->partition_count, topic->partition_count);
+        if (is_tiered)
+            continue;
+        restore_keep_for_ever(changes, topic->name);
+        restore_add_config(changes, topic->name, "remote.storage.enable", "true");
+        printf(
+            "No backup has %.*s as a tiered topic, so it gets unlimited retention. Check its settings and its number "
+            "of partitions.\n",
+            SLICE_ARG(topic->name));
+    }
+}
+
+static bool restore_allocate_partitions(struct restore *restore)
+{
+    const struct image *image = restore->image;
+    struct arena *arena = &restore->cli.arena;
+    restore->partitions = ARENA_ARRAY(arena, struct restore_partition *, (size_t)image->topic_count);
+    for (int32_t t = 0; !arena->failed && t < image->topic_count; t++) {
+        const struct image_topic *topic = image->topics[t];
+        restore->partitions[t] = ARENA_ARRAY(arena, struct restore_partition, (size_t)topic->partition_count + 1);
+        for (int32_t p = 0; !arena->failed && p < topic->partition_count; p++)
+            restore->partitions[t][p].leader_epoch = topic->partitions[p].leader_epoch;
+    }
+    restore->next_producer_id = image->next_producer_id;
+    return !arena->failed || cli_out_of_memory();
+}
+
+bool restore_read_metadata(struct restore *restore)
+{
+    struct tier_store *store = &restore->store;
+    const struct image_node node = {store->config->node, restore->owner.cluster_id, &store->node_settings};
+    struct restore_changes changes = {.restore = restore};
+    char why[512];
+    if (image_first(restore->cli.client.mem, &node, &restore->image) != ERR_OK)
+        return cli_out_of_memory();
+    if (!restore_read_backup(restore))
+        return false;
+    if (initial_users_read(restore->cli.client.io, store->config, &restore->cli.arena, &changes.records, why) != ERR_OK)
+        return cli_error("%s", why);
+    restore_reset_internal_topics(&changes);
+    restore_adopt_topics(&changes);
+    enum err err = restore_apply(restore, &changes.records);
+    if (err != ERR_OK)
+        return cli_error("The metadata of the new cluster cannot be built: %s.", err_text(err));
+    return restore_allocate_partitions(restore);
+}

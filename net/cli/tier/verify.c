@@ -1,0 +1,363 @@
+/* `ringmain tier verify`: compares the bucket with __remote_log_metadata while the cluster runs.
+ *
+ *   list the bucket -> read the topic to its end -> ask the store again about each difference -> read on in the topic
+ *
+ * A broker records a segment before it uploads it, so a listed object that the topic does not know is no upload in
+ * progress. It records a deletion before it deletes, so a segment that is still finished at the end is really missing.
+ */
+#include "core/catalog/catalog.h"
+#include "core/wire/error.h"
+#include "io/base/array.h"
+#include "net/cli/tier/tier.h"
+#include "net/client/reader.h"
+
+enum verify_kind { VERIFY_MISSING, VERIFY_DAMAGED, VERIFY_ORPHANED, VERIFY_KIND_COUNT, VERIFY_DISMISSED };
+
+static const char *const verify_kind_names[VERIFY_KIND_COUNT] = {"missing", "damaged", "orphaned"};
+
+struct verify_finding {
+    enum verify_kind kind;
+    const char *key;
+    struct object_name name;
+    int64_t end_offset;           /* not of an orphan */
+    const struct s3_entry *entry; /* not of a missing one */
+};
+
+struct verify {
+    struct cli cli;
+    struct tier_store store;
+    bool deletes;
+    int64_t min_age_ms;
+
+    struct uuid catalog_id;
+    struct catalog catalog;
+    struct offsets_item *ends; /* by partition of the topic */
+    int64_t *positions;
+    int32_t partition_count;
+    int64_t bad_record_count;
+
+    bool *is_used; /* by entry of the listing */
+    struct verify_finding *findings;
+    int finding_count;
+    int64_t segment_count, other_count, deleted_count, counts[VERIFY_KIND_COUNT];
+};
+
+/* ---- the catalog ---- */
+
+static bool verify_find_catalog(struct verify *verify)
+{
+    struct cli *cli = &verify->cli;
+    struct metadata_response metadata;
+    if (client_metadata(&cli->client, &SLICE_LITERAL(CATALOG_TOPIC), 1, false, &metadata, &cli->arena) != ERR_OK)
+        return cli_error("%s", cli->client.why);
+    if (metadata.topics.count != 1)
+        return cli_unfit("Metadata");
+    if (metadata.topics.items[0].error_code == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        return cli_error("This cluster has no " CATALOG_TOPIC ", so it has never had a tiered topic.");
+    if (metadata.topics.items[0].error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot read", SLICE_LITERAL(CATALOG_TOPIC), metadata.topics.items[0].error_code,
+                           SLICE_NULL);
+    verify->catalog_id = metadata.topics.items[0].topic_id;
+    verify->partition_count = metadata.topics.items[0].partitions.count;
+    verify->ends = ARENA_ARRAY(&cli->arena, struct offsets_item, (size_t)verify->partition_count + 1);
+    verify->positions = ARENA_ARRAY(&cli->arena, int64_t, (size_t)verify->partition_count + 1);
+    return !cli->arena.failed || cli_out_of_memory();
+}
+
+static bool verify_fold(struct verify *verify, struct reader *reader, struct arena *scratch)
+{
+    struct reader_record record;
+    struct catalog_record decoded;
+    for (enum reader_result result; (result = reader_next(reader, &record)) != READER_END;) {
+        if (result == READER_FAILED)
+            return cli_error("%s", reader->failure.why);
+        if (result == READER_WAIT) {
+            verify->cli.client.turn(&verify->cli.client);
+            continue;
+        }
+        arena_reset(scratch);
+        enum err err = catalog_record_decode(record.data.value, scratch, &decoded);
+        if (err == ERR_OK)
+            err = catalog_apply(&verify->catalog, &decoded, record.data.offset);
+        if (err == ERR_NO_MEMORY)
+            return cli_out_of_memory();
+        verify->bad_record_count += err != ERR_OK;
+    }
+    return true;
+}
+
+/* From where the last call has stopped to the current end. */
+static bool verify_read_catalog(struct verify *verify)
+{
+    struct client *client = &verify->cli.client;
+    for (int32_t i = 0; i < verify->partition_count; i++)
+        verify->ends[i] =
+            (struct offsets_item){.topic = SLICE_LITERAL(CATALOG_TOPIC), .partition = i, .timestamp = OFFSETS_LATEST};
+    struct offsets_query query = {.items = verify->ends, .count = (size_t)verify->partition_count};
+    if (!offsets_wait(&query, client))
+        return cli_error("%s", client->why);
+    struct reader reader;
+    struct arena scratch;
+    reader_init(&reader, client_network(client), &(struct reader_options){.reset = READER_RESET_EARLIEST});
+    arena_init(&scratch, client->mem, SIZE_MAX);
+    bool is_read = true;
+    for (int32_t i = 0; is_read && i < verify->partition_count; i++) {
+        int64_t from = verify->positions[i], end = verify->ends[i].offset;
+        verify->positions[i] = end;
+        is_read = from >= end || reader_add(&reader, SLICE_LITERAL(CATALOG_TOPIC), i, from, end) != NULL ||
+                  cli_out_of_memory();
+    }
+    is_read = is_read && verify_fold(verify, &reader, &scratch);
+    reader_close(&reader);
+    arena_fini(&scratch);
+    return is_read;
+}
+
+/* ---- comparing ---- */
+
+static void verify_add(struct verify *verify, struct verify_finding finding, const char *key)
+{
+    struct arena *arena = &verify->cli.arena;
+    struct slice topic = finding.name.topic, custom = finding.name.custom_metadata;
+    finding.key = arena_string(arena, key, strlen(key));
+    finding.name.topic.data = (const uint8_t *)arena_string(arena, topic.data, topic.length);
+    finding.name.custom_metadata.data = custom.length == 0 ? NULL : arena_copy(arena, custom.data, custom.length);
+    ARRAY_APPEND(arena, verify->findings, verify->finding_count, &finding);
+}
+
+static void verify_compare_segment(struct verify *verify, const struct catalog_log *log,
+                                   const struct catalog_segment *segment)
+{
+    struct verify_finding finding = {.name = catalog_segment_name(log, segment), .end_offset = segment->end_offset};
+    char key[OBJECT_KEY_SIZE];
+    verify->segment_count += segment->state == CATALOG_COPY_FINISHED;
+    for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
+        if (!object_key_format(verify->store.settings.prefix, &finding.name, kind, key)) {
+            verify->bad_record_count++;
+            return;
+        }
+        finding.entry = tier_store_find(&verify->store, key);
+        finding.kind = finding.entry == NULL ? VERIFY_MISSING : VERIFY_DAMAGED;
+        if (finding.entry != NULL)
+            verify->is_used[finding.entry - verify->store.entries] = true;
+        if (segment->state == CATALOG_COPY_FINISHED &&
+            (finding.entry == NULL || (kind == OBJECT_LOG && finding.entry->size_bytes != segment->size_bytes)))
+            verify_add(verify, finding, key);
+    }
+}
+
+static bool verify_compare(struct verify *verify)
+{
+    const struct tier_store *store = &verify->store;
+    const char *prefix = store->settings.prefix;
+    verify->is_used = ARENA_ARRAY(&verify->cli.arena, bool, (size_t)store->entry_count + 1);
+    if (verify->is_used == NULL)
+        return cli_out_of_memory();
+    MAP_EACH(index, &verify->catalog.logs)
+    {
+        const struct catalog_log *log = verify->catalog.logs.entries[index].value;
+        for (int32_t i = 0; i < log->count; i++)
+            verify_compare_segment(verify, log, log->segments[i]);
+    }
+    for (int i = 0; i < store->entry_count; i++) {
+        struct verify_finding finding = {.kind = VERIFY_ORPHANED, .entry = &store->entries[i]};
+        const char *key = finding.entry->key;
+        enum object_kind kind;
+        if (!verify->is_used[i] && object_key_parse(prefix, key, &finding.name, &kind))
+            verify_add(verify, finding, key);
+        else if (!verify->is_used[i])
+            verify->other_count += strncmp(key + strlen(prefix), BACKUP_FOLDER, strlen(BACKUP_FOLDER)) != 0;
+    }
+    return !verify->cli.arena.failed || cli_out_of_memory();
+}
+
+/* A compressed or encrypted object has another size than its segment, which its manifest knows. The others are only
+ * asked for one byte. */
+static struct tier_transfer verify_question(struct verify *verify, const struct verify_finding *finding)
+{
+    char key[OBJECT_KEY_SIZE];
+    const struct s3_entry *manifest = NULL;
+    if (finding->kind == VERIFY_DAMAGED &&
+        object_key_format(verify->store.settings.prefix, &finding->name, OBJECT_MANIFEST, key))
+        manifest = tier_store_find(&verify->store, key);
+    if (manifest != NULL && manifest->size_bytes > 0 && manifest->size_bytes <= MANIFEST_MAX_BYTES)
+        return (struct tier_transfer){TIER_GET, manifest->key, .range = {0, manifest->size_bytes}};
+    return (struct tier_transfer){TIER_GET, finding->key, .range = {0, 1}};
+}
+
+static bool verify_is_confirmed(const struct verify_finding *finding, const struct tier_transfer *answer,
+                                struct arena *scratch)
+{
+    struct manifest manifest;
+    if (finding->kind != VERIFY_DAMAGED)
+        return (answer->err == ERR_NOT_FOUND) == (finding->kind == VERIFY_MISSING);
+    return answer->err != ERR_OK || manifest_parse(answer->bytes, scratch, &manifest) != ERR_OK ||
+           manifest.object_bytes != finding->entry->size_bytes;
+}
+
+static bool verify_confirm(struct verify *verify)
+{
+    struct tier_transfer questions[512];
+    struct arena scratch;
+    arena_init(&scratch, verify->cli.client.mem, SIZE_MAX);
+    bool is_asked = true;
+    for (int first = 0; is_asked && first < verify->finding_count; first += COUNT_OF(questions)) {
+        struct verify_finding *findings = verify->findings + first;
+        int count = (int)size_min(COUNT_OF(questions), (size_t)(verify->finding_count - first));
+        for (int i = 0; i < count; i++)
+            questions[i] = verify_question(verify, &findings[i]);
+        is_asked = tier_store_transfer(&verify->store, questions, count, &scratch);
+        for (int i = 0; is_asked && i < count; i++)
+            if (!verify_is_confirmed(&findings[i], &questions[i], &scratch))
+                findings[i].kind = VERIFY_DISMISSED;
+        arena_reset(&scratch);
+    }
+    arena_fini(&scratch);
+    return is_asked;
+}
+
+static void verify_settle(struct verify *verify)
+{
+    for (int i = 0; i < verify->finding_count; i++) {
+        struct verify_finding *finding = &verify->findings[i];
+        const struct catalog_log *log = catalog_find(&verify->catalog, finding->name.topic_id, finding->name.partition);
+        const struct catalog_segment *segment = catalog_segment_by_id(log, finding->name.segment_id);
+        if (finding->kind == VERIFY_ORPHANED ? segment != NULL
+                                             : segment == NULL || segment->state != CATALOG_COPY_FINISHED)
+            finding->kind = VERIFY_DISMISSED;
+        if (finding->kind != VERIFY_DISMISSED)
+            verify->counts[finding->kind]++;
+    }
+}
+
+/* ---- deleting and printing ---- */
+
+static bool verify_delete(struct verify *verify, const struct backup_owner *owner)
+{
+    struct arena *arena = &verify->cli.arena;
+    if (!uuid_equal(owner->id, verify->catalog_id))
+        return cli_error("Nothing was deleted, because the object " BACKUP_OWNER " does not name this cluster. The "
+                         "objects may be the only copy of another cluster's data.");
+    if (verify->bad_record_count > 0)
+        return cli_error("Nothing was deleted, because the records that cannot be decoded may name those objects.");
+    int64_t latest_ms = io_wall_ms(verify->cli.client.io) - verify->min_age_ms;
+    struct tier_transfer *deletions = NULL;
+    int count = 0;
+    for (int i = verify->finding_count - 1; i >= 0; i--) { /* the manifest of a segment first */
+        const struct verify_finding *finding = &verify->findings[i];
+        if (finding->kind == VERIFY_ORPHANED && finding->entry->modified_ms <= latest_ms)
+            ARRAY_APPEND(arena, deletions, count,
+                         (&(struct tier_transfer){.method = TIER_DELETE, .key = finding->key}));
+    }
+    if (arena->failed)
+        return cli_out_of_memory();
+    if (!tier_store_transfer(&verify->store, deletions, count, arena))
+        return false;
+    verify->deleted_count = count;
+    return true;
+}
+
+static void verify_print_json(const struct verify *verify)
+{
+    json_t *document = json_pack("{sIsIsIsIs[]s[]s[]}", "segments", (json_int_t)verify->segment_count, "other_objects",
+                                 (json_int_t)verify->other_count, "deleted", (json_int_t)verify->deleted_count,
+                                 "bad_records", (json_int_t)verify->bad_record_count, "missing", "damaged", "orphaned");
+    for (int i = 0; document != NULL && i < verify->finding_count; i++) {
+        const struct verify_finding *finding = &verify->findings[i];
+        if (finding->kind == VERIFY_DISMISSED)
+            continue;
+        json_t *item =
+            json_pack("{sososisIso*}", "key", cli_json_word(finding->key), "topic", cli_json_text(finding->name.topic),
+                      "partition", finding->name.partition, "start_offset", (json_int_t)finding->name.start_offset,
+                      "end_offset", finding->kind == VERIFY_ORPHANED ? NULL : json_integer(finding->end_offset));
+        if (json_array_append_new(json_object_get(document, verify_kind_names[finding->kind]), item) != 0) {
+            json_decref(document);
+            document = NULL;
+        }
+    }
+    cli_print_json(document);
+}
+
+static void verify_print(const struct verify *verify)
+{
+    char key[OBJECT_KEY_SIZE];
+    for (int i = 0; i < verify->finding_count; i++) {
+        const struct verify_finding *finding = &verify->findings[i];
+        if (finding->kind == VERIFY_ORPHANED)
+            printf("orphaned  %s\n", tier_printable(finding->key, key));
+        else if (finding->kind != VERIFY_DISMISSED)
+            printf("%-8s  %s (offsets %lld to %lld)\n", verify_kind_names[finding->kind],
+                   tier_printable(finding->key, key), (long long)finding->name.start_offset,
+                   (long long)finding->end_offset);
+    }
+    printf("Remote segments: %lld. Objects missing: %lld, damaged: %lld, orphaned: %lld.\n",
+           (long long)verify->segment_count, (long long)verify->counts[VERIFY_MISSING],
+           (long long)verify->counts[VERIFY_DAMAGED], (long long)verify->counts[VERIFY_ORPHANED]);
+    if (verify->other_count > 0)
+        printf("Objects under the prefix that are not segments, and are left alone: %lld.\n",
+               (long long)verify->other_count);
+    if (verify->deleted_count > 0)
+        printf("Orphaned objects deleted: %lld.\n", (long long)verify->deleted_count);
+    if (verify->counts[VERIFY_ORPHANED] > verify->deleted_count)
+        puts("--delete-orphans deletes orphaned objects that are older than --min-age.");
+}
+
+static bool verify_run(struct verify *verify)
+{
+    struct tier_store *store = &verify->store;
+    struct backup_owner owner;
+    if (!tier_store_open(store, &verify->cli) || !verify_find_catalog(verify) ||
+        !tier_store_list(store, store->settings.prefix) || !tier_store_read_owner(store, &owner) ||
+        !verify_read_catalog(verify) || !verify_compare(verify) || !verify_confirm(verify) ||
+        !verify_read_catalog(verify))
+        return false;
+    verify_settle(verify);
+    bool is_sound = verify->counts[VERIFY_MISSING] + verify->counts[VERIFY_DAMAGED] == 0;
+    if (verify->bad_record_count > 0)
+        is_sound =
+            cli_error("%lld records of " CATALOG_TOPIC " cannot be decoded.", (long long)verify->bad_record_count);
+    if (!uuid_is_zero(owner.id) && !uuid_equal(owner.id, verify->catalog_id))
+        is_sound = cli_error("This prefix belongs to another cluster, whose id is %s.", owner.cluster_id);
+    if (verify->deletes && verify->counts[VERIFY_ORPHANED] > 0)
+        is_sound &= verify_delete(verify, &owner);
+    if (verify->cli.json)
+        verify_print_json(verify);
+    else
+        verify_print(verify);
+    return is_sound;
+}
+
+int tier_verify_command(int argc, char **argv)
+{
+    struct verify verify = {0};
+    const char *min_age = "3600";
+    int64_t min_age_s;
+    const struct cli_option options[] = {
+        TIER_STORE_OPTIONS(&verify.store),
+        {"--delete-orphans", NULL, "Delete the objects of segments that the cluster does not know.",
+         .flag = &verify.deletes},
+        {"--min-age", "SECONDS", "Delete only objects that are at least this old (default 3600).", .texts = &min_age},
+    };
+    verify.cli =
+        (struct cli){.usage = "ringmain tier verify [OPTION]...\n\n"
+                              "Compares the names and sizes of the bucket's objects with the cluster's list of\n"
+                              "remote segments. Exits with 1 if an object is missing or has the wrong size.",
+                     .examples = "  ringmain tier verify --config server.properties\n"
+                                 "  ringmain tier verify --config server.properties --delete-orphans\n",
+                     .options = options,
+                     .option_count = COUNT_OF(options)};
+    int code = cli_parse(&verify.cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (verify.cli.word_count != 0 || !cli_number_in("--min-age", min_age, 0, INT32_MAX, &min_age_s))
+        return cli_misused(&verify.cli);
+    if (!cli_connect(&verify.cli))
+        return CLI_FAILED;
+    verify.min_age_ms = min_age_s * 1000;
+    catalog_init(&verify.catalog, verify.cli.client.mem);
+    code = verify_run(&verify) ? CLI_OK : CLI_FAILED;
+    catalog_fini(&verify.catalog);
+    tier_store_close(&verify.store);
+    cli_disconnect(&verify.cli);
+    return code;
+}

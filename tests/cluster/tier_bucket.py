@@ -1,0 +1,305 @@
+"""The S3 client against MinIO, and `ringmain tier`: test, status, verify and restore."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import re
+import shutil
+import socket
+import struct
+import subprocess
+import threading
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from tests.harness import certificates, frames
+from tests.harness.minio import SECRET_KEY, Fault, FaultProxy, Minio
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+SETTINGS = {
+    "remote.log.manager.task.interval.ms": "100",
+    "ringmain.tier.backup.interval.ms": "200",
+    "ringmain.tier.check.interval.ms": "200",
+    "rlmm.config.remote.log.metadata.topic.num.partitions": "3",
+    "ringmain.shards": "2",
+    "ringmain.journal.bytes": "0",
+}
+ALONE = SETTINGS | {"offsets.topic.replication.factor": "1", "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1"}
+TIERED = ("--config", "remote.storage.enable=true", "--config", "internal.segment.bytes=2000")  # one record in each segment
+ORPHAN = "gone-PGSRaVjdRFG2Xnl7AYX1nQ/0/{:020}-PGSRaVjdRFG2Xnl7AYX1nQ.log"
+PATIENCE = 120
+
+
+def require(condition: Callable[[], object], what: str) -> None:
+    if not wait_for(lambda: bool(condition()), PATIENCE, 0.1):
+        raise RuntimeError(f"timed out waiting until {what}")
+
+
+def must(cluster: Cluster, *words: str, text: str | None = None) -> str:
+    done = cluster.run(*words, text=text, seconds=PATIENCE)
+    if done.returncode != 0:
+        raise RuntimeError(f"{' '.join(words)} failed: {done.stdout[-400:]} {done.stderr[-400:]}")
+    return done.stdout
+
+
+def offline(cluster: Cluster, *words: str, settings: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    overrides = [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
+    return subprocess.run([cluster.binary, "tier", *words, *overrides], capture_output=True, text=True, timeout=PATIENCE)
+
+
+def fill(cluster: Cluster, topic: str, numbers: Iterable[int], partition: int = 0) -> None:
+    leader = cluster.wait_for_leader(topic, partition)
+    with socket.create_connection((leader.host, leader.port), PATIENCE) as connection:
+        for number in numbers:
+            batch = frames.batch(b"%-1200d" % number)
+            require(lambda: frames.produce(connection, topic, [partition], batch, -1) == [0], "a record is written")  # noqa: B023
+
+
+def numbers_of(cluster: Cluster, topic: str, *options: str) -> list[int]:
+    return [int(line) for line in must(cluster, "consume", topic, "--exit", "--partition", "0", *options).splitlines()]
+
+
+def status_of(cluster: Cluster, topic: str) -> dict[str, Any]:
+    rows = (cluster.query("tier", "status", topic) or {}).get("partitions")
+    return dict(rows[0]) if rows else {}
+
+
+def wait_for_upload(cluster: Cluster, topic: str, offset: int) -> None:
+    require(lambda: status_of(cluster, topic).get("pending_upload_offset") == offset, f"{topic} is uploaded up to {offset}")
+
+
+def wait_for_backup(store: Minio, *parts: bytes) -> None:
+    def is_complete() -> bool:
+        backup = b"".join(map(store.get, store.keys("ringmain/")))
+        return all(part in backup for part in parts)
+
+    require(is_complete, "the backup is complete")
+
+
+def differences(expected: dict[str, tuple[object, object]]) -> list[str]:
+    return [f"{what}: expected {wanted!r}, found {found!r}" for what, (wanted, found) in expected.items() if wanted != found]
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def wrong_store_settings_give_one_clear_message(cluster: Cluster) -> list[str]:
+    certs = cluster.folder / "minio/certs"
+    certs.mkdir(parents=True)
+    identity = certificates.issue(cluster.folder / "store", "/CN=store", names="IP:127.0.0.1")
+    shutil.copy(identity.certificate, certs / "public.crt")
+    shutil.copy(identity.key, certs / "private.key")
+    with Minio(cluster.folder, region="eu-north-1") as store:
+        right = store.settings() | {"ringmain.tier.ca.file": str(identity.certificate)}
+        cases = {
+            "can be written, read, listed": right | {"ringmain.tier.checksum": "md5"},  # the region is discovered
+            "the bucket other does not exist": right | {"ringmain.tier.url": "s3://other"},
+            "is in the region eu-north-1, not in us-west-2": right | {"ringmain.tier.region": "us-west-2"},
+            "the secret access key is wrong": right | {"rsm.config.storage.aws.secret.access.key": "wrong"},
+            "certificate is not trusted": store.settings(),
+            "check its scheme and port": right | {"ringmain.tier.endpoint": store.endpoint.replace("https", "http")},
+        }
+        with ThreadPoolExecutor() as pool:
+            runs = pool.map(lambda settings: offline(cluster, "test", settings=settings), cases.values())
+            outputs = {expected: done.stdout + done.stderr for expected, done in zip(cases, runs, strict=True)}
+        problems = [f"expected {expected!r}: {text!r}" for expected, text in outputs.items() if expected not in text or text.count("\n") != 1]
+
+        cluster.settings |= right | {"ringmain.tier.url": "s3://other"}
+        cluster.start()
+        cluster.create("orders", *TIERED, replicas=1)
+        fill(cluster, "orders", range(3))
+        require(lambda: "does not exist" in cluster.run("tier", "status").stdout, "the status has the reason")
+        warnings = [line for line in cluster.node(1).log().splitlines() if "level=info" not in line and "bucket" in line]
+        configuration = must(cluster, "config", "describe", "broker", "1", "--all")
+        return problems + differences({
+            "records": ([0, 1, 2], numbers_of(cluster, "orders")),
+            "warnings": (1, len(warnings)),
+            "the secret is shown": (False, SECRET_KEY in configuration + cluster.node(1).log()),
+        })  # fmt: skip
+
+
+def verify(cluster: Cluster, *options: str) -> tuple[int, list[str], list[str], int, int]:
+    done = cluster.run("tier", "verify", "--config", str(cluster.node(1).folder / "server.properties"), "--json", *options, seconds=PATIENCE)
+    found = json.loads(done.stdout)
+    return done.returncode, [x["key"] for x in found["missing"]], [x["key"] for x in found["damaged"]], len(found["orphaned"]), found["deleted"]
+
+
+def verify_finds_lost_and_orphaned_objects(cluster: Cluster, orphan_count: int) -> list[str]:
+    with Minio(cluster.folder, prefix="a b+c=d/") as store:
+        proxy, lock = FaultProxy(store), threading.Lock()
+        faults = itertools.cycle([fault for kind in Fault if kind != Fault.STALL for fault in (kind, Fault.NONE, Fault.NONE)])
+
+        def choose(method: str, target: str) -> Fault:
+            with lock:
+                return next(faults)
+
+        proxy.choose = choose
+        store.configure(cluster, proxy.endpoint)
+        cluster.start()
+        cluster.create("orders", *TIERED, "--config", "local.retention.bytes=1", replicas=1)
+        fill(cluster, "orders", range(8))
+        require(lambda: status_of(cluster, "orders").get("local_start_offset", 0) >= 7, "the local segments are deleted")
+        records, sound = numbers_of(cluster, "orders"), verify(cluster)
+        proxy.choose = lambda method, target: Fault.NONE
+
+        logs = [key for key in store.keys("orders") if key.endswith(".log")]
+        store.delete(logs[1])
+        store.put(logs[2], b"short")
+        store.put(store.prefix + "notes.txt", b"not ours")
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda number: store.put(store.prefix + ORPHAN.format(number), b"x"), range(orphan_count)))
+        require(lambda: logs[1] in cluster.node(1).log(), "the periodic check names the missing object")
+        return differences({
+            "records through a failing proxy": (list(range(8)), records),
+            "a sound bucket": ((0, [], [], 0, 0), sound),
+            "young orphans": ((1, [logs[1]], [logs[2]], orphan_count, 0), verify(cluster, "--delete-orphans")),
+            "deletion": ((1, [logs[1]], [logs[2]], orphan_count, orphan_count), verify(cluster, "--delete-orphans", "--min-age", "0")),
+            "what is left": ((0, 1, 20), (len(store.keys("gone")), len(store.keys("notes")), len(store.keys("orders")))),
+        })  # fmt: skip
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def tier_verify_finds_lost_and_orphaned_objects(cluster: Cluster) -> list[str]:
+    return verify_finds_lost_and_orphaned_objects(cluster, 3)
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def tier_verify_reads_a_listing_of_several_pages(cluster: Cluster) -> list[str]:
+    return verify_finds_lost_and_orphaned_objects(cluster, 2500)
+
+
+def prepare_history(cluster: Cluster, store: Minio, replicas: int) -> None:
+    """orders: 0 to 2 are deleted, 3 to 8 are uploaded, 9 is not. payments: one transaction whose marker is not uploaded."""
+    cluster.create("orders", *TIERED, "--config", "retention.ms=987654321", partitions=2, replicas=replicas)
+    cluster.create("payments", *TIERED, replicas=replicas)
+    cluster.create("plain", "--config", "cleanup.policy=compact", replicas=replicas)
+    fill(cluster, "orders", range(10))
+    fill(cluster, "payments", [0])
+    must(cluster, "produce", "payments", "--transactional-id", "payer", text=f"{1:<1900}\n")
+    wait_for_upload(cluster, "orders", 9)
+    wait_for_upload(cluster, "payments", 2)
+    must(cluster, "topic", "delete-records", "orders", "--partition", "0", "--before-offset", "3")
+    for group, offset in (("behind", "5"), ("ahead", "10")):
+        must(cluster, "group", "reset-offsets", group, "--topic", "orders", "--partition", "0", "--to-offset", offset)
+    must(cluster, "quota", "alter", "--user", "alice", "--set", "producer_byte_rate=123456")
+    require(lambda: len(store.keys("orders")) == 18, "the deleted segments are gone")
+    wait_for_backup(store, b"alice", b"behind", b"ahead", struct.pack(">qq", 3, 10))
+
+
+def committed(cluster: Cluster, group: str) -> list[int]:
+    require(lambda: cluster.run("group", "describe", group).returncode == 0, "the group is loaded")
+    return [int(offset) for offset in re.findall(r'"committed\w*": *(\d+)', must(cluster, "group", "describe", group, "--json"))]
+
+
+def check_history(cluster: Cluster, topic_id: str) -> list[str]:
+    cluster.wait_for_leader("orders")
+    problems = differences({
+        "the id of orders": (topic_id, cluster.query("topic", "describe", "orders")[0]["id"]),
+        "orders": (list(range(3, 9)), numbers_of(cluster, "orders")),
+        "committed payments": ([0], numbers_of(cluster, "payments", "--isolation", "committed")),
+        "all payments": ([0, 1], numbers_of(cluster, "payments", "--isolation", "uncommitted")),
+        "offsets": ([5, 9], committed(cluster, "behind") + committed(cluster, "ahead")),
+        "retention": (True, "987654321" in must(cluster, "config", "describe", "topic", "orders")),
+        "the topic without tiering": (True, "compact" in must(cluster, "config", "describe", "topic", "plain")),
+        "the quota": (True, "123456" in must(cluster, "quota", "describe")),
+    })  # fmt: skip
+    fill(cluster, "orders", range(20, 23))
+    wait_for_upload(cluster, "orders", 11)
+    must(cluster, "produce", "payments", "--transactional-id", "payer", text="2\n")
+    require(lambda: numbers_of(cluster, "payments", "--isolation", "committed") == [0, 2], "a new transaction is readable")
+    return problems + differences({"orders with new records": ([*range(3, 9), 20, 21, 22], numbers_of(cluster, "orders"))})
+
+
+def restore(cluster: Cluster, node: Node, *options: str) -> subprocess.CompletedProcess[str]:
+    return offline(cluster, "restore", "--config", str(node.write_properties()), *options, settings={})
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_node_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        prepare_history(cluster, store, 1)
+        topic_id = cluster.query("topic", "describe", "orders")[0]["id"]
+        node.kill()
+        refusal = restore(cluster, node, "--execute")
+        old = node.data.rename(node.folder / "old")
+        dry_run, is_untouched = restore(cluster, node), not node.data.exists()
+        restore(cluster, node, "--execute").check_returncode()
+        node.lose_disk()  # a restore can be repeated although the new cluster has never run
+        restore(cluster, node, "--execute").check_returncode()
+        node.start()
+        problems = check_history(cluster, topic_id)
+        node.stop()
+
+        node.lose_disk()
+        old.rename(node.data)
+        objects = store.keys()
+        node.start()
+        must(cluster, "topic", "delete-records", "orders", "--all")
+        must(cluster, "topic", "delete", "payments")
+        require(lambda: "belongs to the cluster" in cluster.run("tier", "status").stdout, "the old cluster notices the new owner")
+        deletion = verify(cluster, "--delete-orphans", "--min-age", "0")
+        return problems + differences({
+            "a used directory": (True, refusal.returncode == 1 and "is not empty" in refusal.stderr),
+            "the dry run": (True, is_untouched and re.search(r"orders +2 +6 +6 +at least 1", dry_run.stdout) is not None),
+            "exit code and deletions of the old cluster's verify": ((1, 0), (deletion[0], deletion[4])),
+            "objects after the old cluster has run": (objects, store.keys()),
+        })  # fmt: skip
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_damaged_bucket_without_a_backup_is_restored(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create("orders", *TIERED, replicas=1)
+        fill(cluster, "orders", range(7))
+        wait_for_upload(cluster, "orders", 6)
+        node.kill()
+        node.lose_disk()
+        for key in store.keys("ringmain/"):
+            store.delete(key)
+        objects = store.keys("orders")  # three for each offset: indexes, log, manifest
+        store.put(objects[3 * 2 + 2], b"{")
+        store.put(objects[3 * 5], bytes(len(store.get(objects[3 * 5]))))
+        done = restore(cluster, node, "--execute")
+        node.start()
+        cluster.wait_for_leader("orders")
+        return differences({
+            "warnings": ((2, 1), (done.stderr.count("is not restored"), done.stderr.count("Offsets 2 to 2"))),
+            "records": ([0, 1, 3, 4], numbers_of(cluster, "orders")),
+        })  # fmt: skip
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def a_cluster_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
+    """The steps of docs/tiered-storage.md, after a first start with empty disks, which gets the old cluster id."""
+    first = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        for node in cluster.nodes:
+            node.use_options("--cluster", cluster.hosts)
+        cluster.start()
+        prepare_history(cluster, store, 3)
+        topic_id = cluster.query("topic", "describe", "orders")[0]["id"]
+        for is_mistake in (True, False):
+            for node in cluster.nodes:
+                node.kill()
+                node.lose_disk()
+            if not is_mistake:
+                offline(cluster, "restore", "--execute", settings=store.settings() | {"node.id": "1", "log.dirs": str(first.data)}).check_returncode()
+            cluster.start()
+            if is_mistake:
+                cluster.create("orders", *TIERED)
+                require(lambda: "an earlier cluster" in first.log(), "the empty cluster notices that the bucket is not its own")
+        for topic in ("orders", "payments", "plain"):
+            must(cluster, "topic", "alter", topic, "--replication-factor", "3")
+        for topic in ("orders", "payments", "__remote_log_metadata", "__consumer_offsets"):
+            cluster.wait_for_isr(topic, 3, seconds=PATIENCE)
+        first.stop()
+        cluster.wait_for_leader("orders", other_than=first)
+        return check_history(cluster, topic_id)

@@ -1,0 +1,126 @@
+"""AWS's sources of credentials, through `ringmain tier test`. The store and all sources are one mock on loopback, and the instance
+metadata service is always disabled or redirected to it."""
+
+from __future__ import annotations
+
+import http.server
+import json
+import re
+import subprocess
+import threading
+import urllib.parse
+
+from tests.harness.nodes import Cluster
+from tests.harness.scenario import Tier, scenario
+
+ROLE = "/latest/meta-data/iam/security-credentials/"
+SECRET = "never-printed"
+
+
+class Mock(http.server.ThreadingHTTPServer):
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.objects: dict[str, bytes] = {}
+        self.signers: set[str] = set()  # "key id/session token" of the accepted requests
+        self.expired: list[str] = []  # key ids that the next renewals return before the valid one
+        self.renewal_count = 0
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def issue(self, name: str) -> dict[str, str]:
+        self.renewal_count += 1
+        key = self.expired.pop() if self.expired else name
+        return {"AccessKeyId": key, "SecretAccessKey": SECRET, "Token": "session", "Expiration": "2100-01-01T00:00:00Z"}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    server: Mock
+
+    def log_message(self, *words: object) -> None:
+        pass
+
+    def do_GET(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        status, text, headers = self.store(body) if self.path.startswith("/bucket/") else (*self.source(body), {})
+        self.send_response(status)
+        for name, value in {"Content-Length": str(len(text)), **headers}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    do_PUT = do_POST = do_DELETE = do_GET
+
+    def source(self, body: bytes) -> tuple[int, str]:
+        form = dict(urllib.parse.parse_qsl(body.decode()))
+        if form.get("WebIdentityToken") == "a.b+c" and form.get("RoleArn") == "arn:aws:iam::1:role/r":
+            keys = self.server.issue("web") | {"SessionToken": "session"}
+            return 200, "<Credentials>" + "".join(f"<{name}>{value}</{name}>" for name, value in keys.items()) + "</Credentials>"
+        if self.path == "/container" and self.headers["Authorization"] == "a.b+c":
+            return 200, json.dumps(self.server.issue("container"))
+        if (self.command, self.path) == ("PUT", "/latest/api/token") and self.headers["x-aws-ec2-metadata-token-ttl-seconds"]:
+            return 200, "imds"
+        if self.path.startswith(ROLE) and self.headers["x-aws-ec2-metadata-token"] == "imds":
+            return 200, json.dumps(self.server.issue("instance")) if self.path == ROLE + "role" else "role\n"
+        return 401, ""
+
+    def store(self, body: bytes) -> tuple[int, str, dict[str, str]]:
+        signer = re.split("[=/]", self.headers["Authorization"])[1]
+        if signer == "expired":
+            return 400, "<Error><Code>ExpiredToken</Code></Error>", {}
+        self.server.signers.add(f"{signer}/{self.headers.get('x-amz-security-token', '')}")
+        key, objects = self.path.removeprefix("/bucket/"), self.server.objects
+        if self.command == "PUT":
+            objects[key] = body
+        elif self.command == "DELETE":
+            del objects[key]
+        elif key in objects:
+            first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
+            return 206, objects[key][first : last + 1].decode(), {"Content-Range": f"bytes {first}-{last}/{len(objects[key])}"}
+        else:
+            entry = "<Contents><Key>{}</Key><Size>1</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>"
+            return 200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{''.join(map(entry.format, objects))}</ListBucketResult>", {}
+        return 200, "", {"ETag": "1"}
+
+
+def try_store(cluster: Cluster, mock: Mock, variables: dict[str, str], *settings: str) -> str:
+    """Who signed the requests, or the error message."""
+    mock.signers.clear()
+    environment = {"AWS_EC2_METADATA_SERVICE_ENDPOINT": mock.url, "AWS_ENDPOINT_URL": mock.url, **variables}
+    words = [word for setting in ("ringmain.tier.url=s3://bucket", *settings) for word in ("--override", setting)]
+    done = subprocess.run([cluster.binary, "tier", "test", *words], env=environment, capture_output=True, text=True, timeout=120)
+    assert SECRET not in done.stdout + done.stderr
+    return " ".join(mock.signers) if done.returncode == 0 else done.stderr
+
+
+@scenario(Tier.CI, nodes="")
+def s3_credentials_come_from_the_first_source_that_has_any(cluster: Cluster) -> list[str]:
+    mock, folder = Mock(), cluster.folder
+    (folder / "token").write_text("a.b+c\n")
+    (folder / "properties").write_text(f"aws.access.key.id=file\naws.secret.access.key={SECRET}\n")
+    (folder / ".aws").mkdir()
+    (folder / ".aws/credentials").write_text("".join(f"[{n}]\naws_access_key_id={n}\naws_secret_access_key={SECRET}\n" for n in ("default", "other")))
+    container = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": f"{mock.url}/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": f"{folder}/token"}
+    sources = [  # each is added to those before it, and takes precedence
+        ("instance/session", {}),
+        ("container/session", container),
+        ("default/", {"HOME": str(folder)}),
+        ("other/", {"AWS_PROFILE": "other"}),
+        ("web/session", {"AWS_WEB_IDENTITY_TOKEN_FILE": f"{folder}/token", "AWS_ROLE_ARN": "arn:aws:iam::1:role/r"}),
+        ("variable/token", {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_SESSION_TOKEN": "token"}),
+    ]
+    variables: dict[str, str] = {}
+    results = []
+    for expected, more in sources:
+        variables |= more
+        results.append((expected, try_store(cluster, mock, variables)))
+    results.append(("file/", try_store(cluster, mock, variables, f"rsm.config.storage.aws.credentials.file={folder}/properties")))
+    mock.expired.append("expired")
+    results.append(("instance/session", try_store(cluster, mock, {})))
+    problems = [f"signed by {found!r}, not by {expected}" for expected, found in results if found != expected]
+
+    renewal_count = mock.renewal_count
+    disguised = container | {"AWS_CONTAINER_CREDENTIALS_FULL_URI": f"http://localhost:1@127.0.0.1:{mock.server_port}/container"}
+    for expected, more in [("set AWS_ACCESS_KEY_ID", {"AWS_EC2_METADATA_DISABLED": "true"}), ("its URL must use https", disguised)]:
+        if expected not in (found := try_store(cluster, mock, more)):
+            problems.append(f"expected {expected!r}: {found!r}")
+    return problems + ["a source that is disabled or refused was asked"] * (mock.renewal_count != renewal_count)
