@@ -3,6 +3,7 @@
 
 #include "net/broker/control.h"
 #include "tests/sim/cluster_compaction.h"
+#include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_power.h"
 #include "tests/sim/cluster_stale.h"
 #include "tests/sim/cluster_tiered.h"
@@ -72,6 +73,7 @@ void cluster_pass(struct cluster *cluster)
     if (cluster->is_stormy && now_ns >= cluster->next_trouble_ns)
         cluster_make_trouble(cluster);
     cluster_turn_clients(cluster);
+    cluster_turn_members(cluster);
 }
 
 void cluster_wait_ms(struct cluster *cluster, int ms)
@@ -115,6 +117,7 @@ static void open_cluster(struct cluster *cluster)
     cluster_open_admin(cluster);
     cluster_open_clients(cluster);
     cluster_open_group(cluster);
+    cluster_open_members(cluster);
 }
 
 /* ---- the end ---------------------------------------------------------------------------------------------------- */
@@ -222,9 +225,11 @@ static void come_right(struct cluster *cluster)
     for (int i = 0; i < cluster->writer_count; i++)
         cluster->writers[i].acked = 0;
     memset(cluster->group.has_moved, 0, sizeof cluster->group.has_moved);
+    cluster_reset_members_progress(cluster);
     wait_until(cluster, is_whole, "not every partition is led and in sync");
     wait_until(cluster, everybody_wrote, "not everybody can write");
     wait_until(cluster, cluster_group_has_moved, "the group does not commit for every partition");
+    wait_until(cluster, cluster_members_have_progressed, "a consumer or streams group leaves a partition unread");
     cluster->is_quiet = true;
     wait_until(cluster, writes_are_over, "not every write has an answer");
     if (cluster->has_txns && !cluster_txns_check(&cluster->txns, cluster->right_by_ns))
@@ -324,6 +329,7 @@ static void close_cluster(struct cluster *cluster)
         if (sim_node_is_on(cluster->hosts[i].node))
             host_crash(&cluster->hosts[i], SIM_KILL);
     cluster_close_clients(cluster);
+    cluster_close_members(cluster);
     cluster_close_gray(cluster);
     sim_node_crash(cluster->client_node, SIM_KILL);
     sim_close(cluster->sim);
@@ -408,10 +414,11 @@ uint64_t cluster_run(uint64_t seed, enum cluster_topic topic, bool verbose, char
         report, report_size,
         "trace %016" PRIx64 " events %" PRIu64 " virtual %" PRId64
         " ms acked %d read %d unknown %d kills %d cuts %d stops %d moved %d deleted %d nodes %d transactions %d of %d"
-        " accepted %d commits %d",
+        " accepted %d handovers %d commits %d",
         trace, sim_event_count(cluster->sim), sim_now_ns(cluster->sim) / MS, cluster->acked, cluster->read,
         cluster->unknown, cluster->kills, cluster->power_cuts, cluster->clean_stops, cluster->moved, cluster->deleted,
-        cluster->count, cluster->txns.committed, cluster->txns.count, cluster->share.accepted_count, cluster->group.commits);
+        cluster->count, cluster->txns.committed, cluster->txns.count, cluster->share.accepted_count,
+        cluster_members_handover_count(cluster), cluster->group.commits);
     close_cluster(cluster);
     free(cluster);
     return trace;

@@ -1,5 +1,6 @@
 /* The nodes of a simulated cluster: their settings, and whoever starts them again. */
 #include "io/sim/sim_store.h"
+#include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_world.h"
 
 #include <inttypes.h>
@@ -54,6 +55,17 @@ static void set_paces(struct cluster *cluster, struct settings *settings)
 {
     set(settings, "group.initial.rebalance.delay.ms=0");
     set(settings, "group.min.session.timeout.ms=%d", SESSION_MS);
+    if (cluster_has_members(cluster)) {
+        for (int i = 0; i < 2; i++) {
+            const char *type = i == 0 ? "consumer" : "streams";
+            set(settings, "group.%s.session.timeout.ms=%d", type, SESSION_MS);
+            set(settings, "group.%s.min.session.timeout.ms=%d", type, SESSION_MS);
+            set(settings, "group.%s.heartbeat.interval.ms=300", type);
+            set(settings, "group.%s.min.heartbeat.interval.ms=300", type);
+        }
+        set(settings, "group.streams.initial.rebalance.delay.ms=500");
+        set(settings, "group.streams.num.standby.replicas=1");
+    }
     if (cluster->snapshots) {
         set(settings, "metadata.log.max.record.bytes.between.snapshots=%d", cluster_between(cluster, 500, 4000));
         set(settings, "metadata.log.segment.ms=%d", cluster_between(cluster, 500, 3000));

@@ -9,6 +9,7 @@
  *   cluster_tiered.c   the object store of a tiered topic, and crashes during uploads and deletions
  *   cluster_inside.c   what must hold between the nodes at any moment
  *   cluster_group.c    members of a group, and who watches its offsets
+ *   cluster_members.c  members of a consumer group and a streams group
  *   cluster_clients.c  questions to nodes; writers and a reader
  *   cluster_admin.c    who leads what; moves, deletions, elections, topics that come and go
  *   cluster_audit.c    all that all replicas have, against what the clients know
@@ -202,8 +203,9 @@ struct cluster {
     struct reader reader;
     struct admin admin;
     struct cluster_group group;
-    struct cluster_gray *gray;     /* NULL: this seed has no gray failure */
-    struct cluster_tiered *tiered; /* NULL: the topic is not tiered */
+    struct cluster_members *members; /* NULL: this seed has none */
+    struct cluster_gray *gray;       /* NULL: this seed has no gray failure */
+    struct cluster_tiered *tiered;   /* NULL: the topic is not tiered */
     struct cluster_inside inside;
     struct foreign_change foreign[FOREIGN_CHANGES_MAX];
     int foreign_count;
