@@ -1,4 +1,5 @@
 #include "core/config/cordons.h"
+#include "core/config/group_bounds.h"
 #include "core/config/internal.h"
 
 #include <stdio.h>
@@ -233,6 +234,8 @@ enum err config_load(const struct config_layers *given, struct arena *arena, str
         err = config_name_idle_keys(layers->node, arena, problems);
     if (err == ERR_OK)
         err = check_together(config, arena, problems, layers->node);
+    if (err == ERR_OK)
+        err = group_bounds_check(config, arena, problems, layers->node);
     if (err == ERR_OK)
         err = check_variables(config, arena, problems, layers->broker);
     if (err == ERR_OK)

@@ -8,7 +8,6 @@
 #include "net/cli/cluster.h"
 
 #include <stdarg.h>
-#include <strings.h>
 
 enum { PREFLIGHT_MESSAGE_BYTES = 8192, PREFLIGHT_SHOWN_PER_CHECK = 20 };
 
@@ -104,27 +103,6 @@ static void preflight_check_missing_brokers(struct preflight *preflight)
                 "This broker is fenced, so its configuration could not be checked. Start it or unregister it.");
 }
 
-static void preflight_check_groups(struct preflight *preflight, int32_t node)
-{
-    struct list_groups_request request;
-    struct list_groups_response response = {0};
-    WIRE_DEFAULTS(list_groups_request_schema, &request);
-    if (!preflight_call(preflight, node, API_LIST_GROUPS, &request, &response, &response.error_code))
-        return;
-    for (int32_t i = 0; i < response.groups.count; i++) {
-        const struct list_groups_response_listed_group *group = &response.groups.items[i];
-        struct slice type = group->group_type;
-        if (type.length == 0 || (type.length == 7 && strncasecmp((const char *)type.data, "classic", 7) == 0))
-            continue;
-        bool is_share = type.length == 5 && strncasecmp((const char *)type.data, "share", 5) == 0;
-        preflight_add(preflight, preflight->problems, "group", group->group_id,
-                      "This is a %.*s group (state %.*s), and only the classic protocol is supported. %s",
-                      SLICE_ARG(type), SLICE_ARG(group->group_state),
-                      is_share ? "Its state is kept, but share consumers cannot read."
-                               : "Set group.protocol=classic in its clients; its offsets are kept.");
-    }
-}
-
 static void preflight_check_client_metrics(struct preflight *preflight)
 {
     int8_t type = CONFIG_RESOURCE_CLIENT_METRICS;
@@ -198,8 +176,6 @@ int cluster_preflight(struct cli *cli, const struct cluster_options *options)
     for (int32_t i = 0; i < preflight.metadata.brokers.count; i++)
         preflight_check_broker_config(&preflight, preflight.metadata.brokers.items[i].node_id);
     preflight_check_topic_configs(&preflight);
-    for (int32_t i = 0; i < preflight.metadata.brokers.count; i++)
-        preflight_check_groups(&preflight, preflight.metadata.brokers.items[i].node_id);
     preflight_check_client_metrics(&preflight);
     bool is_complete = (!preflight.is_out_of_memory && !cli->arena.failed) || cli_out_of_memory();
     if (is_complete)

@@ -1,5 +1,6 @@
 /* The configuration checks of `ringmain cluster preflight`. What a broker describes is loaded with the code that
  * `ringmain start` uses, so the result follows this build's real rules. */
+#include "core/config/group_bounds.h"
 #include "core/meta/image.h"
 #include "core/wire/error.h"
 #include "net/cli/preflight.h"
@@ -49,6 +50,11 @@ static void preflight_check_ignored(struct preflight *preflight, struct slice br
             (entry->is_sensitive || !slice_equal_string(entry->value, preflight_ignored[i].harmless)))
             preflight_add(preflight, preflight->problems, "broker", broker, "%s is set. %s", preflight_ignored[i].key,
                           preflight_ignored[i].consequence);
+    const char *key = is_set ? arena_string(&preflight->cli->arena, entry->name.data, entry->name.length) : NULL;
+    if (key != NULL && entry->value.length > 0 &&
+        group_bounds_names_plugin(key, arena_string(&preflight->cli->arena, entry->value.data, entry->value.length)))
+        preflight_add(preflight, preflight->problems, "broker", broker,
+                      "%s names a Java plugin, which is not loaded, so no group could use that assignor.", key);
 }
 
 /* An entry's synonyms are its values in each layer. The values of passwords and of unknown keys are not sent. */

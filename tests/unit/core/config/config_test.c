@@ -45,6 +45,19 @@ static bool has_problem(const struct fixture *f, bool is_error, int line, const 
     return false;
 }
 
+static void group_keys_that_contradict_each_other_are_warned_of(void **state)
+{
+    struct fixture f = begin();
+    assert_int_equal(
+        load(&f, "group.streams.heartbeat.interval.ms=45000\ngroup.consumer.assignors=range, com.example.Mine"),
+        ERR_OK);
+    assert_int_equal(f.problems.count, 3);
+    assert_true(has_problem(&f, false, 1, "should be at most group.streams.max.heartbeat.interval.ms=15000"));
+    assert_true(has_problem(&f, false, 1, "should be less than group.streams.session.timeout.ms=45000"));
+    assert_true(has_problem(&f, false, 2, "Java plugins are not loaded"));
+    end(&f);
+}
+
 static void no_file_at_all_gives_a_broker_on_loopback(void **state)
 {
     struct fixture f = begin();
@@ -623,6 +636,7 @@ static void the_documentation_in_the_tree_is_that_of_the_tables(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(group_keys_that_contradict_each_other_are_warned_of),
         cmocka_unit_test(no_file_at_all_gives_a_broker_on_loopback),
         cmocka_unit_test(properties_are_read_as_java_reads_them),
         cmocka_unit_test(a_file_is_read_in_whatever_encoding_it_was_saved),
