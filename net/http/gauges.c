@@ -144,26 +144,45 @@ static void of_quorum(const struct quorum *quorum, uint64_t *values)
     values[METRIC_METADATA_LAG] = values[METRIC_QUORUM_END] - 1 - values[METRIC_METADATA_OFFSET];
 }
 
-static enum metric group_state(const char *state)
+static const struct {
+    enum group_type type;
+    enum metric metric;
+    const char *state;
+} group_states[] = {
+    {GROUP_TYPE_CLASSIC, METRIC_GROUPS_EMPTY, "Empty"},
+    {GROUP_TYPE_CLASSIC, METRIC_GROUPS_PREPARING, "PreparingRebalance"},
+    {GROUP_TYPE_CLASSIC, METRIC_GROUPS_COMPLETING, "CompletingRebalance"},
+    {GROUP_TYPE_CLASSIC, METRIC_GROUPS_STABLE, "Stable"},
+    {GROUP_TYPE_CLASSIC, METRIC_GROUPS_DEAD, "Dead"},
+    {GROUP_TYPE_CONSUMER, METRIC_CONSUMER_GROUPS_EMPTY, "Empty"},
+    {GROUP_TYPE_CONSUMER, METRIC_CONSUMER_GROUPS_ASSIGNING, "Assigning"},
+    {GROUP_TYPE_CONSUMER, METRIC_CONSUMER_GROUPS_RECONCILING, "Reconciling"},
+    {GROUP_TYPE_CONSUMER, METRIC_CONSUMER_GROUPS_STABLE, "Stable"},
+    {GROUP_TYPE_SHARE, METRIC_SHARE_GROUPS_EMPTY, "Empty"},
+    {GROUP_TYPE_SHARE, METRIC_SHARE_GROUPS_STABLE, "Stable"},
+    {GROUP_TYPE_STREAMS, METRIC_STREAMS_GROUPS_EMPTY, "Empty"},
+    {GROUP_TYPE_STREAMS, METRIC_STREAMS_GROUPS_NOT_READY, "NotReady"},
+    {GROUP_TYPE_STREAMS, METRIC_STREAMS_GROUPS_ASSIGNING, "Assigning"},
+    {GROUP_TYPE_STREAMS, METRIC_STREAMS_GROUPS_RECONCILING, "Reconciling"},
+    {GROUP_TYPE_STREAMS, METRIC_STREAMS_GROUPS_STABLE, "Stable"},
+};
+
+static enum metric group_state(const struct group_listing *listing)
 {
-    static const struct {
-        const char *name;
-        enum metric metric;
-    } states[] = {{"Empty", METRIC_GROUPS_EMPTY},
-                  {"PreparingRebalance", METRIC_GROUPS_PREPARING},
-                  {"CompletingRebalance", METRIC_GROUPS_COMPLETING},
-                  {"Stable", METRIC_GROUPS_STABLE},
-                  {"Dead", METRIC_GROUPS_DEAD}};
-    for (size_t i = 0; i < COUNT_OF(states); i++)
-        if (strcmp(states[i].name, state) == 0)
-            return states[i].metric;
+    for (size_t i = 0; i < COUNT_OF(group_states); i++)
+        if (group_states[i].type == listing->type && strcmp(group_states[i].state, listing->state) == 0)
+            return group_states[i].metric;
     return METRIC_GROUPS_OTHER;
 }
 
 static void of_groups(struct groups *groups, uint64_t *values)
 {
-    for (int i = METRIC_GROUPS_EMPTY; i <= METRIC_GROUPS_OTHER; i++)
-        values[i] = 0;
+    for (size_t i = 0; i < COUNT_OF(group_states); i++)
+        values[group_states[i].metric] = 0;
+    values[METRIC_GROUPS_OTHER] = 0;
+    values[METRIC_CONSUMER_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_CONSUMER);
+    values[METRIC_SHARE_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_SHARE);
+    values[METRIC_STREAMS_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_STREAMS);
     values[METRIC_GROUPS] = values[METRIC_GROUP_OFFSETS] = 0;
     values[METRIC_GROUP_RECORDS_SKIPPED] = coordinator_skipped_count(groups_coordinator(groups));
     for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
@@ -175,7 +194,7 @@ static void of_groups(struct groups *groups, uint64_t *values)
         for (struct group *group = group_list_next(machine, NULL, &listing); group != NULL;
              group = group_list_next(machine, group, &listing)) {
             values[METRIC_GROUPS]++;
-            values[group_state(listing.state)]++;
+            values[group_state(&listing)]++;
         }
         groups_leave(machine);
     }

@@ -1,5 +1,9 @@
 /* The parts of a report that are about topics and groups. */
 #include "core/coordinator/groups.h"
+#include "core/group/consumer/consumer_group.h"
+#include "core/group/overview.h"
+#include "core/group/share/share_group.h"
+#include "core/group/streams/streams_group.h"
 #include "core/wire/error.h"
 #include "net/http/report.h"
 
@@ -155,6 +159,7 @@ void report_group_sums(struct report *report, const struct scrape_facts *facts)
                 continue;
             emit_object(emit, NULL);
             emit_text(emit, "id", listing.id);
+            emit_string(emit, "type", group_type_name(listing.type));
             emit_string(emit, "state", listing.state);
             emit_int(emit, "members", group_member_count(group));
             report_group_topics(report, facts->image, group);
@@ -165,25 +170,77 @@ void report_group_sums(struct report *report, const struct scrape_facts *facts)
     emit_array_end(emit);
 }
 
-static void report_members(struct report *report, const struct group_machine *machine)
+/* False: no memory. */
+static bool report_describe(const struct group_machine *machine, const struct group_listing *listing,
+                            struct arena *arena, struct group_overview *out)
+{
+    struct consumer_group_describe_response_group consumer = {.group_id = listing->id};
+    struct share_group_describe_response_group share;
+    struct streams_group_describe_response_group streams;
+    switch (listing->type) {
+    case GROUP_TYPE_CONSUMER:
+        return consumer_group_describe(machine, arena, &consumer) && group_overview_of_consumer(&consumer, arena, out);
+    case GROUP_TYPE_SHARE:
+        return share_group_describe(machine, listing->id, arena, &share) && group_overview_of_share(&share, arena, out);
+    case GROUP_TYPE_STREAMS:
+        return streams_group_describe(machine, listing->id, arena, &streams) &&
+               group_overview_of_streams(&streams, arena, out);
+    default:
+        return group_describe(machine, listing->id, DESCRIBE_GROUPS_VERSION, arena, &out->described);
+    }
+}
+
+static void report_names(struct emit *emit, const char *key, const struct names *names)
+{
+    emit_array(emit, key);
+    for (int i = 0; i < names->count; i++)
+        emit_string(emit, NULL, names->items[i]);
+    emit_array_end(emit);
+}
+
+static void report_assignment(struct report *report, const struct group_overview_member *member)
 {
     struct emit *emit = &report->emit;
-    struct describe_groups_response_described_group described = {0};
+    emit_int(emit, "epoch", member->epoch);
+    emit_array(emit, "topics");
+    for (int32_t i = 0; i < member->topic_count; i++) {
+        const struct group_named_partitions *topic = &member->topics[i];
+        if (!report_shows(report, ACL_TOPIC, topic->topic_name))
+            continue;
+        emit_object(emit, NULL);
+        emit_text(emit, "topic", topic->topic_name);
+        emit_ints(emit, "partitions", topic->partitions.items, topic->partitions.count);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+    report_names(emit, "active_tasks", &member->active_tasks);
+    report_names(emit, "standby_tasks", &member->standby_tasks);
+}
+
+static void report_members(struct report *report, const struct group_machine *machine,
+                           const struct group_listing *listing)
+{
+    struct emit *emit = &report->emit;
+    struct group_overview overview = {0};
     struct arena arena;
     arena_init(&arena, emit->out.mem, DESCRIPTION_BYTES);
-    if (!group_describe(machine, report->subject, DESCRIBE_GROUPS_VERSION, &arena, &described))
+    if (!report_describe(machine, listing, &arena, &overview))
         emit->out.failed = true;
-    emit_text(emit, "protocol_type", described.protocol_type);
-    emit_text(emit, "assignor", described.protocol_data);
+    emit_string(emit, "type", group_type_name(listing->type));
+    emit_optional(emit, "epoch", overview.members != NULL ? overview.epoch : -1);
+    emit_text(emit, "protocol_type", overview.described.protocol_type);
+    emit_text(emit, "assignor", overview.described.protocol_data);
     emit_array(emit, "members");
-    for (int32_t i = 0; !emit->out.failed && i < described.members.count; i++) {
-        const struct describe_groups_response_described_group_member *member = &described.members.items[i];
+    for (int32_t i = 0; !emit->out.failed && i < overview.described.members.count; i++) {
+        const struct describe_groups_response_described_group_member *member = &overview.described.members.items[i];
         emit_object(emit, NULL);
         emit_text(emit, "id", member->member_id);
         emit_text(emit, "instance_id", member->group_instance_id);
         emit_text(emit, "client_id", member->client_id);
         emit_text(emit, "host", member->client_host);
         emit_base64(emit, "assignment", member->member_assignment);
+        if (overview.members != NULL)
+            report_assignment(report, &overview.members[i]);
         emit_object_end(emit);
     }
     emit_array_end(emit);
@@ -226,7 +283,7 @@ void report_group(struct report *report, const struct scrape_facts *facts)
         report->error = KAFKA_ERROR_GROUP_ID_NOT_FOUND;
     } else {
         emit_string(&report->emit, "state", listing.state);
-        report_members(report, machine);
+        report_members(report, machine, &listing);
         report_offsets(report, facts->image, group);
     }
     groups_leave(machine);

@@ -1,17 +1,21 @@
-// The list of consumer groups, and one group with its members and offsets.
+// The list of groups of all types, and one group with its members and offsets.
 import * as format from "./format.js";
 import {get} from "./model.js";
 import {Table, badge, fill, h, link, notice, numberColumn, tile, title, toned} from "./widgets.js";
 
 const LATE_MS = 5 * 60000;
 
-const stateBadge = state =>
-  (state.includes("Rebalance") ? badge("Rebalancing", "warn") : badge(state, state === "Stable" ? "good" : ""));
-const lagTime = ms => toned(format.duration(ms), ms > LATE_MS && "warn");
-const lagRecords = (lag, group) => `${group.isPartial ? "≥ " : ""}${format.count(lag)}`;
+const STATE_TONES = {Stable: "good", Assigning: "warn", Reconciling: "warn", NotReady: "warn"};
+const stateBadge = state => (state.includes("Rebalance") ? badge("Rebalancing", "warn") : badge(state, STATE_TONES[state] ?? ""));
+const typeOf = group => group.type ?? "classic"; // nodes of earlier releases name none
+// A share group's progress is stored by the share coordinators, not with the group.
+const hasOffsets = group => group.type !== "share";
+const lagTime = (ms, row) => (hasOffsets(row) ? toned(format.duration(ms), ms > LATE_MS && "warn") : "–");
+const lagRecords = (lag, group) => (hasOffsets(group) ? `${group.isPartial ? "≥ " : ""}${format.count(lag)}` : "–");
 
 export function groupTable({heading, isCompact}) {
   const details = [
+    {title: "Type", value: typeOf, kind: "optional"},
     numberColumn("Members", "members", format.count, "optional"),
     {title: "Topics", value: group => group.topics.map(entry => entry.topic).join(", "), kind: "name.optional",
       show: (_, group) => group.topics.slice(0, 20).map((entry, index) => h("span", index > 0 && ", ", link("topics", entry.topic)))},
@@ -56,6 +60,17 @@ function assignmentOf(member) {
   return assigned;
 }
 
+function partitionsOf(member, group) {
+  if (member.topics) return member.topics.flatMap(entry => entry.partitions.map(partition => `${entry.topic}-${partition}`));
+  return group.protocol_type === "consumer" ? assignmentOf(member) : [];
+}
+
+function summaryOf(member) {
+  const shorten = names => names.slice(0, 12).join(" ") + (names.length > 12 ? " …" : "");
+  const active = shorten(member.active_tasks?.length ? member.active_tasks : member.assigned);
+  return member.standby_tasks?.length ? `${active} (standby ${shorten(member.standby_tasks)})` : active;
+}
+
 export function groupPage(id) {
   const heading = h(".title"), notices = h(".notices"), tiles = h(".tiles");
   const offsets = new Table({heading: "Offsets", pageSize: 25, sort: 5, descending: true, search: row => `${row.topic} ${row.owner}`,
@@ -73,6 +88,7 @@ export function groupPage(id) {
     {title: "Host", value: member => member.host.replace(/^\//, "")},
     {title: "Member id", value: member => member.instance_id ?? member.id, kind: "name.mono.muted.optional"},
     {title: "Partitions", value: member => member.assigned.length, kind: "number"},
+    {title: "Assignment", value: summaryOf, kind: "name.mono.muted.optional"},
   ]});
   const body = h(".stack", tiles, offsets.element, members.element);
   let detail = null;
@@ -83,9 +99,10 @@ export function groupPage(id) {
       try {
         if (!group) throw new Error("There is no such group.");
         detail = await get("api/group", {name: id, node: group.node});
-        for (const member of detail.members) member.assigned = detail.protocol_type === "consumer" ? assignmentOf(member) : [];
+        for (const member of detail.members) member.assigned = partitionsOf(member, detail);
         const owners = new Map(detail.members.flatMap(member => member.assigned.map(partition => [partition, member.client_id])));
         offsets.setRows(detail.offsets.map(row => ({...row, owner: owners.get(`${row.topic}-${row.partition}`) ?? "–"})));
+        offsets.element.hidden = !hasOffsets(detail);
         members.setRows(detail.members);
         fill(notices);
         body.hidden = false;
@@ -97,10 +114,12 @@ export function groupPage(id) {
     isWaiting: snapshot => !snapshot.isComplete && !snapshot.groups.some(group => group.id === id),
     update(snapshot) {
       const group = snapshot.groups.find(candidate => candidate.id === id);
-      fill(heading, title(id, "Groups", group && stateBadge(group.state)));
+      fill(heading, title(id, "Groups", group && stateBadge(group.state), group && badge(typeOf(group), "")));
       fill(tiles, group && [
-        tile("Lag", lagRecords(group.lag, group), "records"),
-        tile("Behind by", format.duration(group.lagMs), "age of the oldest unread record", group.lagMs > LATE_MS ? "warn" : ""),
+        ...(hasOffsets(group) ? [
+          tile("Lag", lagRecords(group.lag, group), "records"),
+          tile("Behind by", format.duration(group.lagMs), "age of the oldest unread record", group.lagMs > LATE_MS ? "warn" : ""),
+        ] : [tile("Lag", "–", "shown by ringmain group lag")]),
         tile("Members", format.count(group.members), detail?.assignor ? `Assignor ${detail.assignor}` : "No assignor"),
         tile("Coordinator", `Node ${group.node}`, format.plural(group.topics.length, "topic")),
       ]);
