@@ -51,6 +51,7 @@ public class Migration {
                     case "committed" -> admin.listConsumerGroupOffsets(words[1]).partitionsToOffsetAndMetadata().get()
                             .forEach((partition, committed) -> lines.add(partition + " " + committed.offset()));
                     case "describe" -> describe(admin, words[1].equals("modern"));
+                    case "groups" -> describeGroups(admin, words[1].equals("modern"));
                     default -> throw new IllegalArgumentException(line);
                 }
             }
@@ -170,6 +171,8 @@ public class Migration {
             streams.close(org.apache.kafka.streams.CloseOptions.groupMembershipOperation(
                     org.apache.kafka.streams.CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
         }
+        // An empty group without offsets would expire.
+        admin.alterStreamsGroupOffsets("streamed", Map.of(new TopicPartition(DATA, 0), new OffsetAndMetadata(1))).all().get();
     }
 
     /** Joins and prints the positions that it is given. Commits `offset` unless that is negative. A static member stays. */

@@ -139,11 +139,21 @@ def cleaned_offsets(directories: list[Path]) -> dict[str, int]:
     return {topic: int(offset) for topic, _, offset in lines}
 
 
+def consume_ours(client: Client, group: str, level: str, offset: int) -> list[str]:
+    """As the static member that fill() has left in the group, where there is one."""
+    return client.run(f"consume {group} consumer {offset} static" if level == "modern" else f"consume {group} classic {offset}")
+
+
+def check_groups(client: Client, level: str, described: set[str]) -> list[str]:
+    """Ringmain describes the groups of all types as Apache Kafka did."""
+    return [f"Ringmain describes {line}" for line in client.run(f"groups {level}") if line not in described and "ours" not in line]
+
+
 def work_under_ringmain(cluster: Cluster, client: Client, level: str, directories: list[Path]) -> list[str]:
     """Returns when a new snapshot is written, and compaction has passed everything that Apache Kafka wrote."""
     node, problems = cluster.node(1), []
-    if client.run("consume ours-early classic 6") != [f"data-{i} {5 if level == 'modern' else -1}" for i in range(2)]:
-        problems.append("a classic consumer does not get the offsets of the consumer group that it takes over")
+    if consume_ours(client, "ours-early", level, 6) != [f"data-{i} {5 if level == 'modern' else -1}" for i in range(2)]:
+        problems.append("a consumer does not get the offsets that its group committed under Apache Kafka")
     if (offsets := client.run("committed moved")) != ["data-0 11", "data-1 11"]:
         problems.append(f"a group that changed its type has the offsets {offsets}")
     snapshots = set(node.data.glob("__cluster_metadata-0/*.checkpoint"))
@@ -176,21 +186,20 @@ def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
     expected: dict[str, list[str]] = {}
     if level == "modern":
         client.run(f"config BROKER 1 cordoned.log.dirs {directories[1]}")
-        expected |= {"group": ["moved", "shared", "streamed"], "client-metrics": ["subscription"]}
+        expected |= {"client-metrics": ["subscription"]}
     before = settled_description(client, level)
     problems = check_preflight(cluster, expected)
     problems += [f"nothing was stored of {kind}" for kind in ALWAYS_STORED - {line.split()[0] for line in before}]
 
     switch(node, "R", RINGMAIN_SETTINGS)
     problems += work_under_ringmain(cluster, client, level, directories)
-    if ("holds groups of protocols" in node.log()) != (level == "modern"):
-        problems.append("the warning about groups of newer protocols is missing or wrong")
+    problems += check_groups(client, level, before)
     switch(node, "R", {"metadata.log.max.record.bytes.between.snapshots": "1"})  # from its own snapshot, and without compaction
-    client.run("consume ours-late classic 6")
+    consume_ours(client, "ours-late", level, 6)
 
     switch(node, "A", apache)
     for group in ("ours-early", "ours-late"):
-        if client.run(f"consume {group} {'consumer' if level == 'modern' else 'classic'} -1") != ["data-0 6", "data-1 6"]:
+        if consume_ours(client, group, level, -1) != ["data-0 6", "data-1 6"]:
             problems.append(f"Apache Kafka does not have the offsets that {group} committed under Ringmain")
     client.run("transact ours ours")
     after = settled_description(client, level)
