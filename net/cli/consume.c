@@ -1,5 +1,6 @@
 /* ringmain consume TOPIC: prints records, from where it is told, until it is told to stop. */
 #include "core/wire/error.h"
+#include "net/cli/consume_share.h"
 #include "net/cli/consumer.h"
 #include "net/cli/print.h"
 
@@ -145,13 +146,12 @@ static bool give_positions_to_reader(struct consumer *consumer)
     return true;
 }
 
-static bool print_record(struct consumer *consumer, const struct reader_record *record)
+bool consumer_print(struct consumer *consumer, int32_t partition, const struct fetched_record *data)
 {
-    const struct fetched_record *data = &record->data;
     const struct batch_record content = {
         .key = data->key, .value = data->value, .header_count = data->header_count, .headers = data->headers};
     const struct format_record one = {.topic = consumer->topic,
-                                      .partition = record->range->partition,
+                                      .partition = partition,
                                       .offset = data->offset,
                                       .timestamp = data->timestamp,
                                       .record = &content};
@@ -160,10 +160,8 @@ static bool print_record(struct consumer *consumer, const struct reader_record *
         is_printed = format_print_json(stdout, &one) || cli_out_of_memory();
     else
         format_print(stdout, consumer->format, &one);
-    is_printed = is_printed && !ferror(stdout); /* consumer_round says why */
+    is_printed = is_printed && !ferror(stdout); /* cli_flush says why */
     consumer->printed += is_printed;
-    if (!is_printed)
-        reader_unread(&consumer->reader);
     return is_printed;
 }
 
@@ -191,8 +189,10 @@ static bool print_fetched(struct consumer *consumer)
     while (!consumer_finished(consumer) && client->interrupts == 0) {
         struct reader_record record;
         enum reader_result result = reader_next(reader, &record);
-        if (result == READER_RECORD && !print_record(consumer, &record))
+        if (result == READER_RECORD && !consumer_print(consumer, record.range->partition, &record.data)) {
+            reader_unread(reader);
             return false;
+        }
         if (result == READER_FAILED)
             return report_failure(consumer);
         if (result == READER_END && consumer->position_count == 0) /* a group's member may have no partition */
@@ -280,10 +280,24 @@ static bool choose(struct consumer *consumer, const char *const *texts)
     return wrong == NULL;
 }
 
+static bool may_combine(const char *const *texts, bool has_start, const char *group, const char *instance,
+                        const char *share)
+{
+    bool has_position = texts[0] != NULL || texts[1] != NULL || texts[2] != NULL;
+    if ((group != NULL && has_position) || (group == NULL && instance != NULL))
+        return cli_error("--instance needs --group, and --group excludes --partition, --offset and --timestamp. "
+                         "--beginning and --end apply to partitions without a committed offset.");
+    if (share != NULL && (group != NULL || has_position || has_start || strcmp(texts[4], "uncommitted") != 0))
+        return cli_error("--share excludes --group, --partition, --isolation and the options that say where to start. "
+                         "The group's settings share.auto.offset.reset and share.isolation.level decide that: see "
+                         "ringmain config --help.");
+    return true;
+}
+
 int consume_command(int argc, char **argv)
 {
     const char *texts[5] = {[4] = "uncommitted"};
-    const char *group = NULL, *instance = NULL;
+    const char *group = NULL, *instance = NULL, *share = NULL;
     bool beginning = false, end = false;
     struct consumer consumer = {.only = -1, .offset = -1, .timestamp = FROM_BEGINNING, .count = -1, .format = "%v\\n"};
     const struct cli_option options[] = {
@@ -295,8 +309,11 @@ int consume_command(int argc, char **argv)
         {"--partition", "N", "Read only partition N.", .texts = &texts[0]},
         {"--group", "ID", "Join this consumer group and commit the offsets of the printed records.", .texts = &group},
         {"--instance", "ID", "Join as a static member with this group.instance.id.", .texts = &instance},
+        {"--share", "ID", "Join this share group, and accept each record that has been printed.", .texts = &share},
         {"--count", "N", "Exit after N records.", .texts = &texts[3]},
-        {"--exit", NULL, "Exit at the offsets that were the latest when the command started.",
+        {"--exit", NULL,
+         "Exit at the offsets that were the latest when the command started;\n"
+         "with --share, after two seconds without a record.",
          .flag = &consumer.exit_at_end},
         {"--isolation", "LEVEL",
          "With committed, skip aborted transactions and stop before open ones (default uncommitted).",
@@ -312,6 +329,7 @@ int consume_command(int argc, char **argv)
                           "  ringmain consume greetings --exit\n"
                           "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
                           "  ringmain consume orders --group billing      # Ctrl-C leaves the group\n"
+                          "  ringmain consume jobs --share workers        # a queue: each record goes to one member\n"
                           "  ringmain consume orders --json      # each record is a line of JSON\n",
                       .json_help = "Print each record as a JSON document on its own line.",
                       .options = options,
@@ -323,14 +341,9 @@ int consume_command(int argc, char **argv)
         fprintf(stderr, "ringmain: Give one topic and at most one of --beginning, --end, --offset and --timestamp.\n");
         return cli_misused(&cli);
     }
-    if ((group != NULL && (texts[0] != NULL || texts[1] != NULL || texts[2] != NULL)) ||
-        (group == NULL && instance != NULL)) {
-        fprintf(stderr,
-                "ringmain: --instance needs --group, and --group excludes --partition, --offset and --timestamp. "
-                "--beginning and --end apply to partitions without a committed offset.\n");
+    if (!may_combine(texts, beginning || end, group, instance, share))
         return CLI_USAGE;
-    }
-    cli.catch_signals = group != NULL;
+    cli.catch_signals = group != NULL || share != NULL;
     if (end)
         consumer.timestamp = FROM_END;
     consumer.cli = &cli;
@@ -339,7 +352,7 @@ int consume_command(int argc, char **argv)
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    bool ok = consume(&consumer, group, instance);
+    bool ok = share != NULL ? consume_share(&consumer, share) : consume(&consumer, group, instance);
     if (cli_is_terminal())
         fprintf(stderr, "Consumed %lld records.\n", (long long)consumer.printed);
     cli_disconnect(&cli);

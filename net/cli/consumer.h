@@ -41,6 +41,8 @@ bool consumer_ask_offset(struct consumer *consumer, const struct position *posit
                          int64_t *offset);
 /* Prints the records of the next responses; waits a little when there is nothing. */
 bool consumer_round(struct consumer *consumer);
+/* One record; counts it in `printed`. After false, cli_flush says why. */
+bool consumer_print(struct consumer *consumer, int32_t partition, const struct fetched_record *data);
 bool consumer_finished(const struct consumer *consumer); /* --count */
 bool consumer_at_end(const struct consumer *consumer);   /* of what it has, as of when it got it */
 

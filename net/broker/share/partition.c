@@ -398,7 +398,8 @@ static void share_write(struct share_partition *partition)
 static int64_t share_next_offset(const struct share_partition *partition)
 {
     int64_t first, last;
-    return share_window_plan(&partition->window, &(struct share_acquisition){.max_records = 1}, &first, &last) ? first : -1;
+    return share_window_plan(&partition->window, &(struct share_acquisition){.max_records = 1}, &first, &last) ? first
+                                                                                                               : -1;
 }
 
 /* Most writes only finish records, and then the fetches that wait for the log are left alone. */

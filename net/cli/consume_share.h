@@ -1,0 +1,10 @@
+/* net/cli/consume_share.h -- `ringmain consume TOPIC --share GROUP`: reads the topic as a queue. */
+#ifndef RINGMAIN_NET_CLI_CONSUME_SHARE_H
+#define RINGMAIN_NET_CLI_CONSUME_SHARE_H
+
+#include "net/cli/consumer.h"
+
+/* Until --count, --exit or a signal ends it. False: said why. */
+bool consume_share(struct consumer *consumer, const char *group);
+
+#endif
