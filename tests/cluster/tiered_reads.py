@@ -45,7 +45,7 @@ def wait_for_offset(node: Node, topic: str, at: int, expected: int, partition: i
 def append(node: Node, topic: str, batch: bytes, partitions: int = 1) -> None:
     with socket.create_connection((node.host, node.port), 60) as connection:
         for partition in range(partitions):
-            if not wait_for(lambda: frames.produce(connection, topic, [partition], batch) == [0], PATIENCE_SECONDS):  # noqa: B023
+            if not wait_for(lambda: frames.produce(connection, topic, [partition], batch, -1) == [0], PATIENCE_SECONDS):  # noqa: B023
                 raise RuntimeError(f"{topic}-{partition} takes no records")
 
 

@@ -2,6 +2,7 @@
  * the store is never mistaken for the end or the start of the log. */
 #include "core/remote_read/remote_find.h"
 #include "core/shard/log_dir_move.h"
+#include "tests/unit/core/objects/encrypt.h"
 #include "tests/unit/core/remote_read/fixture.h"
 
 static void write_segments(int segments, int batches, size_t batch_bytes)
@@ -182,6 +183,61 @@ static void an_offset_index_that_points_too_far_makes_nobody_skip_records(void *
     fixture_close();
 }
 
+/* Replaces the objects of the first segment with encrypted ones. */
+static void encrypt_segment(EVP_PKEY *pair, size_t chunk_bytes)
+{
+    static uint8_t object[LOG_BYTES];
+    char text[2048];
+    struct page json = {text, 0, sizeof text};
+    struct arena arena;
+    struct manifest plain;
+    size_t size = (size_t)written.segments[0].size_bytes, length = 0, last = 0;
+    arena_init(&arena, io_mem(io), 1 << 20);
+    assert_int_equal(manifest_parse(sim_store_get(sim, key_of(0, OBJECT_MANIFEST)), &arena, &plain), ERR_OK);
+    for (size_t pos = 0; pos < size; pos += chunk_bytes, length += last)
+        last = encrypt_chunk(log_bytes + pos, size_min(chunk_bytes, size - pos), object + length);
+    sim_store_put(sim, key_of(0, OBJECT_LOG), slice_of(object, length));
+    length = encrypt_chunk(sim_store_get(sim, key_of(0, OBJECT_INDEXES)).data,
+                           (size_t)plain.indexes[MANIFEST_OFFSET_INDEX].length, object);
+    sim_store_put(sim, key_of(0, OBJECT_INDEXES), slice_of(object, length));
+    const char *none = "{\"position\":0,\"size\":0}";
+    page_add(&json,
+             "{\"version\":\"1\",\"compression\":false,\"chunkIndex\":{\"type\":\"fixed\",\"originalChunkSize\":%zu,"
+             "\"originalFileSize\":%zu,\"transformedChunkSize\":%zu,\"finalTransformedChunkSize\":%zu},"
+             "\"segmentIndexes\":{\"offset\":{\"position\":0,\"size\":%zu},\"timestamp\":%s,"
+             "\"producerSnapshot\":%s,\"leaderEpoch\":%s}",
+             chunk_bytes, size, chunk_bytes + 28, last, length, none, none, none);
+    add_encryption(pair, &json);
+    page_add(&json, "}");
+    sim_store_put(sim, key_of(0, OBJECT_MANIFEST), slice_of(text, json.length));
+    arena_fini(&arena);
+}
+
+static void an_encrypted_segment_is_read_in_whole_chunks_once_its_key_is_there(void **state)
+{
+    EVP_PKEY *pair = EVP_RSA_gen(1536);
+    BIO *pem = BIO_new(BIO_s_mem());
+    char *pem_text;
+    assert_true(PEM_write_bio_PrivateKey(pem, pair, NULL, NULL, 0, NULL, NULL));
+    size_t pem_length = (size_t)BIO_get_mem_data(pem, &pem_text);
+    const struct chunks_private_key key = {"one", slice_of(pem_text, pem_length)};
+    fixture_open(11);
+    write_segments(2, 600, 16000);
+    encrypt_segment(pair, 1 << 20);
+    assert_int_equal(fetch(0, 1000)->read.error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    remote.private_keys = &key;
+    remote.private_key_count = 1;
+    run_for(2 * SECOND_NS);
+    fetch_all(1 << 20);
+    assert_in_range(sim_store_stats(sim)->get_bytes, 0, written.positions[written.count] * 5 / 4);
+    run_for(31 * SECOND_NS);
+    for (int i = 0; i < 10; i++)
+        consumer_check(fetch(random_offset() / 2, 1000));
+    fixture_close();
+    BIO_free(pem);
+    EVP_PKEY_free(pair);
+}
+
 static void expect_aborted(int64_t offset, int32_t max_bytes, const char *expected)
 {
     char found[64] = "";
@@ -347,6 +403,7 @@ int main(void)
         cmocka_unit_test(a_consumer_waits_without_an_error_for_the_store_and_for_the_catalog),
         cmocka_unit_test(a_missing_or_damaged_object_fails_only_its_own_offsets),
         cmocka_unit_test(an_offset_index_that_points_too_far_makes_nobody_skip_records),
+        cmocka_unit_test(an_encrypted_segment_is_read_in_whole_chunks_once_its_key_is_there),
         cmocka_unit_test(aborted_transactions_are_listed_wherever_their_markers_are),
         cmocka_unit_test(a_restarted_replica_keeps_its_remote_state_through_a_power_cut_and_a_move),
         cmocka_unit_test(local_segments_go_only_when_a_power_cut_cannot_lose_their_producers),
