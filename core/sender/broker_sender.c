@@ -66,6 +66,20 @@ static const struct image_endpoint *broker_queue_endpoint(const struct image *im
     return broker == NULL || broker->fenced ? NULL : image_broker_endpoint(image, broker);
 }
 
+static struct image_endpoint broker_queue_local_endpoint(const struct image *image, struct image_endpoint advertised)
+{
+    const struct broker_config *config = image->config;
+    if (config->inter_broker_listener < 0 || config->has_authorizer)
+        return advertised;
+    const struct config_listener *listener = &config->listeners_parsed[config->inter_broker_listener];
+    if (listener->security != CONFIG_PLAINTEXT || listener->port == 0)
+        return advertised;
+    const char *loopback = strchr(listener->host, ':') != NULL ? "::1" : "127.0.0.1";
+    advertised.host = config_is_any_host(listener->host) ? loopback : listener->host;
+    advertised.port = listener->port;
+    return advertised;
+}
+
 static void broker_queue_aim(struct broker_queue *queue, const struct image *image)
 {
     const struct image_endpoint *endpoint = broker_queue_endpoint(image, queue->node_id);
@@ -74,11 +88,13 @@ static void broker_queue_aim(struct broker_queue *queue, const struct image *ima
                              &(struct node_target){.node_id = queue->node_id, .host = SLICE_LITERAL("")});
         return;
     }
+    bool is_local = queue->sender->connects_locally && queue->node_id == image->node_id;
+    struct image_endpoint target = is_local ? broker_queue_local_endpoint(image, *endpoint) : *endpoint;
     node_link_set_target(&queue->_link, &(struct node_target){.node_id = queue->node_id,
                                                               .cluster_id = image->cluster_id,
-                                                              .host = slice_from_string(endpoint->host),
-                                                              .port = endpoint->port,
-                                                              .security = (enum stream_security)endpoint->security});
+                                                              .host = slice_from_string(target.host),
+                                                              .port = target.port,
+                                                              .security = (enum stream_security)target.security});
     node_link_mean(&queue->_link, image_broker_by_id(image, queue->node_id)->epoch);
 }
 

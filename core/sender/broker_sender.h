@@ -9,7 +9,7 @@
  *
  * Invariants: an item is in `waiting` or `sent` of one queue until responded() takes it; responded() takes all of
  * `sent`. A node that sends nothing has no connection and no timer.
- * Core: control shard. Memory: io_mem of that shard, a few KiB for each broker that was ever addressed; items belong to
+ * Core: one shard. Memory: io_mem of that shard, a few KiB for each broker that was ever addressed; items belong to
  * the user. Errors: those of core/peer/node_link.h; ERR_CANCELED when this node stops.
  */
 #ifndef RINGMAIN_CORE_SENDER_BROKER_SENDER_H
@@ -36,6 +36,9 @@ struct broker_queue {
 struct broker_sender {
     /* Set by the user before broker_sender_init: */
     int16_t api_key, version_min;
+    /* Requests to this node itself go to the address that it listens on, unless security depends on the name. A node
+     * in a container often cannot reach the address that it advertises. */
+    bool connects_locally;
     /* Moves items from `waiting` to `sent` and builds the API's struct from them, in the arena; NULL: no memory.
      * Without an item in `sent` nothing is sent. */
     const void *(*build)(struct broker_queue *queue);

@@ -289,10 +289,14 @@ static void reader_fetch_responded(struct broker_queue *queue, enum err err)
 void catalog_reader_init(struct tiering *tiering)
 {
     const struct cluster_node *node = tiering->node;
-    tiering->fetches =
-        (struct broker_sender){.api_key = API_FETCH, .build = reader_build_fetch, .responded = reader_fetch_responded};
-    tiering->lookups = (struct broker_sender){
-        .api_key = API_LIST_OFFSETS, .build = reader_build_lookup, .responded = reader_lookup_responded};
+    tiering->fetches = (struct broker_sender){.api_key = API_FETCH,
+                                              .connects_locally = true,
+                                              .build = reader_build_fetch,
+                                              .responded = reader_fetch_responded};
+    tiering->lookups = (struct broker_sender){.api_key = API_LIST_OFFSETS,
+                                              .connects_locally = true,
+                                              .build = reader_build_lookup,
+                                              .responded = reader_lookup_responded};
     tiering->resume_timer.fire = reader_resume_fire;
     broker_sender_init(&tiering->fetches, node->io, node->id, node->to_brokers);
     broker_sender_init(&tiering->lookups, node->io, node->id, node->to_brokers);

@@ -59,7 +59,7 @@ static void trim_responded(struct broker_queue *queue, enum err err)
 void catalog_trim_init(struct tiering *tiering)
 {
     const struct cluster_node *node = tiering->node;
-    tiering->trims =
-        (struct broker_sender){.api_key = API_DELETE_RECORDS, .build = trim_build, .responded = trim_responded};
+    tiering->trims = (struct broker_sender){
+        .api_key = API_DELETE_RECORDS, .connects_locally = true, .build = trim_build, .responded = trim_responded};
     broker_sender_init(&tiering->trims, node->io, node->id, node->to_brokers);
 }

@@ -160,7 +160,7 @@ void catalog_writer_init(struct tier_worker *worker)
 {
     const struct cluster_node *node = worker->tiering->node;
     list_init(&worker->unconfirmed);
-    worker->writer =
-        (struct broker_sender){.api_key = API_PRODUCE, .build = writer_build, .responded = writer_responded};
+    worker->writer = (struct broker_sender){
+        .api_key = API_PRODUCE, .connects_locally = true, .build = writer_build, .responded = writer_responded};
     broker_sender_init(&worker->writer, worker->io, node->id, node->to_brokers);
 }

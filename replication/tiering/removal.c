@@ -91,6 +91,10 @@ static void removal_delete_next(struct removal *removal)
 {
     struct tier_worker *worker = removal->owner->worker;
     char key[OBJECT_KEY_SIZE];
+    if (worker_block(worker) != TIERING_UNBLOCKED) {
+        removal_fail(removal);
+        return;
+    }
     if (removal->objects_left == 0) {
         removal_write(removal, CATALOG_DELETE_FINISHED, removal_finished);
         return;

@@ -48,7 +48,8 @@ void tiering_stop(struct tiering *tiering);                             /* does 
 bool tiering_is_stopped(const struct tiering *tiering);                 /* no log is in use any more */
 void tiering_close(struct tiering *tiering); /* when it is stopped or never ran, before the data shards are closed */
 
-/* While the bucket may belong to another cluster, nothing is uploaded or deleted. */
+/* While the bucket may belong to another cluster, no object is uploaded or deleted. Retention goes on while
+ * the owner is only unknown, as during an outage of the store. */
 enum tiering_block { TIERING_UNBLOCKED, TIERING_OWNER_UNKNOWN, TIERING_FOREIGN_OWNER };
 void tiering_set_block(struct tiering *tiering, enum tiering_block block);
 

@@ -394,7 +394,8 @@ static void upload_run_step(struct upload *upload)
 {
     struct tier_partition *owner = upload->owner;
     const struct partition *partition = worker_led_partition(owner);
-    if (partition == NULL || !partition->config->remote_storage_enable || owner->worker->is_stopping) {
+    if (partition == NULL || !partition->config->remote_storage_enable ||
+        worker_block(owner->worker) != TIERING_UNBLOCKED) {
         upload_cancel_all(owner);
     } else if (upload->step == UPLOAD_PUTTING) {
         if (upload_put(upload) != ERR_OK)

@@ -42,6 +42,7 @@ static bool worker_release(struct tier_partition *owner)
         list_remove(&owner->tasks[kind].waiting_link);
     if (!list_empty(&owner->tasks[TIER_UPLOAD].running))
         return false;
+    worker->round.claim_count -= owner->round == worker->round.number;
     map_remove(&worker->by_id, worker_hash(key.topic_id, key.index), worker_key_equal, &key);
     list_remove(&owner->link);
     MEM_DELETE(io_mem(worker->io), owner);
@@ -60,7 +61,8 @@ static struct tier_partition *worker_claim(struct tier_worker *worker, struct uu
 {
     struct tier_partition *owner = worker_find(worker, topic_id, index);
     if (owner != NULL && owner->leader_epoch == leader_epoch) {
-        owner->round = worker->round;
+        worker->round.claim_count += owner->round != worker->round.number;
+        owner->round = worker->round.number;
         return owner;
     }
     if ((owner != NULL && !worker_release(owner)) ||
@@ -71,7 +73,7 @@ static struct tier_partition *worker_claim(struct tier_worker *worker, struct uu
                                      .index = index,
                                      .leader_epoch = leader_epoch,
                                      .since_ns = io_now_ns(worker->io),
-                                     .round = worker->round};
+                                     .round = worker->round.number};
     if (!map_put(&worker->by_id, worker_hash(topic_id, index), owner)) {
         MEM_DELETE(io_mem(worker->io), owner);
         return NULL;
@@ -81,6 +83,7 @@ static struct tier_partition *worker_claim(struct tier_worker *worker, struct uu
         list_init(&owner->tasks[kind].waiting_link);
     }
     list_push_back(&worker->partitions, &owner->link);
+    worker->round.claim_count++;
     return owner;
 }
 
@@ -89,7 +92,7 @@ struct partition *worker_led_partition(const struct tier_partition *owner)
     struct partition *partition = shard_data_find(owner->worker->data, owner->topic_id, owner->index);
     bool is_led = partition != NULL && partition->state == PARTITION_ONLINE && partition->leads &&
                   partition->leader_epoch == owner->leader_epoch;
-    return is_led && worker_block(owner->worker) == TIERING_UNBLOCKED ? partition : NULL;
+    return is_led && worker_block(owner->worker) != TIERING_FOREIGN_OWNER ? partition : NULL;
 }
 
 bool worker_catalog_is_fresh(const struct tier_worker *worker, struct uuid topic_id, int32_t index)
@@ -205,11 +208,15 @@ static void worker_look_for_deleted_topics(struct tier_worker *worker)
     const struct image *image = worker->context->image;
     const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CATALOG_TOPIC));
     struct catalog *catalog = &worker->remote.catalog;
+    if (worker->round.settled_offset == image->offset)
+        return;
+    worker->round.settled_offset = image->offset;
     MAP_EACH(i, &catalog->logs)
     {
         struct catalog_log *log = catalog->logs.entries[i].value;
         if (image_topic_by_id(image, log->topic_id) != NULL)
             continue;
+        worker->round.settled_offset = -1;
         if (log->count == 0) { /* this may move another entry here, which the next round finds */
             catalog_forget(catalog, log);
             continue;
@@ -241,20 +248,49 @@ static bool worker_roll_is_due(struct tier_worker *worker)
     return true;
 }
 
+/* False: more partitions follow. The walk starts again if one has been removed, and in the end does not pause. */
+static bool worker_walk(struct tier_worker *worker)
+{
+    enum { SLICE = 64, RESTARTS_MAX = 3 };
+    struct list *all = shard_data_partitions(worker->data);
+    if (worker->round.next == NULL || worker->round.removals != shard_data_removals(worker->data)) {
+        worker->round.next = all->next;
+        worker->round.removals = shard_data_removals(worker->data);
+        worker->round.walk_count++;
+    }
+    for (int left = SLICE; worker->round.next != all; left--) {
+        struct partition *partition = PARTITION_OF(worker->round.next);
+        if (left <= 0 && worker->round.walk_count <= RESTARTS_MAX)
+            return false;
+        worker->round.next = worker->round.next->next;
+        if (partition->state == PARTITION_ONLINE)
+            worker_look_at_replica(worker, partition, worker->round.rolls);
+    }
+    return true;
+}
+
 static void worker_round(struct io_timer *timer)
 {
     struct tier_worker *worker = CONTAINER_OF(timer, struct tier_worker, timer);
-    worker->round++;
-    if (worker_block(worker) == TIERING_UNBLOCKED) {
-        bool rolls = worker_roll_is_due(worker);
-        LIST_EACH(it, shard_data_partitions(worker->data))
-        if (PARTITION_OF(it)->state == PARTITION_ONLINE)
-            worker_look_at_replica(worker, PARTITION_OF(it), rolls);
+    if (worker->round.next == NULL) {
+        worker->round.number++;
+        worker->round.claim_count = worker->round.walk_count = 0;
+        worker->round.rolls = worker_roll_is_due(worker);
+    }
+    if (worker_block(worker) != TIERING_FOREIGN_OWNER) {
+        if (!worker_walk(worker)) { /* other work gets a turn */
+            enum err err = io_timer_start(worker->io, timer, io_now_ns(worker->io) + 1);
+            MAYBE(err != ERR_OK); /* the next delivery tries again */
+            return;
+        }
         worker_look_for_deleted_topics(worker);
     }
-    LIST_EACH(it, &worker->partitions)
-    if (OWNER_OF(it)->round != worker->round)
-        worker_release(OWNER_OF(it));
+    worker->round.next = NULL;
+    if ((size_t)worker->round.claim_count != worker->by_id.count) {
+        LIST_EACH(it, &worker->partitions)
+        if (OWNER_OF(it)->round != worker->round.number)
+            worker_release(OWNER_OF(it));
+    }
     broker_sender_apply(&worker->writer, worker->context->image);
     io_at_turn_end(worker->io, &worker->hook);
     worker_schedule(worker);
@@ -299,6 +335,8 @@ static bool worker_fold(struct tier_worker *worker, const struct catalog_deliver
         if (catalog_apply(&worker->remote.catalog, &item->record, item->offset) != ERR_OK)
             return false;
         position->next_offset = item->offset + 1;
+        if (image_topic_by_id(worker->context->image, item->record.segment.name.topic_id) == NULL)
+            worker->round.settled_offset = -1;
     }
     return true;
 }
@@ -360,6 +398,7 @@ struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data
                                    .context = shard_data_context(data),
                                    .remote.store = s3_open(io, &tiering->settings),
                                    .metadata_ns = -1,
+                                   .round.settled_offset = -1,
                                    .timer.fire = worker_round,
                                    .hook.run = worker_resume};
     if (worker->remote.store == NULL) {
