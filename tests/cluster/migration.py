@@ -265,7 +265,7 @@ def apache_finds_its_remote_segments_after_ringmain(cluster: Cluster) -> list[st
     cluster.run("produce", "tiered", text="\n".join(records))
     if not wait_for(lambda: not (node.data / f"tiered-0/{0:020}.log").exists(), 120):
         return ["Apache Kafka has not moved the first segment to remote storage"]
-    problems = check_preflight(cluster, {"topic": ["tiered storage"], "broker": ["remote.log.storage.system.enable"]})
+    problems = check_preflight(cluster, {"broker": ["remote.log.storage.manager.class.name"]})
     switch(node, "R", RINGMAIN_SETTINGS)
     if "stays offline because its topic uses tiered storage" not in node.log():
         problems.append("no log line says why the replica is offline")
