@@ -10,6 +10,7 @@ from typing import Any
 
 from tests.harness import frames
 from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.programs import previous_release
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.wire import Fields, call
 
@@ -283,3 +284,60 @@ def consumer_group_survives_its_coordinator(cluster: Cluster) -> list[str]:
     heartbeat = ask(cluster, "g", "ConsumerGroupHeartbeat", {"MemberId": "a", "MemberEpoch": responses["a"]["MemberEpoch"]})
     is_unchanged = before == after and heartbeat["ErrorCode"] == 0 and heartbeat["Assignment"] is None
     return [] if is_unchanged else [f"the group has changed: {before}, then {after} and {heartbeat}"]
+
+
+AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+    "group.consumer.max.size": "1",
+}
+
+
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=UNTIMED | AUTHORIZER)
+def consumer_groups_obey_acls_and_limits(cluster: Cluster) -> list[str]:
+    node = cluster.brokers[0]
+    cluster.assign(GROUPS, [node.id])
+    cluster.create("t0", replicas=1)
+    cluster.create("t1", replicas=1)
+    visible = wait_for_partitions(cluster, "t0", 1)
+
+    def heartbeat(group: str, body: Fields) -> Fields:
+        return ask(cluster, group, "ConsumerGroupHeartbeat", body)
+
+    def assigned(group: str, body: Fields) -> list[bytes]:
+        return [topic["TopicId"] for topic in heartbeat(group, body)["Assignment"]["TopicPartitions"]]
+
+    if not wait_for(lambda: len(assigned("both", join("a", SubscribedTopicNames=["t0", "t1"]))) == 2, 30):
+        return ["the member does not get both topics"]
+    denial = {"ResourcePatternType": 3, "Principal": "User:ANONYMOUS", "Host": "*", "Operation": 2, "PermissionType": 2}
+    resources = [{"ResourceType": 2, "ResourceName": "t1"}, {"ResourceType": 3, "ResourceName": "closed"}]
+    call((node.host, node.port), "CreateAcls", {"Creations": [denial | resource for resource in resources]})
+    checks: dict[str, Callable[[], bool]] = {
+        "a denied group": lambda: heartbeat("closed", join("a", SubscribedTopicNames=["t0"]))["ErrorCode"] == 30,
+        "a denied topic": lambda: heartbeat("g", join("a", SubscribedTopicNames=["t0", "t1"]))["ErrorCode"] == 29,
+        "describing a denied topic": lambda: ask(cluster, "both", "ConsumerGroupDescribe", {})["ErrorCode"] == 29,
+        "a pattern": lambda: assigned("g", join("a", SubscribedTopicRegex="t.")) == [visible],
+        "a full group": lambda: heartbeat("g", join("b", SubscribedTopicNames=["t0"]))["ErrorCode"] == 81,
+        "an unknown assignor": lambda: heartbeat("g", join("a", SubscribedTopicNames=[], ServerAssignor="x"))["ErrorCode"] == 112,
+    }
+    return [f"the response to {name} is wrong" for name, check in checks.items() if not wait_for(check, 30)]
+
+
+@scenario(Tier.CI, needs=[Need.KAFKA, Need.PREVIOUS_RELEASE], nodes="Rbc", start=False, prepare=previous_release)
+def earlier_cluster_can_turn_on_consumer_groups(cluster: Cluster) -> list[str]:
+    node = cluster.brokers[0]
+    node.binary = previous_release()
+    cluster.start()
+    cluster.assign(GROUPS, [node.id])
+    node.stop()
+    node.binary = ""
+    node.start()
+
+    def error() -> int:
+        return int(ask(cluster, "g", "ConsumerGroupHeartbeat", join("a", SubscribedTopicNames=["t0"]))["ErrorCode"])
+
+    if error() != 35:
+        return ["consumer groups are on before the feature is raised"]
+    update = {"Feature": "group.version", "MaxVersionLevel": 1, "UpgradeType": 1}
+    response = call((node.host, node.port), "UpdateFeatures", {"FeatureUpdates": [update]})
+    return [] if wait_for(lambda: error() == 0, 30) else [f"consumer groups stay off: {response}"]

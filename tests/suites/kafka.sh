@@ -21,7 +21,6 @@ out=${2%%#*}
 out=$work/${out##*.}-$(basename "$1")
 rm -rf "$out" && mkdir -p "$out/nodes"
 javac -nowarn -Xlint:-unchecked -d "$out/harness" -cp "$libs/*" tests/suites/kafka/kafka/server/*.java
-cp -r tests/suites/kafka/META-INF "$out/harness"
 
 case $1 in
 kafka) command="java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp $libs/* kafka.Kafka" ;;
