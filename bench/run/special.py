@@ -7,6 +7,7 @@ import subprocess
 import time
 
 import cluster_lines
+import consumer_groups
 import curves
 import durability
 import replicated
@@ -176,9 +177,9 @@ def many_shards(bench, found, number):
 
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
-         "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
+         "consumer-groups": consumer_groups.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "tls": 120, "tiered": 200, "replicated": 600}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "tls": 120, "tiered": 200, "replicated": 600}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -189,6 +190,7 @@ ROWS = {
     "durable-due": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99 since due, us", None, None),
     **durability.ROWS,
     **cluster_lines.ROWS,
+    **consumer_groups.ROWS,
     **secure.ROWS,
     **tiered.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),

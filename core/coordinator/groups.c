@@ -298,12 +298,21 @@ void groups_apply(struct groups *groups, const struct image *image)
     const struct image *before = groups->image;
     groups->settings = groups_settings(image->config);
     groups->settings.has_rivals = image->broker_count > 1;
+    const struct image_topic *topic = image_topic_by_name(image, slice_from_string(CONTROLLER_GROUP_TOPIC));
+    groups->settings.max_batch_bytes = topic == NULL ? 0 : topic->config.max_message_bytes;
     group_catalog_apply(&groups->catalog, image);
     if (before != NULL)
         image_diff(before, image, &groups->differ);
     coordinator_apply(groups->coordinator, image);
     groups->image = image_retain(image);
     image_release(mem, before);
+    for (int32_t i = 0; i < coordinator_partition_count(groups->coordinator); i++) {
+        struct group_machine *machine;
+        if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
+            continue;
+        machine->settings.max_batch_bytes = groups->settings.max_batch_bytes;
+        groups_leave(machine);
+    }
 }
 
 /* ---- calls ------------------------------------------------------------------------------------------------------- */

@@ -47,6 +47,7 @@ struct group_settings {
     int32_t min_session_timeout_ms, max_session_timeout_ms;
     int32_t max_size;
     int32_t metadata_max_bytes;
+    int32_t max_batch_bytes;   /* max.message.bytes of the topic; 0: unknown */
     int32_t commit_timeout_ms; /* 0: a commit waits for the log as long as that takes */
     bool has_rivals;           /* there are other brokers, one of which may be the coordinator by now */
     int64_t retention_ms, retention_check_interval_ms;

@@ -72,6 +72,9 @@ void modern_change_begin(struct group *group);
 /* Starts a change that turns a classic group with members into an empty modern one. The caller puts the members, and
  * then calls group_reset_classic. */
 int16_t modern_begin_upgrade(struct group *group, enum group_type type, struct modern_group **modern) MUST_CHECK;
+/* Whether this many records, with keys and values of this size in all, can be written as one change. */
+bool modern_change_fits(const struct group_machine *machine, size_t record_count, size_t bytes);
+bool modern_downgrade_fits(struct group *group);
 /* In a change: replaces the modern group with the classic one that the caller has built beside it. */
 bool modern_downgrade(struct group *group) MUST_CHECK;
 bool modern_replace_empty(struct group *group) MUST_CHECK; /* with an empty classic group, in a change of its own */

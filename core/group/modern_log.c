@@ -4,10 +4,10 @@
  *                                                        ^                    |
  *                                                        +-- later changes ---+--> failed: modern_log_undo */
 #include "core/group/internal.h"
+#include "core/wire/batch.h"
 
 enum {
-    MODERN_APPEND_BYTES = 128 * 1024, /* changes are joined up to this; below any sensible max.message.bytes */
-    MODERN_RECORD_OVERHEAD_BYTES = 40,
+    MODERN_APPEND_BYTES = 128 * 1024, /* changes are joined up to this */
     MODERN_ENCODED_KEPT_BYTES = 16 * 1024,
 };
 
@@ -293,8 +293,8 @@ static int32_t modern_log_next_count(const struct modern_log *log)
     size_t bytes = 0;
     for (int32_t seen = 1; log->written_count + seen <= end; seen++, link = link->next) {
         const struct modern_stored *stored = CONTAINER_OF(link, const struct modern_stored, link);
-        bytes += MODERN_RECORD_OVERHEAD_BYTES + stored->key_length + stored->value_length;
-        if (count > 0 && bytes > MODERN_APPEND_BYTES)
+        bytes += BATCH_RECORD_OVERHEAD + stored->key_length + stored->value_length;
+        if (count > 0 && (bytes > MODERN_APPEND_BYTES || !modern_change_fits(log->group->machine, 0, bytes)))
             break;
         if (stored->ends_change)
             count = seen;
@@ -510,6 +510,28 @@ int16_t modern_begin_upgrade(struct group *group, enum group_type type, struct m
     group->log->is_irreversible = true;
     *modern = group->modern;
     return KAFKA_ERROR_NONE;
+}
+
+bool modern_change_fits(const struct group_machine *machine, size_t record_count, size_t bytes)
+{
+    size_t most = (size_t)machine->settings.max_batch_bytes;
+    return most == 0 || BATCH_HEADER_BYTES + record_count * BATCH_RECORD_OVERHEAD + bytes <= most;
+}
+
+bool modern_downgrade_fits(struct group *group)
+{
+    struct group_append *append = group_append_new(group->machine, APPEND_MODERN, group);
+    if (append == NULL)
+        return false;
+    bool fits = modern_store_classic_group(append);
+    size_t count = (size_t)append->base.count, bytes = append->bytes.length;
+    group_append_free(append);
+    const struct list *link = group->log->unwritten.prev;
+    for (int64_t at = group->log->put_count; at > group->machine->change.first; at--, count++, link = link->prev) {
+        const struct modern_stored *stored = CONTAINER_OF(link, const struct modern_stored, link);
+        bytes += stored->key_length + stored->value_length;
+    }
+    return fits && modern_change_fits(group->machine, count, bytes);
 }
 
 bool modern_downgrade(struct group *group)

@@ -74,6 +74,29 @@ static bool migration_put_group(struct consumer_group *group, const struct migra
     return consumer_put_epoch(group, generation) && consumer_put_target_epoch(group, generation, 0);
 }
 
+/* An upgrade that cannot be written costs a reload of the partition, so its size is estimated from above. A fourth
+ * record for each member stands for the new target assignment that the joining member causes. */
+static bool migration_upgrade_fits(const struct group *classic, const struct migration_member *members, int32_t count)
+{
+    enum { RECORDS = 4, FIXED_BYTES = 64, TOPIC_BYTES = 64, PARTITION_BYTES = 16 };
+    size_t bytes = 0;
+    for (const struct migration_member *member = members; member < members + count; member++) {
+        const consumer_member_value *value = &member->value;
+        bytes += FIXED_BYTES + RECORDS * (classic->id.length + member->id.length) + value->instance_id.length +
+                 value->rack_id.length + value->client_id.length + value->client_host.length;
+        for (int32_t i = 0; i < value->subscribed_topic_names.count; i++)
+            bytes += value->subscribed_topic_names.items[i].length + 1;
+        for (int32_t i = 0; i < member->metadata.supported_protocols.count; i++)
+            bytes += member->metadata.supported_protocols.items[i].name.length +
+                     member->metadata.supported_protocols.items[i].metadata.length + 4;
+        for (int32_t i = 0; i < member->assigned.count; i++) {
+            const struct consumer_partition *partition = &member->assigned.items[i];
+            bytes += PARTITION_BYTES + (i == 0 || !uuid_equal(partition[-1].topic_id, partition->topic_id) ? TOPIC_BYTES : 0);
+        }
+    }
+    return modern_change_fits(classic->machine, (size_t)count * RECORDS, bytes);
+}
+
 static int16_t migration_upgrade(struct group *classic, struct arena *arena, struct consumer_group **group,
                                  const char **why)
 {
@@ -87,6 +110,10 @@ static int16_t migration_upgrade(struct group *classic, struct arena *arena, str
         *why = err == ERR_CORRUPT ? "the embedded consumer protocol is malformed"
                                   : "an unsupported custom assignor is in use. Please refer to the documentation or "
                                     "switch to a default assignor before re-attempting the upgrade";
+        return KAFKA_ERROR_GROUP_ID_NOT_FOUND;
+    }
+    if (err == ERR_OK && !migration_upgrade_fits(classic, members, count)) {
+        *why = "its records would exceed max.message.bytes of __consumer_offsets";
         return KAFKA_ERROR_GROUP_ID_NOT_FOUND;
     }
     if (err != ERR_OK || !group_may_grow(classic->machine) ||
@@ -205,7 +232,7 @@ bool consumer_try_downgrade(struct consumer_group *group, bool needs_rebalance)
         (!migration_policy_is(image, "bidirectional") && !migration_policy_is(image, "downgrade")))
         return false;
     group_reset_classic(classic);
-    if (!migration_build_classic(classic, group)) {
+    if (!migration_build_classic(classic, group) || !modern_downgrade_fits(classic)) {
         group_reset_classic(classic);
         return false;
     }

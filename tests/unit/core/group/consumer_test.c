@@ -295,6 +295,23 @@ static void a_classic_group_with_a_custom_assignor_stays_as_it_is(void **state)
     assert_listed(world, "classic Stable");
 }
 
+static void a_group_keeps_its_type_if_the_change_would_not_fit_into_a_batch(void **state)
+{
+    struct world *world = *state;
+    struct consumer old = consumer("g");
+    struct client new = {.id = "n", .topics = "0"};
+    consumer_settle_classic(world, &old, SLICE_LITERAL(BOTH_PARTITIONS "\xff\xff\xff\xff"));
+    world->machine.settings.max_batch_bytes = 500;
+    assert_int_equal(beat_once(world, &new), KAFKA_ERROR_GROUP_ID_NOT_FOUND);
+    world->machine.settings.max_batch_bytes = 5000;
+    assert_int_equal(beat_once(world, &new), KAFKA_ERROR_NONE);
+    world->machine.settings.max_batch_bytes = 500;
+    new.epoch = -1;
+    assert_int_equal(beat_once(world, &new), KAFKA_ERROR_NONE);
+    assert_listed(world, "consumer Assigning");
+    check_replay(world);
+}
+
 /* ---- random members, lost responses, failed writes, restarts and failed allocations ------------------------------ */
 
 enum { RANDOM_CLIENTS = 6 };
@@ -405,6 +422,7 @@ int main(void)
         CASE(a_group_follows_its_configuration_and_the_memory_budget),
         CASE(a_classic_group_is_upgraded_and_downgraded_while_it_has_members),
         CASE(a_classic_group_with_a_custom_assignor_stays_as_it_is),
+        CASE(a_group_keeps_its_type_if_the_change_would_not_fit_into_a_batch),
         cmocka_unit_test(no_partition_has_two_owners_and_the_group_settles_after_any_faults),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
