@@ -30,6 +30,15 @@ void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_c
         qsort(keys, count, sizeof *keys, java_compare_keys);
 }
 
+void java_order_sort_timeline(struct java_key *keys, size_t count)
+{
+    static const uint64_t fibonacci = 0x9e3779b97f4a7c15;
+    for (size_t i = 0; i < count; i++)
+        keys[i]._bucket = (uint32_t)((uint64_t)(int64_t)keys[i].hash * fibonacci >> 32);
+    if (count > 1)
+        qsort(keys, count, sizeof *keys, java_compare_keys);
+}
+
 int32_t java_hash_uuid(struct uuid id)
 {
     uint64_t bits = (uint64_t)get_i64(id.bytes) ^ (uint64_t)get_i64(id.bytes + 8);

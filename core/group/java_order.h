@@ -20,6 +20,8 @@ struct java_key {
 /* Sorts the keys as a map of the default capacity does after they were added. */
 void java_order_sort(struct java_key *keys, size_t count);
 void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_capacity); /* new HashMap<>(that) */
+/* The order of the buckets of Kafka's TimelineHashMap, in which it keeps the members of a group. */
+void java_order_sort_timeline(struct java_key *keys, size_t count);
 int32_t java_hash_uuid(struct uuid id);
 int java_compare_uuid(struct uuid a, struct uuid b); /* Kafka's Uuid.compareTo: two signed longs */
 

@@ -90,16 +90,22 @@ static bool assignor_range(const struct assignment_input *input, const int32_t *
 
 /* ---- all of them ------------------------------------------------------------------------------------------------- */
 
+/* Kafka copies the members from the group's map into a HashMap, whose buckets keep that order. */
 static bool assignor_order_by_hash(const struct assignment_input *input, int32_t *order, struct arena *arena)
 {
-    struct java_key *keys = ARENA_ARRAY(arena, struct java_key, (size_t)input->member_count);
-    if (keys == NULL)
+    size_t count = (size_t)input->member_count;
+    struct java_key *kept = ARENA_ARRAY(arena, struct java_key, count);
+    struct java_key *copied = ARENA_ARRAY(arena, struct java_key, count);
+    if (arena->failed)
         return false;
     for (int32_t i = 0; i < input->member_count; i++)
-        keys[i] = (struct java_key){.hash = hash_java_string(input->members[i].id), .index = i};
-    java_order_sort(keys, (size_t)input->member_count);
+        kept[i] = (struct java_key){.hash = hash_java_string(input->members[i].id), .index = i};
+    java_order_sort_timeline(kept, count);
     for (int32_t i = 0; i < input->member_count; i++)
-        order[i] = keys[i].index;
+        copied[i] = (struct java_key){.hash = kept[i].hash, .index = i};
+    java_order_sort(copied, count);
+    for (int32_t i = 0; i < input->member_count; i++)
+        order[i] = kept[copied[i].index].index;
     return true;
 }
 

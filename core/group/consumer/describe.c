@@ -1,5 +1,6 @@
 /* ConsumerGroupDescribe. */
 #include "core/group/consumer/internal.h"
+#include "core/group/java_order.h"
 #include "core/group/modern_fields.h"
 
 typedef struct consumer_group_describe_response_member consumer_described_member;
@@ -29,6 +30,29 @@ static consumer_described_member consumer_describe_member(const struct consumer_
     return out;
 }
 
+/* In Kafka's order, so that its tools print the same. */
+static bool consumer_describe_members(const struct modern_group *group, struct arena *arena,
+                                      struct consumer_group_describe_response_group *out)
+{
+    size_t size = (size_t)group->member_count + 1;
+    const struct modern_member **members = ARENA_ARRAY(arena, const struct modern_member *, size);
+    struct java_key *keys = ARENA_ARRAY(arena, struct java_key, size);
+    int32_t count = 0;
+    out->members.items = ARENA_ARRAY(arena, consumer_described_member, size);
+    if (arena->failed)
+        return false;
+    MODERN_MEMBER_EACH(member, group)
+    {
+        keys[count] = (struct java_key){.hash = hash_java_string(member->id), .index = count};
+        members[count++] = member;
+    }
+    java_order_sort_timeline(keys, (size_t)count);
+    for (int32_t i = 0; i < count && !arena->failed; i++)
+        out->members.items[out->members.count++] =
+            consumer_describe_member(consumer_member_of(members[keys[i].index]), arena);
+    return !arena->failed;
+}
+
 bool consumer_group_describe(const struct group_machine *machine, struct arena *arena,
                              struct consumer_group_describe_response_group *out)
 {
@@ -42,11 +66,5 @@ bool consumer_group_describe(const struct group_machine *machine, struct arena *
     out->group_epoch = group->epoch;
     out->assignment_epoch = group->assignment_epoch;
     out->assignor_name = slice_from_string(assignor_name(consumer_preferred_assignor(consumer_group_of(group))));
-    out->members.items = ARENA_ARRAY(arena, consumer_described_member, (size_t)group->member_count + 1);
-    MODERN_MEMBER_EACH(member, group)
-    {
-        if (!arena->failed)
-            out->members.items[out->members.count++] = consumer_describe_member(consumer_member_of(member), arena);
-    }
-    return !arena->failed;
+    return consumer_describe_members(group, arena, out);
 }

@@ -25,6 +25,7 @@ public class ControllerServer {
 
     public ControllerServer(SharedServer shared, KafkaConfigSchema schema, BootstrapMetadata metadata) {
         this.shared = shared;
+        shared.testLevels = metadata;
     }
 
     public void startup() {

@@ -77,6 +77,9 @@ public class SharedServer {
         return setting("process.roles").contains("broker") && setting("process.roles").contains("controller");
     }
 
+    /** The feature levels that the test asks for; null on a node that is not a controller. */
+    BootstrapMetadata testLevels;
+
     /** The ports are known, and may be told to others, before the node runs. */
     void bind() {
         node.bind(setting("listeners"));
@@ -128,6 +131,9 @@ public class SharedServer {
             for (ApiMessageAndVersion record : begin.records())
                 if (record.message() instanceof FeatureLevelRecord level && level.name().equals(MetadataVersion.FEATURE_NAME))
                     level.setFeatureLevel((short) Math.min(level.featureLevel(), released));
+                else if (record.message() instanceof FeatureLevelRecord level && level.name().matches("(group|share|streams)\\.version")
+                    && testLevels != null && testLevels.featureLevel(level.name()) == 0)
+                    level.setFeatureLevel((short) 0);
             new BootstrapDirectory(folder).writeBinaryFile(BootstrapMetadata.fromRecords(begin.records(), "released"));
         } catch (Exception e) {
             throw new IllegalStateException(e);
