@@ -13,6 +13,7 @@ import durability
 import replicated
 import resting
 import secure
+import share
 import table
 import tiered
 from servers import LIMIT, Cores, Ringmain, drop_cache, remove
@@ -177,7 +178,8 @@ def many_shards(bench, found, number):
 
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
-         "consumer-groups": consumer_groups.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
+         "consumer-groups": consumer_groups.run, "share": share.run,
+         "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
 LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "tls": 120, "tiered": 200, "replicated": 600}
 
@@ -191,6 +193,7 @@ ROWS = {
     **durability.ROWS,
     **cluster_lines.ROWS,
     **consumer_groups.ROWS,
+    **share.ROWS,
     **secure.ROWS,
     **tiered.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),

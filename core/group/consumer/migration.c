@@ -91,7 +91,8 @@ static bool migration_upgrade_fits(const struct group *classic, const struct mig
                      member->metadata.supported_protocols.items[i].metadata.length + 4;
         for (int32_t i = 0; i < member->assigned.count; i++) {
             const struct consumer_partition *partition = &member->assigned.items[i];
-            bytes += PARTITION_BYTES + (i == 0 || !uuid_equal(partition[-1].topic_id, partition->topic_id) ? TOPIC_BYTES : 0);
+            bytes += PARTITION_BYTES +
+                     (i == 0 || !uuid_equal(partition[-1].topic_id, partition->topic_id) ? TOPIC_BYTES : 0);
         }
     }
     return modern_change_fits(classic->machine, (size_t)count * RECORDS, bytes);

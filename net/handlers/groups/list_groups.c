@@ -1,4 +1,5 @@
 /* ListGroups: the groups of every partition led here, by state and type if asked so (KIP-518, KIP-848). */
+#include "core/group/java_order.h"
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
 
@@ -70,6 +71,25 @@ static int16_t list_partition(struct groups *groups, int32_t partition, const st
     return KAFKA_ERROR_NONE;
 }
 
+/* Puts the groups of one partition into Kafka's order, so that its tools print the same. Without memory they stay. */
+static void list_groups_sort(listed *groups, int32_t count, struct mem *mem)
+{
+    struct arena arena;
+    if (count < 2)
+        return;
+    arena_init(&arena, mem, SIZE_MAX / 2);
+    struct java_key *keys = ARENA_ARRAY(&arena, struct java_key, (size_t)count);
+    const listed *before = arena_copy(&arena, groups, (size_t)count * sizeof *groups);
+    if (!arena.failed) {
+        for (int32_t i = 0; i < count; i++)
+            keys[i] = (struct java_key){.hash = hash_java_string(groups[i].group_id), .index = i};
+        java_order_sort_timeline(keys, (size_t)count);
+        for (int32_t i = 0; i < count; i++)
+            groups[i] = before[keys[i].index];
+    }
+    arena_fini(&arena);
+}
+
 void handle_list_groups(struct request *request)
 {
     struct list_groups_request asked;
@@ -84,7 +104,9 @@ void handle_list_groups(struct request *request)
         return;
     }
     for (int32_t p = 0; p < coordinator_partition_count(groups_coordinator(groups)); p++) {
+        int32_t first = response.groups.count;
         response.error_code = list_partition(groups, p, &asked, &response);
+        list_groups_sort(response.groups.items + first, response.groups.count - first, io_mem(request->io));
         if (response.error_code != KAFKA_ERROR_NONE) {
             response.groups.count = 0;
             break;
