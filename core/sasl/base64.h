@@ -15,7 +15,14 @@ enum base64_alphabet {
 };
 
 void base64_encode(enum base64_alphabet alphabet, struct slice bytes, struct page *page);
+/* Writes base64_padded_length characters, without a NUL. */
+void base64_encode_padded(enum base64_alphabet alphabet, struct slice bytes, char *text);
 /* Padding is optional. Returns the bytes in `out`, or null if the text is invalid or they exceed the capacity. */
 struct slice base64_decode(enum base64_alphabet alphabet, struct slice text, uint8_t *out, size_t capacity);
+
+static inline size_t base64_padded_length(size_t byte_count)
+{
+    return (byte_count + 2) / 3 * 4;
+}
 
 #endif
