@@ -138,6 +138,10 @@ bool access_token_get(const struct login_options *options, int64_t now_ms, struc
                       char token[ACCESS_TOKEN_SIZE], char why[SASL_WHY_SIZE])
 {
     const struct sasl_endpoint *endpoint = &options->token_endpoint;
+    if (options->given_token != NULL) {
+        snprintf(token, ACCESS_TOKEN_SIZE, "%s", options->given_token);
+        return true;
+    }
     if (endpoint->request.url == NULL) {
         const char *problem = jwt_make_unsecured(options->module, now_ms, &(struct page){token, 0, ACCESS_TOKEN_SIZE});
         snprintf(why, SASL_WHY_SIZE, "%s", problem != NULL ? problem : "");

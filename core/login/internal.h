@@ -26,6 +26,7 @@ struct login_options {
     /* OAUTHBEARER */
     struct sasl_endpoint token_endpoint; /* no URL: the token is unsecured */
     struct access_token_cache *cache;
+    const char *given_token; /* used as it is; NULL: none */
     /* GSSAPI */
     struct kerberos_identity kerberos;
     const char *service_name;

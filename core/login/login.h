@@ -33,6 +33,11 @@ enum err login_options_of_client(const struct config_settings *properties, struc
 enum err login_options_of_node(const struct config_settings *settings, const char *listener, const char *mechanism_key,
                                struct fs *fs, struct arena *arena, const struct login_options **options,
                                char why[SASL_WHY_SIZE]) MUST_CHECK;
+/* For credentials that somebody else has presented, as to a gateway. They are copied. NULL: out of memory, or the token
+ * is too long. mechanism: PLAIN or SCRAM. */
+const struct login_options *login_options_of_password(enum sasl_mechanism mechanism, struct slice user,
+                                                      struct slice password, struct arena *arena);
+const struct login_options *login_options_of_token(struct slice token, struct arena *arena);
 const char *login_mechanism_name(const struct login_options *options); /* for SaslHandshake */
 /* For HTTP's Basic authentication. False: the mechanism has no password. */
 bool login_password(const struct login_options *options, struct slice *user, struct slice *password) MUST_CHECK;

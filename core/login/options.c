@@ -86,6 +86,24 @@ enum err login_options_of_node(const struct config_settings *node, const char *l
     return options_load(&settings, mechanism_key, sasl_settings_text(&settings, mechanism_key), options);
 }
 
+const struct login_options *login_options_of_password(enum sasl_mechanism mechanism, struct slice user,
+                                                      struct slice password, struct arena *arena)
+{
+    struct login_options options = {.mechanism = mechanism,
+                                    .user = arena_string(arena, user.data, user.length),
+                                    .password = arena_string(arena, password.data, password.length),
+                                    .scram_cache = ARENA_NEW(arena, struct scram_cache)};
+    return options.user == NULL || options.password == NULL ? NULL : arena_copy(arena, &options, sizeof options);
+}
+
+const struct login_options *login_options_of_token(struct slice token, struct arena *arena)
+{
+    struct login_options options = {.mechanism = SASL_OAUTHBEARER};
+    if (token.length < ACCESS_TOKEN_SIZE)
+        options.given_token = arena_string(arena, token.data, token.length);
+    return options.given_token == NULL ? NULL : arena_copy(arena, &options, sizeof options);
+}
+
 const char *login_mechanism_name(const struct login_options *options)
 {
     return sasl_mechanism_name(options->mechanism);

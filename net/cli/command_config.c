@@ -28,8 +28,7 @@ static bool command_config_read(const char *path, struct arena *arena, struct sl
     return true;
 }
 
-static bool command_config_parse(struct cli *cli, const char *path, struct arena *arena,
-                                 struct config_settings *properties)
+bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties)
 {
     struct slice text = SLICE_NULL;
     struct config_problems problems = {0};
@@ -44,12 +43,10 @@ static bool command_config_parse(struct cli *cli, const char *path, struct arena
     return problems.error_count == 0 && (err == ERR_OK || cli_out_of_memory());
 }
 
-static bool command_config_use(struct cli *cli, const char *path, const struct config_settings *properties)
+bool command_config_use_servers(struct cli *cli, const char *path, const struct config_settings *properties)
 {
     struct client *client = &cli->client;
     const char *servers = config_setting(properties, "bootstrap.servers");
-    if (client_use_properties(client, properties) != ERR_OK)
-        return cli_error("%s: %s", path, client->why);
     if (servers == NULL || cli->has_bootstrap)
         return true;
     if (client_set_bootstrap(client, servers) != ERR_OK)
@@ -65,7 +62,9 @@ bool command_config_apply(struct cli *cli, const char *path)
     struct config_settings properties = {0};
     arena_init(&arena, cli->client.mem, COMMAND_CONFIG_ARENA_BYTES);
     bool is_applied =
-        command_config_parse(cli, path, &arena, &properties) && command_config_use(cli, path, &properties);
+        command_config_parse(cli, path, &arena, &properties) &&
+        (client_use_properties(&cli->client, &properties) == ERR_OK || cli_error("%s: %s", path, cli->client.why)) &&
+        command_config_use_servers(cli, path, &properties);
     arena_fini(&arena);
     return is_applied;
 }

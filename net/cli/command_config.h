@@ -6,9 +6,13 @@
 #ifndef RINGMAIN_NET_CLI_COMMAND_CONFIG_H
 #define RINGMAIN_NET_CLI_COMMAND_CONFIG_H
 
+#include "core/config/config.h"
 #include "net/cli/cli.h"
 
 /* Secures cli->client, which has not connected yet. bootstrap.servers replaces the default of --bootstrap. */
 bool command_config_apply(struct cli *cli, const char *path) MUST_CHECK;
+/* Its first and last step, for a command that applies the security settings itself. */
+bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties);
+bool command_config_use_servers(struct cli *cli, const char *path, const struct config_settings *properties);
 
 #endif

@@ -53,7 +53,7 @@ static enum err client_check_plaintext(struct client *client, const struct confi
     return ERR_OK;
 }
 
-enum err client_use_properties(struct client *client, const struct config_settings *properties)
+enum err client_use_transport(struct client *client, const struct config_settings *properties)
 {
     const char *protocol = config_setting(properties, "security.protocol");
     if (protocol == NULL)
@@ -63,7 +63,12 @@ enum err client_use_properties(struct client *client, const struct config_settin
                  "security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
         return ERR_INVALID;
     }
-    enum err err = client_open_tls(client, properties, NULL);
+    return client_open_tls(client, properties, NULL);
+}
+
+enum err client_use_properties(struct client *client, const struct config_settings *properties)
+{
+    enum err err = client_use_transport(client, properties);
     if (err != ERR_OK || !peer_protocol_uses_sasl(client->security.protocol))
         return err;
     return login_options_of_client(properties, io_fs(client->io), &client->_security_arena, &client->security.login,

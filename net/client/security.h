@@ -11,6 +11,8 @@
 
 /* From Kafka's client properties: security.protocol, ssl.* and sasl.*. */
 enum err client_use_properties(struct client *client, const struct config_settings *properties) MUST_CHECK;
+/* The same without the SASL credentials, for a gateway whose requests bring their own. */
+enum err client_use_transport(struct client *client, const struct config_settings *properties) MUST_CHECK;
 /* As the node with these settings connects to that listener of other nodes. mechanism_key: see core/login/login.h. */
 enum err client_use_listener(struct client *client, const struct config_settings *node, const char *listener,
                              const char *mechanism_key) MUST_CHECK;
