@@ -91,6 +91,7 @@ $(BUILD)/net/cli/main.o: CPPFLAGS += -DRINGMAIN_REVISION="\"$$(cut -d' ' -f1 $(B
 FORCE:
 
 $(BUILD)/net/http/assets.o: $(wildcard net/http/console/*)
+$(BUILD)/net/rest/topics.o: net/rest/openapi.json
 
 $(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
 

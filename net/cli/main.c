@@ -4,6 +4,7 @@
 #include "net/cli/admin_commands.h"
 #include "net/cli/cli.h"
 #include "net/cli/slow.h"
+#include "net/cli/rest.h"
 #include "net/cli/setup.h"
 #include "net/cli/tier/tier.h"
 #include "net/cli/tune.h"
@@ -29,6 +30,7 @@ static const char usage[] =
     "  config          Describe and alter the configuration of topics and brokers.\n"
     "  produce         Write lines of text to a topic, one record per line.\n"
     "  consume         Print the records of a topic.\n"
+    "  rest            Serve an HTTP API for producing and consuming.\n"
     "  group           List, describe and delete consumer groups, watch their lag, reset their offsets.\n"
     "  txn             List and describe transactions, and abort hanging ones.\n"
     "  user            List, set and delete the passwords of SCRAM users.\n"
@@ -55,6 +57,7 @@ static const struct {
     const char *name;
     int (*run)(int argc, char **argv);
 } commands[] = {
+    {"rest", rest_command},
     {"slow", slow_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command}, {"tier", tier_command},

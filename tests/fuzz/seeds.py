@@ -176,6 +176,15 @@ def schemas(out):
         write(f"{out}/schema", str(kind), struct.pack(">BH", kind, len(schema)) + schema + payload)
 
 
+def http_requests(out):
+    head = b"POST http://h/topics/a%20b?offset=1 HTTP/1.1\r\nHost: h\r\nAccept: a/b;q=1, */*\r\nConnection: close\r\n"
+    v2 = b'{"key":"YQ==","value":"\\u00e4","partition":1,"timestamp":1,"headers":[{"key":"h","value":"YQ=="}]}'
+    v3 = b'{"value":{"type":"JSON","data":[1.10]},"timestamp":"2024-02-29T12:00:00.25+01:00","headers":[{"name":""}]}'
+    write(f"{out}/rest", "v2", head + b"Content-Length: %d\r\n\r\n%s" % (len(v2), v2))
+    write(f"{out}/rest", "v3", head + b"Transfer-Encoding: chunked\r\n\r\n%x;a\r\n%s\r\n0\r\nA: b\r\n\r\n" % (len(v3), v3))
+
+
+http_requests(sys.argv[1])
 schemas(sys.argv[1])
 key_stores(sys.argv[1])
 messages(sys.argv[1])

@@ -1,0 +1,277 @@
+/* The gateway in front of a simulated broker: time limits, a breaking network, lost clients and failing allocations.
+ * tests/cluster/gateway.py checks the API itself. */
+#include "net/rest/gateway.h"
+
+#include "tests/support/sim_broker.h"
+#include "tests/support/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { PORT = 8082, RESPONSE_BYTES = 1 << 20, LARGE_BYTES = 900000 };
+
+#define INSTANCE "/consumers/g/instances/a"
+
+static struct sim_broker host;
+static struct client client;
+static struct rest_gateway *gateway;
+static char response[RESPONSE_BYTES];
+
+static void turn(struct client *unused)
+{
+    sim_broker_turn(&host);
+}
+
+static void open_gateway(void)
+{
+    assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, 30000), ERR_OK);
+    struct rest_options options = {.client = &client,
+                                   .max_connections = 10,
+                                   .max_instances = 10,
+                                   .max_users = 1,
+                                   .max_body_bytes = 1 << 20,
+                                   .memory_bytes = 64 << 20,
+                                   .instance_timeout_ms = 60000};
+    assert_true(io_address_parse("0.0.0.0", PORT, &options.address));
+    assert_int_equal(rest_gateway_open(&options, &gateway), ERR_OK);
+}
+
+static void close_gateway(void)
+{
+    int64_t until_ns = sim_now_ns(host.sim) + 100000000000;
+    rest_gateway_stop(gateway);
+    while (!rest_gateway_has_stopped(gateway) && sim_now_ns(host.sim) < until_ns)
+        sim_broker_turn(&host);
+    assert_true(rest_gateway_has_stopped(gateway));
+    rest_gateway_free(gateway);
+    client_close(&client);
+}
+
+static int set_up(void **state)
+{
+    const char *const settings[] = {"auto.create.topics.enable=true", "num.partitions=2", "ringmain.durability=os",
+                                    "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"};
+    sim_broker_open(&host, 1, settings, COUNT_OF(settings));
+    open_gateway();
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    close_gateway();
+    sim_broker_close(&host);
+    return 0;
+}
+
+/* ---- an HTTP client ---- */
+
+static bool is_done;
+
+static void op_done(struct io_op *op)
+{
+    is_done = true;
+}
+
+static void send_done(struct io_send *send)
+{
+    is_done = true;
+}
+
+static void await(void)
+{
+    while (!is_done)
+        sim_broker_turn(&host);
+    is_done = false;
+}
+
+static io_socket send_text(const char *text)
+{
+    struct io_address address;
+    struct io_op op = {.done = op_done};
+    struct io_piece piece = {.data = (const uint8_t *)text, .length = strlen(text)};
+    struct io_send send = {.done = send_done, .pieces = &piece, .count = 1};
+    assert_true(io_address_parse("10.0.0.2", PORT, &address));
+    io_connect(client.io, &op, &address);
+    await();
+    if (op.err != ERR_OK)
+        return IO_NONE;
+    io_send(client.io, &send, (io_socket)op.result);
+    await();
+    return (io_socket)op.result;
+}
+
+/* Reads until the connection ends or `most` bytes have arrived, and closes it. The status; 0: there is none. */
+static int receive(io_socket socket, size_t most)
+{
+    struct io_op op = {.done = op_done, .result = 1};
+    size_t length = 0;
+    for (; socket != IO_NONE && op.result > 0 && op.err == ERR_OK && length < most;) {
+        io_receive_into(client.io, &op, socket, response + length, most - length);
+        await();
+        length += op.err == ERR_OK ? (size_t)op.result : 0;
+    }
+    if (socket != IO_NONE)
+        io_close_socket(client.io, socket);
+    response[length] = '\0';
+    return length < strlen("HTTP/1.1 200") ? 0 : (int)strtol(response + strlen("HTTP/1.1 "), NULL, 10);
+}
+
+static io_socket send_request(const char *line, const char *body)
+{
+    static char text[2 * RESPONSE_BYTES];
+    snprintf(text, sizeof text,
+             "%s HTTP/1.1\r\nHost: gateway\r\nConnection: close\r\nContent-Type: application/json\r\n"
+             "Content-Length: %zu\r\n\r\n%s",
+             line, strlen(body), body);
+    return send_text(text);
+}
+
+static int call(const char *line, const char *body)
+{
+    return receive(send_request(line, body), RESPONSE_BYTES - 1);
+}
+
+static void subscribe(const char *settings)
+{
+    assert_int_equal(call("POST /consumers/g", settings), 200);
+    assert_int_equal(call("POST " INSTANCE "/subscription", "{\"topics\":[\"t\"]}"), 204);
+}
+
+/* ---- the tests ---- */
+
+static void a_client_that_stalls_gets_408(void **state)
+{
+    assert_int_equal(receive(send_text("GET /topics HTTP/1.1\r\nHo"), RESPONSE_BYTES - 1), 408);
+    assert_int_equal(receive(send_text("POST /topics/t HTTP/1.1\r\nHost: g\r\nContent-Length: 9\r\n\r\n{"), 200), 408);
+    assert_int_equal(receive(send_text(" "), RESPONSE_BYTES - 1), 400);
+}
+
+static void acknowledged_records_are_stored_once_over_a_breaking_network(void **state)
+{
+    enum { COUNT = 150 };
+    bool is_acknowledged[COUNT];
+    char text[64];
+    int failure_count = 0;
+    sim_network(host.sim)->break_ppm = 30000;
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(text, sizeof text, "{\"records\":[{\"value\":\"<%d>\"}]}", i);
+        is_acknowledged[i] = call("POST /topics/t/partitions/0", text) == 200 && strstr(response, "\"error\":null");
+        failure_count += !is_acknowledged[i];
+    }
+    sim_network(host.sim)->break_ppm = 0;
+    assert_in_range(failure_count, 1, COUNT / 2); /* the client's own connection breaks too */
+    assert_int_equal(call("GET /topics/t/partitions/0/records?format=json", ""), 200);
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(text, sizeof text, "<%d>", i);
+        const char *first = strstr(response, text);
+        assert_true(first == NULL ? !is_acknowledged[i] : strstr(first + 1, text) == NULL);
+    }
+}
+
+static void a_poll_whose_response_is_cut_off_skips_nothing(void **state)
+{
+    static char body[LARGE_BYTES + 64];
+    snprintf(body, sizeof body, "{\"records\":[{\"value\":\"%0*d\"}]}", LARGE_BYTES, 0);
+    assert_int_equal(call("POST /topics/t/partitions/0", body), 200);
+    subscribe("{\"name\":\"a\",\"format\":\"json\",\"auto.offset.reset\":\"earliest\"}");
+    assert_int_equal(receive(send_request("GET " INSTANCE "/records", ""), 1000), 200);
+    assert_non_null(strstr(response, "\"value\":\"000"));
+    assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+    assert_non_null(strstr(response, "\"offset\":0"));
+}
+
+static void an_idle_instance_leaves_without_committing_its_last_poll(void **state)
+{
+    assert_int_equal(call("POST /topics/t/partitions/1", "{\"records\":[{\"value\":1}]}"), 200);
+    for (int life = 0; life < 2; life++) {
+        subscribe("{\"name\":\"a\",\"auto.offset.reset\":\"earliest\",\"auto.commit.enable\":\"true\"}");
+        assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+        assert_non_null(strstr(response, "\"value\":\"MQ==\""));
+        client_pause(&client, 62000);
+        assert_int_equal(call("GET " INSTANCE "/records", ""), 404);
+    }
+}
+
+static void a_waiting_poll_gives_way_to_a_delete(void **state)
+{
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"value\":1}]}"), 200);
+    subscribe("{\"name\":\"a\"}");
+    io_socket poll = send_request("GET " INSTANCE "/records?timeout=50000", "");
+    client_pause(&client, 2000);
+    int64_t began_ns = sim_now_ns(host.sim);
+    assert_int_equal(call("DELETE " INSTANCE, ""), 204);
+    assert_true(sim_now_ns(host.sim) - began_ns < 1000000000);
+    assert_int_equal(receive(poll, RESPONSE_BYTES - 1), 200);
+    assert_non_null(strstr(response, "\r\n\r\n[]"));
+}
+
+/* Returns how many requests have failed. */
+static int run_every_route(const char *cluster)
+{
+    static const char partition[] = "{\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}";
+    char stream[128], batch[160];
+    snprintf(stream, sizeof stream, "POST /v3/clusters/%s/topics/t/records", cluster);
+    snprintf(batch, sizeof batch, "%s:batch", stream);
+    const char *const requests[][2] = {
+        {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":1,\"headers\":[{\"key\":\"h\"}]},{\"value\":2}]}"},
+        {stream, "{\"value\":{\"type\":\"BINARY\",\"data\":\"MQ==\"}} {}"},
+        {batch, "{\"entries\":[{\"id\":\"1\"}]}"},
+        {"GET /topics/t", ""},
+        {"GET /topics/t/partitions/0/offsets", ""},
+        {"GET /topics/t/partitions/0/records?count=2", ""},
+        {"GET /topics/t/events?timestamp=1", ""},
+        {"POST /consumers/g", "{\"name\":\"a\"}"},
+        {"POST " INSTANCE "/subscription", "{\"topic_pattern\":\"t\"}"},
+        {"POST " INSTANCE "/positions/beginning", partition},
+        {"GET " INSTANCE "/records?max_bytes=2", ""},
+        {"POST " INSTANCE "/offsets", ""},
+        {"DELETE " INSTANCE "/subscription", ""},
+        {"POST " INSTANCE "/assignments", partition},
+        {"GET " INSTANCE "/records?max_bytes=2", ""},
+        {"DELETE " INSTANCE, ""},
+    };
+    int failure_count = 0;
+    for (size_t i = 0; i < COUNT_OF(requests); i++) {
+        bool is_endless = strstr(requests[i][0], "events") != NULL;
+        int status = receive(send_request(requests[i][0], requests[i][1]), is_endless ? 250 : RESPONSE_BYTES - 1);
+        failure_count += status / 100 != 2;
+    }
+    return failure_count;
+}
+
+static void any_allocation_may_fail_without_a_crash_a_hang_or_a_leak(void **state)
+{
+    char cluster[32];
+    assert_int_equal(call("GET /v3/clusters", ""), 200);
+    snprintf(cluster, sizeof cluster, "%.22s", strstr(response, "cluster_id") + strlen("cluster_id\":\""));
+    assert_int_equal(run_every_route(cluster), 0);
+    close_gateway();
+    size_t baseline = sim_node_memory_used(host.other);
+    int failure_count = 0;
+    for (uint64_t n = 1, count = 1; n <= count; n++) {
+        open_gateway();
+        sim_node_fail_allocation(host.other, n, false);
+        failure_count += run_every_route(cluster) > 0;
+        count = n == 1 ? sim_node_allocations(host.other) : count;
+        sim_node_fail_allocation(host.other, 0, false);
+        close_gateway();
+        assert_int_equal(sim_node_memory_used(host.other), baseline);
+    }
+    assert_true(failure_count > 50);
+    open_gateway();
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(a_client_that_stalls_gets_408),
+        CASE(acknowledged_records_are_stored_once_over_a_breaking_network),
+        CASE(a_poll_whose_response_is_cut_off_skips_nothing),
+        CASE(an_idle_instance_leaves_without_committing_its_last_poll),
+        CASE(a_waiting_poll_gives_way_to_a_delete),
+        CASE(any_allocation_may_fail_without_a_crash_a_hang_or_a_leak),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
