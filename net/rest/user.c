@@ -41,8 +41,7 @@ struct rest_reader *rest_user_take_reader(struct rest_request *request)
     else
         reader_init(
             &reader->reader, &user->network,
-            &(struct reader_options){
-                .fetch_bytes = 1 << 20, .buffer_bytes = 2 << 20, .unpacked_max_bytes = 128 << 20});
+            &(struct reader_options){.fetch_bytes = 1 << 20, .buffer_bytes = 2 << 20, .unpacked_max_bytes = 128 << 20});
     reader->request = request;
     return reader;
 }
