@@ -2,7 +2,7 @@
 # Installs what a build and its tests need on Debian 12, and the packages that are named (NAME or NAME/RELEASE). Run as root or with sudo at hand.
 set -eu
 packages="gcc make pkg-config libc6-dev liburing-dev libjemalloc-dev liblz4-dev libzstd-dev libsnappy-dev zlib1g-dev libssl-dev
-libjansson-dev libexpat1-dev libpcre2-dev libxxhash-dev libmicrohttpd-dev libcurl4-openssl-dev libkrb5-dev libnuma1 libcmocka-dev librdkafka-dev kcat openssl python3 $*"
+libjansson-dev libexpat1-dev libpcre2-dev libxxhash-dev libmicrohttpd-dev libcurl4-openssl-dev libkrb5-dev libsqlite3-dev libedit-dev libnuma1 libcmocka-dev librdkafka-dev kcat openssl python3 $*"
 sudo=""
 [ "$(id -u)" -eq 0 ] || sudo=sudo
 missing=""

@@ -9,7 +9,8 @@ RUN make -C /source -j"$(nproc)" deb DEBDIR=/packages
 FROM debian:12-slim
 COPY --from=build /packages/ringmain_*.deb /tmp/
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends systemd-standalone-sysusers ca-certificates libcurl4 libgssapi-krb5-2 /tmp/ringmain_*.deb \
+    && apt-get install -y --no-install-recommends systemd-standalone-sysusers ca-certificates libcurl4 libedit2 libgssapi-krb5-2 libsqlite3-0 \
+        /tmp/ringmain_*.deb \
     && rm -rf /var/lib/apt/lists/* /tmp/ringmain_*.deb
 # The data directory and the user id are those of Kafka's images, so that existing volumes keep working.
 RUN install -d -o 1000 -g 0 -m 770 /var/lib/kafka/data

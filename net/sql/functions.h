@@ -1,0 +1,13 @@
+/* net/sql/functions.h -- the functions that a statement has beyond SQLite's own.
+ *
+ * ts, ago, iso, header and regexp are new. ->, ->> and json_extract replace SQLite's, which end the statement at the
+ * first text that is not JSON; these return NULL and count it.
+ */
+#ifndef RINGMAIN_NET_SQL_FUNCTIONS_H
+#define RINGMAIN_NET_SQL_FUNCTIONS_H
+
+#include "net/sql/query.h"
+
+bool sql_functions_register(struct sql_query *query) MUST_CHECK;
+
+#endif

@@ -1,0 +1,234 @@
+#include "net/sql/live.h"
+
+#include "core/wire/error.h"
+#include "net/client/group_client.h"
+#include "net/sql/insert.h"
+
+#include <stdlib.h>
+
+enum { SQL_METADATA_INTERVAL_MS = 250, SQL_COMMIT_INTERVAL_MS = 100, SQL_COMMIT_MAX_AGE_MS = 600000 };
+
+bool sql_live_find_starts(struct sql_query *query, struct sql_topic *topic, const struct sql_bounds *bounds,
+                          struct sql_ranges *starts)
+{
+    size_t most = (size_t)topic->partition_count + 1;
+    struct offsets_item *items = ARENA_ARRAY(&query->arena, struct offsets_item, most);
+    int64_t *offsets = ARENA_ARRAY(&query->arena, int64_t, most);
+    *starts = (struct sql_ranges){.items = ARENA_ARRAY(&query->arena, struct sql_range, most)};
+    if (query->arena.failed)
+        return sql_fail_memory(query);
+    for (int32_t partition = 0; partition < topic->partition_count; partition++)
+        if (sql_bounds_have_partition(query, bounds, partition, topic->partition_count)) {
+            items[starts->count].partition = partition;
+            starts->items[starts->count++].partition = partition;
+        }
+    if (!sql_topic_find_ends(query, topic, items, (size_t)starts->count))
+        return false;
+    bool has_start = bounds->offset.low > INT64_MIN || bounds->time.low > INT64_MIN;
+    for (int i = 0; i < starts->count; i++) {
+        const struct sql_partition *log = &topic->partitions[starts->items[i].partition];
+        int64_t start = bounds->offset.low > log->start_offset ? bounds->offset.low : log->start_offset;
+        starts->items[i].start_offset = has_start && start < log->end_offset ? start : log->end_offset;
+        starts->items[i].end_offset = log->end_offset;
+    }
+    if (bounds->time.low < 0)
+        return true;
+    if (!sql_ranges_find_time(query, topic, starts, bounds->time.low, offsets))
+        return false;
+    for (int i = 0; i < starts->count; i++)
+        starts->items[i].start_offset = offsets[i];
+    return true;
+}
+
+/* Returns the position, or NULL. The partitions before it that have none yet get one that is not read. */
+static struct sql_position *sql_live_extend(struct sql_live *live, int32_t partition)
+{
+    const struct sql_position unread = {.newest_ms = INT64_MIN, .pending_offset = -1};
+    while (live->position_count <= partition && !live->query->arena.failed)
+        ARRAY_APPEND(&live->query->arena, live->positions, live->position_count, &unread);
+    return live->query->arena.failed ? NULL : &live->positions[partition];
+}
+
+static bool sql_live_add(struct sql_live *live, int32_t partition, int64_t offset)
+{
+    struct sql_position *position = sql_live_extend(live, partition);
+    if (position != NULL)
+        position->range = reader_add(&live->source->reader, slice_from_string(live->source->topic->name), partition,
+                                     offset, READER_NO_END);
+    return (position != NULL && position->range != NULL) || sql_fail_memory(live->query);
+}
+
+/* The metadata of a committed offset is "CLOSED_UNTIL_MS SEEN_OFFSET", and empty without windows. */
+static void sql_live_take_metadata(struct sql_live *live, const struct group_position *committed)
+{
+    char text[64] = "", *rest;
+    if (committed->metadata.length == 0 || committed->metadata.length >= sizeof text)
+        return;
+    memcpy(text, committed->metadata.data, committed->metadata.length);
+    int64_t closed_until_ms = strtoll(text, &rest, 10);
+    if (rest == text || *rest != ' ')
+        return;
+    live->closed_until_ms = closed_until_ms > live->closed_until_ms ? closed_until_ms : live->closed_until_ms;
+    live->positions[committed->partition].seen_offset = strtoll(rest, NULL, 10);
+}
+
+/* A partition without a committed offset beside others that have one was added while the statement did not run. */
+static bool sql_live_resume(struct sql_live *live, const struct sql_ranges *starts)
+{
+    struct sql_query *query = live->query;
+    const struct sql_topic *topic = live->source->topic;
+    struct group_position *committed = ARENA_ARRAY(&query->arena, struct group_position, (size_t)starts->count + 1);
+    bool has_run = false;
+    if (committed == NULL)
+        return sql_fail_memory(query);
+    for (int i = 0; i < starts->count; i++)
+        committed[i] =
+            (struct group_position){.topic = slice_from_string(topic->name), .partition = starts->items[i].partition};
+    if (!sql_insert_read_positions(query->insert, committed, starts->count))
+        return false;
+    for (int i = 0; i < starts->count; i++)
+        has_run |= committed[i].offset >= 0;
+    for (int i = 0; has_run && i < starts->count; i++) {
+        int32_t partition = committed[i].partition;
+        int64_t offset = committed[i].offset >= 0 ? committed[i].offset : topic->partitions[partition].start_offset;
+        reader_seek(&live->source->reader, live->positions[partition].range, offset, READER_NO_END);
+        sql_live_take_metadata(live, &committed[i]);
+    }
+    /* The first start is committed at once: after a crash, "the end" would be another offset. */
+    if (!has_run && !sql_live_commit(live))
+        return false;
+    sql_notice(query, "%s as the consumer group and transactional id %s.", has_run ? "Resumed" : "Started",
+               sql_insert_name(query->insert));
+    return true;
+}
+
+static void sql_live_metadata_done(struct network_call *call)
+{
+    ASSERT(!network_is_in_flight(call)); /* sql_live_watch_partitions reads it */
+}
+
+bool sql_live_open(struct sql_query *query, struct sql_source *source, struct sql_topic *topic,
+                   const struct sql_bounds *bounds)
+{
+    struct sql_ranges starts;
+    struct sql_live *live = ARENA_NEW(&query->arena, struct sql_live);
+    if (live == NULL)
+        return sql_fail_memory(query);
+    if (query->insert != NULL && strcmp(query->statement.target, topic->name) == 0)
+        return sql_fail(query, "A continuous INSERT into the topic that it reads would copy its own records for ever.");
+    *live = (struct sql_live){.query = query,
+                              .source = source,
+                              .bounds = bounds,
+                              .closed_until_ms = INT64_MIN,
+                              ._metadata.done = sql_live_metadata_done};
+    query->live = live;
+    source->topic = topic;
+    source->is_live = true;
+    if (!sql_live_find_starts(query, topic, bounds, &starts))
+        return false;
+    if (topic->partition_count > 0 && sql_live_extend(live, topic->partition_count - 1) == NULL)
+        return sql_fail_memory(query);
+    for (int i = 0; i < starts.count; i++)
+        if (!sql_live_add(live, starts.items[i].partition, starts.items[i].start_offset))
+            return false;
+    return query->insert == NULL || starts.count == 0 || sql_live_resume(live, &starts);
+}
+
+void sql_live_close(struct sql_live *live)
+{
+    if (live != NULL)
+        network_release(&live->_metadata);
+}
+
+/* A request that fails is only repeated: the reader reports a cluster that stays away. */
+static bool sql_live_watch_partitions(struct sql_live *live)
+{
+    const struct metadata_response *response = live->_metadata.response;
+    struct slice name = slice_from_string(live->source->topic->name);
+    if (network_is_in_flight(&live->_metadata))
+        return true;
+    bool is_answered =
+        response != NULL && response->topics.count == 1 && response->topics.items[0].error_code == KAFKA_ERROR_NONE;
+    int32_t count = is_answered ? response->topics.items[0].partitions.count : 0;
+    network_release(&live->_metadata);
+    for (int32_t partition = live->position_count; partition < count; partition++) {
+        if (sql_live_extend(live, partition) == NULL)
+            return sql_fail_memory(live->query);
+        if (sql_bounds_have_partition(live->query, live->bounds, partition, count) && !sql_live_add(live, partition, 0))
+            return false;
+    }
+    if (sql_now_ms(live->query) - live->_asked_ms < SQL_METADATA_INTERVAL_MS)
+        return true;
+    live->_asked_ms = sql_now_ms(live->query);
+    return network_send_metadata(live->query->network, &live->_metadata, &name, 1, false) == ERR_OK ||
+           sql_fail_memory(live->query);
+}
+
+enum sql_step sql_live_step(struct sql_live *live, struct sql_record *record)
+{
+    enum sql_step step = sql_source_next(live->source, record);
+    if (step != SQL_STEP_PAUSE)
+        return step;
+    for (int i = 0; live->bounds->offset.high < INT64_MAX && i < live->position_count; i++)
+        if (live->positions[i].range != NULL && live->positions[i].range->next_offset > live->bounds->offset.high)
+            reader_set_paused(&live->source->reader, live->positions[i].range, true);
+    return sql_live_watch_partitions(live) ? SQL_STEP_PAUSE : SQL_STEP_FAILED;
+}
+
+/* Positions only grow, so their sum tells whether one has moved. */
+static int64_t sql_live_position_sum(const struct sql_live *live)
+{
+    uint64_t sum = 0;
+    for (int i = 0; i < live->position_count; i++)
+        sum += live->positions[i].range == NULL ? 0 : (uint64_t)live->positions[i].range->next_offset;
+    return (int64_t)sum;
+}
+
+bool sql_live_commit_is_old(const struct sql_live *live)
+{
+    return sql_now_ms(live->query) - live->_committed_ms >= SQL_COMMIT_MAX_AGE_MS;
+}
+
+enum sql_step sql_live_next(struct sql_live *live, struct sql_record *record)
+{
+    enum sql_step step;
+    while ((step = sql_live_step(live, record)) == SQL_STEP_PAUSE) {
+        bool is_due = sql_now_ms(live->query) - live->_committed_ms >= SQL_COMMIT_INTERVAL_MS &&
+                      (sql_live_position_sum(live) != live->_committed_sum || sql_live_commit_is_old(live));
+        if (is_due && !sql_live_commit(live))
+            return SQL_STEP_FAILED;
+    }
+    return step;
+}
+
+bool sql_live_commit(struct sql_live *live)
+{
+    struct sql_query *query = live->query;
+    struct arena arena;
+    int32_t count = 0;
+    live->_committed_ms = sql_now_ms(query);
+    live->_committed_sum = sql_live_position_sum(live);
+    if (query->insert == NULL)
+        return true;
+    arena_init(&arena, query->mem, SIZE_MAX / 2);
+    struct group_position *offsets = ARENA_ARRAY(&arena, struct group_position, (size_t)live->position_count + 1);
+    for (int i = 0; offsets != NULL && i < live->position_count; i++) {
+        const struct sql_position *position = &live->positions[i];
+        if (position->range == NULL)
+            continue;
+        int64_t next = position->range->next_offset, seen = next > position->seen_offset ? next : position->seen_offset;
+        const char *metadata =
+            query->statement.window_ms == 0
+                ? ""
+                : arena_printf(&arena, "%lld %lld", (long long)live->closed_until_ms, (long long)seen);
+        offsets[count++] =
+            (struct group_position){.topic = position->range->topic,
+                                    .partition = i,
+                                    .offset = position->pending_offset >= 0 ? position->pending_offset : next,
+                                    .metadata = slice_from_string(metadata)};
+    }
+    bool is_committed =
+        arena.failed ? sql_fail_memory(query) : count == 0 || sql_insert_commit(query->insert, offsets, count);
+    arena_fini(&arena);
+    return is_committed;
+}

@@ -1,0 +1,210 @@
+"""Continuous statements of `ringmain sql`, INSERT, and the shell."""
+
+from __future__ import annotations
+
+import collections
+import json
+import os
+import pty
+import random
+import select
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from tests.cluster.sql_queries import SMALL_COORDINATORS
+from tests.harness import sql
+from tests.harness.nodes import Cluster, wait_for
+from tests.harness.scenario import Tier, scenario
+from tests.harness.sql import PATIENCE_SECONDS, Checks, Record, Running
+
+HOUR_MS = 3600000  # windows this long do not close by the clock while a test runs
+
+
+def check_following(checks: Checks) -> None:
+    cluster = checks.cluster
+    sql.create(cluster, "events")
+    sql.write(cluster, "events", 0, [Record(b'{"n":100}')])
+    tail = Running(cluster, "SELECT partition, value->>'n' FROM events WHERE value->>'n' > 10 EMIT CHANGES")
+    seen = None
+    for _ in range(10 * PATIENCE_SECONDS):  # it starts at the end, at a moment that the test does not know
+        sql.write(cluster, "events", 0, [Record(b'{"n":1}'), Record(b'{"n":11}')])
+        if (seen := tail.next_values(0.1)) is not None:
+            break
+    checks.equal("the first new record", seen, (0, 11))
+    cluster.run("topic", "alter", "events", "--partitions", "2")
+    sql.write(cluster, "events", 1, [Record(b'{"n":12}')])
+    while seen == (0, 11):
+        seen = tail.next_values()
+    checks.equal("the record in a new partition", seen, (1, 12))
+    tail.end(signal.SIGINT)
+    checks.rows("SELECT value FROM events WHERE offset >= 0 AND partition = 0 EMIT CHANGES LIMIT 2", [('{"n":100}',), ('{"n":1}',)])
+    checks.rows("SELECT offset FROM events WHERE partition = 0 AND offset BETWEEN 1 AND 2 EMIT CHANGES", [(1,), (2,)])
+    for statement in (
+        "SELECT * FROM events ORDER BY timestamp EMIT CHANGES",
+        "SELECT count(*) FROM events EMIT CHANGES",
+        "SELECT * FROM events a JOIN events b USING (key) EMIT CHANGES",
+        "SELECT count(*) FROM events WINDOW HOPPING (SIZE 1 MINUTE, ADVANCE BY 1 SECOND) EMIT CHANGES",
+        "CREATE TABLE counts AS SELECT key, count(*) FROM events GROUP BY key EMIT CHANGES",
+    ):
+        checks.refused(statement, "Flink, Spark or Kafka Streams")
+    head = subprocess.Popen(sql.command(cluster, "SELECT 1 FROM events WHERE offset >= 0 EMIT CHANGES"), stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    assert head.stdout is not None and head.stderr is not None
+    head.stdout.readline()
+    head.stdout.close()
+    checks.equal("an idle query ends quietly with its pipe", (head.wait(PATIENCE_SECONDS), head.stderr.read()), (1, b""))
+
+
+def check_windows(checks: Checks) -> None:
+    cluster = checks.cluster
+
+    def write(*hours: float) -> None:
+        sql.write(cluster, "clicks", 0, [Record(b"", b"k", int(hour * HOUR_MS)) for hour in hours])
+
+    sql.create(cluster, "clicks", 2)
+    write(0.1, 0.2, 1.1)
+    counts = Running(
+        cluster,
+        f"SELECT WINDOWSTART / {HOUR_MS}, key, count(*) FROM clicks WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 30 MINUTES) "
+        "WHERE offset >= 0 GROUP BY key EMIT CHANGES LIMIT 2",
+    )
+    checks.equal("a window within its grace period", counts.next_values(0.7), None)
+    write(0.9, 1.6)
+    checks.equal("the first window", counts.next_values(), (0, "k", 3))
+    write(0.5, 2.6)
+    checks.equal("the second window", counts.next_values(), (1, "k", 2))
+    checks.equal("the exit code", counts.end(), 0)
+    checks.true("the late record is counted", counts.says("1 late record"), counts.errors)
+
+
+def check_bounded_insert(checks: Checks) -> None:
+    cluster = checks.cluster
+    for topic in ("source", "copy", "made"):
+        sql.create(cluster, topic, 2)
+    headers = [(b"h", b'1"\n'), (b"h", None), (b"bin", b"\xff\0")]
+    sql.write(cluster, "source", 1, [Record(b"before"), Record(None, b"\xff", 5), Record(b"", None, 7, headers), Record(b"a\0b", b"", 6)])
+    checks.rows("INSERT INTO copy SELECT * FROM source WHERE offset >= 1", [(3,)])
+    columns = "SELECT partition, timestamp, raw_key, raw_value, headers FROM"
+    checks.rows(f"{columns} copy", sql.run(cluster, f"{columns} source WHERE offset >= 1").values)
+    checks.rows("INSERT INTO made SELECT 7 AS key, 1.5 AS price, 'x' AS name, json_object('a', 'b') AS headers", [(1,)])
+    checks.rows("SELECT key, value, headers FROM made", [("7", '{"price":1.5,"name":"x"}', [{"key": "a", "value": "b"}])])
+    checks.refused("INSERT INTO made SELECT value, 1 AS other FROM source", "no place for the column 'other'")
+    checks.refused("INSERT INTO made (partition, value) VALUES (2, 'x')", "from 0 to 1")
+    checks.refused("INSERT INTO source SELECT * FROM source EMIT CHANGES", "its own records")
+
+
+def check_exactly_once(checks: Checks, kill_count: int) -> None:
+    """A copy and a windowed count are killed while records arrive."""
+    cluster, rng, count = checks.cluster, random.Random(1), 0
+    for topic in ("numbers", "even", "sums"):
+        sql.create(cluster, topic, 2)
+    statements = (
+        "INSERT INTO even SELECT key, value FROM numbers WHERE value % 2 = 0 EMIT CHANGES",
+        f"INSERT INTO sums SELECT windowstart / {HOUR_MS} AS hour, count(*) AS n FROM numbers WINDOW TUMBLING (SIZE 1 HOUR) EMIT CHANGES",
+    )
+
+    def write_more() -> None:
+        nonlocal count
+        partition = count // 30 % 2
+        sql.write(cluster, "numbers", partition, [Record(b"%d" % n, b"k%d" % n, n * HOUR_MS // 100) for n in range(count, count + 30)])
+        count += 30
+
+    for run in range(kill_count + 1):
+        jobs = [Running(cluster, statement) for statement in statements]
+        checks.true("the statements start", all(job.says("Resumed" if run > 0 else "Started") for job in jobs), [job.errors for job in jobs])
+        for _ in range(rng.randint(3, 8)):
+            write_more()
+            time.sleep(rng.random() * 0.2)
+        if run < kill_count:
+            for job in jobs:
+                job.end(signal.SIGKILL)
+            write_more()
+    sql.write(cluster, "numbers", 0, [Record(b"-2", timestamp=(count // 100 + 2) * HOUR_MS)])
+    even = [(n,) for n in range(-2, count, 2)]
+    hours = sorted(collections.Counter(n // 100 for n in range(count)).items())
+    copied, counted = "SELECT value + 0 FROM even ORDER BY 1", "SELECT value->>'hour', value->>'n' FROM sums ORDER BY 1"
+    wait_for(lambda: len(sql.run(cluster, copied).rows) >= len(even) and len(sql.run(cluster, counted).rows) >= len(hours), PATIENCE_SECONDS, 0.2)
+    checks.rows(copied, even)
+    checks.rows(counted, hours)
+    second = Running(cluster, statements[0])
+    checks.true("a second process takes over", second.says("Resumed"), second.errors)
+    write_more()
+    checks.true("the first process is fenced", jobs[0].end() == 1 and jobs[0].says("Another process"), jobs[0].errors)
+    checks.equal("the exit codes after SIGTERM", [job.end(signal.SIGTERM) for job in (second, jobs[1])], [0, 0])
+
+
+class Shell:
+    def __init__(self, cluster: Cluster, history: Path) -> None:
+        words = sql.command(cluster)
+        self.pid, self.terminal = pty.fork()
+        if self.pid == 0:
+            os.execve(cluster.binary, words, {**os.environ, "RINGMAIN_SQL_HISTORY": str(history), "TERM": "xterm"})
+        self.screen = b""
+
+    def type(self, keys: str, until: str) -> bool:
+        os.write(self.terminal, keys.encode())
+        while until.encode() not in self.screen:
+            if not select.select([self.terminal], [], [], PATIENCE_SECONDS)[0]:
+                return False
+            try:
+                self.screen += os.read(self.terminal, 65536)
+            except OSError:  # the shell has ended
+                return False
+        self.screen = self.screen.split(until.encode(), 1)[1]
+        return True
+
+    def interrupt_prompt(self) -> bool:
+        """A signal just before libedit starts to read is not seen, so it is repeated."""
+        for _ in range(PATIENCE_SECONDS):
+            os.write(self.terminal, b"\x03")
+            while select.select([self.terminal], [], [], 0.5)[0]:
+                self.screen += os.read(self.terminal, 65536)
+            if b"sql> " in self.screen:
+                return self.type("", "sql> ")
+        return False
+
+
+def check_shell(checks: Checks) -> None:
+    cluster, history = checks.cluster, Path(checks.cluster.folder) / "history"
+    sql.create(cluster, "shell-topic")
+    sql.write(cluster, "shell-topic", 0, [Record(json.dumps({"city": "Zürich\x1b[2J"}).encode())])
+    shell = Shell(cluster, history)
+    for keys, *expected in (
+        ("", "sql> "),
+        ("sele\t value->>'city' AS city\n", "...> "),
+        ("FROM shell-t\t;\n", "city\r\n-------------\r\nZürich\\x1b[2J\r\n1 row in", "sql> "),
+        ("\x1b[A\n", "Zürich\\x1b[2J\r\n1 row in", "sql> "),
+        ("SELECT nothing_here;\n", "no such column", "sql> "),
+        ('SELECT 6 * 7 FROM "shell-topic" WHERE offset >= 0 EMIT CHANGES;\n', "42\r\n"),
+        ("\x03", "1 row in", "sql> "),
+        ("SELECT 'unfinished\n", "...> "),
+    ):
+        if not all(shell.type(keys if i == 0 else "", words) for i, words in enumerate(expected)):
+            checks.problems.append(f"after {keys!r} the shell does not show {expected}: {shell.screen!r}")
+            os.kill(shell.pid, signal.SIGKILL)
+            return
+    checks.true("Ctrl-C drops an unfinished statement", shell.interrupt_prompt() and shell.type("SELECT 7 * 11;\n", "77\r\n"), shell.screen)
+    shell.type("", "sql> ")
+    os.write(shell.terminal, b".quit\n")
+    checks.equal("the shell's exit status", os.waitpid(shell.pid, 0)[1], 0)
+    checks.true("the history is private", "shell-topic" in history.read_text() and history.stat().st_mode & 0o077 == 0)
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL_COORDINATORS)
+def sql_follows_and_writes_topics(cluster: Cluster) -> list[str]:
+    checks = Checks(cluster)
+    for check in (check_following, check_windows, check_bounded_insert, check_shell):
+        check(checks)
+    check_exactly_once(checks, 2)
+    return checks.problems
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SMALL_COORDINATORS)
+@scenario(Tier.ALL, nodes="Abc", settings=SMALL_COORDINATORS)
+def sql_inserts_once_when_killed_twenty_times(cluster: Cluster) -> list[str]:
+    checks = Checks(cluster)
+    for check in (check_following, check_windows, check_bounded_insert):
+        check(checks)
+    check_exactly_once(checks, 20)
+    return checks.problems
