@@ -6,6 +6,7 @@
 #include "net/cli/slow.h"
 #include "net/cli/rest.h"
 #include "net/cli/setup.h"
+#include "net/cli/sql.h"
 #include "net/cli/tier/tier.h"
 #include "net/cli/tune.h"
 #include "net/start/start.h"
@@ -30,6 +31,7 @@ static const char usage[] =
     "  config          Describe and alter the configuration of topics and brokers.\n"
     "  produce         Write lines of text to a topic, one record per line.\n"
     "  consume         Print the records of a topic.\n"
+    "  sql             Query topics with SQL, follow them, and copy records between them.\n"
     "  rest            Serve an HTTP API for producing and consuming.\n"
     "  group           List, describe and delete consumer groups, watch their lag, reset their offsets.\n"
     "  txn             List and describe transactions, and abort hanging ones.\n"
@@ -58,7 +60,7 @@ static const struct {
     int (*run)(int argc, char **argv);
 } commands[] = {
     {"rest", rest_command},
-    {"slow", slow_command},
+    {"slow", slow_command},       {"sql", sql_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command}, {"tier", tier_command},
     {"setup", setup_command},     {"secure", secure_command},
