@@ -67,11 +67,24 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
 
 /* ---- in the job ---- */
 
+/* Moves the window so that it has the whole next batch, which is then read from the file only once. */
+static enum err export_load_batch(struct walk *walk)
+{
+    struct slice bytes;
+    struct batch_header header;
+    enum err err = walk_bytes(walk, walk->pos, BATCH_HEADER_BYTES, &bytes);
+    if (err != ERR_OK || batch_read_header(bytes.data, bytes.length, &header) != ERR_OK)
+        return err;
+    return walk_bytes(walk, walk->pos, header.size, &bytes);
+}
+
 static enum err export_read_batch(struct log_export_scan *scan)
 {
     struct batch_header *header = &scan->headers[scan->batch_count];
-    int64_t pos;
-    enum err err = walk_next(&scan->walk, header, &pos);
+    int64_t pos = 0;
+    enum err err = export_load_batch(&scan->walk);
+    if (err == ERR_OK)
+        err = walk_next(&scan->walk, header, &pos);
     for (size_t done = 0; err == ERR_OK && done < header->size;) {
         struct slice bytes;
         err = walk_bytes(&scan->walk, pos + (int64_t)done, header->size - done, &bytes);

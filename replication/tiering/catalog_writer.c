@@ -99,8 +99,10 @@ static const void *writer_build(struct broker_queue *queue)
         struct produce_request_partition_produce_data *part = &parts[topic->partition_data.count++];
         part->index = WRITE_OF(queue->waiting.next)->catalog_partition;
         part->records.data = writer_build_batch(worker, queue, part->index);
-        if (slice_is_null(part->records.data))
+        if (slice_is_null(part->records.data)) {
+            list_splice(&queue->sent, &queue->waiting);
             return NULL;
+        }
     }
     return request;
 }
