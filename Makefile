@@ -68,6 +68,8 @@ endif
 ifneq ($(SAN)$(DEBUG),)
 LIBRARY  := $(BUILD)/libringmain.so
 CFLAGS   += -fPIC
+# The program itself must name jemalloc. Otherwise C++ libraries allocate with it and free with libc.
+LDFLAGS  += -Wl,--no-as-needed
 LDFLAGS  += -Wl,-rpath,$(CURDIR)/$(BUILD)
 NEEDS    := | # the library is there, however new it is
 endif
