@@ -374,6 +374,51 @@ static void a_consumer_above_its_quota_is_slowed_and_gets_each_record_once(void 
     assert_in_range(now_ms() - begun_ms, 20000, 60000);
 }
 
+static void batch_headers_that_are_not_in_the_page_cache_are_read_from_the_disk(void **state)
+{
+    produce(30, 3);
+    sim_disk_faults(sim_node_disk(handler.host.node))->cold_ppm = 1000000;
+    a.request.max_records = 40;
+    share_test_send(&b); /* both read the same headers, and one of them gets the records */
+    share_test_send(&a);
+    const char *of_a = share_test_receive(&a), *of_b = share_test_receive(&b);
+    assert_string_equal(of_a, "0-41/1");
+    assert_string_equal(of_b, "42-89/1");
+}
+
+/* Any response, or none, is right. handler_close finds what was leaked. */
+static void fetch_and_accept_somehow(void)
+{
+    int8_t type = SHARE_ACCEPT;
+    struct share_acknowledgement_batch batch = {.first_offset = 1, .last_offset = 1, .acknowledge_types = {&type, 1}};
+    share_test_join(&a, "a", &topic, 4);
+    for (int32_t epoch = 0; epoch <= 2; epoch++) {
+        a.request.share_session_epoch = epoch < 2 ? epoch : -1;
+        if (handler_try(API_SHARE_FETCH, &a.request, &a.response) != ERR_OK)
+            return;
+        a.partitions[0].acknowledgement_batches.items = &batch;
+        a.partitions[0].acknowledgement_batches.count = epoch == 0;
+    }
+}
+
+static void a_failed_allocation_fails_at_most_one_request(void **state)
+{
+    produce(1, 3);
+    for (uint64_t n = 1, count = 1; n <= count; n++) {
+        share_test_initialize(&topic, 0, (int32_t)n + 1, 0);
+        sim_node_fail_allocation(handler.host.node, n, false);
+        fetch_and_accept_somehow();
+        client_pause(&handler.client, 100);
+        if (sim_node_allocations(handler.host.node) > count)
+            count = sim_node_allocations(handler.host.node);
+        sim_node_fail_allocation(handler.host.node, 0, false);
+        share_test_join(&a, "a", &topic, 4);
+        assert_int_equal(share_test_fetch(&a)[0], '0'); /* the first record is never accepted */
+        share_test_close_session(&a);
+        client_pause(&handler.client, 100);
+    }
+}
+
 #define SHARE_TEST(test, open) cmocka_unit_test_setup_teardown(test, open, close_all)
 
 int main(void)
@@ -397,6 +442,8 @@ int main(void)
         SHARE_TEST(the_broker_stops_cleanly_with_locks_and_a_waiting_fetch, open_one),
         SHARE_TEST(the_right_to_read_is_checked_for_every_request_of_a_session, open_one),
         SHARE_TEST(a_consumer_above_its_quota_is_slowed_and_gets_each_record_once, open_one),
+        SHARE_TEST(batch_headers_that_are_not_in_the_page_cache_are_read_from_the_disk, open_one),
+        SHARE_TEST(a_failed_allocation_fails_at_most_one_request, open_four),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
