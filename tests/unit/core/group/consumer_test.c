@@ -405,6 +405,82 @@ static void no_partition_has_two_owners_and_the_group_settles_after_any_faults(v
     }
 }
 
+/* A classic member joins, syncs, stays or leaves, whatever the type of the group is by now. */
+static void random_classic_step(struct random_run *run, struct consumer *who)
+{
+    struct world *world = run->world;
+    if (who->join != NULL && who->join->done) {
+        if (who->join->call.error == KAFKA_ERROR_MEMBER_ID_REQUIRED)
+            take_member_id(who, who->join);
+        int16_t error = end_join(who);
+        if (error == KAFKA_ERROR_NONE)
+            begin_sync(world, who, NULL, 0);
+        else if (error == KAFKA_ERROR_UNKNOWN_MEMBER_ID || error == KAFKA_ERROR_FENCED_INSTANCE_ID)
+            who->member_id[0] = '\0';
+    } else if (who->sync != NULL && who->sync->done) {
+        end_sync(who);
+    } else if (who->join == NULL && who->sync == NULL && !world->hold && random_below(run, 3) == 0) {
+        leave(world, who);
+        who->member_id[0] = '\0';
+    } else if (who->join == NULL && who->sync == NULL) {
+        who->join = send_join(world, who);
+    }
+}
+
+static void random_mixed_step(struct random_run *run, struct consumer *classic)
+{
+    struct world *world = run->world;
+    int who = (int)random_below(run, 2);
+    uint32_t choice = random_below(run, 100);
+    test_mem_fail_at(world->mem, choice % 10 == 0 && world->hold ? 1 + random_below(run, 60) : 0);
+    if (choice < 45) {
+        random_classic_step(run, &classic[who]);
+    } else if (choice < 75 && run->beats[who].asked == NULL) {
+        run->clients[who].epoch = run->clients[who].epoch > 0 ? -1 - (int32_t)random_below(run, 2) * who : 0;
+        beat_send(world, &run->clients[who], &run->beats[who]);
+    } else if (choice < 75 && run->beats[who].asked->done) {
+        beat_receive(&run->clients[who], &run->beats[who]);
+    } else if (choice >= 75) {
+        test_mem_fail_at(world->mem, 0);
+        world->refuse = choice < 78 ? KAFKA_ERROR_NOT_ENOUGH_REPLICAS : KAFKA_ERROR_NONE;
+        release(world);
+        world->refuse = KAFKA_ERROR_NONE;
+        world->hold = choice % 2 == 0;
+    }
+    test_mem_fail_at(world->mem, 0);
+    if (world->machine.broken)
+        restart(world);
+    pass(world, random_below(run, 50) == 0 ? 700000 : random_below(run, 2000));
+}
+
+static void a_group_that_keeps_changing_its_type_answers_every_request_and_stays_loadable(void **state)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct random_run run = {
+            .clients = {{.id = "a", .topics = "0"}, {.id = "b", .topics = "0", .instance_id = "x"}},
+            .state = seed << 32};
+        struct consumer classic[] = {consumer("g"), consumer("g")};
+        classic[1].instance_id = "x";
+        world_up((void **)&run.world);
+        topic_set(run.world, 0, 3);
+        topic_grow(run.world, SLICE_LITERAL("t"), topic_id_of(1), 3);
+        for (int step = 0; step < 600; step++)
+            random_mixed_step(&run, classic);
+        release(run.world);
+        restart(run.world);
+        for (int i = 0; i < 2; i++) {
+            struct asked *waiting[] = {classic[i].join, classic[i].sync, run.beats[i].asked};
+            for (size_t k = 0; k < COUNT_OF(waiting); k++)
+                if (waiting[k] != NULL)
+                    forget(waiting[k]);
+        }
+        pass(run.world, 2000000);
+        assert_int_equal(run.world->machine.groups.count, 0);
+        check_replay(run.world);
+        world_down((void **)&run.world);
+    }
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, world_up, world_down)
 
 int main(void)
@@ -423,6 +499,7 @@ int main(void)
         CASE(a_classic_group_is_upgraded_and_downgraded_while_it_has_members),
         CASE(a_classic_group_with_a_custom_assignor_stays_as_it_is),
         CASE(a_group_keeps_its_type_if_the_change_would_not_fit_into_a_batch),
+        cmocka_unit_test(a_group_that_keeps_changing_its_type_answers_every_request_and_stays_loadable),
         cmocka_unit_test(no_partition_has_two_owners_and_the_group_settles_after_any_faults),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
