@@ -112,6 +112,19 @@ static void sql_function_json_extract(sqlite3_context *context, int count, sqlit
         sqlite.result_subtype(context, SQL_JSON_SUBTYPE);
 }
 
+static void sql_function_document(sqlite3_context *context, int count, sqlite3_value **arguments)
+{
+    struct slice text;
+    struct json_span root;
+    struct json_fault fault;
+    if (!sql_function_text(context, arguments[0], &text))
+        return;
+    if (json_scan(text, &root, &fault))
+        sql_value_return(context, &(struct sql_value){.type = SQL_TEXT, .bytes = text});
+    else
+        sql_function_count_bad(context, text, &fault);
+}
+
 /* The last header of that name, as Kafka's Headers.lastHeader. */
 static void sql_function_header(sqlite3_context *context, int count, sqlite3_value **arguments)
 {
@@ -254,6 +267,7 @@ bool sql_functions_register(struct sql_query *query)
         {"->>", sql_function_field, 2, 0},
         {"->", sql_function_json_field, 2, SQLITE_RESULT_SUBTYPE},
         {"json_extract", sql_function_json_extract, 2, SQLITE_RESULT_SUBTYPE},
+        {SQL_DOCUMENT_GUARD, sql_function_document, 1, 0},
         {"header", sql_function_header, 2, 0},
         {"regexp", sql_function_regexp, 2, 0},
         {"ts", sql_function_ts, 1, 0},

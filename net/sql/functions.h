@@ -8,6 +8,9 @@
 
 #include "net/sql/query.h"
 
+/* Returns its argument if that is JSON. Otherwise it counts it and returns NULL. */
+#define SQL_DOCUMENT_GUARD "ringmain_document"
+
 bool sql_functions_register(struct sql_query *query) MUST_CHECK;
 
 #endif

@@ -39,9 +39,17 @@ static const struct sql_term *sql_plan_equality(const struct sql_plan *plan, int
     return NULL;
 }
 
+/* A topic that is followed, or cut into windows, must be one scan that is the outermost one and starts once. */
+static bool sql_plan_is_fixed(const struct sql_query *query)
+{
+    return query->statement.is_continuous || query->statement.window_ms > 0;
+}
+
 static bool sql_plan_wants(const struct sql_plan *plan, const struct sql_term *term, const char *collation)
 {
     int operation = term->operation;
+    if (sql_plan_is_fixed(plan->table->query) && sql_term_is_lookup(term))
+        return false; /* it may be a part of (a, b) IN (...), for which SQLite starts the scan again and again */
     if (sql_is_position(term->column))
         return operation == SQLITE_INDEX_CONSTRAINT_EQ || operation == SQLITE_INDEX_CONSTRAINT_GT ||
                operation == SQLITE_INDEX_CONSTRAINT_GE || operation == SQLITE_INDEX_CONSTRAINT_LT ||
@@ -172,8 +180,7 @@ int sql_plan_choose(const struct sql_table *table, sqlite3_index_info *info)
     int code = sql_plan_take_terms(plan, info);
     if (code != SQLITE_OK)
         return code;
-    /* A topic that is followed, or cut into windows, must be one scan and the outermost one. */
-    bool is_fixed = query->statement.is_continuous || query->statement.window_ms > 0;
+    bool is_fixed = sql_plan_is_fixed(query);
     info->estimatedCost = is_fixed ? 1 : sql_plan_cost(plan);
     info->estimatedRows = (sqlite3_int64)info->estimatedCost;
     info->orderByConsumed = !is_fixed && sql_plan_take_order(plan, info);

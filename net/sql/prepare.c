@@ -234,8 +234,8 @@ static bool sql_check_one_topic(struct sql_query *query)
             return sql_fail(query, "%s reads one topic and cannot join it. " SQL_USE_A_STREAM_PROCESSOR, clause);
         scan = &query->outline[i];
     }
-    if (scan == NULL)
-        return sql_fail(query, "%s needs a topic in the FROM clause.", clause);
+    if (scan == NULL || query->plans[scan->plan]->topic == NULL)
+        return sql_fail(query, "%s needs the name of one topic in the FROM clause.", clause);
     if (query->plans[scan->plan]->table->is_latest)
         return sql_fail(query, "%s cannot read latest(). The topic itself is the stream of its changes.", clause);
     if (scan->depth > 0 && query->statement.window_ms == 0)

@@ -81,6 +81,8 @@ bool sql_count_bad(struct sql_query *query, const char *format, ...)
 void sql_report_counts(struct sql_query *query)
 {
     const struct sql_totals *totals = &query->session->totals;
+    if (totals->bad_count == query->reported_bad_count && totals->late_count == query->reported_late_count)
+        return;
     if (totals->bad_count > query->reported_bad_count)
         sql_notice(query, "%lld %s not be decoded; the column `error` has the reasons. The first is %s.",
                    (long long)totals->bad_count, totals->bad_count == 1 ? "record could" : "records could",

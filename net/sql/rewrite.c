@@ -1,5 +1,6 @@
 #include "net/sql/rewrite.h"
 
+#include "net/sql/functions.h"
 #include "net/sql/path.h"
 #include "net/sql/times.h"
 #include "net/sql/window.h"
@@ -191,8 +192,15 @@ static int sql_rewrite_reference(struct sql_rewriter *rewriter, const struct sql
         return left->end;
     const char *column = sql_reference_column(rewriter, left, left->kind);
     bool hides_affinity = left->kind == SQL_FIELD_VALUE && rewriter->has_text_operands;
-    return sql_edit_add(rewriter, left->first, left->end,
-                        hides_affinity ? arena_printf(arena, "(+%s)", column) : column);
+    int count = rewriter->edits->count;
+    sql_edit_add(rewriter, left->first, left->end, hides_affinity ? arena_printf(arena, "(+%s)", column) : column);
+    if (left->kind == SQL_FIELD_DOCUMENT && !sql_is(rewriter, left->end, "-> ->>") && rewriter->edits->count > count) {
+        struct slice first = rewriter->tokens->items[left->first].text,
+                     last = rewriter->tokens->items[left->end - 1].text;
+        rewriter->edits->items[count].fallback = arena_printf(
+            arena, SQL_DOCUMENT_GUARD "(%.*s)", (int)(last.data + last.length - first.data), (const char *)first.data);
+    }
+    return left->end;
 }
 
 /* Returns the token behind the call, or -1. */
@@ -266,11 +274,12 @@ void sql_rewrite_apply(const struct sql_query *query, const struct sql_edits *ed
     const uint8_t *copied = (const uint8_t *)query->statement.query;
     for (int i = 0; i < edits->count; i++) {
         const struct sql_edit *edit = &edits->items[i];
-        if (!edit->is_on || tokens[edit->first].text.data < copied)
+        const char *replacement = edit->is_on ? edit->text : edit->fallback;
+        if (replacement == NULL || tokens[edit->first].text.data < copied)
             continue;
         json_write_bytes(text, slice_of(copied, (size_t)(tokens[edit->first].text.data - copied)));
         json_write_bytes(text, SLICE_LITERAL(" "));
-        json_write_bytes(text, slice_from_string(edit->text));
+        json_write_bytes(text, slice_from_string(replacement));
         json_write_bytes(text, SLICE_LITERAL(" "));
         copied = tokens[edit->end - 1].text.data + tokens[edit->end - 1].text.length;
     }

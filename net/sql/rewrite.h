@@ -17,6 +17,7 @@
 struct sql_edit {
     int first, end; /* the tokens that it replaces */
     const char *text;
+    const char *fallback; /* the text while it is off; NULL: the tokens stay */
     bool is_on;
 };
 

@@ -104,8 +104,7 @@ static bool sql_scan_load_latest(struct sql_scan *scan, struct slice key)
         return false;
     while ((step = sql_source_next(&scan->source, &record)) == SQL_STEP_ROW) {
         bool is_wanted = slice_is_null(key) ? !slice_is_null(record.data.key) : slice_equal(key, record.data.key);
-        if (is_wanted && record.data.timestamp <= scan->as_of_ms && !record.data.is_aborted &&
-            !sql_store_add(&scan->latest, &record))
+        if (is_wanted && record.data.timestamp <= scan->as_of_ms && !sql_store_add(&scan->latest, &record))
             return false;
     }
     scan->latest_select = sql_store_prepare(&scan->latest, SQL_STORE_SELECT " WHERE value IS NOT NULL");

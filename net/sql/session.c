@@ -31,6 +31,7 @@ bool sql_session_open(struct sql_session *session, struct client *client, const 
 
 void sql_session_close(struct sql_session *session)
 {
+    sql_spill_stop(session);
     sql_sqlite_stop();
     session->client->mem->limit = size_max(session->_old_memory_limit, session->client->mem->used);
 }
@@ -44,7 +45,7 @@ static bool sql_query_open(struct sql_query *query, struct sql_session *session)
                                 .network = client_network(client),
                                 .mem = client->mem,
                                 .start_ms = io_wall_ms(client->io)};
-    query->paused_ns = query->reported_ns = io_now_ns(client->io);
+    query->paused_ns = io_now_ns(client->io);
     arena_init(&query->arena, client->mem, SIZE_MAX / 2);
     json_writer_init(&query->scratch, client->mem, SIZE_MAX / 2);
     list_init(&query->scans);

@@ -78,12 +78,14 @@ static int sql_spill_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file
     return SQLITE_OK;
 }
 
-/* Unlike SQLITE_TMPDIR, the pragma refuses a directory that is not writable instead of using another one. */
+/* Unlike SQLITE_TMPDIR, the pragma refuses a directory that is not writable instead of using another one. The
+ * suffix makes it refuse a file too. */
 static bool sql_spill_set_directory(struct sql_session *session, const char *directory)
 {
     char pragma[2 * PATH_MAX + 64];
     sqlite3 *db = NULL;
-    sqlite.snprintf(sizeof pragma, pragma, "PRAGMA temp_store_directory = '%q/.'", directory);
+    sqlite.snprintf(sizeof pragma, pragma, "PRAGMA temp_store_directory = '%q%s'", directory,
+                    directory[0] == '\0' ? "" : "/.");
     bool is_set = sqlite.open_v2(":memory:", &db, SQLITE_OPEN_READWRITE, SQL_SPILL_VFS) == SQLITE_OK &&
                   sqlite.exec(db, pragma, NULL, NULL, NULL) == SQLITE_OK;
     sqlite.close(db);
@@ -106,4 +108,10 @@ bool sql_spill_start(struct sql_session *session)
     }
     return session->options.spill_directory == NULL ||
            sql_spill_set_directory(session, session->options.spill_directory);
+}
+
+void sql_spill_stop(struct sql_session *session)
+{
+    if (session->options.spill_directory != NULL)
+        sql_spill_set_directory(session, ""); /* sqlite3_shutdown does not free the name */
 }

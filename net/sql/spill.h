@@ -12,5 +12,6 @@
 
 /* After sql_sqlite_start. False: see session->why. */
 bool sql_spill_start(struct sql_session *session) MUST_CHECK;
+void sql_spill_stop(struct sql_session *session);
 
 #endif

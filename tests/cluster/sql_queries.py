@@ -13,6 +13,11 @@ from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.sql import Checks, Record
 
 SMALL_COORDINATORS = {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2", "group.initial.rebalance.delay.ms": "0"}
+ONE_BROKER = SMALL_COORDINATORS | {
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
 
 
 def check_ranges(checks: Checks) -> None:
@@ -120,6 +125,7 @@ def check_bad_records(checks: Checks) -> None:
         result = checks.rows(f"SELECT count(*), sum({expression}) FROM mixed", [(8, 20)])
         checks.true("the bad records are counted", "4 records could not be decoded" in result.errors, result.errors)
     checks.rows("SELECT sum(value->>'n') FROM (SELECT value FROM mixed LIMIT 8)", [(20,)])
+    checks.rows("SELECT count(json_type(value)) FROM (SELECT value FROM mixed LIMIT 8)", [(4,)])
     checks.rows("SELECT count(*) FROM mixed m, json_each(m.value)", [(8,)])
     checks.rows("SELECT offset, length(raw_value) FROM mixed WHERE error IS NOT NULL", [(2 * i + 1, len(v)) for i, v in enumerate(bad)])
     for statement in ("SELECT value->>'n' FROM mixed", "SELECT * FROM mixed"):
@@ -186,8 +192,8 @@ def check_catalog(checks: Checks) -> None:
     checks.equal("records read to find where a group is", checks.rows(stuck, [("2",)]).total("records read"), 1)
 
 
-@scenario(Tier.CI, nodes="Rbc", needs=[Need.KCAT], settings=SMALL_COORDINATORS)
-@scenario(Tier.ALL, nodes="Abc", needs=[Need.KCAT], settings=SMALL_COORDINATORS)
+@scenario(Tier.CI, nodes="Rbc", needs=[Need.KCAT], settings=ONE_BROKER)
+@scenario(Tier.ALL, nodes="Abc", needs=[Need.KCAT], settings=ONE_BROKER)
 def sql_reads_what_a_query_needs(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     for check in (check_ranges, check_times, check_keys, check_transactions, check_bad_records, check_output, check_names_and_refusals, check_catalog):

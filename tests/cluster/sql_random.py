@@ -61,6 +61,8 @@ class Queries:
                 f"{table}{column} {operator} {self.bound(column)}",
                 f"{self.bound(column)} {operator} {table}{column}",
                 f"{table}{column} BETWEEN {self.bound(column)} AND {self.bound(column)}",
+                f"({table}partition, {table}offset) {operator} ({self.bound('partition')}, {self.bound('offset')})",
+                f"({table}partition, {table}offset) IN (VALUES (0, {rng.randrange(90)}), (2, {rng.randrange(90)}), (0, 7))",
                 f"{table}{column} IN ({', '.join(self.bound(column) for _ in range(rng.randint(1, 5)))})",
             ]
         )
@@ -98,6 +100,7 @@ class Queries:
             [
                 f"SELECT x.partition, x.offset, y.partition, y.offset FROM {outer} JOIN {inner} ON {on} WHERE {left} AND {right}",
                 f"SELECT x.offset, y.offset, y.value->>'s' FROM {outer} LEFT JOIN {inner} ON {on} AND {right} WHERE {left}",
+                f"SELECT x.offset, y.offset FROM {outer} FULL JOIN {inner} ON {on} WHERE {left} OR x.offset IS NULL",
                 f"SELECT x.partition, x.offset FROM {outer} WHERE NOT EXISTS (SELECT 1 FROM {inner} WHERE {on})",
                 f"SELECT x.offset, (SELECT y.offset FROM {inner} WHERE {on} ORDER BY y.offset DESC, y.partition LIMIT 1) FROM {outer}",
                 f"SELECT count(*) FROM {outer} WHERE x.offset IN (SELECT y.offset * 3 FROM {inner} WHERE {right})",

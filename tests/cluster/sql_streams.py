@@ -13,7 +13,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from tests.cluster.sql_queries import SMALL_COORDINATORS
+from tests.cluster.sql_queries import ONE_BROKER, SMALL_COORDINATORS
 from tests.harness import sql
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
@@ -41,6 +41,8 @@ def check_following(checks: Checks) -> None:
     tail.end(signal.SIGINT)
     checks.rows("SELECT value FROM events WHERE offset >= 0 AND partition = 0 EMIT CHANGES LIMIT 2", [('{"n":100}',), ('{"n":1}',)])
     checks.rows("SELECT offset FROM events WHERE partition = 0 AND offset BETWEEN 1 AND 2 EMIT CHANGES", [(1,), (2,)])
+    pairs = "SELECT partition, offset FROM events WHERE offset >= 0 AND (partition, value) IN (VALUES (0, '{\"n\":100}'), (1, '{\"n\":12}'))"
+    checks.equal("a list of pairs", sorted(sql.run(cluster, pairs + " EMIT CHANGES LIMIT 2").values), [(0, 0), (1, 0)])
     for statement in (
         "SELECT * FROM events ORDER BY timestamp EMIT CHANGES",
         "SELECT count(*) FROM events EMIT CHANGES",
@@ -191,7 +193,7 @@ def check_shell(checks: Checks) -> None:
     checks.true("the history is private", "shell-topic" in history.read_text() and history.stat().st_mode & 0o077 == 0)
 
 
-@scenario(Tier.CI, nodes="Rbc", settings=SMALL_COORDINATORS)
+@scenario(Tier.CI, nodes="Rbc", settings=ONE_BROKER)
 def sql_follows_and_writes_topics(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     for check in (check_following, check_windows, check_bounded_insert, check_shell):
@@ -201,7 +203,7 @@ def sql_follows_and_writes_topics(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SMALL_COORDINATORS)
-@scenario(Tier.ALL, nodes="Abc", settings=SMALL_COORDINATORS)
+@scenario(Tier.ALL, nodes="Abc", settings=ONE_BROKER)
 def sql_inserts_once_when_killed_twenty_times(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     for check in (check_following, check_windows, check_bounded_insert):
