@@ -20,7 +20,6 @@ bool consumer_find_leaders(struct consumer *consumer)
         return cli_refused("Cannot consume topic", consumer->topic,
                            response.topics.count == 1 ? topic->error_code : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
                            SLICE_NULL);
-    consumer->topic_id = topic->topic_id;
     consumer->partition_count = topic->partitions.count;
     return true;
 }

@@ -11,7 +11,7 @@
 enum { FROM_BEGINNING = -2, FROM_END = -1 }; /* ListOffsets' special timestamps */
 
 struct position { /* of one partition */
-    int32_t partition, leader;
+    int32_t partition;
     int64_t next, stop; /* offsets; stop: the end when the command began */
     int64_t written;    /* what lies below has left the process: only that may be committed */
     int64_t committed;  /* in a group: what the others would begin with; -1: nothing yet */
@@ -21,7 +21,6 @@ struct position { /* of one partition */
 struct consumer {
     struct cli *cli;
     struct slice topic;
-    struct uuid topic_id;
     struct position *positions; /* in the arena `kept` */
     int32_t position_count;
     int32_t partition_count; /* of the topic */
@@ -36,7 +35,7 @@ struct consumer {
     int64_t trouble_since_ns, trouble_last_ns; /* the first and the last of a series of retries */
 };
 
-bool consumer_find_leaders(struct consumer *consumer); /* checks that the topic exists; sets its id and size */
+bool consumer_find_leaders(struct consumer *consumer); /* checks that the topic exists; sets partition_count */
 bool consumer_ask_offset(struct consumer *consumer, const struct position *position, int64_t timestamp,
                          int64_t *offset);
 /* Prints the records of the next responses; waits a little when there is nothing. */
