@@ -11,6 +11,7 @@ import consumer_groups
 import curves
 import durability
 import gateway
+import queries
 import replicated
 import resting
 import secure
@@ -180,9 +181,9 @@ def many_shards(bench, found, number):
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
          "consumer-groups": consumer_groups.run, "share": share.run,
-         "rest": gateway.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
+         "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "tls": 120, "tiered": 200, "replicated": 600}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 600}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -196,6 +197,7 @@ ROWS = {
     **consumer_groups.ROWS,
     **share.ROWS,
     **secure.ROWS,
+    **queries.ROWS,
     **gateway.ROWS,
     **tiered.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),
@@ -222,7 +224,7 @@ ROWS = {
     "start-killed": ("start, 1,000 partitions, SIGKILL while written to", "ms to the open port", None, None),
 }
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
-ABSOLUTE = {**durability.ABSOLUTE, **cluster_lines.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
+ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **cluster_lines.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
             "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}

@@ -6,6 +6,7 @@ produce    those of Produce, as fuzz_produce.c wants them; fetch: the same of Fe
 broker     the requests among them in rows of a few, as fuzz_broker.c wants them
 txn        an id in each state and events after it, as fuzz_txn.c wants them
 batch      the batches of tests/data/batches, for each codec of the topic
+fetched    the same batches, as a client reads them
 recovery   a partition's directory put together from the batches of tests/data/batches
 key_store  a new key and certificate as PEM, JKS and PKCS12; principal: mapping rules with a subject
 """
@@ -126,6 +127,7 @@ def client_batches(out):
     for path in sorted(glob.glob("tests/data/batches/*")):
         for first in range(0x80, 0x85):
             write(f"{out}/batch", f"{os.path.basename(path)}-{first}", bytes([first]) + open(path, "rb").read())
+        write(f"{out}/fetched", os.path.basename(path), b"\x80" + open(path, "rb").read())
 
 
 def sized(data):
