@@ -256,9 +256,10 @@ def a_damaged_bucket_without_a_backup_is_restored(cluster: Cluster) -> list[str]
     with Minio(cluster.folder) as store:
         store.configure(cluster)
         cluster.start()
-        cluster.create("orders", *TIERED, replicas=1)
-        fill(cluster, "orders", range(7))
-        wait_for_upload(cluster, "orders", 6)
+        for topic in ("orders", "late"):
+            cluster.create(topic, *TIERED, replicas=1)
+            fill(cluster, topic, range(7))
+            wait_for_upload(cluster, topic, 6)
         node.kill()
         node.lose_disk()
         for key in store.keys("ringmain/"):
@@ -266,12 +267,14 @@ def a_damaged_bucket_without_a_backup_is_restored(cluster: Cluster) -> list[str]
         objects = store.keys("orders")  # three for each offset: indexes, log, manifest
         store.put(objects[3 * 2 + 2], b"{")
         store.put(objects[3 * 5], bytes(len(store.get(objects[3 * 5]))))
+        store.delete(store.keys("late")[3 * 3 + 2])  # as if its upload had been overtaken
         done = restore(cluster, node, "--execute")
         node.start()
         cluster.wait_for_leader("orders")
         return differences({
             "warnings": ((2, 1), (done.stderr.count("is not restored"), done.stderr.count("Offsets 2 to 2"))),
-            "records": ([0, 1, 3, 4], numbers_of(cluster, "orders")),
+            "records around the gap": ([0, 1, 3, 4], numbers_of(cluster, "orders", "--count", "2") + numbers_of(cluster, "orders", "--offset", "3")),
+            "records before an interrupted upload": ([0, 1, 2], numbers_of(cluster, "late")),
         })  # fmt: skip
 
 
