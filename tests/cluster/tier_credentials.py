@@ -3,11 +3,13 @@ metadata service is always disabled or redirected to it."""
 
 from __future__ import annotations
 
+import calendar
 import http.server
 import json
 import re
 import subprocess
 import threading
+import time
 import urllib.parse
 
 from tests.harness.nodes import Cluster
@@ -25,6 +27,7 @@ class Mock(http.server.ThreadingHTTPServer):
         self.signers: set[str] = set()  # "key id/session token" of the accepted requests
         self.expired: list[str] = []  # key ids that the next renewals return before the valid one
         self.renewal_count = 0
+        self.skew_seconds = 0
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def issue(self, name: str) -> dict[str, str]:
@@ -38,6 +41,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *words: object) -> None:
         pass
+
+    def date_time_string(self, timestamp: float | None = None) -> str:
+        return super().date_time_string(time.time() + self.server.skew_seconds)
 
     def do_GET(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -67,6 +73,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         signer = re.split("[=/]", self.headers["Authorization"])[1]
         if signer == "expired":
             return 400, "<Error><Code>ExpiredToken</Code></Error>", {}
+        signed_at = calendar.timegm(time.strptime(self.headers["x-amz-date"], "%Y%m%dT%H%M%SZ"))
+        if abs(signed_at - time.time() - self.server.skew_seconds) > 900:
+            return 403, "<Error><Code>RequestTimeTooSkewed</Code></Error>", {}
         self.server.signers.add(f"{signer}/{self.headers.get('x-amz-security-token', '')}")
         key, objects = self.path.removeprefix("/bucket/"), self.server.objects
         if self.command == "PUT":
@@ -116,6 +125,8 @@ def s3_credentials_come_from_the_first_source_that_has_any(cluster: Cluster) -> 
     results.append(("file/", try_store(cluster, mock, variables, f"rsm.config.storage.aws.credentials.file={folder}/properties")))
     mock.expired.append("expired")
     results.append(("instance/session", try_store(cluster, mock, {})))
+    mock.skew_seconds = 1200
+    results.append(("variable/token", try_store(cluster, mock, variables)))
     problems = [f"signed by {found!r}, not by {expected}" for expected, found in results if found != expected]
 
     renewal_count = mock.renewal_count

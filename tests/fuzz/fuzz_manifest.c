@@ -1,4 +1,5 @@
-/* Any bytes as a manifest, as custom metadata, as an object's key, and as the chunks that the manifest describes. */
+/* Any bytes as a manifest, as custom metadata, as a key, as the chunks of a segment, and as a backup. */
+#include "core/objects/backup.h"
 #include "core/objects/chunks.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -18,6 +19,23 @@ static void fuzz_chunks(const struct manifest *manifest, struct slice input, str
     free(original);
 }
 
+static void fuzz_backup(struct slice input, struct arena *arena)
+{
+    struct backup_owner owner;
+    struct backup_bounds bounds;
+    struct backup_offset offset;
+    struct backup_reader reader = {.rest = input};
+    struct batch_record record = {.key = input, .value = input};
+    if (backup_owner_parse(input, &owner))
+        ASSERT(strchr(owner.cluster_id, '\n') == NULL);
+    do {
+        if (backup_read_bounds(&record, &bounds))
+            ASSERT(bounds.start_offset >= 0);
+        if (backup_read_offset(&record, arena, &offset) == ERR_OK)
+            ASSERT(!slice_is_null(offset.key.topic));
+    } while (backup_reader_next(&reader, &record) == ERR_OK);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct mem mem = fuzz_mem((size_t)1 << 26);
@@ -34,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *text = arena_string(&arena, data, size);
     if (text != NULL && object_key_parse("", text, &name, &kind))
         ASSERT(name.partition >= 0 && name.start_offset >= 0);
+    fuzz_backup(slice_of(data, size), &arena);
     arena_fini(&arena);
     ASSERT(mem.used == 0);
     return 0;

@@ -1,0 +1,111 @@
+/* The owner object and the backup, on a simulated broker with the default intervals. */
+#include "replication/bucket/bucket.h"
+
+#include "core/objects/backup.h"
+#include "net/broker/control.h"
+#include "tests/unit/replication/tiering/fixture.h"
+
+enum { MINUTE_MS = 60000, BACKUP_MS = 5 * MINUTE_MS + SETTLE_MS };
+
+static struct slice backup_object(enum backup_kind kind, int32_t number)
+{
+    char key[OBJECT_KEY_SIZE];
+    backup_key_format("", catalog_topic().id, kind, number, key);
+    return sim_store_get(handler.host.sim, key);
+}
+
+static bool metadata_contains(const char *text)
+{
+    struct slice bytes = backup_object(BACKUP_METADATA, 0);
+    return memmem(bytes.data, bytes.length, text, strlen(text)) != NULL;
+}
+
+static const char *problem(void)
+{
+    return bucket_problem(broker_control(handler.host.broker)->control->bucket);
+}
+
+static void a_backup_follows_changes_and_is_not_written_without_any(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    produce(5);
+    pass(SETTLE_MS);
+    assert_true(metadata_contains("remote.storage.enable"));
+    alter(SETTINGS("retention.ms=987654321"));
+    delete_records(&topic, 2);
+    pass(BACKUP_MS);
+    assert_true(metadata_contains("987654321"));
+    struct backup_reader reader = {.rest = backup_object(BACKUP_BOUNDS, 1)};
+    struct batch_record record;
+    struct backup_bounds bounds;
+    assert_int_equal(backup_reader_next(&reader, &record), ERR_OK);
+    assert_true(backup_read_bounds(&record, &bounds) && bounds.start_offset == 2 && bounds.end_offset == 5);
+    uint64_t puts = sim_store_stats(handler.host.sim)->puts;
+    pass(BACKUP_MS);
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, puts);
+}
+
+static void the_prefix_of_another_cluster_is_left_alone(void **state)
+{
+    char text[BACKUP_OWNER_BYTES];
+    create(SETTINGS(TIERED, SMALL));
+    produce(3);
+    pass(SETTLE_MS);
+    sim_store_put(handler.host.sim, BACKUP_OWNER, backup_owner_format(&(struct backup_owner){"other", .id = topic.id}, text));
+    restart();
+    const struct sim_store_stats before = *sim_store_stats(handler.host.sim);
+    pass(SETTLE_MS);
+    produce(3);
+    delete_records(&topic, 2);
+    pass(SETTLE_MS);
+    assert_non_null(strstr(problem(), "the cluster other"));
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, before.puts);
+    assert_int_equal(sim_store_stats(handler.host.sim)->deletes, before.deletes);
+    sim_store_delete(handler.host.sim, BACKUP_OWNER);
+    pass(MINUTE_MS);
+    assert_null(problem());
+    assert_int_equal(object_count(), 3 * 3);
+}
+
+static void a_broker_stops_while_the_store_stalls(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    pass(SETTLE_MS);
+    sim_store_faults(handler.host.sim)->is_stalled = true;
+    restart();
+    pass(MINUTE_MS);
+    assert_non_null(strstr(problem(), "unavailable"));
+    int64_t before_ns = sim_now_ns(handler.host.sim);
+    restart();
+    assert_in_range(sim_now_ns(handler.host.sim) - before_ns, 0, 5000000000);
+}
+
+static void records_span_batches_and_damage_is_noticed(void **state)
+{
+    enum { COUNT = 5000 };
+    struct backup_writer writer;
+    struct batch_record record;
+    struct backup_bounds bounds;
+    backup_writer_init(&writer, test_mem(), 1, 0);
+    for (int i = 0; i < COUNT; i++)
+        backup_add_bounds(&writer, &(struct backup_bounds){.partition = i});
+    struct slice bytes = backup_writer_finish(&writer);
+    struct backup_reader reader = {.rest = bytes};
+    for (int i = 0; i < COUNT; i++)
+        assert_true(backup_reader_next(&reader, &record) == ERR_OK && backup_read_bounds(&record, &bounds) && bounds.partition == i);
+    assert_int_equal(backup_reader_next(&reader, &record), ERR_NOT_FOUND);
+    ((uint8_t *)bytes.data)[100] ^= 1;
+    assert_int_equal(backup_reader_next(&(struct backup_reader){.rest = bytes}, &record), ERR_CORRUPT);
+    backup_writer_fini(&writer);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TIERING_TEST(a_backup_follows_changes_and_is_not_written_without_any),
+        TIERING_TEST(the_prefix_of_another_cluster_is_left_alone),
+        TIERING_TEST(a_broker_stops_while_the_store_stalls),
+        cmocka_unit_test(records_span_batches_and_damage_is_noticed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
