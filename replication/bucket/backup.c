@@ -6,6 +6,7 @@
 #include "core/metrics/metrics.h"
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
+#include "io/reactor/diag.h"
 #include "replication/bucket/internal.h"
 
 enum { BACKUP_SCRATCH_BYTES = 64 << 20 };
@@ -46,6 +47,9 @@ static void backup_end(struct bucket *bucket, enum err err, const char *why)
 {
     backup_reset_writer(bucket);
     backup_free_bounds(bucket);
+    if (err == ERR_NO_MEMORY)
+        DIAG_EVENT(bucket->node->io, DIAG_WARN,
+                   "there is not enough memory to save the backup in the bucket; retrying");
     if (err != ERR_OK && err != ERR_CANCELED)
         metrics_add(bucket->node->metrics, METRIC_TIER_BACKUP_ERRORS, 1);
     bucket_end_round(bucket, err, why);
@@ -186,24 +190,42 @@ static bool backup_gather(struct bucket *bucket, char key[OBJECT_KEY_SIZE])
     return true;
 }
 
+static void backup_yield_done(struct io_call *call)
+{
+    struct bucket *bucket = CONTAINER_OF(call, struct bucket, backup.call);
+    bucket->call_count--;
+    if (!bucket->is_stopping)
+        backup_continue(bucket);
+}
+
+/* One item is encoded per iteration of the event loop. */
+static void backup_skip_item(struct bucket *bucket)
+{
+    bucket->backup.item++;
+    bucket->backup.call = (struct io_call){.run = io_call_release, .back = backup_yield_done};
+    bucket->call_count++;
+    io_call_start(bucket->node->io, io_shard(bucket->node->io), &bucket->backup.call);
+}
+
 static void backup_continue(struct bucket *bucket)
 {
     struct bucket_backup *backup = &bucket->backup;
     char key[OBJECT_KEY_SIZE];
-    for (; bucket->is_owner && backup->item < backup->item_count; backup->item++) {
-        bool is_writer = backup_gather(bucket, key);
-        struct slice bytes = backup_writer_finish(&backup->writer);
-        if (is_writer && !slice_is_null(bytes) && backup->digests[backup->item] == backup_digest(&backup->writer))
-            continue;
-        backup->digests[backup->item] = 0;
-        if (!is_writer)
-            continue;
-        backup->request = (struct s3_request){.done = backup_put_done, .priority = S3_PRIORITY_BACKGROUND};
-        if (slice_is_null(bytes) || s3_put(bucket->client, &backup->request, key, bytes) != ERR_OK)
-            backup_end(bucket, ERR_NO_MEMORY, "");
+    if (!bucket->is_owner || backup->item == backup->item_count) {
+        backup_end(bucket, bucket->is_owner ? ERR_OK : ERR_CANCELED, "");
         return;
     }
-    backup_end(bucket, bucket->is_owner ? ERR_OK : ERR_CANCELED, "");
+    bool is_writer = backup_gather(bucket, key);
+    struct slice bytes = backup_writer_finish(&backup->writer);
+    bool is_current =
+        is_writer && !slice_is_null(bytes) && backup->digests[backup->item] == backup_digest(&backup->writer);
+    if (!is_current)
+        backup->digests[backup->item] = 0;
+    backup->request = (struct s3_request){.done = backup_put_done, .priority = S3_PRIORITY_BACKGROUND};
+    if (is_current || !is_writer)
+        backup_skip_item(bucket);
+    else if (slice_is_null(bytes) || s3_put(bucket->client, &backup->request, key, bytes) != ERR_OK)
+        backup_end(bucket, ERR_NO_MEMORY, "");
 }
 
 /* ---- bounds ---- */

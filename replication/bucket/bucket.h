@@ -23,7 +23,7 @@ struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tier
 /* For the rest, `bucket` may be NULL. */
 void bucket_apply(struct bucket *bucket, const struct image *image); /* before tiering_apply; held until the next */
 void bucket_stop(struct bucket *bucket);                             /* does not wait for the store */
-bool bucket_is_stopped(const struct bucket *bucket);                 /* no call to a data shard is running */
+bool bucket_is_stopped(const struct bucket *bucket);                 /* no call to a shard is running */
 void bucket_close(struct bucket *bucket);                            /* when it is stopped or never ran */
 const char *bucket_problem(const struct bucket *bucket);             /* why the bucket cannot be used; NULL: it can */
 

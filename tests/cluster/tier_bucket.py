@@ -87,13 +87,15 @@ def differences(expected: dict[str, tuple[object, object]]) -> list[str]:
 def wrong_store_settings_give_one_clear_message(cluster: Cluster) -> list[str]:
     certs = cluster.folder / "minio/certs"
     certs.mkdir(parents=True)
-    identity = certificates.issue(cluster.folder / "store", "/CN=store", names="IP:127.0.0.1")
+    identity = certificates.issue(cluster.folder / "store", "/CN=store", names="IP:127.0.0.1,DNS:bucket.localhost")
     shutil.copy(identity.certificate, certs / "public.crt")
     shutil.copy(identity.key, certs / "private.key")
     with Minio(cluster.folder, region="eu-north-1") as store:
         right = store.settings() | {"ringmain.tier.ca.file": str(identity.certificate)}
+        by_host = {"ringmain.tier.endpoint": f"https://localhost:{store.port}", "rsm.config.storage.s3.path.style.access.enabled": "false"}
         cases = {
             "can be written, read, listed": right | {"ringmain.tier.checksum": "md5"},  # the region is discovered
+            "s3://bucket/by-host/ can be": right | by_host | {"ringmain.tier.url": "s3://bucket/by-host"},
             "the bucket other does not exist": right | {"ringmain.tier.url": "s3://other"},
             "is in the region eu-north-1, not in us-west-2": right | {"ringmain.tier.region": "us-west-2"},
             "the secret access key is wrong": right | {"rsm.config.storage.aws.secret.access.key": "wrong"},
@@ -238,6 +240,7 @@ def a_node_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
         old.rename(node.data)
         objects = store.keys()
         node.start()
+        cluster.wait_for_leader("orders", seconds=PATIENCE)
         must(cluster, "topic", "delete-records", "orders", "--all")
         must(cluster, "topic", "delete", "payments")
         require(lambda: "belongs to the cluster" in cluster.run("tier", "status").stdout, "the old cluster notices the new owner")
@@ -268,6 +271,7 @@ def a_damaged_bucket_without_a_backup_is_restored(cluster: Cluster) -> list[str]
         store.put(objects[3 * 2 + 2], b"{")
         store.put(objects[3 * 5], bytes(len(store.get(objects[3 * 5]))))
         store.delete(store.keys("late")[3 * 3 + 2])  # as if its upload had been overtaken
+        node.settings = {"log.dirs": f"{node.data}/a,{node.data}/b", "metadata.log.dir": f"{node.data}/metadata"}
         done = restore(cluster, node, "--execute")
         node.start()
         cluster.wait_for_leader("orders")
@@ -276,6 +280,19 @@ def a_damaged_bucket_without_a_backup_is_restored(cluster: Cluster) -> list[str]
             "records around the gap": ([0, 1, 3, 4], numbers_of(cluster, "orders", "--count", "2") + numbers_of(cluster, "orders", "--offset", "3")),
             "records before an interrupted upload": ([0, 1, 2], numbers_of(cluster, "late")),
         })  # fmt: skip
+
+
+def grow_and_check(cluster: Cluster, topic_id: str) -> list[str]:
+    """The other nodes serve everything without the restored one."""
+    first = cluster.node(1)
+    for topic in ("orders", "payments", "plain"):
+        must(cluster, "topic", "alter", topic, "--replication-factor", "3")
+    for topic in ("orders", "payments", "__remote_log_metadata", "__consumer_offsets"):
+        cluster.wait_for_isr(topic, 3, seconds=PATIENCE)
+    must(cluster, "cluster", "rebalance", "--execute")
+    first.stop()
+    cluster.wait_for_leader("orders", other_than=first)
+    return check_history(cluster, topic_id)
 
 
 @scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
@@ -299,10 +316,22 @@ def a_cluster_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
             if is_mistake:
                 cluster.create("orders", *TIERED)
                 require(lambda: "an earlier cluster" in first.log(), "the empty cluster notices that the bucket is not its own")
-        for topic in ("orders", "payments", "plain"):
-            must(cluster, "topic", "alter", topic, "--replication-factor", "3")
-        for topic in ("orders", "payments", "__remote_log_metadata", "__consumer_offsets"):
-            cluster.wait_for_isr(topic, 3, seconds=PATIENCE)
-        first.stop()
-        cluster.wait_for_leader("orders", other_than=first)
-        return check_history(cluster, topic_id)
+        return grow_and_check(cluster, topic_id)
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def a_cluster_with_configuration_files_is_restored(cluster: Cluster) -> list[str]:
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        prepare_history(cluster, store, 3)
+        topic_id = cluster.query("topic", "describe", "orders")[0]["id"]
+        for node in cluster.nodes:
+            node.kill()
+            node.lose_disk()
+        refusal = restore(cluster, cluster.node(1), "--execute")
+        cluster.settings["ringmain.quorum.wait.for.all.voters"] = "true"
+        cluster.id = re.findall(r"new cluster (\S+)", restore(cluster, cluster.node(1), "--execute").stdout)[0]
+        cluster.format_options = ["--ignore-formatted"]
+        cluster.start()
+        return grow_and_check(cluster, topic_id) + differences({"without waiting for all voters": (1, refusal.returncode)})

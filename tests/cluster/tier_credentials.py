@@ -7,6 +7,7 @@ import calendar
 import http.server
 import json
 import re
+import socket
 import subprocess
 import threading
 import time
@@ -135,3 +136,11 @@ def s3_credentials_come_from_the_first_source_that_has_any(cluster: Cluster) -> 
         if expected not in (found := try_store(cluster, mock, more)):
             problems.append(f"expected {expected!r}: {found!r}")
     return problems + ["a source that is disabled or refused was asked"] * (mock.renewal_count != renewal_count)
+
+
+@scenario(Tier.ALL, nodes="")
+def a_request_to_a_silent_store_times_out(cluster: Cluster) -> list[str]:
+    keys = {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": SECRET}
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        message = try_store(cluster, Mock(), keys, f"ringmain.tier.endpoint=http://127.0.0.1:{silent.getsockname()[1]}")
+    return [] if "no response for 10000 ms" in message else [message]

@@ -65,7 +65,7 @@ class Minio:
         """Also after stop, with the same port and objects."""
         self.folder.mkdir(parents=True, exist_ok=True)
         options = {"ROOT_USER": ACCESS_KEY, "ROOT_PASSWORD": SECRET_KEY, "SITE_REGION": self.region, "CI_CD": "on"}
-        options |= {"UPDATE": "off", "BROWSER": "off", "CALLHOME_ENABLE": "off"}
+        options |= {"UPDATE": "off", "BROWSER": "off", "CALLHOME_ENABLE": "off", "DOMAIN": "localhost"}
         environment = {"HOME": str(self.folder)} | {f"MINIO_{name}": value for name, value in options.items()}
         command = [str(MINIO), "server", "--quiet", "--address", f"{HOST}:{self.port}", "--certs-dir", "certs", "data"]
         with (self.folder / "log").open("ab") as log:

@@ -51,6 +51,7 @@ static int tier_test_command(int argc, char **argv)
         return code;
     if (cli.word_count != 0)
         return cli_misused(&cli);
+    cli.timeout = "3000"; /* of the retries; a wrong endpoint should show soon */
     if (!cli_connect(&cli))
         return CLI_FAILED;
     code = tier_store_open(&store, &cli) && tier_test(&store) ? CLI_OK : CLI_FAILED;

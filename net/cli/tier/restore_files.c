@@ -48,6 +48,10 @@ bool restore_check_directories(struct restore *restore)
     const char *paths[FORMAT_DIRS_MAX];
     if (!config->is_broker || !config->is_controller)
         return cli_error("The restored node must be both a broker and a controller: check process.roles.");
+    if (config->voter_count > 1 && !config->ringmain_quorum_wait_for_all_voters)
+        return cli_error(
+            "Set ringmain.quorum.wait.for.all.voters=true on all controllers first. Otherwise the empty ones "
+            "can elect each other, and discard the restored metadata.");
     if (config->log_dir_count > LOG_DIRS_MAX)
         return cli_error("log.dirs names more than %d directories.", LOG_DIRS_MAX);
     for (int i = 0, count = restore_list_directories(config, paths); i < count; i++) {

@@ -177,8 +177,8 @@ static enum err restore_judge_gap(struct restore *restore, const struct catalog_
         span = catalog_span_from(log, &lineage->lineage, span.end_offset);
     if (lineage->partition->has_damage || later_count == 0 || later_count == RESTORE_PARALLEL_UPLOADS)
         return ERR_OK;
-    printf("The upload of %s-%d was interrupted at offset %lld, so the segments after it are not restored.\n", log->topic,
-           log->partition, (long long)gap);
+    printf("The upload of %s-%d was interrupted at offset %lld, so the segments after it are not restored.\n",
+           log->topic, log->partition, (long long)gap);
     for (int32_t i = 0; i < log->count; i++) {
         struct object_name name = catalog_segment_name(log, log->segments[i]);
         if (name.start_offset > gap && !restore_drop(restore, &name))
@@ -188,7 +188,8 @@ static enum err restore_judge_gap(struct restore *restore, const struct catalog_
 }
 
 /* Offsets before the first segment are no gap: they have expired. */
-static enum err restore_check_gaps(struct restore *restore, const struct catalog_log *log, struct restore_partition *partition)
+static enum err restore_check_gaps(struct restore *restore, const struct catalog_log *log,
+                                   struct restore_partition *partition)
 {
     const struct restore_lineage lineage = {{restore_epoch_end}, partition};
     for (int64_t offset = partition->start_offset; offset < partition->end_offset;) {
@@ -200,8 +201,8 @@ static enum err restore_check_gaps(struct restore *restore, const struct catalog
             enum err err = restore_judge_gap(restore, log, &lineage, offset);
             if (err != ERR_OK)
                 return err;
-            cli_error("Offsets %lld to %lld of %s-%d are in no segment. Consumers must seek past them.", (long long)offset,
-                      (long long)next - 1, log->topic, log->partition);
+            cli_error("Offsets %lld to %lld of %s-%d are in no segment. Consumers must seek past them.",
+                      (long long)offset, (long long)next - 1, log->topic, log->partition);
         }
         offset = span.segment == NULL ? partition->end_offset : span.end_offset;
     }

@@ -51,7 +51,8 @@ static void the_prefix_of_another_cluster_is_left_alone(void **state)
     create(SETTINGS(TIERED, SMALL));
     produce(3);
     pass(SETTLE_MS);
-    sim_store_put(handler.host.sim, BACKUP_OWNER, backup_owner_format(&(struct backup_owner){"other", .id = topic.id}, text));
+    sim_store_put(handler.host.sim, BACKUP_OWNER,
+                  backup_owner_format(&(struct backup_owner){"other", .id = topic.id}, text));
     restart();
     const struct sim_store_stats before = *sim_store_stats(handler.host.sim);
     pass(SETTLE_MS);
@@ -92,7 +93,8 @@ static void records_span_batches_and_damage_is_noticed(void **state)
     struct slice bytes = backup_writer_finish(&writer);
     struct backup_reader reader = {.rest = bytes};
     for (int i = 0; i < COUNT; i++)
-        assert_true(backup_reader_next(&reader, &record) == ERR_OK && backup_read_bounds(&record, &bounds) && bounds.partition == i);
+        assert_true(backup_reader_next(&reader, &record) == ERR_OK && backup_read_bounds(&record, &bounds) &&
+                    bounds.partition == i);
     assert_int_equal(backup_reader_next(&reader, &record), ERR_NOT_FOUND);
     ((uint8_t *)bytes.data)[100] ^= 1;
     assert_int_equal(backup_reader_next(&(struct backup_reader){.rest = bytes}, &record), ERR_CORRUPT);
