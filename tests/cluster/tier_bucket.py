@@ -335,3 +335,33 @@ def a_cluster_with_configuration_files_is_restored(cluster: Cluster) -> list[str
         cluster.format_options = ["--ignore-formatted"]
         cluster.start()
         return grow_and_check(cluster, topic_id) + differences({"without waiting for all voters": (1, refusal.returncode)})
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def acls_are_restored_and_secrets_only_on_request(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.settings |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+        cluster.start()
+        cluster.create("orders", *TIERED, replicas=1)
+        must(cluster, "user", "set", "carol", "--generate-password")
+        must(cluster, "config", "alter", "broker", "1", "--set", "listener.name.plaintext.ssl.key.password=hidden")
+        must(cluster, "acl", "add", "--allow-principal", "User:alice", "--producer", "--topic", "orders")
+        wait_for_backup(store, b"alice")
+        backup = b"".join(map(store.get, store.keys("ringmain/")))
+        node.stop()
+        cluster.settings["ringmain.tier.backup.credentials"] = "true"
+        node.start()
+        wait_for_backup(store, b"carol")
+        node.kill()
+        node.lose_disk()
+        cluster.settings["ringmain.initial.scram.users"] = "SCRAM-SHA-512=[name=admin,password=password]"
+        restore(cluster, node, "--execute").check_returncode()
+        node.start()
+        users = must(cluster, "user", "list")
+        return differences({
+            "secrets in the default backup": (False, b"carol" in backup or b"hidden" in backup),
+            "the ACL": (True, "alice" in must(cluster, "acl", "list")),
+            "both users": (True, "carol" in users and "admin" in users),
+        })  # fmt: skip
