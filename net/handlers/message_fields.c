@@ -1,6 +1,7 @@
 #include "net/handlers/message_fields.h"
 
 #include "core/wire/error.h"
+#include "core/wire/messages.h"
 
 static const char *const message_names[] = {"name",     "topic", "topic_name",       "resource_name",
                                             "group_id", "key",   "transactional_id", NULL};
@@ -134,6 +135,8 @@ bool message_set_error(struct message_node node, int16_t error)
         ((struct wire_array *)message_value(node, field))->count = -1;
     if ((field = message_field(node, "records")) != NULL)
         ((struct wire_records *)message_value(node, field))->data = SLICE_LITERAL("");
+    if (node.of == &describe_share_group_offsets_response_partition_struct)
+        ((struct describe_share_group_offsets_response_partition *)node.at)->start_offset = -1;
     for (size_t i = 0; i < COUNT_OF(unknown); i++)
         if ((field = message_field(node, unknown[i])) != NULL)
             memset(message_value(node, field), 0xff, message_number_size(field));

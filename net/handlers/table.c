@@ -199,7 +199,7 @@ static const struct handler table[] = {
     {API_DELETE_SHARE_GROUP_STATE, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
     {API_READ_SHARE_GROUP_STATE_SUMMARY, AT_BROKERS, ON_CONTROL, handle_share_group_state, SHARE_STATE},
     {API_STREAMS_GROUP_HEARTBEAT, AT_BROKERS, ON_CONTROL, handle_streams_group_heartbeat,
-     ACLS(NAMED(READ, GROUP, "group_id"), AT_LOOKUP(DESCRIBE, TOPIC),
+     ACLS(AT_LOOKUP(READ, GROUP), AT_LOOKUP(DESCRIBE, TOPIC),
           AT_LOOKUP(CREATE, TOPIC, .or_cluster = ACL_CREATE, .when = &missing_internal))},
     {API_STREAMS_GROUP_DESCRIBE, AT_BROKERS, ON_CONTROL, handle_streams_group_describe,
      ACLS(EACH(DESCRIBE, GROUP, "group_ids", "groups"), AT_LOOKUP(DESCRIBE, TOPIC))},

@@ -22,7 +22,10 @@ DENIALS = {29, 30, 31, 53, 65}
 NOT_ATTEMPTED = 55
 NOT_COMPARED = {"ErrorMessage", "ProducerEpoch"}  # docs/kafka-differences.md
 TOPIC_NAMES = {"Name", "Topic", "TopicName", "ResourceName"}
-LISTS_OF_NAMES = {"Groups": "t-group", "GroupsNames": "t-group", "CoordinatorKeys": "t-group", "TransactionalIds": "t-txn"}
+LISTS_OF_NAMES = {
+    **dict.fromkeys(("Groups", "GroupIds", "GroupsNames", "CoordinatorKeys"), "t-group"),
+    **{"TransactionalIds": "t-txn", "SubscribedTopicNames": "t"},
+}
 # Values by field name. An unknown member, broker or cluster id makes a request harmless when it is allowed.
 VALUES: wire.Fields = {
     **{"GroupId": "t-group", "Key": "t-group", "MemberId": "nobody", "ProtocolType": "consumer", "SessionTimeoutMs": 10000},
@@ -110,6 +113,9 @@ VARIANTS = {
     "ListTransactions": [Variant(lists_all=True)],
     "DescribeCluster (controllers)": [Variant(values={"EndpointType": 2}, since=1)],
     "DescribeTopicPartitions": [Variant(), Variant(values={"Topics": []}, lists_all=True)],
+    "ConsumerGroupHeartbeat": [Variant(values={"MemberEpoch": 5})],
+    "ShareGroupHeartbeat": [Variant(values={"MemberEpoch": 5})],
+    "StreamsGroupHeartbeat": [Variant(values={"MemberEpoch": 5, "Topology": {"Subtopologies": [{"SourceTopics": ["t"]}]}})],
 }
 NOT_WALKED = {"SaslHandshake", "SaslAuthenticate"}  # they come before there is a principal
 

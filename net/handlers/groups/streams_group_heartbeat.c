@@ -161,6 +161,8 @@ static int16_t streams_heartbeat_admit(struct request *request, const struct str
 {
     if (!modern_is_enabled(request->shard->image, GROUP_TYPE_STREAMS))
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
+    if (authorize_denies(request, ACL_GROUP, ACL_READ, asked->group_id))
+        return authorize_error(request, KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED);
     if (asked->topology != NULL) {
         int32_t count;
         const struct slice *names = streams_topology_names(

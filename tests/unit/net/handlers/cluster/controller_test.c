@@ -85,6 +85,9 @@ static struct broker_registration_response enter(int32_t id, uint64_t incarnatio
     static const struct broker_registration_request_feature features[] = {
         {.name = SLICE_LITERAL("metadata.version"), .min_supported_version = 7, .max_supported_version = 29},
         {.name = SLICE_LITERAL("transaction.version"), .max_supported_version = 2},
+        {.name = SLICE_LITERAL("group.version"), .max_supported_version = 1},
+        {.name = SLICE_LITERAL("share.version"), .max_supported_version = 1},
+        {.name = SLICE_LITERAL("streams.version"), .max_supported_version = 1},
         {.name = SLICE_LITERAL(CONTROLLER_ELR_FEATURE), .max_supported_version = 1}};
     struct broker_registration_request_listener listener = {
         .name = SLICE_LITERAL("PLAINTEXT"), .host = SLICE_LITERAL("10.0.0.2"), .port = 9092};

@@ -350,6 +350,9 @@ static void invalid_and_unauthorized_heartbeats_are_refused(void **state)
         }
         assert_int_equal(beat(&wrong), KAFKA_ERROR_INVALID_REQUEST);
     }
+    fixture_deny(ACL_READ, "g");
+    assert_int_equal(beat(&a), KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED);
+    assert_int_equal(a.response.active_tasks.count, -1);
     fixture_deny(ACL_DESCRIBE, "counts");
     assert_int_equal(join("b"), KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
     assert_int_equal(describe().error_code, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
