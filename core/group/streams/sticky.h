@@ -5,7 +5,8 @@
  * other processes, as far as there are any. There are no warm-up tasks.
  *
  * Core: pure. Memory: the arena; the result points to the topology's ids.
- * Rules: Kafka 4.3's StickyTaskAssignor, whose orders of iteration and of ties it follows.
+ * Rules: Kafka 4.3's StickyTaskAssignor, whose orders of iteration and of ties it follows. Unlike it
+ * (KAFKA-20899), a task's second standby also stays where it was.
  */
 #ifndef RINGMAIN_CORE_GROUP_STREAMS_STICKY_H
 #define RINGMAIN_CORE_GROUP_STREAMS_STICKY_H

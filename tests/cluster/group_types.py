@@ -1,0 +1,187 @@
+"""Consumer, share and streams groups, with members that are single requests: what the tools show of them, and whether the heartbeats
+of share and streams groups get the same responses as from Apache Kafka."""
+
+from __future__ import annotations
+
+import json
+import random
+import subprocess
+from collections.abc import Sequence
+from typing import Any
+
+from tests.cluster.console import MARKUP, url_of
+from tests.cluster.monitoring import PATIENCE_S, SMALL, get, metrics, open_metrics_ports
+from tests.harness import wire
+from tests.harness.browser import Browser
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+
+TYPES = ("consumer", "share", "streams")
+ROLES = ("ActiveTasks", "StandbyTasks", "WarmupTasks")
+SETTINGS = {
+    **SMALL,
+    **{f"group.{kind}.assignment.interval.ms": "0" for kind in TYPES},
+    **{f"group.{kind}.{bound}session.timeout.ms": "600000" for kind in TYPES for bound in ("", "max.")},
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "share.coordinator.state.topic.num.partitions": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+}
+TOPOLOGY = {
+    "Subtopologies": [
+        {"SubtopologyId": "0", "SourceTopics": ["orders"], "RepartitionSinkTopics": ["keyed"]},
+        {"SubtopologyId": "1", "RepartitionSourceTopics": [{"Name": "keyed"}], "StateChangelogTopics": [{"Name": "totals"}]},
+    ]
+}
+
+
+class Member:
+    """It does at once what a response says."""
+
+    def __init__(self, node: Node, kind: str, group: str, name: str, process: str = "p") -> None:
+        self.node, self.kind, self.group, self.name, self.process = node, kind, group, name, process
+        self.epoch = 0
+        self.topics = ["orders"]
+        self.owned: wire.Fields = {role: [] for role in ROLES} if kind == "streams" else {"TopicPartitions": []}
+
+    def beat(self, *, reports: bool = True) -> wire.Fields:
+        body = {"GroupId": self.group, "MemberId": self.name, "MemberEpoch": self.epoch}
+        body |= self.owned if self.kind != "share" and (reports or self.epoch == 0) else {}
+        body |= {} if self.kind == "share" else {"RebalanceTimeoutMs": 600000}
+        body |= {"ProcessId": self.process} if self.kind == "streams" else {"SubscribedTopicNames": self.topics}
+        body |= {"Topology": TOPOLOGY} if self.kind == "streams" and self.epoch == 0 else {}
+        response = wire.call((self.node.host, self.node.port), f"{self.kind.title()}GroupHeartbeat", body)
+        if response["ErrorCode"] == 0:
+            self.epoch = response["MemberEpoch"]
+            told = response if self.kind == "streams" else response["Assignment"] or {}
+            self.owned |= {key: told[key] for key in self.owned if told.get(key) is not None}
+        return response
+
+    def holdings(self) -> list[tuple[str, Any, int]]:
+        lists = ((key, one) for key, entries in self.owned.items() for one in entries)
+        return sorted((key, one.get("TopicId") or one["SubtopologyId"], index) for key, one in lists for index in one["Partitions"])
+
+    def wait_for_holdings(self, count: int) -> None:
+        if not wait_for(lambda: self.beat()["ErrorCode"] == 0 and len(self.holdings()) == count, 3 * PATIENCE_S):
+            raise RuntimeError(f"the member of {self.group} has {self.holdings()}; the response is {self.beat()}")
+
+
+def coordinator_of(cluster: Cluster, group: str) -> Node:
+    def find() -> int:
+        found = wire.call((cluster.node(1).host, cluster.node(1).port), "FindCoordinator", {"CoordinatorKeys": [group]})
+        return int(found["Coordinators"][0]["NodeId"])
+
+    wait_for(lambda: find() > 0, PATIENCE_S)
+    return cluster.node(find())
+
+
+def join_all_types(cluster: Cluster, name: str) -> dict[str, Member]:
+    open_metrics_ports(cluster)
+    cluster.start()
+    cluster.create("orders", partitions=2, replicas=1)
+    members = {kind: Member(coordinator_of(cluster, kind), kind, kind, name) for kind in TYPES}
+    for kind, member in members.items():
+        member.wait_for_holdings(4 if kind == "streams" else 2)
+    return members
+
+
+def differences(what: str, found: object, expected: object) -> list[str]:
+    return [] if found == expected else [f"{what}: {found}, not {expected}"]
+
+
+def check_share_offsets(cluster: Cluster, member: Member) -> list[str]:
+    def start_offsets() -> list[tuple[int | None, int | None]]:
+        return [(row["committed"], row["lag"]) for row in cluster.query("group", "describe", "share")[0]["offsets"]]
+
+    reset = ("group", "reset-offsets", "share", "--topic", "orders", "--to-offset", "1")
+    cluster.run("produce", "orders", "--partition", "0", text="a\nb\nc\n").check_returncode()
+    problems = differences("a reset with a member is refused", "Stop the consumers first" in cluster.run(*reset).stderr, True)
+    member.epoch = -1
+    member.beat()
+    cluster.run(*reset).check_returncode()
+    problems += differences("start offsets and lag", start_offsets(), [(1, 2), (0, 0)])
+    problems += differences("the lag", [row["lag"] for row in cluster.query("group", "lag", "share")], [2])
+    cluster.run("group", "delete-offsets", "share", "--topic", "orders").check_returncode()
+    problems += differences("deleted start offsets", start_offsets(), [])
+    cluster.run("group", "delete", "share").check_returncode()
+    return problems + differences("groups", [one["group"] for one in cluster.query("group", "list")], ["consumer", "streams"])
+
+
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS, start=False)
+def the_tools_show_groups_of_all_types(cluster: Cluster) -> list[str]:
+    members, node = join_all_types(cluster, "m"), cluster.node(1)
+    listed = [(one["group"], one["type"], one["state"]) for one in cluster.query("group", "list")]
+    problems = differences("the list", listed, [(kind, kind, "Stable") for kind in TYPES])
+    consumer, share, streams = cluster.query("group", "describe", *TYPES)
+    problems += differences("owners", [row["member"] for row in consumer["offsets"] + streams["offsets"]], ["m"] * 6)
+    problems += differences("shared partitions", share["members"][0]["assignment"], ["orders-0", "orders-1"])
+    problems += differences("tasks", streams["members"][0]["active_tasks"], ["0_0", "0_1", "1_0", "1_1"])
+    problems += differences("preflight", cluster.query("cluster", "preflight")["problems"], [])
+    shown = metrics(node)
+    for kind, member in members.items():
+        problems += differences(f"stable {kind} groups", shown.get(f'ringmain_{kind}_groups{{state="Stable"}}'), 1)
+        problems += differences(f"{kind} rebalances", shown.get(f'ringmain_group_rebalances_total{{type="{kind}"}}'), member.epoch - 1)
+        detail = json.loads(get(node, f"/api/group?name={kind}")[1])
+        problems += differences(f"{kind} in the console", detail["members"][0]["topics"][0], {"topic": "orders", "partitions": [0, 1]})
+    for topic, words in (("__consumer_offsets", ("subscribed_topic_names=", "subtopology_id=")), ("__share_group_state", ("state_epoch=",))):
+        command = [cluster.binary, "dump", "--records", str(node.data / f"{topic}-0/{0:020}.log")]
+        dump = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+        problems += [f"the dump of {topic} lacks {word}" for word in words if word not in dump]
+    return problems + check_share_offsets(cluster, members["share"])
+
+
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)
+def the_console_shows_groups_of_all_types(cluster: Cluster) -> list[str]:
+    join_all_types(cluster, MARKUP)
+    with Browser() as browser:
+        browser.open(url_of(cluster.node(1)))
+        browser.wait_for_text("Throughput")
+        for kind, text in zip(TYPES, ("orders-0 orders-1", "shown by ringmain group lag", "0_0 0_1 1_0 1_1"), strict=True):
+            browser.click("nav a", "Groups")
+            browser.wait_for_text("All groups", *(f"{one}\tStable\t{one}" for one in TYPES))
+            browser.click("td a", kind)
+            browser.wait_for_text(f"Groups / {kind}", MARKUP, text)
+        return list(browser.errors)
+
+
+def compare_step(pair: Sequence[Member], chance: random.Random) -> list[str]:
+    """`pair` is one member in two groups with the same history."""
+    leaves, reports = pair[0].epoch > 0 and chance.random() < 0.12, chance.random() < 0.8
+    topics = chance.choice([["orders"]] * 5 + [["orders", "totals"], ["totals"]]) if pair[0].epoch == 0 else pair[0].topics
+    seen = []
+    for member in pair:
+        member.epoch, member.topics = -1 if leaves else member.epoch, topics
+        response = member.beat(reports=reports)
+        is_told = response.get("ActiveTasks", response.get("Assignment")) is not None
+        statuses = [status["StatusCode"] for status in response.get("Status") or []]
+        seen.append((response["ErrorCode"], member.epoch, is_told, statuses, member.holdings()))
+    return differences(f"{pair[0].kind} member {pair[0].name}", seen[0], seen[1])
+
+
+def compare_histories(cluster: Cluster, kind: str, seed: int) -> list[str]:
+    names = (f"{kind}-{seed}-{number}" for number in range(100))
+    groups = [(node, next(name for name in names if coordinator_of(cluster, name) is node)) for node in cluster.nodes]
+    chance = random.Random(seed)
+    pairs: dict[str, list[Member]] = {}
+    for node, group in groups:  # state is initialized in the background, so the first member is not compared
+        first = Member(node, kind, group, "a")
+        first.topics = ["orders", "totals"]
+        first.wait_for_holdings(10)
+        first.epoch = -1
+        first.beat()
+    for step in range(150):
+        name = chance.choice("abcdefg")
+        if name not in pairs or pairs[name][0].epoch < 0:
+            process = chance.choice("pqrs")
+            pairs[name] = [Member(node, kind, group, name, process) for node, group in groups]
+        if problems := compare_step(pairs[name], chance):
+            return [f"seed {seed}, step {step}: {problems[0]}"]
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {"offsets.topic.num.partitions": "2", "group.streams.num.standby.replicas": "1"})
+def share_and_streams_members_are_told_what_apache_kafka_tells_them(cluster: Cluster) -> list[str]:
+    """With one standby: Kafka 4.3.1 moves a second one without need (KAFKA-20899)."""
+    for topic in ("orders", "keyed", "totals"):
+        cluster.create(topic, partitions=5, replicas=1)
+    return [problem for kind in ("share", "streams") for seed in range(4) for problem in compare_histories(cluster, kind, seed)]
