@@ -41,6 +41,7 @@ struct consumer_regex {
     struct slice text;
     int32_t use_count;             /* of subscriptions */
     struct consumer_names *topics; /* NULL: not resolved yet */
+    bool was_tried;                /* soft: a job has been started for it */
     int64_t version, timestamp_ms; /* the metadata offset and the time of the resolution */
 };
 

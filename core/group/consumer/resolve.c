@@ -124,17 +124,19 @@ static void resolve_done(struct group_job *job, struct group_machine *machine)
     resolve_free(resolve);
 }
 
+/* A new expression is resolved at once, and the others at most once in RESOLVE_INTERVAL_MS. */
 static bool resolve_is_due(const struct consumer_group *group)
 {
     const struct group_machine *machine = group->base.machine;
     int64_t refresh_ms = consumer_image(group)->config->group_consumer_regex_refresh_interval_ms;
-    if (list_empty(&group->regexes) || group->regex_job != 0 ||
-        (group->regex_started_ms != 0 && machine->now_ms - group->regex_started_ms <= RESOLVE_INTERVAL_MS))
+    bool may_repeat = group->regex_started_ms == 0 || machine->now_ms - group->regex_started_ms > RESOLVE_INTERVAL_MS;
+    if (group->regex_job != 0)
         return false;
     for (const struct list *link = group->regexes.next; link != &group->regexes; link = link->next) {
         const struct consumer_regex *regex = CONTAINER_OF(link, const struct consumer_regex, link);
-        if (regex->use_count > 0 && (regex->topics == NULL || regex->version < machine->catalog->created_offset ||
-                                     regex->timestamp_ms < machine->wall_ms - refresh_ms))
+        bool is_stale = regex->topics == NULL || regex->version < machine->catalog->created_offset ||
+                        regex->timestamp_ms < machine->wall_ms - refresh_ms;
+        if (regex->use_count > 0 && is_stale && (may_repeat || (regex->topics == NULL && !regex->was_tried)))
             return true;
     }
     return false;
@@ -174,5 +176,9 @@ void consumer_refresh_regexes(struct consumer_group *group, struct consumer_hear
     resolve->job.done = resolve_done;
     group->regex_job = resolve->number = ++machine->job_count;
     group->regex_started_ms = machine->now_ms;
+    LIST_EACH(link, &group->regexes)
+    {
+        CONTAINER_OF(link, struct consumer_regex, link)->was_tried = true;
+    }
     list_push_back(&machine->jobs, &resolve->job.link);
 }

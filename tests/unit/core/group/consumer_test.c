@@ -172,6 +172,9 @@ static void a_regular_expression_follows_the_topics(void **state)
     beat_all(world, &a, 1);
     assert_int_equal(a.owned, 0x10003);
     check_replay(world);
+    a.regex = "t2";
+    beat_all(world, &a, 1);
+    assert_true(a.owned == 0x300000000);
     a.regex = "";
     beat_all(world, &a, 1);
     assert_int_equal(a.owned, 0);
