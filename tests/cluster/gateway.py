@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import re
+import socket
 import subprocess
 import time
 from itertools import islice
 from typing import Any
 
 from tests.harness.gateway import BINARY, JSON, PATIENCE_SECONDS, TEXT, Gateway, basic, encoded
-from tests.harness.nodes import Cluster, free_port, wait_for
+from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import PASSWORDS, secure, write_properties
 
@@ -238,8 +239,10 @@ def gateway_produces_and_consumes(cluster: Cluster) -> list[str]:
 
 @scenario(Tier.CI, nodes="")
 def gateway_without_a_broker_refuses_clearly(cluster: Cluster) -> list[str]:
-    absent = f"127.0.0.1:{free_port('127.0.0.1')}"
-    with Gateway(cluster, "--max-instances", "1", "--max-connections", "50", bootstrap=absent) as gateway:
+    unheard = socket.socket()  # it holds a port on which nobody listens
+    unheard.bind(("127.0.0.1", 0))
+    absent = f"127.0.0.1:{unheard.getsockname()[1]}"
+    with unheard, Gateway(cluster, "--max-instances", "1", "--max-connections", "50", bootstrap=absent) as gateway:
         assert "connection refused" in gateway.call("POST", "/topics/t", {"records": [{"value": 1}]}, JSON).expect(503, 50302)["message"]
         gateway.call("GET", "/ready").expect(503)
         gateway.instance("group", "one")
@@ -253,7 +256,7 @@ def gateway_without_a_broker_refuses_clearly(cluster: Cluster) -> list[str]:
             (b"\x16\x03\x01\x02\x00", [b"400"]),
         ):
             with gateway.send(request) as connection:
-                connection.shutdown(1)
+                connection.shutdown(socket.SHUT_WR)
                 assert re.findall(rb"HTTP/1.1 (\d+)", connection.makefile("rb").read()) == statuses, request[:100]
         held = [gateway.send(b"") for _ in range(50)]
         assert "--max-connections" in gateway.call("GET", "/healthy").expect(503)["message"]
