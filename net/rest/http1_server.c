@@ -245,6 +245,11 @@ void http1_write(struct http1_exchange *exchange, struct slice bytes)
     http1_flush(connection);
 }
 
+bool http1_has_hung_up(const struct http1_exchange *exchange)
+{
+    return exchange->_connection == NULL || exchange->_connection->is_finished;
+}
+
 size_t http1_unsent_bytes(const struct http1_exchange *exchange)
 {
     return exchange->_connection == NULL ? 0 : http1_connection_unsent(exchange->_connection);

@@ -82,6 +82,8 @@ void http1_on_interrupt(struct http1_exchange *exchange, void (*on_interrupt)(st
 void http1_write_response(struct http1_exchange *exchange, int status, const char *content_type, struct slice body);
 void http1_begin_stream(struct http1_exchange *exchange, const char *content_type); /* with status 200 */
 void http1_write(struct http1_exchange *exchange, struct slice bytes);
+/* The client has closed its side. It may still read, but usually it has given up. */
+bool http1_has_hung_up(const struct http1_exchange *exchange);
 size_t http1_unsent_bytes(const struct http1_exchange *exchange);
 void http1_end(struct http1_exchange *exchange);
 

@@ -31,18 +31,19 @@ static void rest_poll_rewind(struct rest_instance *instance, const struct rest_p
     }
 }
 
+/* The kernel accepts a small response even for a client that has closed its socket. */
 static void rest_poll_sent(struct http1_exchange *exchange)
 {
-    rest_end(exchange->context);
+    struct rest_request *request = exchange->context;
+    if (http1_has_hung_up(exchange))
+        rest_poll_rewind(request->instance, request->state);
+    rest_end(request);
 }
 
 static void rest_poll_send_interrupted(struct http1_exchange *exchange)
 {
-    struct rest_request *request = exchange->context;
-    if (!exchange->is_lost)
-        return;
-    rest_poll_rewind(request->instance, request->state);
-    rest_end(request);
+    if (exchange->is_lost)
+        rest_poll_sent(exchange);
 }
 
 static void rest_poll_reply_records(struct rest_request *request, struct json_writer *json)
@@ -209,8 +210,8 @@ void rest_poll(struct rest_request *request)
         rest_fail_memory(request);
     } else if (!rest_instance_is_subscribed(instance) && instance->partition_count == 0) {
         rest_fail(request, REST_NOT_SUBSCRIBED, "The instance has neither a subscription nor assigned partitions.");
-    } else if (request->exchange->is_lost) {
-        rest_end(request);
+    } else if (http1_has_hung_up(request->exchange)) {
+        rest_poll_reply_empty(request);
     } else {
         poll->until_ns = rest_after_ms(request->gateway, timeout_ms < REST_POLL_MAX_MS ? timeout_ms : REST_POLL_MAX_MS);
         poll->max_bytes = max_bytes < REST_POLL_BYTES ? max_bytes : REST_POLL_BYTES;

@@ -180,6 +180,21 @@ static void a_poll_whose_response_is_cut_off_skips_nothing(void **state)
     assert_non_null(strstr(response, "\"offset\":0"));
 }
 
+static void a_poll_whose_client_has_gone_while_it_was_queued_skips_nothing(void **state)
+{
+    assert_int_equal(call("POST /topics/t/partitions/0", "{\"records\":[{\"value\":1}]}"), 200);
+    subscribe("{\"name\":\"a\",\"format\":\"json\"}");
+    io_socket waiting = send_request("GET " INSTANCE "/records?timeout=50000&max_bytes=1", "");
+    client_pause(&client, 2000);
+    io_close_socket(client.io, send_request("GET " INSTANCE "/records?max_bytes=1", ""));
+    client_pause(&client, 100);
+    assert_int_equal(call("POST /topics/t/partitions/0", "{\"records\":[{\"value\":1},{\"value\":2}]}"), 200);
+    assert_int_equal(receive(waiting, RESPONSE_BYTES - 1), 200);
+    assert_null(strstr(response, "\"value\":2"));
+    assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+    assert_non_null(strstr(response, "\"value\":2"));
+}
+
 static void an_idle_instance_leaves_without_committing_its_last_poll(void **state)
 {
     assert_int_equal(call("POST /topics/t/partitions/1", "{\"records\":[{\"value\":1}]}"), 200);
@@ -269,6 +284,7 @@ int main(void)
         CASE(a_client_that_stalls_gets_408),
         CASE(acknowledged_records_are_stored_once_over_a_breaking_network),
         CASE(a_poll_whose_response_is_cut_off_skips_nothing),
+        CASE(a_poll_whose_client_has_gone_while_it_was_queued_skips_nothing),
         CASE(an_idle_instance_leaves_without_committing_its_last_poll),
         CASE(a_waiting_poll_gives_way_to_a_delete),
         CASE(any_allocation_may_fail_without_a_crash_a_hang_or_a_leak),
