@@ -22,7 +22,7 @@ SHAPES = {
     "groups-many": ("10,000 consumer groups of 2 members", 4, 10000, 2),
     "groups-large": ("a consumer group of 5,000 members, 10,000 partitions", 10000, 1, 5000),
 }
-SETTINGS = ["group.consumer.session.timeout.ms=60000"]
+SETTINGS = ["group.consumer.session.timeout.ms=600000", "group.consumer.max.session.timeout.ms=600000"]  # for slow disks
 
 
 def memory_bytes(broker: Any) -> int:

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	connections = 32
+	connections = 256
 	rounds      = 10
 	roundTime   = 1100 * time.Millisecond // more than group.consumer.assignment.interval.ms
 )
