@@ -271,8 +271,10 @@ void cluster_fail_gray(struct cluster *cluster)
     else
         gray_cut_link(cluster, node, ms);
     cluster_say(cluster, "gray: repaired");
+    /* A tiered replica that has fallen behind the leader's local start backs off between its downloads. */
+    int limit_ms = cluster->tiered != NULL ? 3 * GRAY_REPAIR_MAX_MS : GRAY_REPAIR_MAX_MS;
     for (int waited_ms = 0; !cluster_is_in_sync(cluster); waited_ms += STEP_MS) {
-        if (waited_ms >= GRAY_REPAIR_MAX_MS)
+        if (waited_ms >= limit_ms)
             cluster_broke(cluster, "K12: partitions are under-replicated %d ms after the repair", waited_ms);
         gray_wait_ms(cluster, STEP_MS, true);
     }
