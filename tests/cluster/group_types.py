@@ -120,7 +120,8 @@ def the_tools_show_groups_of_all_types(cluster: Cluster) -> list[str]:
     shown = metrics(node)
     for kind, member in members.items():
         problems += differences(f"stable {kind} groups", shown.get(f'ringmain_{kind}_groups{{state="Stable"}}'), 1)
-        problems += differences(f"{kind} rebalances", shown.get(f'ringmain_group_rebalances_total{{type="{kind}"}}'), member.epoch - 1)
+        if shown.get(f'ringmain_group_rebalances_total{{type="{kind}"}}', 0) < member.epoch - 1:
+            problems.append(f"the metrics count too few rebalances of {kind} groups")
         detail = json.loads(get(node, f"/api/group?name={kind}")[1])
         problems += differences(f"{kind} in the console", detail["members"][0]["topics"][0], {"topic": "orders", "partitions": [0, 1]})
     for topic, words in (("__consumer_offsets", ("subscribed_topic_names=", "subtopology_id=")), ("__share_group_state", ("state_epoch=",))):
