@@ -258,7 +258,12 @@ void json_write_string(struct json_writer *writer, struct slice text)
     for (const uint8_t *at = text.data, *end = at + text.length; at < end;) {
         const uint8_t *stop = json_skip_plain(at, end);
         json_append(writer, at, (size_t)(stop - at));
-        at = stop < end ? json_append_character(writer, stop, end) : end;
+        if (stop < end && *stop == '"') { /* frequent, because a string often holds JSON */
+            json_append(writer, "\\\"", 2);
+            at = stop + 1;
+        } else {
+            at = stop < end ? json_append_character(writer, stop, end) : end;
+        }
     }
     json_append(writer, "\"", 1);
 }

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { SQL_CACHE_SHARE = 16, SQL_PROGRESS_OPERATIONS = 100000, SQL_REPORT_MS = 1000 };
+enum { SQL_PROGRESS_OPERATIONS = 100000, SQL_REPORT_MS = 1000 };
 
 bool sql_fail(struct sql_query *query, const char *format, ...)
 {
@@ -164,15 +164,14 @@ static int sql_progress(void *query)
     return !sql_poll(query);
 }
 
-sqlite3 *sql_open_database(struct sql_query *query)
+sqlite3 *sql_open_database(struct sql_query *query, size_t cache_bytes)
 {
     sqlite3 *db = NULL;
     char settings[256];
-    /* The cache size also bounds what one sort keeps in memory. */
     snprintf(settings, sizeof settings,
              "PRAGMA temp_store = FILE; PRAGMA journal_mode = OFF; PRAGMA secure_delete = OFF;"
              "PRAGMA cache_size = -%zu",
-             size_min(query->options->memory_bytes / SQL_CACHE_SHARE / 1024, 1 << 20));
+             size_min(cache_bytes / 1024, 1 << 20));
     if (sqlite.open_v2("", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, SQL_SPILL_VFS) != SQLITE_OK ||
         sqlite.exec(db, settings, NULL, NULL, NULL) != SQLITE_OK) {
         sql_fail_sqlite(query, db);

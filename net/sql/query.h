@@ -86,8 +86,8 @@ bool sql_wait(struct sql_query *query) MUST_CHECK;
 bool sql_call(struct sql_query *query, struct network_call *call, int32_t node, int16_t api_key,
               const void *request) MUST_CHECK;
 
-/* A private database that spills to disk beyond its share of the memory. Close it with sql_close_database. */
-sqlite3 *sql_open_database(struct sql_query *query) MUST_CHECK;
+/* A private database whose pages, and each of whose sorts, spill to disk beyond cache_bytes. */
+sqlite3 *sql_open_database(struct sql_query *query, size_t cache_bytes) MUST_CHECK;
 void sql_close_database(sqlite3 *db); /* also finalizes its statements; NULL is allowed */
 
 static inline int64_t sql_now_ms(const struct sql_query *query)
