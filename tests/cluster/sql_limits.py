@@ -44,10 +44,10 @@ def check_sort(checks: Checks, count: int, memory_mib: int) -> None:
     statement = "SELECT value->>'id' AS id, value FROM wide ORDER BY id DESC"
     process = start(checks.cluster, statement, "--memory", f"{memory_mib}M", "--spill-dir", str(spill), "--format", "csv")
     assert process.stdout is not None
+    process.stdout.readline()
+    ids = [int(process.stdout.readline().split(b",", 1)[0]) for _ in range(count - 1000)]  # the rest keeps the process alive
     files = [os.readlink(link) for link in Path(f"/proc/{process.pid}/fd").iterdir()]
     checks.true("the sort spills to a file without a name", any(name.startswith(str(spill)) for name in files) and not list(spill.iterdir()), files)
-    process.stdout.readline()
-    ids = [int(process.stdout.readline().split(b",", 1)[0]) for _ in range(count - 1000)]
     peak = re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text())
     ids += [int(line.split(b",", 1)[0]) for line in process.stdout]
     checks.true("the rows are sorted", process.wait() == 0 and ids == list(reversed(range(count))))

@@ -182,7 +182,7 @@ def check_names_and_refusals(checks: Checks) -> None:
 
 def check_catalog(checks: Checks) -> None:
     cluster = checks.cluster
-    checks.equal("groups that queries made", cluster.query("group", "list"), [])
+    checks.equal("groups that queries made", json.loads(cluster.run("group", "list", "--json").stdout), [])
     cluster.run("consume", "state", "--group", "readers", "--count", "4", seconds=120)
     described = [line.split() for line in cluster.run("group", "describe", "readers").stdout.splitlines()]
     checks.true("group describe has the same lag", ["state", "0", "4", "6", "2"] in [words[:5] for words in described], described)

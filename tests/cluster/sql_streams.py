@@ -103,7 +103,8 @@ def check_exactly_once(checks: Checks, kill_count: int) -> None:
         sql.create(cluster, topic, 2)
     statements = (
         "INSERT INTO even SELECT key, value FROM numbers WHERE value % 2 = 0 EMIT CHANGES",
-        f"INSERT INTO sums SELECT windowstart / {HOUR_MS} AS hour, count(*) AS n FROM numbers WINDOW TUMBLING (SIZE 1 HOUR) EMIT CHANGES",
+        f"INSERT INTO sums SELECT windowstart / {HOUR_MS} AS hour, count(*) AS n FROM numbers "
+        "WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 2 HOURS) EMIT CHANGES",
     )
 
     def write_more() -> None:
@@ -122,7 +123,7 @@ def check_exactly_once(checks: Checks, kill_count: int) -> None:
             for job in jobs:
                 job.end(signal.SIGKILL)
             write_more()
-    sql.write(cluster, "numbers", 0, [Record(b"-2", timestamp=(count // 100 + 2) * HOUR_MS)])
+    sql.write(cluster, "numbers", 0, [Record(b"-2", timestamp=(count // 100 + 4) * HOUR_MS)])
     even = [(n,) for n in range(-2, count, 2)]
     hours = sorted(collections.Counter(n // 100 for n in range(count)).items())
     copied, counted = "SELECT value + 0 FROM even ORDER BY 1", "SELECT value->>'hour', value->>'n' FROM sums ORDER BY 1"
@@ -175,8 +176,8 @@ def check_shell(checks: Checks) -> None:
     for keys, *expected in (
         ("", "sql> "),
         ("sele\t value->>'city' AS city\n", "...> "),
-        ("FROM shell-t\t;\n", "city\r\n-------------\r\nZürich\\x1b[2J\r\n1 row in", "sql> "),
-        ("\x1b[A\n", "Zürich\\x1b[2J\r\n1 row in", "sql> "),
+        ("FROM shell-t\t;\n", "city\r\n-------------\r\nZürich\\x1b[2J\r\n", "1 row in", "sql> "),
+        ("\x1b[A\n", "Zürich\\x1b[2J\r\n", "1 row in", "sql> "),
         ("SELECT nothing_here;\n", "no such column", "sql> "),
         ('SELECT 6 * 7 FROM "shell-topic" WHERE offset >= 0 EMIT CHANGES;\n', "42\r\n"),
         ("\x03", "1 row in", "sql> "),
