@@ -98,9 +98,9 @@ $(BUILD)/net/rest/topics.o: net/rest/openapi.json
 $(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
 
 # The unit tests' own code takes longer to optimize than to run.
-$(BUILD)/tests/unit/%.o: CFLAGS += -O0
+$(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
 
-# Their debug information takes most of the time to link them. It is in the programs of `make test`.
+# Debug information takes most of the time to link them. The programs of `make test` have it.
 $(BUILD)/tests/unit/%_test: LDFLAGS += $(if $(NEEDS),,-Wl,--strip-debug)
 
 # With a sanitizer, optimizing these takes longer than all their tests run.

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.." || exit
 build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="restarts prebuild faults conformance clusters packaging tuning peers instrumented benchmark"
+ci="restarts sanitizers faults conformance clusters packaging tuning peers instrumented benchmark"
 rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites mutations old_kernel"
 
 part_restarts() { # these measure times, so nothing runs beside them
@@ -18,8 +18,21 @@ part_restarts() { # these measure times, so nothing runs beside them
     rm -rf "$work"
 }
 
-part_prebuild() { # compiles for the part "instrumented", which reports any error, with the processor time that the next parts leave
-    nice -n 19 bash -c 'make -s -j"$(nproc)" SAN=address tests; tests/fuzz/run.sh build; make -s -j"$(nproc)" SAN=thread T=unit/io/ unit-programs' >/dev/null 2>&1 &
+# Runs in the background with the processor time that the next parts leave, so it has only tests that use virtual time.
+part_sanitizers() {
+    local folder walk
+    nice -n 19 tests/fuzz/run.sh build >/dev/null 2>&1 # the part "instrumented" reports errors of these two builds
+    nice -n 19 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit-programs >/dev/null 2>&1
+    touch "$logs/built"
+    step "build, SAN=address" 2400 nice -n 19 make -s -j"$(nproc)" SAN=address tests || return # with UBSan
+    for folder in tests/unit/*/; do
+        [ "$folder" = tests/unit/io/ ] ||
+            RINGMAIN_TEST_PATIENCE=4 run "$folder, SAN=address" 2400 nice -n 10 tests/support/run_unit.sh build-address "$folder"
+    done
+    run "simulation, SAN=address" 900 nice -n 10 build-address/tests/sim/sim --seeds 60
+    for walk in cuts io allocations; do
+        run "walk over $walk, SAN=address" 900 nice -n 10 build-address/tests/sim/sim --walk "$walk" --workers 2 --every 100
+    done
 }
 
 crashes() {
@@ -42,22 +55,13 @@ part_faults() (
     wait
 )
 
-sanitizers() {
-    local walk
-    run "unit tests, SAN=address" 1500 make -s -j"$(nproc)" SAN=address unit # with UBSan
-    run "reactor and mailbox, SAN=thread" 600 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit
-    run "simulation, SAN=address" 300 build-address/tests/sim/sim --seeds 60
-    for walk in cuts io allocations; do
-        run "walk over $walk, SAN=address" 300 build-address/tests/sim/sim --walk "$walk" --workers 2 --every 100
-    done
-    run "fuzz smoke" 600 tests/fuzz/run.sh 5
-}
-
 part_instrumented() { # the differential test mostly waits, so it runs at the same time
-    wait # for the part "prebuild"
-    sanitizers &
-    run "differential test" 600 tests/conformance/run.sh "$binary"
-    wait
+    run "differential test" 600 tests/conformance/run.sh "$binary" &
+    while [ -n "${sanitizers:-}" ] && [ ! -e "$logs/built" ]; do sleep 1; done
+    run "fuzz smoke" 900 tests/fuzz/run.sh 5
+    wait # also for the part "sanitizers"; the tests of io need the locked memory that brokers use
+    run "tests/unit/io/, SAN=address" 1500 make -s -j"$(nproc)" SAN=address T=unit/io/ unit
+    run "tests/unit/io/, SAN=thread" 600 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit
 }
 
 part_conformance() ( # meanwhile the previous release is built; the scenarios that use it report a failure to build it
@@ -114,7 +118,7 @@ for part in "${parts[@]}"; do
 done
 for part in "${parts[@]}"; do
     echo "### $part ($SECONDS s)"
-    "part_$part"
+    if [ "$part" = sanitizers ]; then part_sanitizers & sanitizers=$!; else "part_$part"; fi
 done
 wait
 finish
