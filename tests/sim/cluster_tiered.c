@@ -1,5 +1,5 @@
 /* Tiered storage in a simulated cluster: a store that fails, nodes that crash just as a PUT or DELETE takes effect or
- * while its record is written to __remote_log_metadata, and K16. The other files read every record through both
+ * while its record is written to __remote_log_metadata, and K18. The other files read every record through both
  * tiers. */
 #include "tests/sim/cluster_tiered.h"
 
@@ -98,7 +98,7 @@ static void tiered_crash(struct cluster *cluster, int victim)
             cluster_crash_node(cluster, i, cluster->cuts);
 }
 
-/* ---- K16 ---- */
+/* ---- K18 ---- */
 
 static int64_t tiered_end_of(struct slice log)
 {
@@ -155,7 +155,7 @@ static void tiered_check_partition(struct cluster *cluster, int32_t index, bool 
         if (partition == NULL)
             continue;
         if (partition_log_start(partition) > start)
-            cluster_broke(cluster, "K16: node %d starts partition %d at %" PRId64 ", but nobody has deleted %" PRId64,
+            cluster_broke(cluster, "K18: node %d starts partition %d at %" PRId64 ", but nobody has deleted %" PRId64,
                           i + 1, index, partition_log_start(partition), start);
         if (log_local_start_offset(partition->log) > local_start)
             local_start = log_local_start_offset(partition->log);
@@ -164,7 +164,7 @@ static void tiered_check_partition(struct cluster *cluster, int32_t index, bool 
         return;
     int64_t end_offset = tiered_stored_end(cluster, index, start);
     if (end_offset < local_start)
-        cluster_broke(cluster, "K16: partition %d offset %" PRId64 " was deleted locally and is not in the store",
+        cluster_broke(cluster, "K18: partition %d offset %" PRId64 " was deleted locally and is not in the store",
                       index, end_offset);
     *checked = local_start;
 }
@@ -225,7 +225,7 @@ static void tiered_catch_up(struct cluster *cluster)
     cluster->right_by_ns = sim_now_ns(cluster->sim) + TIERED_CLEAN_UP_MS * MS;
     for (const char *backlog; (backlog = tiered_backlog(cluster)) != NULL; cluster_wait_ms(cluster, 200))
         if (cluster_is_late(cluster))
-            cluster_broke(cluster, "K17: tiering does not catch up: %s", backlog);
+            cluster_broke(cluster, "K19: tiering does not catch up: %s", backlog);
 }
 
 static void tiered_alter(struct cluster *cluster, int32_t node, const char *name, int64_t value)
@@ -318,7 +318,7 @@ static void tiered_try_retention_bytes(struct cluster *cluster)
     for (int32_t index = 0; index < PARTITIONS; index++) {
         int64_t bytes = tiered_count_bytes(cluster, index), least = before[index] < limit ? before[index] : limit;
         if (bytes >= 0 && (bytes < least - least / 4 || bytes > limit + limit / 4 + SEGMENT_BYTES_MAX))
-            cluster_broke(cluster, "K17: partition %d keeps %" PRId64 " of %" PRId64 " bytes; the limit is %" PRId64,
+            cluster_broke(cluster, "K19: partition %d keeps %" PRId64 " of %" PRId64 " bytes; the limit is %" PRId64,
                           index, bytes, before[index], limit);
     }
 }
@@ -368,5 +368,5 @@ void cluster_tiered_finish(struct cluster *cluster)
     cluster_tiered_repair(cluster);
     for (const char *key; (key = tiered_any_object(cluster)) != NULL; cluster_wait_ms(cluster, 200))
         if (cluster_is_late(cluster))
-            cluster_broke(cluster, "K17: %s outlives its topic", key);
+            cluster_broke(cluster, "K19: %s outlives its topic", key);
 }
