@@ -7,7 +7,8 @@ enum { SQL_STORE_RECORD_COLUMNS = 10, SQL_STORE_TEXT_SIZE = 1024, SQL_STORE_SHAR
 
 bool sql_store_open(struct sql_store *store, struct sql_query *query)
 {
-    *store = (struct sql_store){.query = query, .db = sql_open_database(query, query->options->memory_bytes / SQL_STORE_SHARE)};
+    *store = (struct sql_store){.query = query,
+                                .db = sql_open_database(query, query->options->memory_bytes / SQL_STORE_SHARE)};
     if (store->db == NULL ||
         !sql_store_execute(store, "BEGIN; CREATE TABLE records (partition, offset, timestamp, k0 NUMERIC, k1 NUMERIC, "
                                   "k2 NUMERIC, k3 NUMERIC, producer_id, aborted, header_count, damage, headers, key, "

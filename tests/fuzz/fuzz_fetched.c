@@ -1,5 +1,5 @@
-/* The batches of a Fetch response as a client reads them. The first byte chooses the options, and whether the length and
- * the CRC are repaired so that the records are reached. */
+/* The batches of a Fetch response as a client reads them. The first byte chooses the options, and whether the length
+ * and the CRC are repaired so that the records are reached. */
 #include "core/wire/crc32c.h"
 #include "net/client/fetched.h"
 #include "tests/fuzz/fuzz.h"

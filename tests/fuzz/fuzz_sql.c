@@ -55,7 +55,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const uint8_t *line_end = size == 0 ? NULL : memchr(data, '\n', size);
     if (line_end == NULL)
         return 0;
-    struct slice first = slice_of(data, (size_t)(line_end - data)), text = slice_of(line_end + 1, size - first.length - 1);
+    struct slice first = slice_of(data, (size_t)(line_end - data)),
+                 text = slice_of(line_end + 1, size - first.length - 1);
     struct json_writer a, b;
     struct sql_statement statement;
     struct arena arena;

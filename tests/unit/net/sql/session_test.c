@@ -21,14 +21,17 @@ static const struct {
     {"SELECT value->>'n' FROM t WHERE partition = 1 AND offset IN (0, 149, 999)", "1\n299\n"},
     {"SELECT timestamp FROM t ORDER BY timestamp DESC LIMIT 2", "3000\n2990\n"},
     {"SELECT offset FROM t WHERE value->>'n' < 4 ORDER BY offset DESC, partition LIMIT 1", "1\n"},
-    {"SELECT key, value->>'n', header(headers, 'h') FROM latest('t') WHERE timestamp > 2985 ORDER BY 2", "9,299,x\n0,300,x\n"},
+    {"SELECT key, value->>'n', header(headers, 'h') FROM latest('t') WHERE timestamp > 2985 ORDER BY 2",
+     "9,299,x\n0,300,x\n"},
     {"SELECT count(*) FROM t a JOIN t b ON b.key = a.value->>'n'", "270\n"},
     {"SELECT windowstart, count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS)", "0,199\n2000,101\n"},
     {"SELECT count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE offset >= 0 EMIT CHANGES LIMIT 2", "199\n101\n"},
     {"SELECT value FROM t WHERE timestamp >= 3000 EMIT CHANGES LIMIT 1", "\"{\"\"n\"\":300}\"\n"},
-    {"SELECT sum(end_offset), (SELECT count(*) FROM kafka.lag WHERE topic = 'no') FROM kafka.partitions WHERE topic = 't'",
+    {"SELECT sum(end_offset), (SELECT count(*) FROM kafka.lag WHERE topic = 'no') FROM kafka.partitions WHERE topic = "
+     "'t'",
      "300,0\n"},
-    {"EXPLAIN SELECT * FROM t WHERE partition = 0 AND timestamp > 2990", "READ topic t\n  partition 0: offsets 149 to 149\n"},
+    {"EXPLAIN SELECT * FROM t WHERE partition = 0 AND timestamp > 2990",
+     "READ topic t\n  partition 0: offsets 149 to 149\n"},
     {"INSERT INTO copy SELECT * FROM t WHERE offset < 2", "4\n"},
 };
 
@@ -92,9 +95,10 @@ static int open_session(void **state)
     assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, 20000), ERR_OK);
     assert_true(sql_session_open(&session, &client, &options, &listener));
     sql_printer_init(&printer, test_mem());
-    expect("INSERT INTO t (partition, timestamp, key, value, headers) WITH RECURSIVE c(n) AS (VALUES (1) UNION ALL "
-           "SELECT n + 1 FROM c WHERE n < 300) SELECT n % 2, 10 * n, n % 10, json_object('n', n), '{\"h\":\"x\"}' FROM c",
-           "300\n");
+    expect(
+        "INSERT INTO t (partition, timestamp, key, value, headers) WITH RECURSIVE c(n) AS (VALUES (1) UNION ALL "
+        "SELECT n + 1 FROM c WHERE n < 300) SELECT n % 2, 10 * n, n % 10, json_object('n', n), '{\"h\":\"x\"}' FROM c",
+        "300\n");
     return 0;
 }
 
@@ -138,7 +142,8 @@ static void broken_connections_do_not_change_the_rows(void **state)
 
 static void a_continuous_insert_that_keeps_failing_writes_each_record_once(void **state)
 {
-    static const char statement[] = "INSERT INTO once SELECT * FROM t WHERE offset BETWEEN 0 AND 149 EMIT CHANGES LIMIT 40";
+    static const char statement[] =
+        "INSERT INTO once SELECT * FROM t WHERE offset BETWEEN 0 AND 149 EMIT CHANGES LIMIT 40";
     struct prng prng;
     prng_seed(&prng, 2);
     sim_network(host.sim)->break_ppm = 20000;
