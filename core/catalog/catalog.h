@@ -60,7 +60,7 @@ void catalog_fini(struct catalog *catalog);
 /* ERR_NO_MEMORY leaves the segments as they were. */
 enum err catalog_apply(struct catalog *catalog, const struct catalog_record *record, int64_t record_offset) MUST_CHECK;
 struct catalog_log *catalog_find(const struct catalog *catalog, struct uuid topic_id, int32_t partition); /* or NULL */
-void catalog_forget(struct catalog *catalog, struct catalog_log *log); /* frees it */
+void catalog_forget(struct catalog *catalog, struct catalog_log *log);                                    /* frees it */
 
 /* The name points into the log and the segment. */
 struct object_name catalog_segment_name(const struct catalog_log *log, const struct catalog_segment *segment);

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#define TIERED_PLUGIN_CLASS "io.aiven.kafka.tieredstorage.RemoteStorageManager"
+#define TIERED_PLUGIN_CLASS  "io.aiven.kafka.tieredstorage.RemoteStorageManager"
 #define TIERED_BACKEND_CLASS "io.aiven.kafka.tieredstorage.storage.s3.S3Storage"
 
 static const char *tiered_after(const char *text, const char *prefix)
@@ -118,8 +118,8 @@ static bool tiered_check_limit(const char *unit, int64_t local, int64_t total, c
 {
     if (total < 0 || local == CONFIG_AS_TOTAL_RETENTION || (local != -1 && local <= total))
         return true;
-    int used = snprintf(why, CONFIG_WHY_SIZE, "Invalid value %lld for configuration local.retention.%s: ",
-                        (long long)local, unit);
+    int used = snprintf(why, CONFIG_WHY_SIZE,
+                        "Invalid value %lld for configuration local.retention.%s: ", (long long)local, unit);
     if (local == -1)
         snprintf(why + used, CONFIG_WHY_SIZE - (size_t)used,
                  "Value must not be -1 as retention.%s value is set as %lld.", unit, (long long)total);

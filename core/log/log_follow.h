@@ -56,7 +56,7 @@ int64_t log_last_written_ms(struct log *log);
 struct log_cut {
     void (*done)(struct log_cut *cut);
     int64_t offset;
-    bool sets_aside; /* what is removed stays in the directory, in files named *.truncated */
+    bool sets_aside;                   /* what is removed stays in the directory, in files named *.truncated */
     const struct log_history *history; /* only for log_restart_at; NULL: none */
     enum err err;
     /* Private: */

@@ -41,7 +41,7 @@ bool s3_settings_parse_url(struct s3_settings *settings, const char *url, struct
 bool s3_settings_check(const struct s3_settings *settings, char why[S3_WHY_SIZE]) MUST_CHECK;
 /* With their defaults applied. */
 const char *s3_settings_region(const struct s3_settings *settings);
-const char *s3_settings_endpoint(const struct s3_settings *settings); /* NULL: AWS */
+const char *s3_settings_endpoint(const struct s3_settings *settings);                   /* NULL: AWS */
 const char *s3_settings_variable(const struct s3_settings *settings, const char *name); /* NULL: unset or empty */
 
 #endif

@@ -14,8 +14,8 @@
 #include "io/sim/sim.h"
 
 /* For struct s3_settings. The secret key may be any text. */
-#define SIM_STORE_ENDPOINT "http://store.invalid"
-#define SIM_STORE_BUCKET "bucket"
+#define SIM_STORE_ENDPOINT   "http://store.invalid"
+#define SIM_STORE_BUCKET     "bucket"
 #define SIM_STORE_ACCESS_KEY "simulated"
 
 struct sim_store_faults {

@@ -40,8 +40,7 @@ static bool consume_group_take_partitions(struct consumer *consumer, struct memb
         const struct group_position *assigned = &member->partitions[i];
         if (!slice_equal(assigned->topic, consumer->topic))
             continue;
-        next[count] = (struct position){
-            .partition = assigned->partition, .stop = -1, .committed = assigned->offset};
+        next[count] = (struct position){.partition = assigned->partition, .stop = -1, .committed = assigned->offset};
         for (int32_t k = 0; !member->progress[i].is_new && k < consumer->position_count; k++)
             if (consumer->positions[k].partition == assigned->partition)
                 next[count] = consumer->positions[k];
