@@ -38,7 +38,7 @@ def examples():
                    capture_output=True, timeout=60)
     run("produce", "payments", "--transactional-id", "billing-1", input="x\n")
     # What cannot end by itself or needs what is not there: it is run in another story, or ends with Ctrl-C.
-    unlike = re.compile(r"^ringmain (start|top|bench)|--group billing|orders --json .*a line|broker1:9404|cluster drain 3|topic create orders")
+    unlike = re.compile(r"^ringmain (start|top|bench)|--group billing|--share workers|orders --json .*a line|broker1:9404|cluster drain 3|topic create orders")
     for command in ("topic", "config", "produce", "consume", "group", "txn", "cluster", "dump"):
         said = subprocess.run([ringmain, command, "--help"], capture_output=True, text=True).stdout
         lines = [line.strip() for line in said.split("examples:\n")[1].splitlines()]
