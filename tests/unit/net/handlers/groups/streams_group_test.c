@@ -1,5 +1,7 @@
 /* Streams groups through their APIs. The application is a word count: subtopology 0 reads "lines" and writes "words",
  * and subtopology 1 reads "words" and keeps the changelog "counts". */
+#include "core/coordinator/groups.h"
+#include "core/group/streams/streams_group.h"
 #include "core/group/streams/topology.h"
 #include "tests/unit/net/handlers/groups/group_fixture.h"
 
@@ -163,6 +165,20 @@ static void the_status_says_why_the_application_cannot_run(void **state)
     assert_non_null(strstr(status(&a, STREAMS_MISSING_INTERNAL_TOPICS), "; Creation failed: counts ("));
 }
 
+static int16_t check_transactional_commit(const char *member, int32_t epoch, const struct topic *topic, int32_t index)
+{
+    struct group_offset item = {.topic = topic->name, .partition = index};
+    struct group_commit commit = {
+        .member_id = slice_from_string(member), .generation = epoch, .transactional = true, .items = &item, .count = 1};
+    struct group_machine *machine;
+    assert_int_equal(groups_enter(broker_control(handler.host.broker)->control->groups, fixture_group, &machine),
+                     KAFKA_ERROR_NONE);
+    int16_t error =
+        streams_group_type.check_commit(modern_find(machine, GROUP_TYPE_STREAMS, fixture_group), &commit, 5);
+    groups_leave(machine);
+    return error;
+}
+
 static void a_task_moves_only_after_its_owner_has_given_it_up(void **state)
 {
     struct topic lines = begin(2);
@@ -186,6 +202,9 @@ static void a_task_moves_only_after_its_owner_has_given_it_up(void **state)
     assert_int_equal(fixture_commit("b", old_epoch, &lines, 1), KAFKA_ERROR_STALE_MEMBER_EPOCH);
     assert_int_equal(fixture_commit("a", old_epoch + 9, &lines, 0), KAFKA_ERROR_STALE_MEMBER_EPOCH);
     assert_int_equal(fixture_commit("", -1, &lines, 0), KAFKA_ERROR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(check_transactional_commit("a", old_epoch, &lines, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(check_transactional_commit("a", old_epoch, &lines, 1), KAFKA_ERROR_ILLEGAL_GENERATION);
+    assert_int_equal(check_transactional_commit("a", old_epoch + 9, &lines, 0), KAFKA_ERROR_ILLEGAL_GENERATION);
 
     struct member behind = *a;
     behind.request.member_epoch = old_epoch;
