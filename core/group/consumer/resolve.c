@@ -83,6 +83,21 @@ static int32_t resolve_list_visible(const struct resolve *resolve, const struct 
     return consumer_names_sort(names, count);
 }
 
+/* Whether a member with this expression still has a target from an earlier subscription, which nobody reads. */
+static bool resolve_strands_partitions(const struct consumer_group *group, const struct consumer_regex *regex)
+{
+    MODERN_MEMBER_EACH(each, &group->base)
+    {
+        const struct consumer_member *member = consumer_member_of(each);
+        if (member->subscription == NULL || member->subscription->regex != regex)
+            continue;
+        for (int32_t i = 0; i < member->target.count; i++)
+            if (!consumer_subscribes_to(member, member->target.items[i].topic_id))
+                return true;
+    }
+    return false;
+}
+
 static bool resolve_store(struct resolve *resolve, struct consumer_group *group)
 {
     struct consumer_group_regular_expression_value value = {.version = resolve->image->offset,
@@ -100,7 +115,8 @@ static bool resolve_store(struct resolve *resolve, struct consumer_group *group)
         if (value.topics.count > (regex->topics == NULL ? 0 : regex->topics->count) &&
             !group_may_grow(group->base.machine))
             continue;
-        has_changed |= !consumer_names_equal(regex->topics, value.topics.items, value.topics.count);
+        has_changed |= !consumer_names_equal(regex->topics, value.topics.items, value.topics.count) ||
+                       (regex->topics == NULL && resolve_strands_partitions(group, regex));
         if (!modern_put(&group->base, CONSUMER_RECORD_REGEX, expression->text,
                         &consumer_group_regular_expression_value_schema, &value))
             return false;

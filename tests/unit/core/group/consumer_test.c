@@ -183,6 +183,18 @@ static void a_regular_expression_follows_the_topics(void **state)
                     .data);
 }
 
+static void a_member_whose_new_expression_matches_nothing_leaves_its_partitions_to_others(void **state)
+{
+    struct world *world = *state;
+    struct client all[] = {{.id = "a", .regex = "t0"}, {.id = "b", .regex = "t0"}};
+    topic_set(world, 0, 4);
+    beat_all(world, all, 2);
+    assert_true(all[1].owned != 0);
+    all[1].regex = "none";
+    beat_all(world, all, 2);
+    assert_true(all[0].owned == 0xf && all[1].owned == 0);
+}
+
 static void a_large_assignment_is_computed_by_a_job_while_members_come_and_go(void **state)
 {
     struct world *world = *state;
@@ -496,6 +508,7 @@ int main(void)
         CASE(an_old_epoch_commits_only_partitions_that_the_member_had_then),
         CASE(a_static_member_gets_its_partitions_back_without_a_rebalance),
         CASE(a_regular_expression_follows_the_topics),
+        CASE(a_member_whose_new_expression_matches_nothing_leaves_its_partitions_to_others),
         CASE(a_large_assignment_is_computed_by_a_job_while_members_come_and_go),
         CASE(changes_that_come_during_a_write_share_the_next_one_and_a_failed_write_is_undone),
         CASE(a_group_follows_its_configuration_and_the_memory_budget),
