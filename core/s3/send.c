@@ -11,13 +11,22 @@ enum {
 /* The SHA-256 of no bytes. */
 #define S3_EMPTY_PAYLOAD "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
+static bool s3_has_numeric_host(const char *endpoint)
+{
+    const char *host = strstr(endpoint, "://") + 3;
+    return host[0] == '[' || strspn(host, "0123456789.") == strcspn(host, ":/");
+}
+
+/* As in AWS's SDKs, a bucket that cannot be part of the host name goes in the path, whatever the setting. AWS's
+ * certificates do not cover a name with a dot. */
 static bool s3_uses_virtual_host(const struct s3_settings *settings)
 {
-    if (settings->addressing != S3_ADDRESSING_AUTO)
-        return settings->addressing == S3_ADDRESSING_VIRTUAL;
-    const char *bucket = settings->bucket;
-    return s3_settings_endpoint(settings) == NULL &&
-           strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789-") == strlen(bucket);
+    const char *bucket = settings->bucket, *endpoint = s3_settings_endpoint(settings);
+    if (settings->addressing == S3_ADDRESSING_PATH)
+        return false;
+    if (endpoint != NULL)
+        return settings->addressing == S3_ADDRESSING_VIRTUAL && !s3_has_numeric_host(endpoint);
+    return strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789-") == strlen(bucket);
 }
 
 /* Sets the host and the path, and returns the scheme. */
