@@ -232,12 +232,31 @@ static void verify_settle(struct verify *verify)
 
 /* ---- deleting and printing ---- */
 
+/* A prefix need not end with a slash, so the segments of a cluster under "kafka2" also parse as those of "kafka".
+ * Returns the key of such a cluster's owner object, or NULL. */
+static const char *verify_find_neighbor(const struct tier_store *store)
+{
+    for (int i = 0; i < store->entry_count; i++) {
+        const char *rest = store->entries[i].key + strlen(store->settings.prefix);
+        size_t length = strlen(rest), extra = length - strlen(BACKUP_OWNER);
+        if (length > strlen(BACKUP_OWNER) && strcmp(rest + extra, BACKUP_OWNER) == 0 && strcspn(rest, "/") > extra)
+            return store->entries[i].key;
+    }
+    return NULL;
+}
+
 static bool verify_delete(struct verify *verify, const struct backup_owner *owner)
 {
     struct arena *arena = &verify->cli.arena;
     if (!uuid_equal(owner->id, verify->catalog_id))
         return cli_error("Nothing was deleted, because the object " BACKUP_OWNER " does not name this cluster. The "
                          "objects may be the only copy of another cluster's data.");
+    char key[OBJECT_KEY_SIZE];
+    const char *neighbor = verify_find_neighbor(&verify->store);
+    if (neighbor != NULL)
+        return cli_error("Nothing was deleted, because the object %s shows that another cluster's prefix begins with "
+                         "this one. The objects may be its segments.",
+                         tier_printable(neighbor, key));
     if (verify->bad_record_count > 0)
         return cli_error("Nothing was deleted, because the records that cannot be decoded may name those objects.");
     int64_t latest_ms = io_wall_ms(verify->cli.client.io) - verify->min_age_ms;
