@@ -79,11 +79,13 @@ void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms)
 
 /* ---- local retention of tiered partitions ------------------------------------------------------------------------ */
 
-/* Where recovery would begin to replay, given that the checkpoint files have just been written. */
+/* Where a replay would begin after a crash or a truncation, given that the checkpoint files have just been written.
+ * A truncation may remove a snapshot above the high watermark, and the one before it needs the records in between. */
 static int64_t checkpoint_replay_offset(const struct partition *partition)
 {
     int64_t point = log_recovery_point(partition->log);
     point = point < partition->_checkpoint.recovery_point ? point : partition->_checkpoint.recovery_point;
+    point = point < partition->high_watermark ? point : partition->high_watermark;
     if (partition->_snapshots.newest <= point)
         return partition->_snapshots.newest;
     return partition->_snapshots.previous <= point ? partition->_snapshots.previous : 0;

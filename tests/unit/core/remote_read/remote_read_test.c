@@ -329,6 +329,24 @@ static void local_segments_go_only_when_a_power_cut_cannot_lose_their_producers(
     fixture_close();
 }
 
+static void local_segments_go_only_when_a_truncation_cannot_lose_their_producers(void **state)
+{
+    fixture_open(9);
+    write_batch(100, 1000, -1);
+    upload();
+    for (int i = 0; i < 3; i++)
+        write_batch(600000, 1000, -1);
+    follow();
+    partition->high_watermark = written.next_offset - 3;
+    shard_data_drop_local(partition, written.next_offset);
+    run_for(5 * SECOND_NS);
+    assert_int_equal(log_local_start_offset(partition->log), written.segment_offset);
+    partition->high_watermark = written.next_offset;
+    run_for(5 * SECOND_NS);
+    assert_int_equal(log_local_start_offset(partition->log), written.next_offset - 3);
+    fixture_close();
+}
+
 static void found(struct remote_find *find)
 {
     is_done = true;
@@ -407,6 +425,7 @@ int main(void)
         cmocka_unit_test(aborted_transactions_are_listed_wherever_their_markers_are),
         cmocka_unit_test(a_restarted_replica_keeps_its_remote_state_through_a_power_cut_and_a_move),
         cmocka_unit_test(local_segments_go_only_when_a_power_cut_cannot_lose_their_producers),
+        cmocka_unit_test(local_segments_go_only_when_a_truncation_cannot_lose_their_producers),
         cmocka_unit_test(a_search_by_timestamp_covers_both_tiers),
         cmocka_unit_test(the_fetch_quota_holds_within_a_tenth),
     };
