@@ -469,6 +469,16 @@ static bool rest_list_read_positions(struct rest_request *request, struct rest_p
     return !request->arena->failed || rest_fail_memory(request);
 }
 
+/* The automatic commit is one poll behind, and would take the client's own commit back. The next poll resumes it. */
+static void rest_drop_automatic_commit(struct member *member, const struct rest_positions *positions)
+{
+    for (const struct group_position *it = positions->items; it < positions->items + positions->count; it++) {
+        int32_t index = member_find(member, it->topic, it->partition);
+        if (index >= 0)
+            member->partitions[index].offset = -1;
+    }
+}
+
 static void rest_commit_when_stable(struct rest_request *request)
 {
     struct rest_instance *instance = request->instance;
@@ -480,6 +490,7 @@ static void rest_commit_when_stable(struct rest_request *request)
         rest_reply_committed(request, positions);
         return;
     }
+    rest_drop_automatic_commit(&instance->member, positions);
     instance->call.done = rest_commit_done;
     if (group_client_commit(&instance->offsets, &instance->call, &committer, positions->items, positions->count) ==
         ERR_OK)

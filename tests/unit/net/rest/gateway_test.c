@@ -220,6 +220,19 @@ static void a_waiting_poll_gives_way_to_a_delete(void **state)
     assert_non_null(strstr(response, "\r\n\r\n[]"));
 }
 
+static void an_automatic_commit_does_not_take_back_the_clients_own(void **state)
+{
+    assert_int_equal(call("POST /topics/t/partitions/0", "{\"records\":[{\"value\":1},{\"value\":2}]}"), 200);
+    subscribe("{\"name\":\"a\",\"format\":\"json\",\"auto.offset.reset\":\"earliest\"}");
+    assert_int_equal(call("GET " INSTANCE "/records?max_bytes=1", ""), 200);
+    assert_int_equal(call("GET " INSTANCE "/records?max_bytes=1", ""), 200);
+    assert_non_null(strstr(response, "\"value\":2"));
+    assert_int_equal(call("POST " INSTANCE "/offsets", ""), 200);
+    client_pause(&client, 3000);
+    assert_int_equal(call("GET " INSTANCE "/offsets", "{\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}"), 200);
+    assert_non_null(strstr(response, "\"offset\":2"));
+}
+
 /* Returns how many requests have failed. */
 static int run_every_route(const char *cluster)
 {
@@ -287,6 +300,7 @@ int main(void)
         CASE(a_poll_whose_client_has_gone_while_it_was_queued_skips_nothing),
         CASE(an_idle_instance_leaves_without_committing_its_last_poll),
         CASE(a_waiting_poll_gives_way_to_a_delete),
+        CASE(an_automatic_commit_does_not_take_back_the_clients_own),
         CASE(any_allocation_may_fail_without_a_crash_a_hang_or_a_leak),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
