@@ -87,6 +87,15 @@ static bool member_must_rejoin(struct member *member, int16_t error)
     return error == KAFKA_ERROR_REBALANCE_IN_PROGRESS || error == KAFKA_ERROR_MEMBER_ID_REQUIRED;
 }
 
+static void member_note_commit(struct member *member, const struct group_client_call *call)
+{
+    for (int32_t i = 0; call->error == KAFKA_ERROR_NONE && member->_committing != NULL && i < member->_committing_count;
+         i++) {
+        const struct group_position *position = &member->_committing[i];
+        member->progress[member_find(member, position->topic, position->partition)].committed = position->offset;
+    }
+}
+
 /* ---- topics ---- */
 
 static enum err member_copy_topics(struct member *member, const struct slice *topics, int32_t count)
@@ -174,6 +183,7 @@ static int32_t member_metadata_count(const struct member *member)
 static void member_commit_before_join_done(struct group_client_call *call)
 {
     struct member *member = member_of_call(call);
+    member_note_commit(member, call);
     bool must_rejoin = member_must_rejoin(member, call->error);
     MAYBE(must_rejoin); /* if it has failed, the next owner reads some records again */
     member_join(member);
@@ -440,11 +450,7 @@ static void member_commit(struct member *member, void (*done)(struct group_clien
 static void member_periodic_commit_done(struct group_client_call *call)
 {
     struct member *member = member_of_call(call);
-    for (int32_t i = 0; call->error == KAFKA_ERROR_NONE && member->_committing != NULL && i < member->_committing_count;
-         i++) {
-        const struct group_position *position = &member->_committing[i];
-        member->progress[member_find(member, position->topic, position->partition)].committed = position->offset;
-    }
+    member_note_commit(member, call);
     member->needs_join |= member_must_rejoin(member, call->error);
     member_wake_at(member, 0);
 }
