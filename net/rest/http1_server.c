@@ -15,6 +15,7 @@ enum {
     HTTP1_DISCARD_SECONDS = 5,
     HTTP1_SEND_BYTES = 256 * 1024,
     HTTP1_KEPT_BYTES = 16 * 1024,
+    HTTP1_ESSENTIAL_BODY_BYTES = 128 * 1024,
     HTTP1_REFUSED_CONNECTIONS = 256, /* so many beyond the limit are still told why */
     HTTP1_ARENA_BYTES = 1 << 30,
     HTTP1_BACKLOG = 4096,
@@ -334,7 +335,9 @@ static bool http1_append_body(struct http1_exchange *exchange, struct slice data
     if (skipped + needed > exchange->_capacity) {
         size_t most = exchange->head.is_chunked ? SIZE_MAX : (size_t)exchange->head.content_length;
         size_t capacity = size_min(2 * needed, most);
-        uint8_t *buffer = mem->used + capacity > exchange->server->memory_bytes ? NULL : mem_alloc(mem, capacity);
+        bool is_allowed = mem->used + capacity <= exchange->server->memory_bytes ||
+                          (exchange->is_essential && needed <= HTTP1_ESSENTIAL_BODY_BYTES);
+        uint8_t *buffer = is_allowed ? mem_alloc(mem, capacity) : NULL;
         if (buffer == NULL)
             return false;
         memcpy(buffer, exchange->body.data, kept);

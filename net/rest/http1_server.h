@@ -29,6 +29,7 @@ struct http1_exchange {
     bool is_lost; /* nothing reaches the client any more */
     /* The handler's. All are optional. */
     void *context;
+    bool is_essential;                                 /* a small body is accepted beyond memory_bytes too */
     const char *extra_headers;                         /* whole lines, for the response */
     void (*on_drain)(struct http1_exchange *exchange); /* all that was written has been sent */
 

@@ -172,6 +172,7 @@ static bool rest_is_admitted(struct rest_request *request)
     struct slice encoding = request->exchange->head.content_encoding;
     bool is_essential = route->method[0] == 'D' || route->handler == rest_commit || route->handler == rest_poll ||
                         route->handler == rest_get_healthy;
+    request->exchange->is_essential = is_essential;
     if (!is_essential && request->gateway->mem->used > request->gateway->options.memory_bytes)
         return rest_fail_memory(request);
     if (!rest_host_is_expected(request))

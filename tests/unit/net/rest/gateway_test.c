@@ -2,6 +2,7 @@
  * tests/cluster/gateway.py checks the API itself. */
 #include "net/rest/gateway.h"
 
+#include "net/rest/request.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 
@@ -233,6 +234,17 @@ static void an_automatic_commit_does_not_take_back_the_clients_own(void **state)
     assert_non_null(strstr(response, "\"offset\":2"));
 }
 
+static void a_commit_with_a_body_is_served_beyond_the_memory_limit(void **state)
+{
+    assert_int_equal(call("POST /topics/t/partitions/0", "{\"records\":[{\"value\":1}]}"), 200);
+    subscribe("{\"name\":\"a\",\"auto.offset.reset\":\"earliest\"}");
+    assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+    gateway->options.memory_bytes = gateway->server.memory_bytes = 1;
+    assert_int_equal(call("GET /topics", ""), 503);
+    assert_int_equal(
+        call("POST " INSTANCE "/offsets", "{\"offsets\":[{\"topic\":\"t\",\"partition\":0,\"offset\":0}]}"), 200);
+}
+
 /* Returns how many requests have failed. */
 static int run_every_route(const char *cluster)
 {
@@ -301,6 +313,7 @@ int main(void)
         CASE(an_idle_instance_leaves_without_committing_its_last_poll),
         CASE(a_waiting_poll_gives_way_to_a_delete),
         CASE(an_automatic_commit_does_not_take_back_the_clients_own),
+        CASE(a_commit_with_a_body_is_served_beyond_the_memory_limit),
         CASE(any_allocation_may_fail_without_a_crash_a_hang_or_a_leak),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
