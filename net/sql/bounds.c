@@ -88,6 +88,12 @@ static bool sql_around_of(struct sql_query *query, int column, sqlite3_value *va
     return !is_date;
 }
 
+/* WINDOWSTART and WINDOWEND are NULL in the dry run that finds the bounds of all windows. */
+static bool sql_may_depend_on_window(const struct sql_query *query, const struct sql_around *around)
+{
+    return around->is_null && query->statement.window_ms > 0;
+}
+
 static bool sql_bounds_restrict_key(struct sql_query *query, struct sql_bounds *bounds, sqlite3_value *value,
                                     struct arena *arena)
 {
@@ -109,6 +115,8 @@ bool sql_bounds_restrict(struct sql_query *query, struct sql_bounds *bounds, int
         return sql_bounds_restrict_key(query, bounds, value, arena);
     if (!sql_around_of(query, column, value, &around))
         return false;
+    if (sql_may_depend_on_window(query, &around))
+        return true;
     struct sql_set *set = sql_bounds_set(bounds, column);
     if (around.is_null)
         sql_set_limit(set, 0, -1);
@@ -136,6 +144,8 @@ bool sql_bounds_restrict_in(struct sql_query *query, struct sql_bounds *bounds, 
         struct sql_around around;
         if (!sql_around_of(query, column, value, &around))
             return false;
+        if (sql_may_depend_on_window(query, &around))
+            return true;
         if (!around.is_null && around.floor == around.ceiling && sql_set_has(set, around.floor))
             ARRAY_APPEND(arena, values, count, &around.floor);
     }

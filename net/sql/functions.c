@@ -183,6 +183,12 @@ static void sql_function_iso(sqlite3_context *context, int count, sqlite3_value 
         sql_value_return(context, &(struct sql_value){.type = SQL_TEXT, .bytes = slice_from_string(text)});
 }
 
+static void sql_function_per_row(sqlite3_context *context, int count, sqlite3_value **arguments)
+{
+    if (sqlite.value_type(arguments[0]) == SQLITE_INTEGER)
+        sqlite.result_int64(context, sqlite.value_int64(arguments[0]));
+}
+
 /* ---- regular expressions ----------------------------------------------------------------------------------------- */
 
 /* io/base/pattern.h matches whole names under one budget for all matches. A query searches in millions of values. */
@@ -279,5 +285,7 @@ bool sql_functions_register(struct sql_query *query)
                                    SQLITE_UTF8 | SQLITE_DETERMINISTIC | functions[i].flags, query, functions[i].call,
                                    NULL, NULL) != SQLITE_OK)
             return sql_fail_sqlite(query, query->db);
-    return true;
+    return sqlite.create_function(query->db, SQL_PER_ROW, 1, SQLITE_UTF8, query, sql_function_per_row, NULL, NULL) ==
+               SQLITE_OK ||
+           sql_fail_sqlite(query, query->db);
 }

@@ -10,6 +10,8 @@
 
 /* Returns its argument if that is JSON. Otherwise it counts it and returns NULL. */
 #define SQL_DOCUMENT_GUARD "ringmain_document"
+/* Returns its integer argument. It is not declared deterministic, so SQLite tests a predicate on it inside the scan. */
+#define SQL_PER_ROW "ringmain_per_row"
 
 bool sql_functions_register(struct sql_query *query) MUST_CHECK;
 

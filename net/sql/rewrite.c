@@ -257,9 +257,9 @@ bool sql_rewrite_propose(struct sql_query *query, struct sql_edits *edits)
             sql_kind_at(&rewriter, at + 2) == SQL_TOKEN_STRING && sql_is(&rewriter, at + 3, ")"))
             at = sql_rewrite_time(&rewriter, at);
         else if (is_free && sql_token_names(tokens, at, "windowstart window_start"))
-            at = sql_edit_add(&rewriter, at, at + 1, SQL_WINDOW_START_PARAMETER);
+            at = sql_edit_add(&rewriter, at, at + 1, SQL_PER_ROW "(" SQL_WINDOW_START_PARAMETER ")");
         else if (is_free && sql_token_names(tokens, at, "windowend window_end"))
-            at = sql_edit_add(&rewriter, at, at + 1, SQL_WINDOW_END_PARAMETER);
+            at = sql_edit_add(&rewriter, at, at + 1, SQL_PER_ROW "(" SQL_WINDOW_END_PARAMETER ")");
         else if (edits->count < SQL_EDITS_MAX && sql_reference_at(&rewriter, at, &reference))
             at = sql_rewrite_reference(&rewriter, &reference);
         else

@@ -171,6 +171,13 @@ static void times_are_read_as_iso_8601(void **state)
     assert_false(run("SELECT ago('5')", ""));
 }
 
+static void predicates_may_use_the_bounds_of_the_window(void **state)
+{
+    expect("SELECT windowstart, count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE windowstart >= 2000 GROUP BY 1",
+           "2000,101\n");
+    expect("SELECT count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE timestamp < windowstart + 100", "9\n10\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -178,6 +185,7 @@ int main(void)
         cmocka_unit_test(broken_connections_do_not_change_the_rows),
         cmocka_unit_test(a_continuous_insert_that_keeps_failing_writes_each_record_once),
         cmocka_unit_test(times_are_read_as_iso_8601),
+        cmocka_unit_test(predicates_may_use_the_bounds_of_the_window),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
