@@ -53,6 +53,8 @@ static int32_t rebalance(struct group *group)
         for (int32_t i = 0; i < count; i++) {
             assert_false(taken[now[i].partition]);
             taken[now[i].partition] = true;
+            assert_true(slice_equal(now[i].topic, topic));
+            now[i].topic = topic; /* it is kept after the arena is reset */
             for (int32_t k = 0; k < group->owned_count[m]; k++)
                 kept += group->owned[m][k].partition == now[i].partition;
         }
