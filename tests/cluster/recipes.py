@@ -38,7 +38,7 @@ def follow(cluster: Cluster, file_name: str, language: str, command: list[str], 
 
     def has_totals() -> bool:
         lines = subprocess.run(["sh", "-ec", query], env=environment, capture_output=True, text=True).stdout.splitlines()
-        return {row["key"]: row["value"]["cents"] for row in map(json.loads, lines)} == {"a": 300, "b": 100}
+        return {row["key"]: json.loads(row["value"])["cents"] for row in map(json.loads, lines)} == {"a": 300, "b": 100}
 
     log = cluster.folder / "job.log"
     with log.open("w") as output:
