@@ -410,6 +410,8 @@ enum err log_read_aborted(struct log *log, const struct log_read *read, struct l
     *count = 0;
     if (read->ref == NULL)
         return ERR_OK;
+    if (first_of_read(log, read)->base_offset > read->_segment->base_offset)
+        return ERR_AGAIN; /* retention has removed the segment, and its aborted transactions with it */
     int64_t end = end_of_read(read);
     for (struct list *link = &first_of_read(log, read)->link; link != &log->segments; link = link->next) {
         struct segment *segment = SEGMENT_OF(link);

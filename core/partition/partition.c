@@ -165,11 +165,13 @@ static void take_over(struct partition_read *read)
     read->hot = found->hot;
     if (!wants_aborted(read))
         return;
-    if (log_read_aborted(found->_log, found, read->aborted, read->aborted_capacity, &read->aborted_count) !=
-        ERR_OK) { /* without it nothing may be shown */
-        partition_release_read(read);
+    enum err err = log_read_aborted(found->_log, found, read->aborted, read->aborted_capacity, &read->aborted_count);
+    if (err == ERR_OK)
+        return;
+    partition_release_read(read); /* without that list no record may be returned */
+    read->length = read->first_batch_bytes = 0;
+    if (err != ERR_AGAIN) /* else the next fetch finds the records in remote storage, or finds that they are gone */
         refuse(read, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
-    }
 }
 
 static void aborted_ready(struct log_aborted_load *load)

@@ -209,6 +209,28 @@ static void lines_of_further_segments_are_read_by_jobs_and_not_by_the_shard(void
     finish(log);
 }
 
+static void a_read_whose_segment_was_removed_meanwhile_gets_no_incomplete_list(void **state)
+{
+    struct log_aborted lines[8];
+    int count;
+    config.segment_bytes = 600;
+    begin();
+    struct log *log = open_log(true, 0, NULL);
+    for (int i = 0; i < 30; i++) {
+        write_records(log, 1, 0, 4);
+        end(log, 1, 0, i > 0);
+    }
+    flush(log);
+    struct log_read read = {.done = read_done, .offset = 0, .below = log_end_offset(log), .max_bytes = 1};
+    read_is_done = log_read(log, &read);
+    while (!read_is_done)
+        machine_turn(machine, true);
+    assert_int_equal(log_advance_start(log, log_end_offset(log) - 1), ERR_OK);
+    assert_int_equal(log_read_aborted(log, &read, lines, 8, &count), ERR_AGAIN);
+    log_ref_release(read.ref);
+    finish(log);
+}
+
 /* Crash: the files may hold any of the states that were saved; what is behind the recovery point is replayed. */
 static void a_crash_gives_the_same_lines_whatever_was_saved(void **state)
 {
@@ -350,6 +372,7 @@ int main(void)
         ON_DISK(a_reader_gets_the_aborted_transactions_of_its_range_only),
         ON_DISK(lines_reach_over_segments_and_a_clean_restart),
         ON_DISK(lines_of_further_segments_are_read_by_jobs_and_not_by_the_shard),
+        ON_DISK(a_read_whose_segment_was_removed_meanwhile_gets_no_incomplete_list),
         ON_DISK(a_crash_gives_the_same_lines_whatever_was_saved),
         ON_DISK(what_the_log_has_lost_the_index_loses),
         ON_DISK(a_short_read_gets_few_lines),
