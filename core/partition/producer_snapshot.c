@@ -209,8 +209,10 @@ enum err snapshot_store(struct partition *partition)
         return ERR_NO_MEMORY;
     producer_snapshot_write(&partition->producers, bytes);
     enum err err = ERR_INVALID;
+    /* A tiered log deletes the batches below a snapshot, so that one cannot be computed again. */
+    bool must_flush = partition->config->remote_storage_enable;
     if (snapshot_path(log_directory(partition->log), end, path))
-        err = write_plain(io_fs(context->io), path, bytes, size);
+        err = (must_flush ? fs_write_file : write_plain)(io_fs(context->io), path, bytes, size);
     mem_free(context->mem, bytes, size);
     return err;
 }
