@@ -266,7 +266,8 @@ def main():
         bench.start()
         chosen = [line for line in lines_of.LINES if not wanted or line.key in wanted]
         with_peer = [line for line in chosen if not line.config]
-        if bench.peer and not (wanted and set(wanted) <= {"replicated", "tls"}) and not options.smoke:
+        warming_their_own = {"replicated", "tls", "consumer-groups", "share"}
+        if bench.peer and not (wanted and set(wanted) <= warming_their_own) and not options.smoke:
             bench.warm(with_peer)
         number = 0
         while number < options.rounds:
