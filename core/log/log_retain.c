@@ -102,8 +102,6 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
         return 0;
     if (log->start_offset < log->local_start_offset) /* the oldest records are remote, and expire first */
         return 0;
-    if (log->start_offset < log->local_start_offset) /* older records are in remote storage, and expire first */
-        return 0;
     LIST_EACH(link, &log->segments)
     {
         struct segment *segment = SEGMENT_OF(link);
