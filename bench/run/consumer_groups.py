@@ -56,8 +56,9 @@ def measure(bench: Any, broker: Any, partitions: int, groups: int, members: int)
 def run_shape(bench: Any, found: Any, key: str, broker: Any) -> None:
     _, partitions, groups, members = SHAPES[key]
     broker.start()
-    create = [RINGMAIN, "topic", "create", "subscribed", "--partitions", str(partitions), "--timeout", "300000"]
-    subprocess.run([*create, "--bootstrap", broker.address], check=True, capture_output=True)
+    for verb, count in (("create", partitions // 2), ("alter", partitions)):  # Kafka allows 10,000 records in one change
+        command = [RINGMAIN, "topic", verb, "subscribed", "--partitions", str(count), "--timeout", "300000"]
+        subprocess.run([*command, "--bootstrap", broker.address], check=True, stdout=subprocess.DEVNULL)
     measure(bench, broker, partitions, 1, 1)  # loads the coordinators
 
     def speed() -> list[float]:
