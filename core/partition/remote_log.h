@@ -34,6 +34,7 @@ struct remote_shard {
     struct catalog_position *positions;
     int32_t position_count; /* 0: __remote_log_metadata has not been read yet */
     int64_t enabled_ns;     /* when tiering was last turned on for one of the shard's open replicas */
+    int64_t handover_ns;    /* when the shard last became a leader, or gave up the work for a partition */
 };
 
 /* NULL while the shard knows nothing of that topic's partitions. */

@@ -180,6 +180,7 @@ void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply
 /* True: the topic uses tiered storage but this broker does not, so the partition is now offline. */
 bool tiered_keep_offline(struct partition *partition);
 void tiered_note_config(struct partition *partition, const struct topic_config *next); /* before it takes effect */
+void tiered_note_election(struct partition *partition); /* this broker leads it in a new epoch */
 void tiered_checkpoint_written(struct shard_data *data); /* for partition_request_checkpoint() */
 void tiered_answer_deletions(struct shard_data *data);   /* those that waited for the checkpoint */
 void tiered_checkpoint_pursue(struct shard_data *data);  /* starts another one if one is still awaited */

@@ -444,7 +444,10 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     partition->internal = topic->is_internal;
     partition->leader_epoch = now->leader_epoch;
     partition->partition_epoch = is_outrun ? partition->partition_epoch : now->partition_epoch;
-    partition->leads = now->leader == data->context.broker_id && !has_stepped_down;
+    bool leads = now->leader == data->context.broker_id && !has_stepped_down;
+    if (leads && (moved || !partition->leads))
+        tiered_note_election(partition);
+    partition->leads = leads;
     partition->_is_leaderless = now->leader < 0 || has_stepped_down;
     partition->replica_count = now->replica_count;
     partition->isr_count = is_outrun ? partition->isr_count : now->isr_count;

@@ -56,6 +56,12 @@ void tiered_note_config(struct partition *partition, const struct topic_config *
              "topic=%s partition=%d", partition->topic, partition->index);
 }
 
+void tiered_note_election(struct partition *partition)
+{
+    if (partition->_context->remote != NULL)
+        partition->_context->remote->handover_ns = io_now_ns(partition->_context->io);
+}
+
 void tiered_checkpoint_written(struct shard_data *data)
 {
     if (data->report.err != ERR_OK)

@@ -159,6 +159,7 @@ struct tier_partition {
     int32_t index;
     int32_t leader_epoch; /* -1: the topic has been deleted */
     int64_t since_ns;     /* when this responsibility began */
+    int64_t handover_ns;  /* the previous responsibility, of this or another broker, had ended by then */
     uint64_t round;       /* in which it was last seen to hold */
     struct list link;
     struct {

@@ -42,6 +42,7 @@ static bool worker_release(struct tier_partition *owner)
         list_remove(&owner->tasks[kind].waiting_link);
     if (!list_empty(&owner->tasks[TIER_UPLOAD].running))
         return false;
+    worker->remote.handover_ns = io_now_ns(worker->io);
     worker->round.claim_count -= owner->round == worker->round.number;
     map_remove(&worker->by_id, worker_hash(key.topic_id, key.index), worker_key_equal, &key);
     list_remove(&owner->link);
@@ -68,11 +69,13 @@ static struct tier_partition *worker_claim(struct tier_worker *worker, struct uu
     if ((owner != NULL && !worker_release(owner)) ||
         (owner = MEM_NEW(io_mem(worker->io), struct tier_partition)) == NULL)
         return NULL;
+    int64_t now_ns = io_now_ns(worker->io);
     *owner = (struct tier_partition){.worker = worker,
                                      .topic_id = topic_id,
                                      .index = index,
                                      .leader_epoch = leader_epoch,
-                                     .since_ns = io_now_ns(worker->io),
+                                     .since_ns = now_ns,
+                                     .handover_ns = leader_epoch == -1 ? now_ns : worker->remote.handover_ns,
                                      .round = worker->round.number};
     if (!map_put(&worker->by_id, worker_hash(topic_id, index), owner)) {
         MEM_DELETE(io_mem(worker->io), owner);
@@ -107,7 +110,7 @@ static void worker_visit(struct tier_partition *owner)
 {
     struct tier_worker *worker = owner->worker;
     const struct catalog_position *position = remote_shard_position(&worker->remote, owner->topic_id, owner->index);
-    if (!worker_catalog_is_fresh(worker, owner->topic_id, owner->index) || position->current_ns < owner->since_ns)
+    if (!worker_catalog_is_fresh(worker, owner->topic_id, owner->index) || position->current_ns < owner->handover_ns)
         return;
     struct partition *partition = worker_led_partition(owner);
     if (partition != NULL && partition->_follow != NULL) /* it is still truncating or replaying its log */

@@ -80,6 +80,15 @@ static inline void create(const char *const *settings)
     topic = (struct topic){SLICE_LITERAL("t"), result->topic_id};
 }
 
+static inline void delete_topic(void)
+{
+    struct delete_topics_request_delete_topic_state deleted = {.topic_id = topic.id};
+    struct delete_topics_request request = {.topics = {&deleted, 1}, .timeout_ms = 1000};
+    struct delete_topics_response response;
+    handler_ask(API_DELETE_TOPICS, &request, &response);
+    assert_int_equal(response.responses.items[0].error_code, KAFKA_ERROR_NONE);
+}
+
 static inline struct incremental_alter_configs_response_alter_configs_resource_response *
 try_alter(int8_t type, const char *const *settings)
 {

@@ -188,10 +188,7 @@ static void a_topic_that_is_deleted_while_the_store_is_down_loses_its_objects_la
     produce(30);
     pass(SETTLE_MS);
     set_store_down(true);
-    struct delete_topics_request_delete_topic_state deleted = {.topic_id = topic.id};
-    struct delete_topics_request request = {.topics = {&deleted, 1}, .timeout_ms = 1000};
-    struct delete_topics_response response;
-    handler_ask(API_DELETE_TOPICS, &request, &response);
+    delete_topic();
     create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
     pass(SETTLE_MS);
     cut_power();

@@ -78,6 +78,18 @@ static void an_idle_partition_ends_up_in_the_store_even_with_future_timestamps(v
     expect_readable(0, 3);
 }
 
+static void enabling_tiering_starts_the_upload_within_one_task_interval(void **state)
+{
+    create(SETTINGS(TIERED)); /* so that the catalog exists */
+    delete_topic();
+    create(SETTINGS(SMALL));
+    produce(2);
+    pass(SETTLE_MS);
+    alter(SETTINGS(TIERED));
+    pass(600); /* one task interval, and the requests */
+    assert_int_equal(object_count(), 3);
+}
+
 static void segment_ms_rolls_an_idle_partition(void **state)
 {
     create(SETTINGS(TIERED, "segment.ms=2000"));
@@ -291,6 +303,7 @@ int main(void)
         TIERING_TEST(the_keys_that_kafka_changes_at_run_time_can_be_changed),
         TIERING_TEST(sealed_segments_are_uploaded_and_then_deleted_locally),
         TIERING_TEST(an_idle_partition_ends_up_in_the_store_even_with_future_timestamps),
+        TIERING_TEST(enabling_tiering_starts_the_upload_within_one_task_interval),
         TIERING_TEST(segment_ms_rolls_an_idle_partition),
         TIERING_TEST(each_segment_has_the_producer_state_at_its_end_also_after_a_restart),
         TIERING_TEST(a_lost_remote_snapshot_is_replaced_by_the_one_at_the_local_start),
