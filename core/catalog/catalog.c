@@ -117,7 +117,7 @@ struct object_name catalog_purge_marker_name(const struct catalog_log *log)
                                 .segment_id = log->topic_id};
 }
 
-static int32_t catalog_epoch_at(const struct catalog_segment *segment, int64_t offset)
+int32_t catalog_epoch_at(const struct catalog_segment *segment, int64_t offset)
 {
     int32_t at = segment->epoch_count - 1;
     while (at > 0 && segment->epochs[at].start_offset > offset)

@@ -49,10 +49,10 @@ struct catalog_log {
     int32_t finished_count;
     int32_t _capacity;
     struct catalog_segment **_array; /* `segments` points into it */
-    int64_t _longest;                /* no segment has more offsets */
+    int64_t _longest;                /* an upper bound of end_offset - start_offset of the segments */
     int64_t deleted_end_offset;      /* exclusive: the highest end of a finished segment whose deletion has started */
     int64_t purge_record_offset;     /* of the last purge marker; 0: none */
-    int64_t resumed_offset;          /* the start of the last segment that was started and finished after it */
+    int64_t resumed_offset;          /* the start of the last segment that was uploaded wholly after that marker */
 };
 
 struct catalog {
@@ -70,6 +70,9 @@ void catalog_forget(struct catalog *catalog, struct catalog_log *log);          
 
 /* The name points into the log and the segment. */
 struct object_name catalog_segment_name(const struct catalog_log *log, const struct catalog_segment *segment);
+
+/* The leader epoch of an offset of the segment. */
+int32_t catalog_epoch_at(const struct catalog_segment *segment, int64_t offset);
 
 /* The name that makes an update in the state DELETE_FINISHED a purge marker. It points into the log. */
 struct object_name catalog_purge_marker_name(const struct catalog_log *log);

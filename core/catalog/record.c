@@ -94,7 +94,8 @@ enum err catalog_record_encode(const struct catalog_record *record, struct arena
     const struct remote_segment_id id = {
         .topic_id_partition = {.name = name->topic, .id = name->topic_id, .partition = name->partition},
         .id = name->segment_id};
-    const uint8_t prefix[RECORD_PREFIX_BYTES] = {RECORD_FRAME_VERSION, record->is_update, 0};
+    const uint8_t type = record->is_update ? RECORD_UPDATE : RECORD_SEGMENT;
+    const uint8_t prefix[RECORD_PREFIX_BYTES] = {RECORD_FRAME_VERSION, type, 0};
     wire_put(writer, prefix, sizeof prefix);
     if (record->is_update) {
         const struct remote_segment_update update = {.remote_log_segment_id = id,

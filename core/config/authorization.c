@@ -8,7 +8,7 @@
 static enum err authorization_load_class(struct broker_config *config, struct arena *arena,
                                          struct config_problems *problems, const struct config_settings *node)
 {
-    struct slice name = config_trim(slice_from_string(config->authorizer_class_name));
+    struct slice name = slice_trim(slice_from_string(config->authorizer_class_name));
     if (name.length == 0 || config->ringmain_without_authorizer)
         return ERR_OK;
     config->has_authorizer = slice_equal_string(name, STANDARD_AUTHORIZER);
@@ -34,7 +34,7 @@ static enum err authorization_load_super_users(struct broker_config *config, str
     config->super_users_parsed = users;
     for (size_t length; *rest != '\0'; rest += length + (rest[length] == ';')) {
         length = strcspn(rest, ";");
-        struct slice user = config_trim(slice_of(rest, length));
+        struct slice user = slice_trim(slice_of(rest, length));
         if (user.length == 0)
             continue;
         const uint8_t *colon = memchr(user.data, ':', user.length);

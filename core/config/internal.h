@@ -29,7 +29,6 @@ bool config_store_value(const struct config_key *key, const char *text, void *ba
 
 /* Walks a comma separated list; false at its end. Items are trimmed; an empty list has no items. */
 bool config_next_item(const char **rest, struct slice *item);
-struct slice config_trim(struct slice text);
 
 /* Says which keys do nothing, and which were meant by slips. */
 enum err config_name_idle_keys(const struct config_settings *node, struct arena *arena,

@@ -8,8 +8,8 @@ static bool parse_entry(struct slice text, struct config_ip_limit *entry)
     const uint8_t *colon = text.length == 0 ? NULL : memrchr(text.data, ':', text.length);
     if (colon == NULL)
         return false;
-    struct slice host = config_trim(slice_of(text.data, (size_t)(colon - text.data)));
-    struct slice count = config_trim(slice_of(colon + 1, text.length - (size_t)(colon + 1 - text.data)));
+    struct slice host = slice_trim(slice_of(text.data, (size_t)(colon - text.data)));
+    struct slice count = slice_trim(slice_of(colon + 1, text.length - (size_t)(colon + 1 - text.data)));
     if (host.length == 0 || host.length >= sizeof entry->host || count.length == 0 || count.length > 10)
         return false;
     int64_t limit = 0;

@@ -67,7 +67,7 @@ static struct tls_setting listener_key_copy(const struct config_layers *layers, 
     const struct config_setting *found = config_listener_setting(layers, listener, NULL, key);
     if (found == NULL)
         return (struct tls_setting){key, config_broker_key(slice_from_string(key))->fallback};
-    struct slice value = config_trim(slice_from_string(found->value));
+    struct slice value = slice_trim(slice_from_string(found->value));
     return (struct tls_setting){arena_string(arena, found->name, strlen(found->name)),
                                 arena_string(arena, value.data, value.length)};
 }
@@ -116,7 +116,7 @@ static void listener_check_plugins(struct listener_check *check, const char *lis
         const struct config_setting *setting = config_listener_setting(check->layers, listener, NULL, plugins[i].key);
         if (setting == NULL || (plugins[i].is_of_tls && !config_security_uses_tls(security)))
             continue;
-        struct slice value = config_trim(slice_from_string(setting->value));
+        struct slice value = slice_trim(slice_from_string(setting->value));
         if (value.length > 0 && !slice_equal_string(value, plugins[i].built_in))
             listener_check_report(check, true, setting,
                                   "Java plugins cannot be loaded, and a secured listener does not start without the "

@@ -150,10 +150,10 @@ static struct slice security_entry(const char *map, const char *name, struct sli
     while (config_next_item(&map, &item)) {
         const uint8_t *colon = memchr(item.data, ':', item.length);
         size_t length = colon == NULL ? 0 : (size_t)(colon - item.data);
-        struct slice who = config_trim(slice_of(item.data, length));
+        struct slice who = slice_trim(slice_of(item.data, length));
         if (colon == NULL || who.length != strlen(name) || strncasecmp((const char *)who.data, name, who.length) != 0)
             continue;
-        *protocol = config_trim(slice_of(colon + 1, item.length - length - 1));
+        *protocol = slice_trim(slice_of(colon + 1, item.length - length - 1));
         return item;
     }
     return SLICE_NULL;

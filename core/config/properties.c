@@ -247,7 +247,7 @@ enum err config_add_override(const char *text, struct arena *arena, struct confi
         enum err err = config_problem_add(problems, arena, true, 0, "--override %.*s: expected key=value", shown, text);
         return err != ERR_OK ? err : ERR_INVALID;
     }
-    struct slice key = config_trim(slice_of(text, (size_t)(equals - text)));
+    struct slice key = slice_trim(slice_of(text, (size_t)(equals - text)));
     char *name = arena_string(arena, key.data, key.length);
     char *value = arena_string(arena, equals + 1, strlen(equals + 1));
     if (name == NULL || value == NULL)

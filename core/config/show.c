@@ -46,11 +46,11 @@ static const char *show_list(const struct config_key *key, const char *text, str
 {
     char *out = arena_alloc(arena, strlen(text) + 1);
     size_t length = 0;
-    struct slice whole = config_trim(slice_from_string(text));
+    struct slice whole = slice_trim(slice_from_string(text));
     const uint8_t *at = whole.data, *end = whole.data + whole.length;
     while (out != NULL && at <= end && whole.length > 0) {
         const uint8_t *comma = at == end ? NULL : memchr(at, ',', (size_t)(end - at));
-        struct slice item = config_trim(slice_of(at, (size_t)((comma == NULL ? end : comma) - at)));
+        struct slice item = slice_trim(slice_of(at, (size_t)((comma == NULL ? end : comma) - at)));
         if (key->check != CONFIG_SET || (item.length > 0 && !has_item(out, length, item))) {
             if (at > whole.data && (length > 0 || key->check != CONFIG_SET))
                 out[length++] = ',';
@@ -72,7 +72,7 @@ const char *config_show_value(const struct config_key *key, const char *text, st
     char why[CONFIG_WHY_SIZE];
     if (text == NULL || !config_store_value(key, text, NULL, why))
         return text;
-    struct slice value = config_trim(slice_from_string(text));
+    struct slice value = slice_trim(slice_from_string(text));
     switch ((enum config_type)key->type) {
     case CONFIG_BOOL:
         return value.length == 4 ? "true" : "false";

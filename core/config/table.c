@@ -156,17 +156,6 @@ int config_broker_synonyms(const char *name, const char *names[3])
 
 /* ---- values ------------------------------------------------------------------------------------------------------ */
 
-struct slice config_trim(struct slice text)
-{
-    while (text.length > 0 && text.data[0] <= ' ') {
-        text.data++;
-        text.length--;
-    }
-    while (text.length > 0 && text.data[text.length - 1] <= ' ')
-        text.length--;
-    return text;
-}
-
 bool config_next_item(const char **rest, struct slice *item)
 {
     const char *from = *rest;
@@ -174,7 +163,7 @@ bool config_next_item(const char **rest, struct slice *item)
         return false;
     const char *comma = strchr(from, ',');
     size_t length = comma == NULL ? strlen(from) : (size_t)(comma - from);
-    *item = config_trim(slice_of(from, length));
+    *item = slice_trim(slice_of(from, length));
     *rest = comma == NULL ? NULL : comma + 1;
     return comma != NULL || item->length > 0;
 }
@@ -264,13 +253,13 @@ static bool is_partition_and_broker(struct slice item)
 /* "1:101, 2:102", "*" or nothing. */
 static bool throttled_list(struct slice value)
 {
-    struct slice rest = config_trim(value);
+    struct slice rest = slice_trim(value);
     if (slice_equal_string(rest, "*"))
         return true;
     while (rest.length > 0) {
         const uint8_t *comma = memchr(rest.data, ',', rest.length);
         size_t length = comma == NULL ? rest.length : (size_t)(comma - rest.data);
-        struct slice item = config_trim(slice_of(rest.data, length));
+        struct slice item = slice_trim(slice_of(rest.data, length));
         if (item.length > 0 && !is_partition_and_broker(item))
             return false;
         length += comma != NULL;
@@ -421,7 +410,7 @@ bool config_store_value(const struct config_key *key, const char *text, void *ba
 {
     int64_t number = 0;
     double real = 0;
-    struct slice value = text == NULL ? SLICE_NULL : config_trim(slice_from_string(text));
+    struct slice value = text == NULL ? SLICE_NULL : slice_trim(slice_from_string(text));
 
     if (text == NULL) {
         number = key->type == CONFIG_INT ? CONFIG_UNSET_INT : CONFIG_UNSET_LONG;
@@ -464,7 +453,7 @@ bool config_check_value(const struct config_key *key, struct slice value, char w
     copy[value.length] = '\0';
     if (!config_store_value(key, copy, NULL, why))
         return false;
-    if (key->type != CONFIG_LIST || key->check != CONFIG_SET || !has_empty_item(config_trim(value)))
+    if (key->type != CONFIG_LIST || key->check != CONFIG_SET || !has_empty_item(slice_trim(value)))
         return true;
     snprintf(why, CONFIG_WHY_SIZE, "Configuration '%s' values must not be empty.", key->name);
     return false;

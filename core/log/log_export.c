@@ -117,7 +117,7 @@ static void export_measure_damage(struct log_export_scan *scan)
     scan->damage.end_pos = err == ERR_OK ? walk->pos : walk->size;
 }
 
-/* The shard reads it right afterwards, from the page cache, and sees any error then. */
+/* Brings the transaction index into the page cache. The shard reads it right afterwards and sees any error then. */
 static void export_warm_txn_index(const struct log_export_scan *scan, struct fs *fs, struct mem *mem)
 {
     void *bytes;
@@ -209,7 +209,7 @@ static void export_report_damage(const struct log_export_scan *scan, struct log 
 /* ERR_AGAIN: there is more to read. */
 static enum err export_take_step(struct log_export_scan *scan, struct log *log)
 {
-    /* In all these cases the transaction index may have lost its name, and would seem to be empty. */
+    /* In all these cases the transaction index may have been renamed or deleted, and would seem to be empty. */
     if (scan->is_canceled || scan->cuts != log->cuts || log->cut != NULL || log->retired || log->is_renamed ||
         scan->export->_segment->remove_ms != 0)
         return ERR_CANCELED;

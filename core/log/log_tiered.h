@@ -33,8 +33,8 @@ int64_t log_expendable_below(const struct log *log, int64_t offset); /* the same
 /* Deletes the marked segments that end at or below `offset`. The log start stays. */
 void log_drop_expendable(struct log *log, int64_t offset);
 
-/* A checkpoint with this log start is about to be written; it has been written. When the start of a tiered log moves,
- * the segments below it are deleted only then. */
+/* Call the first before a checkpoint with this log start is written, and the second after it has been written. When the
+ * start of a tiered log moves, the segments below it are deleted only by the second. */
 void log_saving_start(struct log *log, int64_t start_offset);
 void log_saved_start(struct log *log);
 

@@ -89,7 +89,7 @@ static bool access_token_read(const char *path, struct fs *fs, struct mem *mem, 
     enum err err = fs_read_file(fs, mem, path, ACCESS_TOKEN_RESPONSE_MAX, &text, &length);
     if (err != ERR_OK)
         return access_token_fail(why, err_text(err));
-    bool is_kept = access_token_keep(sasl_trim(slice_of(text, length)), token, why);
+    bool is_kept = access_token_keep(slice_trim(slice_of(text, length)), token, why);
     mem_free(mem, text, length + 1);
     return is_kept;
 }

@@ -58,7 +58,7 @@ static enum err options_load(struct sasl_settings *settings, const char *mechani
                              const struct login_options **result)
 {
     struct login_options *options = ARENA_NEW(settings->arena, struct login_options);
-    struct slice name = sasl_trim(slice_from_string(mechanism != NULL ? mechanism : "GSSAPI"));
+    struct slice name = slice_trim(slice_from_string(mechanism != NULL ? mechanism : "GSSAPI"));
     if (options == NULL || !sasl_mechanism_parse(name, &options->mechanism)) {
         sasl_settings_fail(settings, mechanism_key, "'%.*s' is not one of " SASL_MECHANISM_NAMES, SLICE_ARG(name));
         return settings->err;

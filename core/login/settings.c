@@ -10,7 +10,7 @@
 const char *sasl_settings_text(struct sasl_settings *settings, const char *key)
 {
     const char *text = config_listener_value(settings->layers, settings->listener, settings->mechanism, key);
-    struct slice value = sasl_trim(slice_from_string(text));
+    struct slice value = slice_trim(slice_from_string(text));
     return value.length == 0 ? NULL : arena_string(settings->arena, value.data, value.length);
 }
 

@@ -75,16 +75,6 @@ static bool group_number_named(const struct broker_config *config, struct group_
 
 /* ---- values ------------------------------------------------------------------------------------------------------ */
 
-static struct slice group_config_trim(const char *text)
-{
-    size_t length = strlen(text);
-    for (; length > 0 && (uint8_t)*text <= ' '; length--)
-        text++;
-    while (length > 0 && (uint8_t)text[length - 1] <= ' ')
-        length--;
-    return slice_of(text, length);
-}
-
 static bool group_parse_number(struct slice text, int32_t *number)
 {
     char *end;
@@ -164,7 +154,7 @@ static bool group_config_refuse(const struct config_setting *setting, const char
 static bool group_config_set(const struct broker_config *broker, struct group_config *group,
                              const struct config_setting *setting, char why[CONFIG_WHY_SIZE])
 {
-    struct slice text = group_config_trim(setting->value);
+    struct slice text = slice_trim(slice_from_string(setting->value));
     struct group_number number;
     int32_t value;
     if (group_number_named(broker, group, setting->name, &number)) {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MANIFEST_CHUNKS_MAX = 1 << 21 /* of 1 KiB in the largest segment */, MANIFEST_GCM_BYTES = 12 + 16 };
+enum { MANIFEST_CHUNKS_MAX = 1 << 21 /* of 1 KiB in the largest segment */ };
 
 static const char *const manifest_index_names[MANIFEST_INDEX_COUNT] = {"offset", "timestamp", "producerSnapshot",
                                                                        "leaderEpoch", "transaction"};

@@ -17,6 +17,7 @@ enum {
     MANIFEST_MAX_BYTES = 4 << 20,
     MANIFEST_CHUNK_BYTES = 4 << 20, /* what Ringmain writes as the chunk size */
     MANIFEST_DATA_KEY_BYTES = 32,
+    MANIFEST_GCM_BYTES = 12 + 16, /* the IV and the tag that encryption adds to a chunk or an index */
 };
 
 /* In their order in the .indexes object. Each is in the format of Kafka's file. */

@@ -73,7 +73,7 @@ static enum err remote_aborted_from_next_segment(struct partition *partition, st
     return remote_aborted_take(item, lines, span.end_offset);
 }
 
-/* After an election the later part of the log may be another branch, so the search begins again. */
+/* An election may have replaced the later part of the log, so the search begins again in each leader epoch. */
 static enum err remote_aborted_collect(struct partition *partition, struct remote_item *item)
 {
     struct remote_segment *segment = item->segment;
@@ -103,7 +103,7 @@ static void remote_aborted_local_loaded(struct log_aborted_load *load)
     remote_reader_wake_all(reader);
 }
 
-/* A job reads the local indexes first. If it has failed, the second attempt goes on and gets the error. */
+/* A job loads the local indexes, once for each range. If it fails, log_read_aborted reports the error. */
 static enum err remote_aborted_add_local(struct partition *partition, struct remote_item *item,
                                          struct partition_read *read, int64_t end_offset)
 {

@@ -85,11 +85,9 @@ static int remote_pool_of_kind(int kind)
 {
     if (kind == REMOTE_RANGE)
         return REMOTE_POOL_RANGES;
-    if (kind == MANIFEST_OFFSET_INDEX)
+    if (kind == MANIFEST_OFFSET_INDEX || kind == MANIFEST_LEADER_EPOCHS)
         return REMOTE_POOL_MARKS;
-    return kind == REMOTE_MANIFEST          ? REMOTE_POOL_MANIFESTS
-           : kind == MANIFEST_LEADER_EPOCHS ? REMOTE_POOL_MARKS
-                                            : REMOTE_POOL_INDEXES;
+    return kind == REMOTE_MANIFEST ? REMOTE_POOL_MANIFESTS : REMOTE_POOL_INDEXES;
 }
 
 static struct remote_pool *remote_pool_of(const struct remote_item *item)

@@ -12,7 +12,6 @@ enum {
     INDEX_MAX_BYTES = 64 << 20, /* Kafka's offset and time indexes have at most 10 MiB by default */
     INDEX_ENTRY_BYTES = 8,
     INDEX_USUAL_INTERVAL_BYTES = 4096,
-    INDEX_ENCRYPTION_BYTES = 28,
 };
 
 static const struct manifest *remote_download_manifest(const struct remote_item *item)
@@ -54,7 +53,7 @@ static struct object_range remote_download_guess_index(const struct remote_exten
 {
     size_t entries = size_min((size_t)extent->size_bytes / INDEX_USUAL_INTERVAL_BYTES,
                               (size_t)(extent->end_offset - extent->start_offset));
-    return (struct object_range){0, (int64_t)entries * INDEX_ENTRY_BYTES + INDEX_ENCRYPTION_BYTES};
+    return (struct object_range){0, (int64_t)entries * INDEX_ENTRY_BYTES + MANIFEST_GCM_BYTES};
 }
 
 size_t remote_download_plan(struct remote_item *item)

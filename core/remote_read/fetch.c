@@ -74,8 +74,8 @@ static bool remote_stream_is_of(const struct remote_stream *stream, const struct
     return stream->partition == partition->index && uuid_equal(stream->topic_id, partition->topic_id);
 }
 
-/* The last consumer of a long run frees the ranges behind it. Its next downloads then reuse that memory, which saves
- * their page faults, and do not evict the ranges of other consumers. */
+/* A consumer that has read LONG_RUN_BYTES in order frees the ranges behind it, unless another one is further back. Its
+ * next downloads reuse that memory, which saves page faults, and do not evict the ranges of other consumers. */
 static void remote_stream_free_passed(const struct remote_fetch *fetch, const struct remote_stream *stream)
 {
     if (!stream->has_finished_range || stream->run_bytes < LONG_RUN_BYTES)
@@ -254,7 +254,7 @@ static enum err remote_fetch_from_segment(struct remote_fetch *fetch)
 }
 
 /* A follower restarts at the end of the remote segment before the local start (KIP-405). After an unclean election that
- * end may lie on the lost branch, and the follower would truncate and restart for ever. It then copies the remote
+ * end may no longer be part of the log, and the follower would truncate and restart forever. It then copies the remote
  * records through this broker, until the local start has moved on. */
 static bool remote_fetch_follower_can_restart(const struct partition *partition)
 {
@@ -263,11 +263,8 @@ static bool remote_fetch_follower_can_restart(const struct partition *partition)
         catalog_segment_by_epoch(remote_log_of(partition), offset, log_epoch_of(partition->log, offset));
     if (segment == NULL)
         return true;
-    int32_t last = segment->epoch_count - 1;
-    while (last > 0 && segment->epochs[last].start_offset > segment->end_offset)
-        last--;
     return segment->end_offset < log_end_offset(partition->log) &&
-           log_epoch_of(partition->log, segment->end_offset) == segment->epochs[last].epoch;
+           log_epoch_of(partition->log, segment->end_offset) == catalog_epoch_at(segment, segment->end_offset);
 }
 
 bool remote_fetch_read(struct partition_remote_reader *base, struct partition *partition, struct partition_read *read,
@@ -300,7 +297,7 @@ bool remote_fetch_read(struct partition_remote_reader *base, struct partition *p
     if (err == ERR_AGAIN && fetch.stream != NULL)
         remote_stream_note_wait(fetch.stream);
     if (fetch.window_bytes > 0) {
-        remote_cache_start_queued(fetch.reader); /* read-ahead does not pass them */
+        remote_cache_start_queued(fetch.reader); /* downloads that a fetch waits for start before read-ahead */
         remote_fetch_read_ahead(&fetch);
     }
     return fetch.offset < local_start;

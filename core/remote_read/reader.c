@@ -121,7 +121,7 @@ enum err remote_reader_span(struct remote_reader *reader, const struct partition
 
 /* ---- the quota --------------------------------------------------------------------------------------------------- */
 
-/* A download may start when the earlier ones are paid for. What was owed at another rate is forgiven. */
+/* Each download delays the next one by its size divided by the rate. A change of the rate resets that delay. */
 int64_t remote_quota_wait_ns(struct remote_reader *reader)
 {
     int64_t rate = reader->context->config->remote_log_manager_fetch_max_bytes_per_second;

@@ -93,7 +93,7 @@ static void credentials_file_done(struct io_job *job)
     struct s3_credentials_file *file = CONTAINER_OF(job, struct s3_credentials_file, job);
     if (file->credentials != NULL) {
         file->credentials->_file = NULL;
-        file->next(file->credentials, file->err, s3_trim(slice_of(file->text, file->length)));
+        file->next(file->credentials, file->err, slice_trim(slice_of(file->text, file->length)));
     }
     MEM_DELETE(file->mem, file);
 }
@@ -142,7 +142,7 @@ static struct slice credentials_body(struct s3_credentials *credentials)
         s3_parse_error(slice_of(response->error_body, response->length), &error);
         credentials_fail(credentials, "HTTP status %d %s", response->status, error.code);
     } else {
-        return s3_trim(slice_of(credentials->_response, response->length));
+        return slice_trim(slice_of(credentials->_response, response->length));
     }
     return SLICE_NULL;
 }

@@ -254,15 +254,6 @@ bool s3_parse_metadata_keys(struct slice json, struct s3_keys *keys)
     return is_valid;
 }
 
-struct slice s3_trim(struct slice text)
-{
-    while (text.length > 0 && text.data[0] <= ' ')
-        text = slice_of(text.data + 1, text.length - 1);
-    while (text.length > 0 && text.data[text.length - 1] <= ' ')
-        text.length--;
-    return text;
-}
-
 /* The last value of `name = value` in the section. "" is what precedes the first section. */
 static struct slice s3_ini_value(struct slice text, const char *section, const char *name)
 {
@@ -271,14 +262,14 @@ static struct slice s3_ini_value(struct slice text, const char *section, const c
     for (size_t pos = 0; pos < text.length;) {
         const uint8_t *newline = memchr(text.data + pos, '\n', text.length - pos);
         size_t end = newline == NULL ? text.length : (size_t)(newline - text.data);
-        struct slice line = s3_trim(slice_of(text.data + pos, end - pos));
+        struct slice line = slice_trim(slice_of(text.data + pos, end - pos));
         const uint8_t *equals = memchr(line.data, '=', line.length), *bracket = memchr(line.data, ']', line.length);
         size_t left = equals == NULL ? 0 : (size_t)(equals - line.data);
         if (bracket != NULL && line.data[0] == '[')
             is_inside =
-                slice_equal_string(s3_trim(slice_of(line.data + 1, (size_t)(bracket - line.data) - 1)), section);
-        else if (is_inside && left > 0 && slice_equal_string(s3_trim(slice_of(line.data, left)), name))
-            value = s3_trim(slice_of(equals + 1, line.length - left - 1));
+                slice_equal_string(slice_trim(slice_of(line.data + 1, (size_t)(bracket - line.data) - 1)), section);
+        else if (is_inside && left > 0 && slice_equal_string(slice_trim(slice_of(line.data, left)), name))
+            value = slice_trim(slice_of(equals + 1, line.length - left - 1));
         pos = end + 1;
     }
     return value;

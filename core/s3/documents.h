@@ -22,6 +22,4 @@ bool s3_parse_metadata_keys(struct slice json, struct s3_keys *keys) MUST_CHECK;
 bool s3_parse_profile_keys(struct slice ini, const char *profile, struct s3_keys *keys) MUST_CHECK;
 bool s3_parse_property_keys(struct slice properties, struct s3_keys *keys) MUST_CHECK; /* Aiven's credentials file */
 
-struct slice s3_trim(struct slice text); /* without white space at its ends */
-
 #endif

@@ -110,7 +110,7 @@ static struct slice jwt_string(const json_t *json)
 static bool jwt_list_has(struct slice list, uint8_t separator, struct slice wanted)
 {
     while (wanted.length > 0 && !slice_is_null(list))
-        if (slice_equal(sasl_trim(sasl_cut(&list, separator)), wanted))
+        if (slice_equal(slice_trim(sasl_cut(&list, separator)), wanted))
             return true;
     return false;
 }
@@ -134,7 +134,7 @@ static size_t jwt_scope_count(const json_t *scope, struct slice value)
 {
     size_t count = jwt_list_has(jwt_string(scope), ' ', value);
     for (size_t i = 0; i < json_array_size(scope); i++)
-        count += slice_equal(sasl_trim(jwt_string(json_array_get(scope, i))), value);
+        count += slice_equal(slice_trim(jwt_string(json_array_get(scope, i))), value);
     return count;
 }
 
@@ -142,7 +142,7 @@ static const char *jwt_check_scope(const struct jwt_policy *policy, const json_t
 {
     const json_t *scope = json_object_get(claims, policy->scope_claim);
     for (size_t i = 0; i < json_array_size(scope) && !policy->is_unsecured; i++) {
-        struct slice value = sasl_trim(jwt_string(json_array_get(scope, i)));
+        struct slice value = slice_trim(jwt_string(json_array_get(scope, i)));
         if (value.length == 0 || jwt_scope_count(scope, value) > 1)
             return "the token's scope has an empty or repeated value";
     }
@@ -159,7 +159,7 @@ static const char *jwt_check_claims(const struct jwt_policy *policy, const json_
 {
     if (claims == NULL)
         return "the token's claims are malformed";
-    if (!sasl_set_user(result, sasl_trim(jwt_string(json_object_get(claims, policy->subject_claim)))))
+    if (!sasl_set_user(result, slice_trim(jwt_string(json_object_get(claims, policy->subject_claim)))))
         return "the token's subject is missing or too long; see sasl.oauthbearer.sub.claim.name";
     result->is_user_known = !policy->is_unsecured;
     if (policy->issuer != NULL && !slice_equal_string(jwt_string(json_object_get(claims, "iss")), policy->issuer))

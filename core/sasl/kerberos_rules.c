@@ -120,7 +120,7 @@ struct slice kerberos_rules_find_invalid(const char *rules)
 {
     static const struct kerberos_name nobody = {.component_count = -1};
     for (struct slice rest = slice_from_string(rules); !slice_is_null(rest);) {
-        struct slice text = sasl_trim(sasl_cut(&rest, ','));
+        struct slice text = slice_trim(sasl_cut(&rest, ','));
         struct kerberos_rule rule;
         char out[SASL_NAME_SIZE];
         if (!kerberos_rule_parse(text, &rule) ||
@@ -152,7 +152,7 @@ bool kerberos_rules_apply(const char *rules, const char *default_realm, const ch
     if (!kerberos_name_parse(principal, &name))
         return false;
     for (struct slice rest = slice_from_string(rules); !slice_is_null(rest) && outcome == KERBEROS_NO_MATCH;)
-        outcome = kerberos_rule_parse(sasl_trim(sasl_cut(&rest, ',')), &rule)
+        outcome = kerberos_rule_parse(slice_trim(sasl_cut(&rest, ',')), &rule)
                       ? kerberos_rule_apply(&rule, &name, default_realm, user)
                       : KERBEROS_ERROR;
     return outcome == KERBEROS_MAPPED && strpbrk(user, "/@") == NULL && sasl_set_user(result, slice_from_string(user));

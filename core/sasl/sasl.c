@@ -61,15 +61,6 @@ bool sasl_skip(struct slice *text, const char *prefix)
     return true;
 }
 
-struct slice sasl_trim(struct slice text)
-{
-    while (text.length > 0 && text.data[0] <= ' ')
-        text = slice_of(text.data + 1, text.length - 1);
-    while (text.length > 0 && text.data[text.length - 1] <= ' ')
-        text.length--;
-    return text;
-}
-
 bool sasl_name_decode(struct slice text, char name[SASL_NAME_SIZE])
 {
     size_t length = 0;

@@ -60,7 +60,6 @@ bool sasl_set_user(struct sasl_result *result, struct slice name) MUST_CHECK;
 struct slice sasl_cut(struct slice *rest, uint8_t separator);
 /* Removes `prefix` from *text if it begins with it. */
 bool sasl_skip(struct slice *text, const char *prefix);
-struct slice sasl_trim(struct slice text);
 /* A saslname of RFC 5801, in which ',' and '=' are written as =2C and =3D. */
 bool sasl_name_decode(struct slice text, char name[SASL_NAME_SIZE]) MUST_CHECK;
 void sasl_name_encode(struct page *page, const char *name);

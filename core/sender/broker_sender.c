@@ -43,11 +43,11 @@ static void broker_queue_init(struct broker_queue *queue, struct broker_connecti
 }
 
 /* NULL: as many requests are in flight as may be, or no memory. */
-static struct broker_queue *broker_connection_free_queue(struct broker_connection *connection)
+static struct broker_queue *broker_connection_idle_queue(struct broker_connection *connection)
 {
     struct broker_sender *sender = connection->first.sender;
     LIST_EACH(it, &connection->queues)
-    if (!BROKER_QUEUE_OF(it)->_is_out)
+    if (!BROKER_QUEUE_OF(it)->_is_in_flight)
         return BROKER_QUEUE_OF(it);
     if (connection->queue_count >= sender->in_flight_max)
         return NULL;
@@ -61,8 +61,8 @@ static void broker_connection_run(struct broker_connection *connection)
 {
     struct broker_queue *first = &connection->first, *queue = first;
     broker_queue_run(first);
-    while (queue->_is_out && !list_empty(&first->waiting) && !first->sender->_is_stopping &&
-           (queue = broker_connection_free_queue(connection)) != NULL) {
+    while (queue->_is_in_flight && !list_empty(&first->waiting) && !first->sender->_is_stopping &&
+           (queue = broker_connection_idle_queue(connection)) != NULL) {
         list_splice(&queue->waiting, &first->waiting);
         broker_queue_run(queue);
         list_splice(&first->waiting, &queue->waiting);
@@ -72,7 +72,7 @@ static void broker_connection_run(struct broker_connection *connection)
 static void broker_queue_run(struct broker_queue *queue)
 {
     struct broker_sender *sender = queue->sender;
-    if (queue->_is_out || list_empty(&queue->waiting))
+    if (queue->_is_in_flight || list_empty(&queue->waiting))
         return;
     if (sender->_is_stopping) {
         list_splice(&queue->sent, &queue->waiting);
@@ -87,7 +87,7 @@ static void broker_queue_run(struct broker_queue *queue)
         sender->responded(queue, ERR_NO_MEMORY);
         return;
     }
-    queue->_is_out = true;
+    queue->_is_in_flight = true;
     queue->call = (struct node_call){.done = broker_queue_responded,
                                      .api_key = sender->api_key,
                                      .version_min = sender->version_min,
@@ -100,7 +100,7 @@ static void broker_queue_run(struct broker_queue *queue)
 static void broker_queue_responded(struct node_call *call)
 {
     struct broker_queue *queue = CONTAINER_OF(call, struct broker_queue, call);
-    queue->_is_out = false;
+    queue->_is_in_flight = false;
     queue->sender->responded(queue, call->err);
     ASSERT(list_empty(&queue->sent));
     if (!list_empty(&queue->_connection->first.waiting))
@@ -109,13 +109,13 @@ static void broker_queue_responded(struct node_call *call)
 
 /* ---- the brokers  ------------------------------------------------------------------------------------------------ */
 
-static const struct image_endpoint *broker_queue_endpoint(const struct image *image, int32_t node_id)
+static const struct image_endpoint *broker_endpoint(const struct image *image, int32_t node_id)
 {
     const struct image_broker *broker = image_broker_by_id(image, node_id);
     return broker == NULL || broker->fenced ? NULL : image_broker_endpoint(image, broker);
 }
 
-static struct image_endpoint broker_queue_local_endpoint(const struct image *image, struct image_endpoint advertised)
+static struct image_endpoint broker_local_endpoint(const struct image *image, struct image_endpoint advertised)
 {
     const struct broker_config *config = image->config;
     if (config->inter_broker_listener < 0 || config->has_authorizer)
@@ -129,16 +129,16 @@ static struct image_endpoint broker_queue_local_endpoint(const struct image *ima
     return advertised;
 }
 
-static void broker_queue_aim(struct broker_queue *queue, const struct image *image)
+static void broker_queue_set_target(struct broker_queue *queue, const struct image *image)
 {
     struct node_link *link = &queue->_connection->link;
-    const struct image_endpoint *endpoint = broker_queue_endpoint(image, queue->node_id);
+    const struct image_endpoint *endpoint = broker_endpoint(image, queue->node_id);
     if (endpoint == NULL) { /* fails the request in flight now, not at its timeout */
         node_link_set_target(link, &(struct node_target){.node_id = queue->node_id, .host = SLICE_LITERAL("")});
         return;
     }
     bool is_local = queue->sender->connects_locally && queue->node_id == image->node_id;
-    struct image_endpoint target = is_local ? broker_queue_local_endpoint(image, *endpoint) : *endpoint;
+    struct image_endpoint target = is_local ? broker_local_endpoint(image, *endpoint) : *endpoint;
     node_link_set_target(link, &(struct node_target){.node_id = queue->node_id,
                                                      .cluster_id = image->cluster_id,
                                                      .host = slice_from_string(target.host),
@@ -177,13 +177,13 @@ static struct broker_connection *broker_connection_new(struct broker_sender *sen
 
 bool broker_sender_add(struct broker_sender *sender, const struct image *image, int32_t node_id, struct list *item)
 {
-    const struct image_endpoint *endpoint = broker_queue_endpoint(image, node_id);
+    const struct image_endpoint *endpoint = broker_endpoint(image, node_id);
     if (endpoint == NULL || sender->_is_stopping)
         return false;
     struct broker_connection *connection = broker_connection_find(sender, node_id);
     if (connection == NULL && (connection = broker_connection_new(sender, node_id)) == NULL)
         return false;
-    broker_queue_aim(&connection->first, image);
+    broker_queue_set_target(&connection->first, image);
     list_push_back(&connection->first.waiting, item);
     io_at_turn_end(sender->_io, &sender->_hook);
     return true;
@@ -194,7 +194,7 @@ void broker_sender_apply(struct broker_sender *sender, const struct image *image
     if (sender->_is_stopping)
         return;
     LIST_EACH(it, &sender->_list)
-    broker_queue_aim(&BROKER_CONNECTION_OF(it)->first, image);
+    broker_queue_set_target(&BROKER_CONNECTION_OF(it)->first, image);
 }
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
@@ -233,7 +233,7 @@ bool broker_sender_is_idle(const struct broker_sender *sender)
         if (!connection->is_closed || !list_empty(&connection->first.waiting))
             return false;
         LIST_EACH(link, &connection->queues)
-        if (BROKER_QUEUE_OF(link)->_is_out)
+        if (BROKER_QUEUE_OF(link)->_is_in_flight)
             return false;
     }
     return true;

@@ -33,7 +33,7 @@ struct broker_queue {
 
     struct broker_connection *_connection;
     struct list _in_connection;
-    bool _is_out;
+    bool _is_in_flight;
 };
 
 struct broker_sender {

@@ -49,6 +49,16 @@ static inline int slice_compare(struct slice a, struct slice b)
     return order != 0 ? order : (a.length > b.length) - (a.length < b.length);
 }
 
+/* Removes spaces and control characters from both ends, like Java's String.trim. */
+static inline struct slice slice_trim(struct slice text)
+{
+    while (text.length > 0 && text.data[0] <= ' ')
+        text = slice_of(text.data + 1, text.length - 1);
+    while (text.length > 0 && text.data[text.length - 1] <= ' ')
+        text.length--;
+    return text;
+}
+
 /* Network order, at any alignment. */
 static inline uint16_t get_u16(const void *p) { uint16_t v; memcpy(&v, p, 2); return __builtin_bswap16(v); }
 static inline uint32_t get_u32(const void *p) { uint32_t v; memcpy(&v, p, 4); return __builtin_bswap32(v); }

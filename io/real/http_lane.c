@@ -18,7 +18,7 @@ struct http_lane {
     struct list submitted; /* guarded by the mutex */
     struct list active;    /* this and the rest belong to the thread */
     CURLM *multi;
-    char why[IO_HTTP_WHY_SIZE]; /* there is no multi handle */
+    char why[IO_HTTP_WHY_SIZE]; /* the error of every transfer if `multi` is NULL */
 };
 
 struct http_lanes {
@@ -76,7 +76,7 @@ static int http_lane_advance(struct http_lane *lane)
     LIST_EACH(link, &lane->active)
     {
         struct http_transfer *transfer = CONTAINER_OF(link, struct http_transfer, link);
-        int64_t due_ns = http_transfer_tend(transfer, now_ns);
+        int64_t due_ns = http_transfer_poll(transfer, now_ns);
         if (due_ns == 0)
             http_lane_finish(lane, transfer, CURLE_ABORTED_BY_CALLBACK);
         else if (due_ns < wake_ns)

@@ -293,7 +293,7 @@ bool http_transfer_begin(struct http_transfer *transfer, CURLM *multi)
            libcurl.multi_add_handle(multi, transfer->easy) == CURLM_OK;
 }
 
-int64_t http_transfer_tend(struct http_transfer *transfer, int64_t now_ns)
+int64_t http_transfer_poll(struct http_transfer *transfer, int64_t now_ns)
 {
     if (transfer->is_canceled)
         return 0;

@@ -44,7 +44,7 @@ void http_transfer_free(struct http_transfer *transfer);
 /* On the thread: */
 bool http_transfer_begin(struct http_transfer *transfer, CURLM *multi) MUST_CHECK;
 /* Resumes a paced body that is due. Returns when it wants to be called again; 0: it was canceled or has timed out. */
-int64_t http_transfer_tend(struct http_transfer *transfer, int64_t now_ns);
+int64_t http_transfer_poll(struct http_transfer *transfer, int64_t now_ns);
 void http_transfer_fail(struct http_transfer *transfer, enum err err, const char *why); /* the first failure counts */
 void http_transfer_end(struct http_transfer *transfer, CURLM *multi, CURLcode code);
 

@@ -193,8 +193,7 @@ static bool backup_gather(struct bucket *bucket, char key[OBJECT_KEY_SIZE])
 static void backup_yield_done(struct io_call *call)
 {
     struct bucket *bucket = CONTAINER_OF(call, struct bucket, backup.call);
-    bucket->call_count--;
-    if (!bucket->is_stopping)
+    if (bucket_call_end(bucket))
         backup_continue(bucket);
 }
 
@@ -203,8 +202,7 @@ static void backup_skip_item(struct bucket *bucket)
 {
     bucket->backup.item++;
     bucket->backup.call = (struct io_call){.run = io_call_release, .back = backup_yield_done};
-    bucket->call_count++;
-    io_call_start(bucket->node->io, io_shard(bucket->node->io), &bucket->backup.call);
+    bucket_call_start(bucket, io_shard(bucket->node->io), &bucket->backup.call);
 }
 
 static void backup_continue(struct bucket *bucket)
@@ -247,20 +245,13 @@ static void backup_read_bounds_here(struct io_call *call)
     io_call_release(call);
 }
 
-static void backup_visit_shard(struct bucket *bucket)
-{
-    bucket->call_count++;
-    io_call_start(bucket->node->io, bucket->backup.shard, &bucket->backup.call);
-}
-
 static void backup_read_bounds_done(struct io_call *call)
 {
     struct bucket *bucket = CONTAINER_OF(call, struct bucket, backup.call);
-    bucket->call_count--;
-    if (bucket->is_stopping)
+    if (!bucket_call_end(bucket))
         return;
     if (++bucket->backup.shard < bucket->node->shard_count)
-        backup_visit_shard(bucket);
+        bucket_call_start(bucket, bucket->backup.shard, &bucket->backup.call);
     else
         backup_continue(bucket);
 }
@@ -303,5 +294,5 @@ void bucket_backup_start(struct bucket *bucket)
     backup_list_partitions(bucket->image, backup->bounds);
     backup->item = backup->shard = 0;
     backup->call = (struct io_call){.run = backup_read_bounds_here, .back = backup_read_bounds_done};
-    backup_visit_shard(bucket);
+    bucket_call_start(bucket, bucket->backup.shard, &bucket->backup.call);
 }

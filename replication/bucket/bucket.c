@@ -8,11 +8,27 @@
 
 enum { BUCKET_RETRY_FIRST_MS = 250, BUCKET_RETRY_MAX_MS = 10000, BUCKET_REQUEST_RETRY_MS = 5000 };
 
-static void bucket_begin_round_in(struct bucket *bucket, int64_t delay_ms)
+enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64_t delay_ms)
 {
     struct io *io = bucket->node->io;
-    enum err err =
-        io_timer_start(io, &bucket->timer, io_now_ns(io) + (delay_ms < INT32_MAX ? delay_ms : INT32_MAX) * 1000000);
+    return io_timer_start(io, timer, io_now_ns(io) + (delay_ms < INT32_MAX ? delay_ms : INT32_MAX) * 1000000);
+}
+
+void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call)
+{
+    bucket->call_count++;
+    io_call_start(bucket->node->io, shard, call);
+}
+
+bool bucket_call_end(struct bucket *bucket)
+{
+    bucket->call_count--;
+    return !bucket->is_stopping;
+}
+
+static void bucket_begin_round_in(struct bucket *bucket, int64_t delay_ms)
+{
+    enum err err = bucket_timer_start(bucket, &bucket->timer, delay_ms);
     bucket->is_due = err != ERR_OK; /* the next image tries again */
 }
 
@@ -22,7 +38,7 @@ static void bucket_set_owner(struct bucket *bucket, enum tiering_block block)
     tiering_set_block(bucket->tiering, block);
 }
 
-/* An outage shows as one error or another by turns, and is one problem. */
+/* The error changes during an outage. All temporary errors become ERR_IO, so that the outage is logged once. */
 static enum err bucket_problem_of(enum err err)
 {
     bool is_lasting = err == ERR_INVALID || err == ERR_AUTHENTICATION || err == ERR_ACCESS || err == ERR_TLS ||

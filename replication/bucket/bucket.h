@@ -1,4 +1,4 @@
-/* replication/bucket/bucket.h -- a broker's duties towards the bucket as a whole.
+/* replication/bucket/bucket.h -- the owner object, the backup and the periodic check of the tiered storage bucket.
  *
  *   bucket.c   reads or claims the owner object, and blocks uploads and deletions unless it names this cluster
  *   backup.c   then saves what a restore needs (core/objects/backup.h), every ringmain.tier.backup.interval.ms

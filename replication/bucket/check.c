@@ -2,8 +2,8 @@
  *
  *   its shard: note the state of the catalog -> LIST its objects -> its shard: compare with the catalog
  *
- * Uploads and deletions go on meanwhile. So only segments that were uploaded before the listing can be missing, and
- * those that have expired during it are not unknown. */
+ * Uploads and deletions go on meanwhile. So a segment is reported as missing only if it was uploaded before the listing
+ * began, and one that expired during the listing is not reported as unknown. */
 #include "core/metrics/metrics.h"
 #include "core/partition/remote_log.h"
 #include "core/shard/shard_data.h"
@@ -45,12 +45,10 @@ static void check_begin(struct io_timer *timer)
 
 static void check_begin_in(struct bucket *bucket, int64_t delay_ms)
 {
-    struct io *io = bucket->node->io;
     bucket_check_fini(bucket);
     bucket->check.topic[0] = '\0';
     bucket->check.timer.fire = check_begin;
-    enum err err = io_timer_start(io, &bucket->check.timer,
-                                  io_now_ns(io) + (delay_ms < INT32_MAX ? delay_ms : INT32_MAX) * 1000000);
+    enum err err = bucket_timer_start(bucket, &bucket->check.timer, delay_ms);
     MAYBE(err != ERR_OK); /* the next backup schedules it again */
 }
 
@@ -159,17 +157,15 @@ static void check_call(struct bucket *bucket, void (*run)(struct io_call *call),
 {
     struct bucket_check *check = &bucket->check;
     check->call = (struct io_call){.run = run, .back = back};
-    bucket->call_count++;
-    io_call_start(bucket->node->io, partition_shard(check->topic_id, check->partition, bucket->node->shard_count),
-                  &check->call);
+    int shard = partition_shard(check->topic_id, check->partition, bucket->node->shard_count);
+    bucket_call_start(bucket, shard, &check->call);
 }
 
 static void check_compare_done(struct io_call *call)
 {
     struct bucket *bucket = CONTAINER_OF(call, struct bucket, check.call);
     struct bucket_check *check = &bucket->check;
-    bucket->call_count--;
-    if (bucket->is_stopping)
+    if (!bucket_call_end(bucket))
         return;
     if (check->missing > 0)
         DIAG(call->io, DIAG_ERROR, "objects of remote segments are missing from the bucket; run `ringmain tier verify`",
@@ -239,8 +235,7 @@ static void check_note_done(struct io_call *call)
 {
     struct bucket *bucket = CONTAINER_OF(call, struct bucket, check.call);
     struct bucket_check *check = &bucket->check;
-    bucket->call_count--;
-    if (bucket->is_stopping)
+    if (!bucket_call_end(bucket))
         return;
     check->count = 0;
     check->missing = check->unknown = 0;

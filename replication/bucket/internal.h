@@ -65,6 +65,10 @@ struct bucket {
     struct bucket_check check;
 };
 
+enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64_t delay_ms) MUST_CHECK;
+/* bucket_is_stopped waits for the call. Its back() begins with bucket_call_end, and returns if that is false. */
+void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call);
+bool bucket_call_end(struct bucket *bucket) MUST_CHECK;
 void bucket_end_round(struct bucket *bucket, enum err err, const char *why);
 void bucket_backup_start(struct bucket *bucket); /* ends the round */
 void bucket_backup_fini(struct bucket *bucket);  /* also forgets what has been written */

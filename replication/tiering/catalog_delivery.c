@@ -66,7 +66,7 @@ static enum err delivery_add_record(struct delivery *delivery, struct delivered_
     if (err != ERR_OK)
         return err;
     const struct object_name *name = &item.record.segment.name;
-    /* Somebody has added partitions to the topic. The record counts, but its order with later ones is lost. */
+    /* Partitions were added to the topic. The record is applied, but its order relative to later ones is unknown. */
     if (catalog_partition_of(name->topic_id, name->partition, delivery->shared.partition_count) !=
         to->catalog_partition)
         delivery_note_bad(delivery, to, offset, "it belongs in another partition");

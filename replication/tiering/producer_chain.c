@@ -45,7 +45,7 @@ enum err producer_chain_save(struct tier_partition *owner, struct producer_state
 }
 
 /* The end of the last remote segment up to `offset` that is wholly part of this log; the log start if there is none. */
-static int64_t producer_chain_last_link(const struct partition *partition, int64_t offset)
+static int64_t producer_chain_remote_end(const struct partition *partition, int64_t offset)
 {
     int64_t start = partition_log_start(partition);
     while (offset > start) {
@@ -73,7 +73,8 @@ static bool producer_chain_begin_locally(struct tier_partition *owner, const str
     if (err == ERR_OK || err_is_shortage(err))
         return err == ERR_OK;
     DIAG(owner->worker->io, DIAG_WARN,
-         "no producer snapshot leads up to the local segments; the next ones lack producers that have been idle since",
+         "no producer snapshot precedes the local segments, so the uploaded snapshots omit producers that have no "
+         "local batch",
          "topic=%s partition=%d offset=%lld", partition->topic, partition->index, (long long)local_start);
     return producer_chain_resize(owner, 0, local_start);
 }
@@ -84,7 +85,7 @@ bool producer_chain_prepare(struct tier_partition *owner, struct partition *part
     if (owner->producers.is_known && owner->producers.offset >= local_start &&
         owner->producers.offset <= pending_offset)
         return true;
-    int64_t offset = producer_chain_last_link(partition, remote_log_pending_offset(partition));
+    int64_t offset = producer_chain_remote_end(partition, remote_log_pending_offset(partition));
     struct log_history *history = NULL;
     enum err err = ERR_OK;
     if (offset > start)

@@ -216,8 +216,8 @@ static bool removal_isr_starts_at(const struct partition *partition, int64_t off
 }
 
 /* Rule 4 of tiering.h. */
-static void removal_follow_start(struct tier_partition *owner, struct partition *partition,
-                                 const struct catalog_log *log)
+static void removal_advance_deletable(struct tier_partition *owner, struct partition *partition,
+                                      const struct catalog_log *log)
 {
     struct tier_proposal *proposal = &owner->deletion;
     int64_t start = partition_log_start(partition);
@@ -233,8 +233,8 @@ static void removal_follow_start(struct tier_partition *owner, struct partition 
     }
 }
 
-/* Whether the segments may go whose first records are below owner->purge.offset. A deleted topic waits longer: it might
- * only be unknown to this broker, because the controller that it follows has been replaced and has not noticed yet. */
+/* Whether the segments whose record_offset is below owner->purge.offset may be deleted. A deleted topic waits longer:
+ * it might only be unknown to this broker, whose controller has been replaced and has not noticed yet. */
 static bool removal_may_purge(struct tier_partition *owner, const struct partition *partition,
                               const struct catalog_log *log)
 {
@@ -255,8 +255,8 @@ static bool removal_may_purge(struct tier_partition *owner, const struct partiti
     return worker_has_confirmed(worker, &owner->purge) && now_ns - worker->metadata_ns < TIERING_FRESH_NS;
 }
 
-/* Its uploader has given it up, and its records are not needed. Below the log start it is enough that a former leader
- * has had time to notice that it was replaced. */
+/* An unfinished upload may be deleted if it is older than ringmain.tier.abandoned.upload.ms and finished segments cover
+ * its offsets. Below the log start it is enough that a former leader has had time to notice that it was replaced. */
 static bool removal_is_abandoned(const struct tier_partition *owner, const struct partition *partition,
                                  const struct catalog_segment *segment)
 {
@@ -313,7 +313,7 @@ void removal_visit(struct tier_partition *owner, struct partition *partition)
     bool purges = removal_may_purge(owner, partition, log);
     bool looks_at_all = purges || (owner->must_look_at_all && log->count > log->finished_count);
     if (partition != NULL)
-        removal_follow_start(owner, partition, log);
+        removal_advance_deletable(owner, partition, log);
     for (int32_t i = 0; i < log->count; i++) {
         const struct catalog_segment *segment = log->segments[i];
         if (!looks_at_all && segment->start_offset >= owner->deletable_offset)

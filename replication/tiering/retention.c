@@ -40,7 +40,8 @@ void retention_apply_local(struct tier_worker *worker, struct partition *partiti
     shard_data_drop_local(partition, end_offset);
 }
 
-/* So that an idle partition ends up in the store. Local retention rolls only when all sealed segments are uploaded. */
+/* Seals the active segment of an idle partition, so that it is uploaded. segment.ms rolls it on the leader; local
+ * retention rolls it on any replica, but only when all sealed segments are uploaded. */
 void retention_roll(struct partition *partition)
 {
     struct log *log = partition->log;

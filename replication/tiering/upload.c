@@ -201,7 +201,8 @@ static int64_t upload_next_offset(const struct tier_partition *owner, const stru
     return offset;
 }
 
-/* An upload that only takes long is given up well before another leader would delete its objects. */
+/* A slow upload is canceled well before another leader would consider it abandoned and delete its objects. One that is
+ * no longer needed is canceled only if it is failing. */
 static bool upload_is_obsolete(const struct upload *upload, const struct partition *partition)
 {
     const struct tier_worker *worker = upload->owner->worker;
@@ -326,7 +327,8 @@ static void upload_fail_reading(struct upload *upload, const struct partition *p
 {
     struct tier_partition *owner = upload->owner;
     if (err == ERR_CORRUPT || err == ERR_IO) {
-        DIAG(owner->worker->io, DIAG_ERROR, "a segment is not uploaded because it is damaged; later ones wait for it",
+        DIAG(owner->worker->io, DIAG_ERROR,
+             "a segment is not uploaded because it is damaged or cannot be read; later ones wait for it",
              "topic=%s partition=%d segment=%020lld error=\"%s\"", partition->topic, partition->index,
              (long long)upload->segment.base_offset, err_text(err));
         upload_pause(owner, "a local segment is damaged", UPLOAD_DAMAGE_PAUSE_MS);
@@ -416,7 +418,8 @@ static void upload_note_progress(struct upload *upload)
 {
     struct tier_partition *owner = upload->owner;
     upload->backoff_ms = 0;
-    if (io_now_ns(owner->worker->io) >= owner->tasks[TIER_UPLOAD].paused_until_ns) /* else it is another upload's */
+    /* While the partition is paused, the problem is that of another upload. */
+    if (io_now_ns(owner->worker->io) >= owner->tasks[TIER_UPLOAD].paused_until_ns)
         owner->copy_problem = NULL;
 }
 

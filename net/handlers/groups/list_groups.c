@@ -7,15 +7,6 @@
 
 typedef struct list_groups_response_listed_group listed;
 
-static struct slice trim(struct slice text)
-{
-    while (text.length > 0 && text.data[0] <= ' ')
-        text = slice_of(text.data + 1, text.length - 1);
-    while (text.length > 0 && text.data[text.length - 1] <= ' ')
-        text.length--;
-    return text;
-}
-
 static bool equals_text(struct slice text, const char *word)
 {
     return text.length == strlen(word) && strncasecmp((const char *)text.data, word, text.length) == 0;
@@ -24,7 +15,7 @@ static bool equals_text(struct slice text, const char *word)
 static bool has_state(const struct list_groups_request *asked, const char *state)
 {
     for (int32_t i = 0; i < asked->states_filter.count; i++)
-        if (equals_text(trim(asked->states_filter.items[i]), state))
+        if (equals_text(slice_trim(asked->states_filter.items[i]), state))
             return true;
     return asked->states_filter.count == 0;
 }
