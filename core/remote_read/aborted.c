@@ -47,6 +47,34 @@ static enum err remote_aborted_take(struct remote_item *item, struct slice index
     return ERR_OK;
 }
 
+/* The catalog has no segment at aborted.next_offset, so the markers there are lost. The range can still be served if the
+ * producer snapshot before that gap shows that all its transactions had ended. */
+static enum err remote_aborted_stop_at_gap(struct partition *partition, struct remote_item *item)
+{
+    struct remote_reader *reader = item->segment->reader;
+    struct remote_segment *segment;
+    struct remote_item *snapshot;
+    struct producer_state producers;
+    int64_t last_offset = item->range.aborted.next_offset - 1;
+    const struct catalog_segment *listed = remote_log_span_from(partition, last_offset).segment;
+    if (listed == NULL || listed->end_offset != last_offset)
+        return ERR_NOT_FOUND;
+    enum err err = remote_segment_open(reader, partition, listed, &segment);
+    if (err == ERR_OK)
+        err = remote_part_get(segment, MANIFEST_PRODUCER_SNAPSHOT, &snapshot);
+    if (err != ERR_OK)
+        return err;
+    snapshot->is_used = true;
+    producer_state_init(&producers, reader->context->mem);
+    err = producer_snapshot_read(&producers, snapshot->bytes);
+    if (err == ERR_OK && producer_first_unstable(&producers) < item->range.scan.next_offset)
+        err = ERR_NOT_FOUND;
+    producer_state_fini(&producers);
+    if (err == ERR_OK)
+        item->range.aborted.next_offset = INT64_MAX;
+    return err == ERR_NO_MEMORY ? remote_reader_sleep(reader) : err;
+}
+
 static enum err remote_aborted_from_next_segment(struct partition *partition, struct remote_item *item)
 {
     struct remote_segment *own = item->segment, *segment;
@@ -58,6 +86,8 @@ static enum err remote_aborted_from_next_segment(struct partition *partition, st
         return ERR_OK;
     }
     enum err err = remote_reader_span(own->reader, partition, offset, &span);
+    if (err == ERR_NOT_FOUND)
+        return remote_aborted_stop_at_gap(partition, item);
     if (err == ERR_OK && !span.segment->is_txn_index_empty) {
         err = remote_segment_open(own->reader, partition, span.segment, &segment);
         if (err == ERR_OK)

@@ -93,14 +93,25 @@ static void remote_find_in_range_done(struct io_job *job)
         remote_find_step(find);
 }
 
+/* Like Kafka, a search passes over offsets that are in no segment. They are returned as a span without one. */
+static enum err remote_find_span(const struct remote_find *find, const struct partition *partition, int64_t offset,
+                                 struct catalog_span *span)
+{
+    enum err err = remote_reader_span(find->_reader, partition, offset, span);
+    if (err != ERR_NOT_FOUND)
+        return err;
+    *span = (struct catalog_span){.end_offset = span->segment != NULL ? span->segment->start_offset : INT64_MAX};
+    return ERR_OK;
+}
+
 /* Moves _next_offset on, or starts the job and sets _range. */
 static enum err remote_find_in_segment(struct remote_find *find, struct partition *partition, int64_t below)
 {
     struct catalog_span span;
     struct remote_segment *segment;
     struct remote_item *item = NULL;
-    enum err err = remote_reader_span(find->_reader, partition, find->_next_offset, &span);
-    if (err == ERR_OK && span.segment->max_timestamp_ms >= find->_wanted_ms) {
+    enum err err = remote_find_span(find, partition, find->_next_offset, &span);
+    if (err == ERR_OK && span.segment != NULL && span.segment->max_timestamp_ms >= find->_wanted_ms) {
         err = remote_segment_open(find->_reader, partition, span.segment, &segment);
         if (err == ERR_OK && find->_indexed_offset <= find->_next_offset) {
             err = remote_part_get(segment, MANIFEST_TIME_INDEX, &item);
@@ -138,10 +149,11 @@ static enum err remote_find_largest(struct remote_find *find, const struct parti
     int64_t largest = 0;
     struct catalog_span span;
     for (int64_t offset = find->_next_offset; offset < below; offset = span.end_offset) {
-        enum err err = remote_reader_span(find->_reader, partition, offset, &span);
+        enum err err = remote_find_span(find, partition, offset, &span);
         if (err != ERR_OK)
             return err;
-        largest = span.segment->max_timestamp_ms > largest ? span.segment->max_timestamp_ms : largest;
+        if (span.segment != NULL && span.segment->max_timestamp_ms > largest)
+            largest = span.segment->max_timestamp_ms;
     }
     find->_wanted_ms = largest;
     if (find->timestamp > largest)

@@ -434,6 +434,53 @@ static void a_search_by_timestamp_covers_both_tiers(void **state)
     }
 }
 
+/* As after a restore from a bucket that has lost the segment. */
+static void unlist_segment(int index)
+{
+    struct catalog_record record = written.segments[index];
+    record.is_update = true;
+    record.state = CATALOG_DELETE_STARTED;
+    assert_int_equal(catalog_apply(&remote.catalog, &record, 1000), ERR_OK);
+}
+
+static void searches_pass_over_a_gap_in_the_catalog(void **state)
+{
+    fixture_open(12);
+    for (int i = 0; i < 4; i++) {
+        write_batch(100, 1000 * (i + 1), -1);
+        upload();
+    }
+    write_batch(100, 3500, -1);
+    follow();
+    unlist_segment(1);
+    assert_int_equal(fetch(3, 1000)->read.error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    expect_found(1000, 1000);
+    expect_found(2000, 3000);
+    expect_found(5000, 5000);
+    expect_found(LOG_AT_MAX, 4002);
+    fixture_close();
+}
+
+static void a_gap_in_the_catalog_fails_only_the_transactions_that_were_open_there(void **state)
+{
+    fixture_open(13);
+    write_batch(100, 1000, 1);
+    write_marker(1, true);
+    upload();
+    write_batch(100, 1000, 2);
+    upload();
+    write_marker(2, false);
+    upload();
+    write_batch(100, 1000, -1);
+    upload();
+    write_batch(100, 1000, -1);
+    follow();
+    unlist_segment(2);
+    expect_aborted(0, 1 << 20, "");
+    assert_int_equal(fetch(4, 1 << 20)->read.error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    fixture_close();
+}
+
 static void the_fetch_quota_holds_within_a_tenth(void **state)
 {
     enum { RATE = 2000000 };
@@ -466,6 +513,8 @@ int main(void)
         cmocka_unit_test(local_segments_go_only_when_a_power_cut_cannot_lose_their_producers),
         cmocka_unit_test(local_segments_go_only_when_a_truncation_cannot_lose_their_producers),
         cmocka_unit_test(a_search_by_timestamp_covers_both_tiers),
+        cmocka_unit_test(searches_pass_over_a_gap_in_the_catalog),
+        cmocka_unit_test(a_gap_in_the_catalog_fails_only_the_transactions_that_were_open_there),
         cmocka_unit_test(the_fetch_quota_holds_within_a_tenth),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
