@@ -349,6 +349,16 @@ static const char *credentials_sts_url(const struct s3_credentials *credentials,
     return url != NULL ? url : arena_printf(arena, "https://sts.%s.%s/", region, s3_aws_domain(region));
 }
 
+/* A store that is its own STS endpoint, such as MinIO, has the same certificate for both. */
+static const char *credentials_sts_ca_file(const struct s3_credentials *credentials, const char *url)
+{
+    const struct s3_settings *settings = credentials->_settings;
+    const char *endpoint = s3_settings_endpoint(settings);
+    bool is_store = url != NULL && endpoint != NULL && strncmp(url, endpoint, strlen(endpoint)) == 0;
+    return is_store && settings->ca_file != NULL ? settings->ca_file
+                                                 : credentials_variable(credentials, "AWS_CA_BUNDLE");
+}
+
 static void credentials_assume_role(struct s3_credentials *credentials, enum err err, struct slice token)
 {
     if (err != ERR_OK) {
@@ -371,7 +381,7 @@ static void credentials_assume_role(struct s3_credentials *credentials, enum err
         .url = arena.failed ? NULL : url,
         .body = credentials->_response,
         .body_bytes = length,
-        .ca_file = credentials_variable(credentials, "AWS_CA_BUNDLE"),
+        .ca_file = credentials_sts_ca_file(credentials, url),
     };
     if ((size_t)length < sizeof credentials->_response)
         credentials_send(credentials, &request, credentials_role_done);

@@ -2,6 +2,7 @@
 #include "core/s3/call.h"
 #include "core/s3/documents.h"
 #include "core/wire/text.h"
+#include "io/reactor/diag.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -133,6 +134,11 @@ static bool s3_judge_clock(struct s3_call *call, const struct s3_error *error, s
     if (strcmp(error->code, "RequestTimeTooSkewed") != 0 &&
         (response->status != 403 || llabs(skew_ms - client->skew_ms) < S3_SKEW_TOLERATED_MS))
         return false;
+    if (llabs(skew_ms) >= S3_SKEW_TOLERATED_MS && llabs(skew_ms - client->skew_ms) >= S3_SKEW_TOLERATED_MS)
+        DIAG(client->io, DIAG_WARN,
+             "this machine's clock differs from the object store's, so requests are signed with the store's time; "
+             "synchronize the clock",
+             "behind_seconds=%lld", (long long)(skew_ms / 1000));
     client->skew_ms = skew_ms;
     s3_verdict_set(verdict, ERR_AUTHENTICATION, S3_RETRY_BRIEFLY,
                    "the object store refuses the time of the request; synchronize this machine's clock");

@@ -207,7 +207,7 @@ static size_t http_transfer_on_header(char *data, size_t size, size_t count, voi
     snprintf(line, sizeof line, "%.*s", (int)size_min(count, sizeof line), data);
     line[strcspn(line, "\r\n")] = '\0';
     const char *value;
-    if (strncmp(line, "HTTP/", 5) == 0 && response->err == ERR_OK) { /* may follow a 100 Continue or a proxy's 200 */
+    if (strncmp(line, "HTTP/", 5) == 0 && response->err == ERR_OK) { /* may follow a 100 Continue */
         io_http_response_init(response);
         value = strchr(line, ' ');
         response->status = (int)(http_number(value == NULL ? NULL : value + 1) % 1000);
@@ -274,6 +274,7 @@ static bool http_transfer_set_route(struct http_transfer *transfer)
     libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
 #endif
     return HTTP_SET(URL, request->url) && HTTP_SET(PATH_AS_IS, 1L) && HTTP_SET(TCP_KEEPALIVE, 1L) &&
+           HTTP_SET(SUPPRESS_CONNECT_HEADERS, 1L) && /* or a proxy's refusal would be taken for the store's */
            HTTP_SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && (!request->skips_proxy || HTTP_SET(PROXY, "")) &&
            (request->ca_file == NULL || (HTTP_SET(CAINFO, request->ca_file) && HTTP_SET(CAPATH, (char *)NULL))) &&
            (!request->skips_certificate_check || (HTTP_SET(SSL_VERIFYPEER, 0L) && HTTP_SET(SSL_VERIFYHOST, 0L)));

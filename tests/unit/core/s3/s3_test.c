@@ -43,9 +43,16 @@ static struct s3_request *call_init(struct call *call)
     return &call->listing.request;
 }
 
+static int clock_warning_count;
+
+static void count_clock_warnings(const struct sim *sim, int node, const char *line, size_t length)
+{
+    clock_warning_count += memmem(line, length, "clock differs", strlen("clock differs")) != NULL;
+}
+
 static void fixture_open(struct fixture *fixture, uint64_t seed)
 {
-    fixture->sim = sim_open(&(struct sim_options){.seed = seed});
+    fixture->sim = sim_open(&(struct sim_options){.seed = seed, .print = count_clock_warnings});
     fixture->node = sim_node_open(fixture->sim, &(struct sim_node_options){0});
     sim_node_start(fixture->node, 0);
     fixture->io = sim_node_io(fixture->node, 0);
@@ -146,8 +153,11 @@ static void a_wrong_clock_is_corrected_and_wrong_settings_are_named(void **state
     fixture_open(&f, 1);
     sim_node_jump_clock(f.node, -20 * 60 * 1000);
     assert_int_equal(fixture_put(&f, &call, "k", "v"), ERR_OK);
+    assert_int_equal(fixture_put(&f, &call, "k", "v"), ERR_OK);
+    assert_int_equal(clock_warning_count, 1);
     sim_node_jump_clock(f.node, 20 * 60 * 1000);
     assert_int_equal(fixture_put(&f, &call, "k", "v"), ERR_OK);
+    assert_int_equal(clock_warning_count, 1);
     f.settings.bucket = "other";
     assert_int_equal(fixture_put(&f, &call, "k", "v"), ERR_INVALID);
     assert_string_equal(call.why, "the bucket other does not exist");
