@@ -118,7 +118,8 @@ size_t metrics_document(char *text, size_t capacity)
     page_add(&page, "\n## Per partition\n\nThese have the labels `topic` and `partition`; "
                     "`ringmain.metrics.partitions=false` turns them off.\n"
                     "`kafka_server_brokertopicmetrics_{bytesin,bytesout,messagesin,totalproducerequests,"
-                    "totalfetchrequests}_total`\nare also exported with the label `topic`.\n\n");
+                    "totalfetchrequests}_total`\nare also exported with the label `topic`, and so are "
+                    "`kafka_server_brokertopicmetrics_remote*` for tiered topics.\n\n");
     add_partitions(&page);
     page_add(
         &page,

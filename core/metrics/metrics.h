@@ -17,6 +17,7 @@
 #define RINGMAIN_CORE_METRICS_METRICS_H
 
 #include "io/base/bytes.h"
+#include "io/base/check.h"
 #include "io/base/histogram.h"
 #include "io/base/mem.h"
 
@@ -128,6 +129,24 @@ void metrics_request(struct metrics *metrics, int16_t key, int16_t version, cons
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
 
+/* The metrics of tiered storage that are also exported by topic. They are consecutive in metrics.def. */
+enum { METRIC_REMOTE_FIRST = METRIC_REMOTE_COPY_BYTES, METRIC_REMOTE_END = METRIC_REMOTE_FETCH_ERRORS + 1 };
+
+struct metrics_remote {
+    uint64_t values[METRIC_REMOTE_END - METRIC_REMOTE_FIRST];
+};
+
+static inline bool metrics_is_remote(enum metric metric)
+{
+    return (int)metric >= METRIC_REMOTE_FIRST && (int)metric < METRIC_REMOTE_END;
+}
+
+static inline uint64_t *metrics_remote_at(struct metrics_remote *remote, enum metric metric)
+{
+    ASSERT(metrics_is_remote(metric));
+    return &remote->values[metric - METRIC_REMOTE_FIRST];
+}
+
 struct metrics_partition {
     struct uuid topic_id;
     int32_t index;
@@ -141,6 +160,7 @@ struct metrics_partition {
     int32_t remote_segments, copy_lag_segments;
     int64_t local_start_offset, pending_upload_offset, remote_bytes, copy_lag_bytes;
     const char *copy_state; /* constant text: what the upload is doing or waiting for */
+    struct metrics_remote remote; /* the gauges are 0 unless it leads */
 };
 
 /* Of one listener and shard. */

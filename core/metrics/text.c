@@ -330,6 +330,9 @@ static void sum_topics(struct metrics_view *view)
         topic->bytes_out += partition->bytes_out;
         topic->produce_count += partition->produce_count;
         topic->fetch_count += partition->fetch_count;
+        topic->is_tiered |= partition->is_tiered;
+        for (size_t k = 0; partition->is_tiered && k < COUNT_OF(topic->remote.values); k++)
+            topic->remote.values[k] += partition->remote.values[k];
     }
 }
 
@@ -351,6 +354,14 @@ static void kafka_topics(struct out *out, const struct metrics_view *view, enum 
     }
 }
 
+static void kafka_tiered_topics(struct out *out, const struct metrics_view *view, enum metric metric)
+{
+    for (int32_t i = 0; metrics_is_remote(metric) && i < view->topic_count; i++)
+        if (view->topics[i].is_tiered)
+            say(out, "%s{topic=\"%s\"} %" PRIu64 "\n", metric_rows[metric].kafka, view->topics[i].name,
+                *metrics_remote_at(&view->topics[i].remote, metric));
+}
+
 static void kafka_values(struct out *out, const struct metrics_view *view)
 {
     for (int i = 0; i < METRIC_COUNT; i++) {
@@ -363,6 +374,7 @@ static void kafka_values(struct out *out, const struct metrics_view *view)
         value(out, row->unit == METRIC_UNIT_MS ? METRIC_UNIT_COUNT : row->unit,
               metrics_reading_sum(view->now, (enum metric)i));
         kafka_topics(out, view, (enum metric)i);
+        kafka_tiered_topics(out, view, (enum metric)i);
     }
 }
 

@@ -30,6 +30,8 @@ struct metrics_topic {
     const char *name;
     int32_t partition_count;
     uint64_t bytes_in, records_in, bytes_out, produce_count, fetch_count; /* metrics_text's */
+    bool is_tiered;                                                       /* likewise */
+    struct metrics_remote remote;
 };
 
 /* A log directory that is online, and whose space has been measured. */

@@ -70,6 +70,8 @@ void partition_free(struct partition *partition)
     partition_forget_role(partition);
     list_remove(&partition->_unlooked);
     producer_state_fini(&partition->producers);
+    if (partition->remote_counts != NULL)
+        MEM_DELETE(mem, partition->remote_counts);
     mem_free_string(mem, (char *)(uintptr_t)partition->topic);
     MEM_DELETE(mem, partition);
 }

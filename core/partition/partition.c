@@ -1,6 +1,7 @@
 /* Reads, watermarks and what may be asked of a partition. */
 #include "core/partition/partition.h"
 
+#include "core/partition/remote_log.h"
 #include "core/partition/replicas.h"
 #include "core/partition/internal.h"
 #include "core/partition/stalled_disk.h"
@@ -94,8 +95,10 @@ int16_t partition_begin_verification(struct partition *partition, const struct b
                                                           io_wall_ms(partition->_context->io), guard);
 }
 
-void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id)
+void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id, bool is_remote)
 {
+    if (is_remote)
+        remote_log_count(partition->_context, partition, METRIC_REMOTE_FETCH_BYTES, bytes);
     if (replica_id >= 0 && partition->_is_leader_throttled) {
         const struct replica *replica =
             partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);

@@ -50,6 +50,7 @@
 
 struct image_partition;
 struct metrics;
+struct metrics_remote;
 struct partition_context;
 struct partition_follow;
 struct partition_move;
@@ -84,6 +85,7 @@ struct partition {
 
     uint64_t bytes_in, records_in, bytes_out; /* since the log was opened here, for metrics */
     uint32_t produce_count, fetch_count;      /* likewise; they wrap around, which Prometheus reads as a reset */
+    struct metrics_remote *remote_counts;     /* likewise, of tiered storage; NULL until the first is counted */
 
     struct producer_state producers;
     struct partition_context *_context;
@@ -125,7 +127,7 @@ struct partition {
 
     int32_t _role_epoch; /* the leader epoch that `replicas` is of */
     int32_t _full_copy_epoch; /* refetch.c: the leader epoch in which this catch-up began with an empty log; -1 */
-    /* Together, so that all of it fits the allocator's size of 640 bytes. */
+    /* The flags are kept together to avoid padding. */
     bool _hides_marker;    /* among the hidden bytes */
     bool _flushing;        /* for one of the shard's lists of unflushed ones */
     bool _waits_for_index; /* appends wait until the log can take them */
@@ -291,7 +293,7 @@ bool partition_read(struct partition *partition, struct partition_read *read) MU
 void partition_release_read(struct partition_read *read);
 void partition_release_ref(struct partition *partition, struct log_ref *ref); /* the same for a read that is gone */
 /* So many of the bytes found were taken. While the read holds them. */
-void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id);
+void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id, bool is_remote);
 
 /* A waiting fetch waits with wait_start(partition_queue_of(partition, &read), group, index, read.seen). */
 static inline struct wait_queue *partition_queue_of(struct partition *partition, const struct partition_read *read)

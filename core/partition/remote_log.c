@@ -54,3 +54,15 @@ int64_t remote_log_pending_offset(const struct partition *partition)
     const struct remote_lineage lineage = {{remote_lineage_epoch_end}, partition->log};
     return catalog_retained_end(remote_log_of(partition), &lineage.base, local_start > start ? local_start : start);
 }
+
+void remote_log_count(struct partition_context *context, struct partition *partition, enum metric metric,
+                      uint64_t count)
+{
+    metrics_add(context->metrics, metric, count);
+    if (!RINGMAIN_METRICS || partition == NULL)
+        return;
+    if (partition->remote_counts == NULL &&
+        (partition->remote_counts = MEM_NEW(context->mem, struct metrics_remote)) == NULL)
+        return;
+    *metrics_remote_at(partition->remote_counts, metric) += count;
+}

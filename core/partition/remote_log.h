@@ -13,10 +13,12 @@
 #define RINGMAIN_CORE_PARTITION_REMOTE_LOG_H
 
 #include "core/catalog/catalog.h"
+#include "core/metrics/metrics.h"
 #include "core/objects/chunks.h"
 #include "core/s3/s3.h"
 
 struct partition;
+struct partition_context;
 
 /* How far a shard has read one partition of __remote_log_metadata. */
 struct catalog_position {
@@ -53,5 +55,9 @@ int64_t remote_log_covered_end(const struct partition *partition, int64_t offset
 /* The first offset that has yet to be uploaded; at least the local start. The tiered end is one less. Segments before a
  * purge marker do not count. */
 int64_t remote_log_pending_offset(const struct partition *partition);
+
+/* Adds to a counter of the shard and, unless `partition` is NULL, to that of its topic. */
+void remote_log_count(struct partition_context *context, struct partition *partition, enum metric metric,
+                      uint64_t count);
 
 #endif

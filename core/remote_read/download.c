@@ -92,10 +92,17 @@ void remote_download_free_buffers(struct remote_item *item)
     item->bytes = SLICE_NULL;
 }
 
+static void remote_download_count(const struct remote_item *item, enum metric metric)
+{
+    const struct remote_segment *segment = item->segment;
+    struct partition *partition = shard_data_find(segment->reader->data, segment->topic_id, segment->partition);
+    remote_log_count(segment->reader->context, partition, metric, 1);
+}
+
 static void remote_download_fail(struct remote_item *item, enum err err, const char *why)
 {
     struct partition_context *context = item->segment->reader->context;
-    metrics_add(context->metrics, METRIC_REMOTE_FETCH_ERRORS, 1);
+    remote_download_count(item, METRIC_REMOTE_FETCH_ERRORS);
     DIAG(context->io, DIAG_WARN, "cannot read from remote storage", "key=\"%s\" position=%lld reason=\"%s\"",
          remote_download_key(item), (long long)item->span.stored.pos, why);
     remote_item_finish(item, err == ERR_NOT_FOUND || err == ERR_CORRUPT ? err : ERR_AGAIN);
@@ -143,7 +150,7 @@ void remote_download_start(struct remote_item *item)
         remote_download_fail(item, err, err == ERR_CORRUPT ? "the index is larger than 64 MiB" : err_text(err));
         return;
     }
-    metrics_add(reader->context->metrics, METRIC_REMOTE_FETCH_REQUESTS, 1);
+    remote_download_count(item, METRIC_REMOTE_FETCH_REQUESTS);
     if (item->kind == REMOTE_RANGE)
         remote_quota_count(reader, item->buffer_bytes);
 }

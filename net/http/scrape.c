@@ -145,8 +145,10 @@ static void begin_round(struct scrape *scrape)
     io_post(scrape->io, 0, &scrape->msg);
 }
 
-static void scrape_add_tiered(const struct tiering_status *status, struct metrics_partition *to)
+static void scrape_add_tiered(const struct tiering_status *status, const struct metrics_remote *remote,
+                              struct metrics_partition *to)
 {
+    to->remote = *remote;
     to->is_tiered = true;
     to->local_start_offset = status->local_start_offset;
     to->pending_upload_offset = status->pending_upload_offset;
@@ -160,10 +162,11 @@ static void scrape_add_tiered(const struct tiering_status *status, struct metric
 static void add_partition(struct scrape *scrape, struct shard *shard, const struct partition *partition)
 {
     struct tiering_status status;
+    struct metrics_remote remote;
     bool is_tiered = tiering_status_of(shard->broker->tiering, partition, &status);
     gauges_of_partition(partition, &shard->metrics);
-    if (is_tiered && partition->leads)
-        tiering_add_gauges(&status, &shard->metrics);
+    if (is_tiered)
+        tiering_read_metrics(partition, &status, &shard->metrics, &remote);
     if (!scrape->wants_partitions || partition->log == NULL)
         return;
     struct metrics_partition *to = metrics_reading_partition(&scrape->reading);
@@ -188,7 +191,7 @@ static void add_partition(struct scrape *scrape, struct shard *shard, const stru
     to->leads = partition->leads && partition->state == PARTITION_ONLINE;
     to->is_preferred_leader = partition->image != NULL && partition->image->replicas[0] == shard->broker->node_id;
     if (is_tiered)
-        scrape_add_tiered(&status, to);
+        scrape_add_tiered(&status, &remote, to);
 }
 
 /* A slice of the shard's partitions. False: there are more, in a later turn. When one has left the list meanwhile the

@@ -77,14 +77,14 @@ struct delivered_record {
 
 struct delivered_position {
     int32_t catalog_partition;
-    struct catalog_position position; /* current_ns -1: no news */
+    struct catalog_position position; /* current_ns -1: unchanged */
 };
 
 /* What one Fetch response has brought. The control shard owns it, and all data shards read it. */
 struct catalog_delivery {
     uint32_t generation;
     int32_t partition_count;
-    int64_t metadata_ns; /* every shard's image has all that was committed at this time; -1: no news */
+    int64_t metadata_ns; /* every shard's image has all that was committed at this time; -1: unchanged */
     struct delivered_record *records;
     struct delivered_position *positions;
     int record_count, position_count;
@@ -109,6 +109,8 @@ bool catalog_trim_is_due(struct tiering *tiering); /* true once in each interval
 void catalog_trim_to(struct tiering *tiering, struct catalog_cursor *cursor, int64_t offset);
 
 /* ---- a data shard ---- */
+
+enum { TIER_RELEASED_EPOCH = INT32_MIN }; /* matches no partition */
 
 enum tier_task_kind { TIER_UPLOAD, TIER_REMOVAL, TIER_TASK_KINDS };
 
@@ -183,7 +185,7 @@ struct tier_partition {
     struct tier_proposal new_start, deletion, purge;
     uint64_t deletion_checkpoint;
     int64_t deletable_offset; /* finished segments that end below it may be deleted */
-    bool must_look_at_all;    /* for abandoned uploads and unfinished deletions */
+    bool needs_full_scan;     /* for abandoned uploads and unfinished deletions */
 };
 
 struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data);
@@ -199,6 +201,7 @@ struct partition *worker_led_partition(const struct tier_partition *owner);
 /* True: the partition may start a task. Otherwise it is visited again when it may. */
 bool worker_has_room(struct tier_partition *owner, enum tier_task_kind kind);
 void worker_visit_soon(struct tier_partition *owner, enum tier_task_kind kind);
+void worker_count(const struct tier_partition *owner, enum metric metric, uint64_t count);
 void worker_note_store(struct tier_worker *worker, const struct s3_request *request); /* logs failure and recovery */
 bool worker_catalog_is_fresh(const struct tier_worker *worker, struct uuid topic_id, int32_t index);
 

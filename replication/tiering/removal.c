@@ -54,9 +54,9 @@ static void removal_fail(struct removal *removal)
     struct tier_partition *owner = removal->owner;
     while (removal_has_manifest(removal) && removal->link.next != &owner->tasks[TIER_REMOVAL].running)
         removal_free(REMOVAL_OF(removal->link.next));
-    metrics_add(owner->worker->context->metrics, METRIC_REMOTE_DELETE_ERRORS, 1);
+    worker_count(owner, METRIC_REMOTE_DELETE_ERRORS, 1);
     owner->tasks[TIER_REMOVAL].paused_until_ns = io_now_ns(owner->worker->io) + REMOVAL_PAUSE_MS * TIERING_MS;
-    owner->must_look_at_all = true;
+    owner->needs_full_scan = true;
     removal_free(removal);
 }
 
@@ -193,7 +193,7 @@ static void removal_start(struct tier_partition *owner, const struct catalog_log
     struct removal *removal = removal_new(owner, catalog_segment_name(log, segment));
     if (removal == NULL)
         return;
-    metrics_add(owner->worker->context->metrics, METRIC_REMOTE_DELETE_REQUESTS, 1);
+    worker_count(owner, METRIC_REMOTE_DELETE_REQUESTS, 1);
     if (segment->state == CATALOG_DELETE_STARTED)
         removal_hold(removal);
     else
@@ -311,7 +311,7 @@ void removal_visit(struct tier_partition *owner, struct partition *partition)
     if (log == NULL || log->count == 0 || worker_block(owner->worker) != TIERING_UNBLOCKED)
         return;
     bool purges = removal_may_purge(owner, partition, log);
-    bool looks_at_all = purges || (owner->must_look_at_all && log->count > log->finished_count);
+    bool looks_at_all = purges || (owner->needs_full_scan && log->count > log->finished_count);
     if (partition != NULL)
         removal_advance_deletable(owner, partition, log);
     for (int32_t i = 0; i < log->count; i++) {
@@ -330,5 +330,5 @@ void removal_visit(struct tier_partition *owner, struct partition *partition)
             return;
         removal_start(owner, log, segment);
     }
-    owner->must_look_at_all = false;
+    owner->needs_full_scan = false;
 }

@@ -38,19 +38,26 @@ bool tiering_status_of(const struct tiering *tiering, const struct partition *pa
 
 void tiering_clear_gauges(struct metrics *metrics)
 {
-    uint64_t *values = metrics->values;
-    values[METRIC_REMOTE_COPY_LAG_BYTES] = values[METRIC_REMOTE_COPY_LAG_SEGMENTS] = 0;
-    values[METRIC_REMOTE_DELETE_LAG_BYTES] = values[METRIC_REMOTE_DELETE_LAG_SEGMENTS] = 0;
-    values[METRIC_REMOTE_LOG_BYTES] = values[METRIC_REMOTE_LOG_SEGMENTS] = 0;
+    for (int i = METRIC_REMOTE_FIRST; i < METRIC_REMOTE_END; i++)
+        if (metric_rows[i].type == METRIC_GAUGE)
+            metrics->values[i] = 0;
 }
 
-void tiering_add_gauges(const struct tiering_status *status, struct metrics *metrics)
+void tiering_read_metrics(const struct partition *partition, const struct tiering_status *status,
+                          struct metrics *metrics, struct metrics_remote *own)
 {
-    uint64_t *values = metrics->values;
-    values[METRIC_REMOTE_COPY_LAG_BYTES] += (uint64_t)status->copy_lag_bytes;
-    values[METRIC_REMOTE_COPY_LAG_SEGMENTS] += (uint64_t)status->copy_lag_segments;
-    values[METRIC_REMOTE_DELETE_LAG_BYTES] += (uint64_t)status->delete_lag_bytes;
-    values[METRIC_REMOTE_DELETE_LAG_SEGMENTS] += (uint64_t)status->delete_lag_segments;
-    values[METRIC_REMOTE_LOG_BYTES] += (uint64_t)status->remote_bytes;
-    values[METRIC_REMOTE_LOG_SEGMENTS] += (uint64_t)status->remote_segments;
+    const struct {
+        enum metric metric;
+        int64_t value;
+    } gauges[] = {{METRIC_REMOTE_COPY_LAG_BYTES, status->copy_lag_bytes},
+                  {METRIC_REMOTE_COPY_LAG_SEGMENTS, status->copy_lag_segments},
+                  {METRIC_REMOTE_DELETE_LAG_BYTES, status->delete_lag_bytes},
+                  {METRIC_REMOTE_DELETE_LAG_SEGMENTS, status->delete_lag_segments},
+                  {METRIC_REMOTE_LOG_BYTES, status->remote_bytes},
+                  {METRIC_REMOTE_LOG_SEGMENTS, status->remote_segments}};
+    *own = partition->remote_counts != NULL ? *partition->remote_counts : (struct metrics_remote){0};
+    for (size_t i = 0; partition->leads && i < COUNT_OF(gauges); i++) {
+        *metrics_remote_at(own, gauges[i].metric) = (uint64_t)gauges[i].value;
+        metrics->values[gauges[i].metric] += (uint64_t)gauges[i].value;
+    }
 }

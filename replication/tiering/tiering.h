@@ -27,6 +27,7 @@
 #ifndef RINGMAIN_REPLICATION_TIERING_TIERING_H
 #define RINGMAIN_REPLICATION_TIERING_TIERING_H
 
+#include "core/metrics/metrics.h"
 #include "core/s3/settings.h"
 #include "replication/cluster/controller_channel.h"
 
@@ -64,8 +65,9 @@ struct tiering_status {
 /* On the partition's shard. False: it is not a tiered partition with a log, or `tiering` is NULL. */
 bool tiering_status_of(const struct tiering *tiering, const struct partition *partition,
                        struct tiering_status *status) MUST_CHECK;
-/* The sums over the partitions that a shard leads. */
 void tiering_clear_gauges(struct metrics *metrics);
-void tiering_add_gauges(const struct tiering_status *status, struct metrics *metrics);
+/* Fills in the partition's own numbers, and adds its gauges to the shard's. Only a leader has gauges. */
+void tiering_read_metrics(const struct partition *partition, const struct tiering_status *status,
+                          struct metrics *metrics, struct metrics_remote *own);
 
 #endif

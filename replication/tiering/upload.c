@@ -20,7 +20,7 @@ enum {
     UPLOAD_RETRY_MS = 5000,
     UPLOAD_BACKOFF_MIN_MS = 100,
     UPLOAD_BACKOFF_MAX_MS = 5000,
-    UPLOAD_DAMAGE_PAUSE_MS = 60000,
+    UPLOAD_LONG_PAUSE_MS = 60000,
     UPLOAD_EPOCH_LINE_BYTES = 34,
 };
 
@@ -110,9 +110,14 @@ bool upload_has_id(const struct tier_partition *owner, struct uuid id)
 
 static void upload_pause(struct tier_partition *owner, const char *problem, int64_t pause_ms)
 {
-    metrics_add(owner->worker->context->metrics, METRIC_REMOTE_COPY_ERRORS, 1);
+    worker_count(owner, METRIC_REMOTE_COPY_ERRORS, 1);
     owner->copy_problem = problem;
     owner->tasks[TIER_UPLOAD].paused_until_ns = io_now_ns(owner->worker->io) + pause_ms * TIERING_MS;
+}
+
+static bool upload_is_paused(const struct tier_partition *owner)
+{
+    return io_now_ns(owner->worker->io) < owner->tasks[TIER_UPLOAD].paused_until_ns;
 }
 
 /* ---- choosing the next segment ---- */
@@ -201,24 +206,42 @@ static int64_t upload_next_offset(const struct tier_partition *owner, const stru
     return offset;
 }
 
-/* A slow upload is canceled well before another leader would consider it abandoned and delete its objects. One that is
- * no longer needed is canceled only if it is failing. */
-static bool upload_is_obsolete(const struct upload *upload, const struct partition *partition)
+/* A slow upload is canceled well before another leader would consider it abandoned and delete its objects. */
+static bool upload_is_overdue(const struct upload *upload)
 {
     const struct tier_worker *worker = upload->owner->worker;
     int64_t age_ms = (io_now_ns(worker->io) - upload->started_ns) / TIERING_MS;
-    if (!partition->config->remote_storage_enable ||
-        age_ms > worker->context->config->ringmain_tier_abandoned_upload_ms / 4)
-        return true;
+    return age_ms > worker->context->config->ringmain_tier_abandoned_upload_ms / 4;
+}
+
+/* While the topic is tiered, an upload that is no longer needed is canceled only if it is failing. */
+static bool upload_is_obsolete(const struct upload *upload, const struct partition *partition)
+{
     bool is_unwanted =
         partition->config->remote_log_copy_disable || upload->segment.end_offset <= partition_log_start(partition);
-    return is_unwanted && upload->backoff_ms > 0;
+    return !partition->config->remote_storage_enable || (is_unwanted && upload->backoff_ms > 0);
+}
+
+static void upload_check_oldest(struct upload *upload, const struct partition *partition)
+{
+    struct tier_partition *owner = upload->owner;
+    bool is_overdue = upload_is_overdue(upload);
+    if (is_overdue && upload->backoff_ms == 0 && !upload->is_canceled) { /* a failing one has been reported */
+        DIAG(owner->worker->io, DIAG_WARN,
+             "an upload starts again because it has taken a quarter of ringmain.tier.abandoned.upload.ms; raise that "
+             "or remote.log.manager.copy.max.bytes.per.second",
+             "topic=%s partition=%d offset=%lld", partition->topic, partition->index,
+             (long long)upload->segment.base_offset);
+        upload_pause(owner, "an upload took too long", UPLOAD_LONG_PAUSE_MS);
+    }
+    if (is_overdue || upload_is_obsolete(upload, partition))
+        upload_cancel_all(owner);
 }
 
 void upload_visit(struct tier_partition *owner, struct partition *partition)
 {
-    if (!list_empty(upload_list(owner)) && upload_is_obsolete(UPLOAD_OF(upload_list(owner)->next), partition))
-        upload_cancel_all(owner);
+    if (!list_empty(upload_list(owner)))
+        upload_check_oldest(UPLOAD_OF(upload_list(owner)->next), partition);
     int64_t offset = partition->config->remote_storage_enable ? upload_next_offset(owner, partition) : -1;
     if (offset < 0)
         return;
@@ -227,7 +250,8 @@ void upload_visit(struct tier_partition *owner, struct partition *partition)
             log_flush(partition->log);
         return;
     }
-    if (!producer_chain_prepare(owner, partition, offset) || !worker_has_room(owner, TIER_UPLOAD))
+    if (upload_is_paused(owner) || !producer_chain_prepare(owner, partition, offset) ||
+        !worker_has_room(owner, TIER_UPLOAD))
         return;
     if (upload_start(owner, partition, offset) != ERR_OK)
         upload_pause(owner, "a local segment cannot be read", UPLOAD_BACKOFF_MIN_MS);
@@ -331,7 +355,7 @@ static void upload_fail_reading(struct upload *upload, const struct partition *p
              "a segment is not uploaded because it is damaged or cannot be read; later ones wait for it",
              "topic=%s partition=%d segment=%020lld error=\"%s\"", partition->topic, partition->index,
              (long long)upload->segment.base_offset, err_text(err));
-        upload_pause(owner, "a local segment is damaged", UPLOAD_DAMAGE_PAUSE_MS);
+        upload_pause(owner, "a local segment is damaged", UPLOAD_LONG_PAUSE_MS);
     } else if (err != ERR_CANCELED) {
         upload_pause(owner, "a local segment cannot be read", UPLOAD_BACKOFF_MIN_MS);
     }
@@ -363,7 +387,7 @@ static void upload_read_done(struct log_export *export)
         upload_free(upload);
         return;
     }
-    metrics_add(owner->worker->context->metrics, METRIC_REMOTE_COPY_REQUESTS, 1);
+    worker_count(owner, METRIC_REMOTE_COPY_REQUESTS, 1);
     upload->step = UPLOAD_ANNOUNCING;
     upload_run_step(upload);
 }
@@ -418,8 +442,7 @@ static void upload_note_progress(struct upload *upload)
 {
     struct tier_partition *owner = upload->owner;
     upload->backoff_ms = 0;
-    /* While the partition is paused, the problem is that of another upload. */
-    if (io_now_ns(owner->worker->io) >= owner->tasks[TIER_UPLOAD].paused_until_ns)
+    if (!upload_is_paused(owner)) /* otherwise the problem is that of another upload */
         owner->copy_problem = NULL;
 }
 
@@ -453,7 +476,7 @@ static void upload_put_done(struct s3_request *request)
     struct tier_partition *owner = upload->owner;
     worker_note_store(owner->worker, request);
     if (request->err == ERR_CORRUPT && upload->backoff_ms == UPLOAD_BACKOFF_MAX_MS) { /* the file may have changed */
-        upload_pause(owner, upload_store_problem(request->err), UPLOAD_DAMAGE_PAUSE_MS);
+        upload_pause(owner, upload_store_problem(request->err), UPLOAD_LONG_PAUSE_MS);
         upload_cancel_all(owner);
         return;
     }
@@ -488,7 +511,7 @@ static void upload_confirm(struct upload *upload, enum err err)
         upload_cancel_all(owner); /* they start again where the catalog ends */
         return;
     }
-    metrics_add(worker->context->metrics, METRIC_REMOTE_COPY_BYTES, (uint64_t)upload->record.size_bytes);
+    worker_count(owner, METRIC_REMOTE_COPY_BYTES, (uint64_t)upload->record.size_bytes);
     upload_free(upload);
 }
 

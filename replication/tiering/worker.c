@@ -35,7 +35,7 @@ static bool worker_release(struct tier_partition *owner)
 {
     struct tier_worker *worker = owner->worker;
     struct worker_key key = {owner->topic_id, owner->index};
-    owner->leader_epoch = INT32_MIN; /* no partition matches any more */
+    owner->leader_epoch = TIER_RELEASED_EPOCH;
     upload_cancel_all(owner);
     removal_cancel_all(owner);
     for (int kind = 0; kind < TIER_TASK_KINDS; kind++)
@@ -170,6 +170,12 @@ static void worker_resume(struct io_hook *hook)
         struct list *link = list_pop_front(&worker->tasks[TIER_REMOVAL].waiting);
         worker_visit(CONTAINER_OF(link, struct tier_partition, tasks[TIER_REMOVAL].waiting_link));
     }
+}
+
+void worker_count(const struct tier_partition *owner, enum metric metric, uint64_t count)
+{
+    struct tier_worker *worker = owner->worker;
+    remote_log_count(worker->context, shard_data_find(worker->data, owner->topic_id, owner->index), metric, count);
 }
 
 void worker_note_store(struct tier_worker *worker, const struct s3_request *request)

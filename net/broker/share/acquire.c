@@ -258,7 +258,7 @@ static void acquire_keep_records(struct share_acquire *acquire)
     result->partition = read->partition;
     read->ref = NULL;
     acquire->max_bytes -= (int64_t)result->records.length;
-    partition_taken(read->partition, result->records.length, -1);
+    partition_taken(read->partition, result->records.length, -1, read->file == IO_NONE);
 }
 
 static void acquire_lock(struct share_acquire *acquire)

@@ -46,6 +46,7 @@ struct fetch_release {
         struct log_ref *ref;
         struct partition *partition; /* there as long as somebody holds its log */
         uint64_t bytes;
+        bool is_remote;
     } held[];
 };
 

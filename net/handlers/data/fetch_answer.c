@@ -182,8 +182,6 @@ static void count_parts(const struct fetch *fetch)
         int16_t error = fetch->parts[i].read.error;
         metrics_error(metrics, API_FETCH, error, 1);
         metrics_add(metrics, METRIC_FETCH_FAILURES, error != KAFKA_ERROR_NONE);
-        if (fetch->parts[i].read.file == IO_NONE)
-            metrics_add(metrics, METRIC_REMOTE_FETCH_BYTES, fetch->parts[i].take);
     }
     io_measure_ns(fetch->request->io);
 }

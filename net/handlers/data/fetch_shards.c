@@ -279,12 +279,13 @@ void fetch_release_all(struct fetch *fetch)
         for (struct fetch_part *part = slice->parts; part != NULL; part = part->next) {
             if (part->read.ref == NULL)
                 continue;
+            bool is_remote = part->read.file == IO_NONE;
             if (fetch_slice_is_local(slice)) {
-                partition_taken(part->read.partition, part->take, fetch->replica_id);
+                partition_taken(part->read.partition, part->take, fetch->replica_id, is_remote);
                 partition_release_read(&part->read);
             } else {
                 release->held[release->count++] =
-                    (struct fetch_held){part->read.ref, part->read.partition, part->take};
+                    (struct fetch_held){part->read.ref, part->read.partition, part->take, is_remote};
             }
             part->read.ref = NULL;
         }
@@ -302,8 +303,9 @@ static void fetch_release_run(struct io_call *call)
 {
     struct fetch_release *release = CONTAINER_OF(call, struct fetch_release, call);
     for (int32_t i = 0; i < release->count; i++) {
-        partition_taken(release->held[i].partition, release->held[i].bytes, release->replica_id);
-        partition_release_ref(release->held[i].partition, release->held[i].ref);
+        const struct fetch_held *held = &release->held[i];
+        partition_taken(held->partition, held->bytes, release->replica_id, held->is_remote);
+        partition_release_ref(held->partition, held->ref);
     }
     io_call_release(call);
 }

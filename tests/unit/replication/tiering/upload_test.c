@@ -296,6 +296,21 @@ static void the_copy_quota_limits_the_rate(void **state)
     assert_in_range(sim_store_stats(handler.host.sim)->put_bytes - before, 9 * RATE, 11 * RATE);
 }
 
+static void an_upload_that_is_too_slow_to_finish_is_reported(void **state)
+{
+    enum { RECORD_BYTES = 500000, GIVEN_UP_MS = 1200000 / 4 };
+    create(SETTINGS("internal.segment.bytes=600000"));
+    struct slice value = slice_of(arena_alloc(&handler.arena, RECORD_BYTES), RECORD_BYTES);
+    for (int i = 0; i < 2; i++)
+        handler_produce(&topic, 0, handler_batch(SLICE_NULL, value, NULL), -1);
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("remote.log.manager.copy.max.bytes.per.second=1000"))->error_code,
+                     KAFKA_ERROR_NONE);
+    alter(SETTINGS(TIERED));
+    pass(GIVEN_UP_MS + SETTLE_MS);
+    assert_string_equal(status().copy_state, "an upload took too long");
+    assert_int_equal(*metrics_remote_at(replica_of(topic.id)->remote_counts, METRIC_REMOTE_COPY_ERRORS), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +328,7 @@ int main(void)
         TIERING_TEST(a_damaged_segment_is_not_uploaded_until_it_is_repaired),
         TIERING_TEST(a_corrupt_transaction_index_is_rebuilt_by_a_clean_restart_and_then_uploaded),
         TIERING_TEST(the_copy_quota_limits_the_rate),
+        TIERING_TEST(an_upload_that_is_too_slow_to_finish_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
