@@ -47,7 +47,7 @@ static enum err remote_aborted_take(struct remote_item *item, struct slice index
     return ERR_OK;
 }
 
-/* The catalog has no segment at aborted.next_offset, so the markers there are lost. The range can still be served if the
+/* The catalog has no segment at aborted.next_offset, so the markers there are lost. The range is still served if the
  * producer snapshot before that gap shows that all its transactions had ended. */
 static enum err remote_aborted_stop_at_gap(struct partition *partition, struct remote_item *item)
 {
