@@ -343,24 +343,6 @@ static enum err refuse_blank(const struct log_dirs *dirs, const struct log_dir *
     return ERR_NOT_FOUND;
 }
 
-/* A start that finds this file has had a metadata log: the name of that one is durable first. */
-static enum err leave_trace(struct log_dirs *dirs, struct fs *fs, const struct log_dir *dir)
-{
-    static const char none[] = "0\n0\n";
-    char path[FS_PATH_MAX], metadata[FS_PATH_MAX];
-    struct fs_info info;
-    if (!log_dirs_path_of(dir->path, checkpoint_file_name(CHECKPOINT_RECOVERY_POINT), path) ||
-        !log_dirs_path_of(dirs->metadata_path, LOG_DIRS_METADATA_TOPIC "-0", metadata))
-        return ERR_INVALID;
-    enum err err = fs_info(fs, path, &info);
-    if (err != ERR_NOT_FOUND)
-        return err;
-    err = fs_sync_directory(fs, metadata);
-    if (err == ERR_OK)
-        err = fs_sync_directory(fs, dirs->metadata_path);
-    return err == ERR_OK ? fs_write_file(fs, path, none, sizeof(none) - 1) : err;
-}
-
 enum err log_dirs_admit(struct log_dirs *dirs, struct fs *fs, const struct uuid *known, int count, char why[512])
 {
     const struct uuid *missing = find_missing(dirs, known, count);
@@ -379,8 +361,6 @@ enum err log_dirs_admit(struct log_dirs *dirs, struct fs *fs, const struct uuid 
             if (err == ERR_OK)
                 atomic_store_explicit(&dir->offline, false, memory_order_relaxed);
         }
-        if (err == ERR_OK && !log_dirs_is_offline(dirs, i))
-            MAYBE(leave_trace(dirs, fs, dir) == ERR_OK); /* a full disk, say: at the next start */
         err = log_dirs_settle(dirs, i, err, why, ignored);
         if (err != ERR_OK)
             return err;

@@ -296,7 +296,7 @@ static enum err file_lock(struct fs *fs, io_file file)
 
 static enum err file_space(struct fs *fs, const char *path, int64_t *total_bytes, int64_t *free_bytes)
 {
-    MAYBE(sim_disk_fits(disk_of(fs), disk_of(fs)->capacity)); /* it does not: only what is in use counts */
+    sim_disk_fits(disk_of(fs), disk_of(fs)->capacity); /* frees the space of deleted files */
     *total_bytes = disk_of(fs)->capacity;
     *free_bytes = disk_of(fs)->capacity - disk_of(fs)->used;
     return ERR_OK;
@@ -365,7 +365,7 @@ void sim_disk_fail(struct sim_disk *disk, uint64_t n, enum err err, bool again)
 
 void sim_disk_set_free(struct sim_disk *disk, int64_t bytes)
 {
-    MAYBE(sim_disk_fits(disk, disk->capacity)); /* what was removed counts no more */
+    sim_disk_fits(disk, disk->capacity); /* frees the space of deleted files */
     disk->capacity = disk->used + bytes;
 }
 
