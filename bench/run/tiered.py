@@ -32,6 +32,7 @@ TAIL = ["--record-bytes", 100, "--records", 100, "--rate", 2000, "--connections"
 BESIDE_MB = 50
 LATEST_TIERED = -5
 CATALOG = "__remote_log_metadata"
+SHORT_INTERVALS = {"remote.log.manager.task.interval.ms": 50, "log.retention.check.interval.ms": 200}
 
 
 class Rig:
@@ -42,14 +43,14 @@ class Rig:
         self.proxy = FaultProxy(store)
         self.broker = Ringmain(bench.cores, f"{folder}/ringmain")
 
-    def restart(self, endpoint: str) -> None:
+    def restart(self, endpoint: str, intervals: dict[str, int] = SHORT_INTERVALS) -> None:
         """The cache holds half of a topic, so a consumer that reads it again and again never finds it there."""
         self.broker.stop()
-        settings = self.store.settings(endpoint) | {
+        settings = {
+            **self.store.settings(endpoint),
+            **intervals,
             "ringmain.metrics.port": self.metrics_port,
             "ringmain.remote.read.cache.bytes": 4 * self.segment_bytes,
-            "remote.log.manager.task.interval.ms": 50,
-            "log.retention.check.interval.ms": 200,
             "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
         }
         self.broker.settings = [f"{key}={value}" for key, value in settings.items()]
@@ -206,25 +207,27 @@ def native_crc32c(folder: Path) -> Callable[[bytes], int]:
     return lambda data: int(function(0, data, len(data)))
 
 
-def large_catalog(rig: Rig, add: Add) -> None:
-    """The segments are only listed. Nothing reads or expires them, so they need no objects."""
+def large_catalog(rig: Rig, adder: Callable[[int], Add]) -> None:
+    """The segments are only listed. Nothing reads or expires them, so they need no objects. The intervals are the defaults."""
+    add = adder(0)
     partitions, segments = (20, 100) if rig.is_smoke else (10_000, 100)
     rig.command("topic", "create", "idle", "--partitions", partitions, "--config", "remote.storage.enable=true", "--config", "retention.ms=-1")
     topic_id = urlsafe_b64decode(json.loads(rig.command("topic", "describe", "idle", "--json"))[0]["id"] + "==")
-    rig.restart(rig.proxy.endpoint)
+    rig.restart(rig.proxy.endpoint, {})
     wait_until(lambda: rig.metric("remote_log_segments") > 0, "loading the catalog", 0.2)
     listed, empty_rss, crc32c = rig.metric("remote_log_segments"), rss_bytes(rig.broker.pid), native_crc32c(rig.folder)
     with rig.connect() as connection:
         for partition in range(partitions):
             if frames.produce(connection, CATALOG, [0], catalog_batch("idle", topic_id, partition, segments, crc32c)) != [0]:
                 raise RuntimeError(f"{CATALOG} takes no records")
-    rig.restart(rig.proxy.endpoint)
+    rig.restart(rig.proxy.endpoint, {})
     began = time.monotonic()
     wait_until(lambda: rig.metric("remote_log_segments") >= listed + partitions * segments, "loading the catalog", 0.2)
     add("tier-catalog", time.monotonic() - began, 5)
     add("tier-catalog-memory", (rss_bytes(rig.broker.pid) - empty_rss) / 1e6, 150)
     rig.proxy.requests.clear()
-    add("tier-tail-idle", rig.tail_p99(), rig.tail_p99(broker=rig.bench.ringmain))
+    for number in range(rig.bench.options.rounds):
+        adder(number)("tier-tail-idle", rig.tail_p99(), rig.tail_p99(broker=rig.bench.ringmain))
     add("tier-idle-requests", sum("idle-" in target for _, target, _ in rig.proxy.requests), None)
 
 
@@ -261,7 +264,7 @@ def run(bench: Any, found: Any, _: int) -> None:
             tail_beside_upload(rig, adder(number))
             distant_store(rig, adder(number), topic, files)
             rig.command("topic", "delete", topic)
-        large_catalog(rig, adder(0))
+        large_catalog(rig, adder)
 
 
 DISTANT = "tiered: store with 30 ms latency and 90 MB/s per connection"
