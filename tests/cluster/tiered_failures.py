@@ -5,7 +5,9 @@ from __future__ import annotations
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.cluster.tier_bucket import differences, must, require
+from tests.cluster.monitoring import open_metrics_ports
+from tests.cluster.tier_bucket import TIERED as ONE_RECORD_SEGMENTS
+from tests.cluster.tier_bucket import differences, fill, must, require, status_of, verify, wait_for_upload
 from tests.cluster.tiered_reads import (
     ALL_REMOTE,
     EARLIEST,
@@ -21,6 +23,7 @@ from tests.cluster.tiered_reads import (
     offset,
     wait_for_offset,
 )
+from tests.cluster.tiered_upload import wait_for_gauge
 from tests.harness import frames, topics, wire
 from tests.harness.minio import Fault, FaultProxy, Minio
 from tests.harness.nodes import Cluster, Node
@@ -28,6 +31,8 @@ from tests.harness.scenario import Need, Tier, scenario
 
 TOPIC, CATALOG = "orders", "__remote_log_metadata"
 NEEDS = [Need.MINIO, Need.KAFKA]
+SOUND_BUCKET: tuple[int, list[str], list[str], int, int] = (0, [], [], 0, 0)
+SLOW_PURGE = SETTINGS | {"remote.log.manager.expiration.thread.pool.size": "1", "broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms": "500"}
 
 
 def alter(cluster: Cluster, *settings: str) -> None:
@@ -178,3 +183,117 @@ def a_move_and_a_deletion_do_not_wait_for_stalled_requests(cluster: Cluster) -> 
         error = waiting.result()[TOPIC][0]["ErrorCode"]
         proxy.choose = lambda method, target: Fault.NONE
         return problems + differences({"the waiting fetch": (wire.Code.OFFSET_OUT_OF_RANGE, error), "records": ([2, 3], numbers_of(cluster))})
+
+
+def prepare_purge(cluster: Cluster, store: Minio) -> FaultProxy:
+    """Offsets 0 to 6 are remote. The leader has 0 to 7 on its disk, and the follower only 7. Deletions will stall."""
+    leader, follower, keeper = cluster.nodes
+    proxy = FaultProxy(store)
+    proxy.choose = lambda method, target: Fault.STALL if method == "DELETE" else Fault.NONE
+    store.configure(cluster, proxy.endpoint)
+    follower.settings["log.local.retention.bytes"] = "1"
+    open_metrics_ports(cluster)
+    cluster.start()
+    cluster.assign(CATALOG, [keeper.id], "--config", "retention.ms=-1")
+    cluster.assign(TOPIC, [leader.id, follower.id], *ONE_RECORD_SEGMENTS, "--config", "unclean.leader.election.enable=true")
+    fill(cluster, TOPIC, range(8))
+    wait_for_gauge(follower, "local_start_offset", 7)
+    return proxy
+
+
+def kill_the_leader_during_a_purge(cluster: Cluster, proxy: FaultProxy) -> None:
+    alter(cluster, "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    require(lambda: proxy.faults[Fault.STALL], "the purge has begun")
+    cluster.node(1).kill()
+    alter(cluster, "remote.storage.enable=true")
+    proxy.choose = lambda method, target: Fault.NONE
+
+
+def check_after_purge(cluster: Cluster, store: Minio, start: int) -> list[str]:
+    """The former leader returns as a follower. Each replica then serves all records, and in the end no object is left."""
+    old, new, _ = cluster.nodes
+    cluster.wait_for_leader(TOPIC, other_than=old, seconds=PATIENCE_SECONDS)
+    fill(cluster, TOPIC, range(8, 12))
+    wait_for_upload(cluster, TOPIC, 11)
+    old.start()
+    cluster.wait_for_isr(TOPIC, 2, seconds=PATIENCE_SECONDS)
+    alter(cluster, "local.retention.bytes=1")
+    wait_for_gauge(old, "local_start_offset", 11)
+    require(lambda: segment_starts(store) == list(range(start, 11)), f"the bucket has exactly the segments from {start} on")
+    problems = differences({"records of the new leader": (list(range(start, 12)), numbers_of(cluster)), "verify": (SOUND_BUCKET, verify(cluster))})
+    new.stop()
+    cluster.wait_for_leader(TOPIC, other_than=new, seconds=PATIENCE_SECONDS)
+    wait_for_offset(old, TOPIC, LATEST, 12)
+    problems += differences({"records of the former leader": (list(range(start, 12)), numbers_of(cluster))})
+    alter(cluster, "retention.ms=1")
+    require(lambda: not store.keys(TOPIC), "all objects have expired")
+    return problems
+
+
+@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SLOW_PURGE, start=False)
+def a_purge_that_is_interrupted_by_the_leaders_death_leaves_no_gap(cluster: Cluster) -> list[str]:
+    """The follower gives up what is not on its disk when tiering is turned off, so the log starts at 7 once it leads."""
+    with Minio(cluster.folder) as store:
+        kill_the_leader_during_a_purge(cluster, prepare_purge(cluster, store))
+        return check_after_purge(cluster, store, 7)
+
+
+@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SLOW_PURGE, start=False)
+def a_follower_relies_on_segments_before_a_purge_marker_that_its_leader_cannot_upload_again(cluster: Cluster) -> list[str]:
+    """The next leader was down while tiering was off, and has offsets 1 to 6 only in the segments that the purge has not reached."""
+    follower = cluster.node(2)
+    with Minio(cluster.folder) as store:
+        proxy = prepare_purge(cluster, store)
+        follower.stop()
+        kill_the_leader_during_a_purge(cluster, proxy)
+        follower.start()
+        return check_after_purge(cluster, store, 1)
+
+
+def corrupt_a_segment_and_repair_it(cluster: Cluster) -> list[str]:
+    """The steps of docs/tiered-storage.md: the leader is restarted."""
+    leader, follower, keeper = cluster.nodes
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.assign(CATALOG, [keeper.id], "--config", "retention.ms=-1")
+        cluster.assign(TOPIC, [leader.id, follower.id], "--config", "internal.segment.bytes=2000")
+        fill(cluster, TOPIC, range(6))
+        path = leader.data / f"{TOPIC}-0/{2:020}.log"
+        require(lambda: path.read_bytes()[500:501] == b" ", "the record is in its segment")
+        with path.open("r+b") as segment:
+            segment.seek(500)
+            segment.write(b"!")
+        alter(cluster, "remote.storage.enable=true")
+        require(lambda: "a local segment is damaged" in cluster.run("tier", "status").stdout, "the status has the reason")
+        wait_for_upload(cluster, TOPIC, 2)
+        problems = differences({
+            "segments before the repair": ([0, 1], segment_starts(store)),
+            "the reason": ("a local segment is damaged", status_of(cluster, TOPIC)["copy_state"]),
+        })  # fmt: skip
+        leader.stop()
+        wait_for_upload(cluster, TOPIC, 5)
+        leader.start()
+        cluster.wait_for_isr(TOPIC, 2, seconds=PATIENCE_SECONDS)
+        problems += topics.compare(cluster, TOPIC)
+        add_replica(cluster, TOPIC, [leader.id])
+        fill(cluster, TOPIC, range(6, 8))
+        wait_for_upload(cluster, TOPIC, 7)
+        problems += differences({"records of the repaired replica": (list(range(8)), numbers_of(cluster))})
+        alter(cluster, "local.retention.bytes=1")
+        wait_for_offset(leader, TOPIC, EARLIEST_LOCAL, 7)
+        return problems + differences({
+            "remote records": (list(range(8)), numbers_of(cluster)),
+            "marks of corruption": ([], list(path.parent.glob("*.damaged"))),
+            "verify": (SOUND_BUCKET, verify(cluster)),
+        })  # fmt: skip
+
+
+@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
+def a_corrupt_segment_is_uploaded_by_the_next_leader_and_fetched_from_it(cluster: Cluster) -> list[str]:
+    return corrupt_a_segment_and_repair_it(cluster)
+
+
+@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS | {"log.local.retention.bytes": "1"}, start=False)
+def a_corrupt_replica_is_repaired_when_the_next_leader_has_the_segment_only_in_the_bucket(cluster: Cluster) -> list[str]:
+    return corrupt_a_segment_and_repair_it(cluster)
