@@ -41,6 +41,18 @@ public class BucketStorage implements RemoteStorageManager {
         }
     }
 
+    /** The plugin never reads this part of a manifest, but a restore does. */
+    private void describe(RemoteLogSegmentMetadata segment, ObjectNode description) {
+        var partition = segment.topicIdPartition();
+        description.putObject("remoteLogSegmentId").put("id", segment.remoteLogSegmentId().id().toString())
+                .putObject("topicIdPartition").put("topicId", partition.topicId().toString())
+                .putObject("topicPartition").put("topic", partition.topic()).put("partition", partition.partition());
+        description.put("startOffset", segment.startOffset()).put("endOffset", segment.endOffset())
+                .put("maxTimestampMs", segment.maxTimestampMs()).put("brokerId", segment.brokerId())
+                .put("eventTimestampMs", segment.eventTimestampMs())
+                .set("segmentLeaderEpochs", json.valueToTree(segment.segmentLeaderEpochs()));
+    }
+
     public Optional<RemoteLogSegmentMetadata.CustomMetadata> copyLogSegmentData(RemoteLogSegmentMetadata segment, LogSegmentData data)
             throws RemoteStorageException {
         try {
@@ -52,6 +64,7 @@ public class BucketStorage implements RemoteStorageManager {
             ObjectNode manifest = json.createObjectNode().put("version", "1").put("compression", false);
             manifest.putObject("chunkIndex").put("type", "fixed").put("originalChunkSize", CHUNK_BYTES).put("originalFileSize", log.length)
                     .put("transformedChunkSize", CHUNK_BYTES).put("finalTransformedChunkSize", (log.length - 1) % CHUNK_BYTES + 1);
+            describe(segment, manifest.putObject("remoteLogSegmentMetadata"));
             ObjectNode places = manifest.putObject("segmentIndexes");
             var indexes = new ByteArrayOutputStream();
             for (int i = 0; i < parts.length; i++) {

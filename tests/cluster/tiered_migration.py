@@ -6,6 +6,7 @@ import json
 import time
 
 from tests.cluster.migration import compile_java, switch
+from tests.cluster.tier_bucket import differences, must
 from tests.cluster.tiered_reads import EARLIEST, EARLIEST_LOCAL, LATEST, SETTINGS, TIERED, add_replica, first_segment, offset
 from tests.harness.load import Load, check
 from tests.harness.minio import Minio
@@ -55,6 +56,14 @@ def hand_over(cluster: Cluster, old: int, new: int) -> list[str]:
     return problems + [f"node {new} has moved the log start"] * (offset(cluster.node(new), TOPIC, EARLIEST) != 0)
 
 
+def check_apache_deletes_all_segments(cluster: Cluster, store: Minio) -> list[str]:
+    manifests = [json.loads(store.get(key)) for key in store.keys(TOPIC) if key.endswith(".rsm-manifest")]
+    uploaders = {manifest["remoteLogSegmentMetadata"]["brokerId"] for manifest in manifests}
+    must(cluster, "config", "alter", "topic", TOPIC, "--set", "retention.ms=1", "--set", "local.retention.ms=1")
+    wait_for(lambda: not store.keys(TOPIC), PATIENCE_SECONDS, 0.5)
+    return differences({"brokers that have uploaded": ({1, 2}, uploaders), "objects after the retention": ([], store.keys(TOPIC))})
+
+
 @scenario(Tier.ALL, needs=[Need.MINIO, Need.LIBRDKAFKA], nodes="Ab,Rb,Rc", settings=SETTINGS, start=False, seconds=900)
 def a_tiered_topic_moves_from_apache_kafka_and_back(cluster: Cluster) -> list[str]:
     apache, ringmain, controller = cluster.nodes
@@ -72,4 +81,4 @@ def a_tiered_topic_moves_from_apache_kafka_and_back(cluster: Cluster) -> list[st
             switch(apache, kind, settings)
             wait_for(lambda: offset(apache, TOPIC, LATEST) > 0, PATIENCE_SECONDS, 0.5)
             problems += [f"as {kind}: {problem}" for problem in check(cluster, TOPIC, 1, load.acked)]
-        return problems
+        return problems + check_apache_deletes_all_segments(cluster, store)

@@ -1,0 +1,183 @@
+"""What `ringmain tier restore` decides when the bucket is ambiguous: which segments, which topics and which producer ids."""
+
+from __future__ import annotations
+
+import re
+import socket
+import struct
+
+from tests.cluster.tier_bucket import (
+    ALONE,
+    PATIENCE,
+    TIERED,
+    differences,
+    fill,
+    must,
+    numbers_of,
+    require,
+    restore,
+    verify,
+    wait_for_backup,
+    wait_for_upload,
+)
+from tests.cluster.tiered_failures import CATALOG, SOUND_BUCKET, TOPIC, segment_starts
+from tests.cluster.tiered_migration import apache_settings
+from tests.cluster.tiered_reads import LATEST, LATEST_TIERED, SETTINGS, append, list_offset, wait_for_offset
+from tests.harness import frames
+from tests.harness.minio import Fault, FaultProxy, Minio
+from tests.harness.nodes import Cluster, Node
+from tests.harness.scenario import Need, Tier, scenario
+
+INIT_PRODUCER_ID = 22
+
+
+def lose_all_and_restore(cluster: Cluster) -> str:
+    """Starts the first node alone, and returns what the restore has printed."""
+    for node in cluster.nodes:
+        node.kill()
+        node.lose_disk()
+    done = restore(cluster, cluster.node(1), "--execute")
+    if done.returncode != 0 or done.stderr:
+        raise RuntimeError(f"the restore exits with {done.returncode}: {done.stderr[-400:]}")
+    cluster.node(1).start()
+    return done.stdout
+
+
+def topic_id(cluster: Cluster, topic: str) -> str:
+    return str(cluster.query("topic", "describe", topic)[0]["id"])
+
+
+def new_producer_id(node: Node) -> int:
+    def ask() -> int:
+        return int(struct.unpack_from(">10xq", frames.call(connection, INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 60000)))[0])
+
+    with socket.create_connection((node.host, node.port), PATIENCE) as connection:
+        require(lambda: ask() >= 0, "the broker has producer ids")
+        return ask()
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc,Rb,Rb", settings=SETTINGS, start=False)
+def a_restore_follows_the_last_leader_through_overlapping_segments(cluster: Cluster) -> list[str]:
+    """An unclean election loses the records 5 to 9. The lost branch reaches further in the bucket than the log that replaces it.
+
+    old leader  [0 1 2] [3 4 5] [6 7 8] 9
+    new leader   0 1 2 3  [4 15] [16 17] 18"""
+    keeper, old, new = cluster.nodes
+
+    def append_large(node: Node, numbers: range, end_offset: int) -> None:
+        for number in numbers:
+            append(node, TOPIC, frames.batch((b"%d" % number).ljust(400_000)))
+        wait_for_offset(node, TOPIC, LATEST, end_offset)
+
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        old.settings["log.segment.bytes"], new.settings["log.segment.bytes"] = "1500000", "1048576"
+        keeper.settings["log.segment.bytes"] = "1048576"
+        cluster.start()
+        cluster.assign(CATALOG, [keeper.id], "--config", "retention.ms=-1")
+        cluster.assign(TOPIC, [old.id, new.id], "--config", "remote.storage.enable=true", "--config", "unclean.leader.election.enable=true")
+        append_large(old, range(5), 5)
+        new.stop()
+        append_large(old, range(5, 10), 10)
+        wait_for_offset(old, TOPIC, LATEST_TIERED, 8)
+        old.stop()
+        new.start()
+        cluster.wait_for_leader(TOPIC, other_than=old, seconds=PATIENCE)
+        append_large(new, range(15, 19), 9)
+        wait_for_offset(new, TOPIC, LATEST_TIERED, 7)
+        last_epoch, starts = list_offset(new, TOPIC, LATEST)["LeaderEpoch"], segment_starts(store)
+
+        lose_all_and_restore(cluster)
+        cluster.wait_for_leader(TOPIC)
+        restored, tiered_end = numbers_of(cluster, TOPIC), list_offset(keeper, TOPIC, LATEST_TIERED)
+        append_large(keeper, range(28, 31), 11)
+        must(cluster, "config", "alter", "topic", TOPIC, "--set", "local.retention.bytes=1")
+        require(lambda: not (keeper.data / f"{TOPIC}-0/{8:020}.log").exists(), "the new records are only remote")
+        return differences({
+            "segments before the restore": ([0, 3, 4, 6, 6], starts),
+            "records": ([*range(5), 15, 16, 17], restored),
+            "the last restored offset and its epoch": ((7, last_epoch), (tiered_end["Offset"], tiered_end["LeaderEpoch"])),
+            "the new epoch is higher": (True, list_offset(keeper, TOPIC, LATEST)["LeaderEpoch"] > last_epoch),
+            "with new records": ([*range(5), 15, 16, 17, 28, 29, 30], numbers_of(cluster, TOPIC)),
+            "verify": (SOUND_BUCKET, verify(cluster)),
+        })  # fmt: skip
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_restore_recognizes_topics_and_producers_that_are_newer_than_the_backup(cluster: Cluster) -> list[str]:
+    """`dropped` is deleted before the last backup and the others change after it. Only the objects of `deleted` can be deleted."""
+    node, far_producer_id = cluster.node(1), 5_000_000_000
+    with Minio(cluster.folder) as store:
+        proxy, refused = FaultProxy(store), [("DELETE", "/dropped-"), ("DELETE", "/recreated-")]
+        proxy.choose = lambda method, target: Fault.ERROR_500 if any(method == m and part in target for m, part in refused) else Fault.NONE
+        store.configure(cluster, proxy.endpoint)
+        cluster.start()
+        for topic in ("dropped", "deleted", "recreated"):
+            cluster.create(topic, *TIERED, "--config", "retention.ms=987654321", "--config", "max.message.bytes=7654321", replicas=1)
+            fill(cluster, topic, range(3))
+        for topic in ("dropped", "deleted", "recreated"):
+            wait_for_upload(cluster, topic, 2)
+        must(cluster, "topic", "delete", "dropped")
+        must(cluster, "quota", "alter", "--user", "alice", "--set", "producer_byte_rate=1")
+        wait_for_backup(store, b"alice")
+        refused.append(("PUT", "/ringmain/"))
+
+        for topic in ("deleted", "recreated"):
+            must(cluster, "topic", "delete", topic)
+        for topic in ("recreated", "created"):
+            cluster.create(topic, *TIERED, replicas=1)
+            cluster.wait_for_leader(topic)
+            append(node, topic, frames.batch(b"%-1200d" % 10, (far_producer_id, 0, 0)))
+            fill(cluster, topic, [11])
+        for topic in ("recreated", "created"):
+            wait_for_upload(cluster, topic, 1)
+        require(lambda: not store.keys("deleted"), "the objects of a deleted topic are gone")
+        ids = [topic_id(cluster, topic) for topic in ("recreated", "created")]
+
+        store.configure(cluster)  # the new cluster does not use the proxy
+        output = lose_all_and_restore(cluster)
+        names = ("deleted", "recreated", "created")
+        for topic in names:
+            cluster.wait_for_leader(topic)
+        settings = [must(cluster, "config", "describe", "topic", topic) for topic in names]
+        return differences({
+            "dropped is restored": (False, "dropped" in must(cluster, "topic", "list")),
+            "what the restore reports": ((1, 2), (output.count("The objects of dropped-"), output.count("gets unlimited retention"))),
+            "topic ids": (ids, [topic_id(cluster, topic) for topic in names[1:]]),
+            "records": ([[], [10], [10]], [numbers_of(cluster, topic) for topic in names]),
+            "settings of the backup": ([2, 0, 0], [text.count("7654321") for text in settings]),
+            "unlimited retention": ([False, True, True], [bool(re.search(r"^retention\.ms\W+-1\b", text, re.M)) for text in settings]),
+            "a new producer id is higher": (True, new_producer_id(node) > far_producer_id),
+        })  # fmt: skip
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Abc", settings=SETTINGS, start=False)
+def a_bucket_that_only_apache_kafka_has_written_is_restored(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        node.settings = apache_settings(cluster, store)
+        cluster.start()
+        cluster.create(TOPIC, *TIERED, partitions=2, replicas=1)
+        cluster.wait_for_leader(TOPIC, seconds=PATIENCE)
+        old_producer_id = new_producer_id(node)
+        first = frames.batch(b"%-1200d" % 0, (old_producer_id, 0, 0))
+        append(node, TOPIC, first)
+        fill(cluster, TOPIC, range(1, 5))
+        fill(cluster, TOPIC, range(10, 13), 1)
+        for partition, last in enumerate((3, 1)):
+            wait_for_offset(node, TOPIC, LATEST_TIERED, last, partition)
+        old_id = topic_id(cluster, TOPIC)
+
+        node.plan.kind, node.settings = "R", store.settings()
+        output = lose_all_and_restore(cluster)
+        cluster.wait_for_leader(TOPIC)
+        append(node, TOPIC, first)  # a duplicate
+        fill(cluster, TOPIC, [20])
+        return differences({
+            "the restore says that there is no backup": (True, "has no backup" in output),
+            "the topic id": (old_id, topic_id(cluster, TOPIC)),
+            "partition 0": ([0, 1, 2, 3, 20], numbers_of(cluster, TOPIC)),
+            "partition 1": (["10", "11"], must(cluster, "consume", TOPIC, "--exit", "--partition", "1").split()),
+            "a new producer id is higher": (True, new_producer_id(node) > old_producer_id),
+            "verify": (SOUND_BUCKET, verify(cluster)),
+        })  # fmt: skip
