@@ -8,22 +8,30 @@ import http.server
 import json
 import re
 import socket
+import ssl
 import subprocess
 import threading
 import time
 import urllib.parse
 
+from tests.cluster.tier_bucket import ALONE, TIERED, differences, fill, require, wait_for_upload
+from tests.harness import certificates
+from tests.harness.minio import ACCESS_KEY, SECRET_KEY, Minio
 from tests.harness.nodes import Cluster
-from tests.harness.scenario import Tier, scenario
+from tests.harness.scenario import Need, Tier, scenario
 
 ROLE = "/latest/meta-data/iam/security-credentials/"
 SECRET = "never-printed"
 
 
 class Mock(http.server.ThreadingHTTPServer):
-    def __init__(self) -> None:
+    def __init__(self, identity: certificates.Identity | None = None) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if identity else 'http'}://127.0.0.1:{self.server_port}"
+        if identity:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(identity.store)
+            self.socket = context.wrap_socket(self.socket, server_side=True)
         self.objects: dict[str, bytes] = {}
         self.signers: set[str] = set()  # "key id/session token" of the accepted requests
         self.expired: list[str] = []  # key ids that the next renewals return before the valid one
@@ -59,6 +67,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
 
     do_PUT = do_POST = do_DELETE = do_GET
+
+    def do_CONNECT(self) -> None:
+        self.send_error(403)
 
     def source(self, body: bytes) -> tuple[int, str]:
         form = dict(urllib.parse.parse_qsl(body.decode()))
@@ -151,6 +162,57 @@ def the_instance_role_is_read_without_a_token_unless_that_is_disabled(cluster: C
         if expected not in (found := try_store(cluster, mock, variables)):
             problems.append(f"token status {mock.token_status} with {variables}: expected {expected!r}, found {found!r}")
     return problems
+
+
+@scenario(Tier.CI, nodes="")
+def a_proxys_refusal_is_not_reported_as_a_missing_permission(cluster: Cluster) -> list[str]:
+    proxy = Mock()
+    variables = {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": SECRET, "https_proxy": proxy.url}
+    message = try_store(cluster, proxy, variables, f"ringmain.tier.endpoint=https://127.0.0.1:{proxy.server_port}")
+    return [] if re.search("proxy|tunnel", message) and "403" in message and "s3:" not in message.replace("s3://", "") else [message]
+
+
+@scenario(Tier.CI, nodes="")
+def the_stores_certificate_authority_is_trusted_for_sts_only_at_the_stores_endpoint(cluster: Cluster) -> list[str]:
+    identity = certificates.issue(cluster.folder / "store", "/CN=store", names="IP:127.0.0.1")
+    store, separate = Mock(identity), Mock(identity)
+    (cluster.folder / "token").write_text("a.b+c\n")
+    web = {"AWS_WEB_IDENTITY_TOKEN_FILE": f"{cluster.folder}/token", "AWS_ROLE_ARN": "arn:aws:iam::1:role/r"}
+    elsewhere = web | {"AWS_ENDPOINT_URL_STS": separate.url}
+    trust = f"ringmain.tier.ca.file={identity.certificate}"
+    return differences({
+        "the store as STS": ("web/session", try_store(cluster, store, web, trust)),
+        "a separate STS is refused": (True, "certificate" in try_store(cluster, store, elsewhere, trust)),
+        "with AWS_CA_BUNDLE": ("web/session", try_store(cluster, store, elsewhere | {"AWS_CA_BUNDLE": str(identity.certificate)}, trust)),
+    })  # fmt: skip
+
+
+class Expiring(Mock):
+    """Issues MinIO's keys. They expire in 15 minutes and 70 seconds."""
+
+    def issue(self, name: str) -> dict[str, str]:
+        self.renewal_count += 1
+        expiration = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 15 * 60 + 70))
+        return {"AccessKeyId": ACCESS_KEY, "SecretAccessKey": SECRET_KEY, "Expiration": expiration}
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def temporary_credentials_are_renewed_fifteen_minutes_before_they_expire(cluster: Cluster) -> list[str]:
+    mock = Expiring()
+    with Minio(cluster.folder) as store:
+        cluster.settings |= {key: value for key, value in store.settings().items() if key.startswith("ringmain.")}
+        cluster.node(1).environment = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": f"{mock.url}/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "a.b+c"}
+        began = time.monotonic()
+        cluster.start()
+        cluster.create("orders", *TIERED, replicas=1)
+        fill(cluster, "orders", range(2))
+        wait_for_upload(cluster, "orders", 1)
+        first_count = mock.renewal_count
+        require(lambda: mock.renewal_count > first_count, "the keys are renewed")  # the backup makes requests
+        seconds = time.monotonic() - began
+        fill(cluster, "orders", [2])
+        wait_for_upload(cluster, "orders", 2)
+        return [f"the keys were renewed after only {seconds:.0f} s"] * (seconds < 69)
 
 
 @scenario(Tier.ALL, nodes="")

@@ -169,6 +169,41 @@ static void a_wrong_clock_is_corrected_and_wrong_settings_are_named(void **state
     fixture_close(&f);
 }
 
+static void write_keys(struct fixture *fixture, const char *id)
+{
+    char text[128];
+    int length = snprintf(text, sizeof text, "aws.access.key.id=%s\naws.secret.access.key=hush\n", id);
+    assert_int_equal(fs_write_file(io_fs(fixture->io), "/keys", text, (size_t)length), ERR_OK);
+}
+
+/* The request that starts a renewal is still signed with the old keys, so this returns the result of the next one. */
+static enum err put_after(struct fixture *fixture, int seconds)
+{
+    struct call call;
+    sim_run_for(fixture->sim, seconds * SECOND_NS);
+    fixture_put(fixture, &call, "k", "v");
+    sim_run_for(fixture->sim, SECOND_NS);
+    return fixture_put(fixture, &call, "k", "v");
+}
+
+static void a_credentials_file_is_read_every_minute_and_its_keys_outlast_it(void **state)
+{
+    struct fixture f;
+    fixture_open(&f, 1);
+    f.settings.access_key_id = f.settings.secret_access_key = NULL;
+    f.settings.credentials_file = "/keys";
+    write_keys(&f, SIM_STORE_ACCESS_KEY);
+    assert_int_equal(put_after(&f, 0), ERR_OK);
+    write_keys(&f, "unknown");
+    assert_int_equal(put_after(&f, 50), ERR_OK);
+    assert_int_equal(put_after(&f, 10), ERR_AUTHENTICATION);
+    write_keys(&f, SIM_STORE_ACCESS_KEY); /* rejected keys are replaced without waiting for the minute */
+    assert_int_equal(put_after(&f, 1), ERR_OK);
+    assert_int_equal(fs_unlink(io_fs(f.io), "/keys"), ERR_OK);
+    assert_int_equal(put_after(&f, 61), ERR_OK);
+    fixture_close(&f);
+}
+
 static void a_listing_has_every_key_of_its_prefix_once(void **state)
 {
     struct fixture f;
@@ -275,6 +310,7 @@ int main(void)
         cmocka_unit_test(a_failing_store_never_yields_wrong_bytes),
         cmocka_unit_test(a_store_that_is_down_fails_a_request_after_its_retries),
         cmocka_unit_test(a_wrong_clock_is_corrected_and_wrong_settings_are_named),
+        cmocka_unit_test(a_credentials_file_is_read_every_minute_and_its_keys_outlast_it),
         cmocka_unit_test(a_listing_has_every_key_of_its_prefix_once),
         cmocka_unit_test(a_file_is_stored_only_with_its_checksum),
         cmocka_unit_test(paced_uploads_do_not_delay_a_read),
