@@ -5,6 +5,8 @@
 #include "tests/unit/core/objects/encrypt.h"
 #include "tests/unit/core/remote_read/fixture.h"
 
+#include <zstd.h>
+
 static void write_segments(int segments, int batches, size_t batch_bytes)
 {
     for (int i = 0; i < segments * batches; i++) {
@@ -273,6 +275,49 @@ static void an_encrypted_segment_is_read_in_whole_chunks_once_its_key_is_there(v
     EVP_PKEY_free(pair);
 }
 
+/* Replaces the log of the first segment with a zstd frame for each chunk. Indexes are never compressed. */
+static void compress_segment(size_t chunk_bytes)
+{
+    static uint8_t object[LOG_BYTES];
+    uint8_t sizes[256] = {[8] = 4}, frame[512]; /* the count, a base of 0, the width, and the sizes */
+    char text[2048];
+    struct page json = {text, 0, sizeof text};
+    size_t size = (size_t)written.segments[0].size_bytes, length = 0, sizes_length = 9;
+    for (size_t pos = 0; pos < size; pos += chunk_bytes, sizes_length += 4) {
+        size_t stored =
+            ZSTD_compress(object + length, LOG_BYTES - length, log_bytes + pos, size_min(chunk_bytes, size - pos), 1);
+        assert_true(!ZSTD_isError(stored) && sizes_length + 4 <= sizeof sizes);
+        put_u32(sizes + sizes_length, (uint32_t)stored);
+        length += stored;
+    }
+    put_u32(sizes, (uint32_t)(sizes_length - 9) / 4);
+    sim_store_put(sim, key_of(0, OBJECT_LOG), slice_of(object, length));
+    struct slice plain = sim_store_get(sim, key_of(0, OBJECT_MANIFEST));
+    const uint8_t *from = memmem(plain.data, plain.length, "\"segmentIndexes\"", strlen("\"segmentIndexes\""));
+    const uint8_t *to = memmem(plain.data, plain.length, "\"compression\"", strlen("\"compression\""));
+    page_add(&json,
+             "{\"version\":\"1\",%.*s\"compression\":true,\"chunkIndex\":{\"type\":\"variable\","
+             "\"originalChunkSize\":%zu,\"originalFileSize\":%zu,\"transformedChunks\":\"",
+             (int)(to - from), (const char *)from, chunk_bytes, size);
+    base64_encode(BASE64_STANDARD, slice_of(frame, ZSTD_compress(frame, sizeof frame, sizes, sizes_length, 1)), &json);
+    page_add(&json, "\"}}");
+    sim_store_put(sim, key_of(0, OBJECT_MANIFEST), slice_of(text, json.length));
+}
+
+static void a_compressed_segment_is_read_from_any_offset(void **state)
+{
+    fixture_open(12);
+    write_segments(2, 300, 16000);
+    compress_segment(1 << 20);
+    fetch_all(1 << 20);
+    assert_in_range(sim_store_stats(sim)->get_bytes, 0, written.positions[written.count] * 2 / 3);
+    for (int i = 0; i < 10; i++) {
+        run_for(31 * SECOND_NS); /* empties the cache */
+        consumer_check(fetch(random_offset() / 2, 1000));
+    }
+    fixture_close();
+}
+
 static void expect_aborted(int64_t offset, int32_t max_bytes, const char *expected)
 {
     char found[64] = "";
@@ -508,6 +553,7 @@ int main(void)
         cmocka_unit_test(a_missing_or_damaged_object_fails_only_its_own_offsets),
         cmocka_unit_test(an_offset_index_that_points_too_far_makes_nobody_skip_records),
         cmocka_unit_test(an_encrypted_segment_is_read_in_whole_chunks_once_its_key_is_there),
+        cmocka_unit_test(a_compressed_segment_is_read_from_any_offset),
         cmocka_unit_test(aborted_transactions_are_listed_wherever_their_markers_are),
         cmocka_unit_test(a_restarted_replica_keeps_its_remote_state_through_a_power_cut_and_a_move),
         cmocka_unit_test(local_segments_go_only_when_a_power_cut_cannot_lose_their_producers),

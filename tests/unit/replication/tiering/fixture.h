@@ -95,7 +95,7 @@ try_alter(int8_t type, const char *const *settings)
     struct incremental_alter_configs_request_alterable_config configs[SETTINGS_MAX];
     struct incremental_alter_configs_request_alter_configs_resource resource = {
         .resource_type = type,
-        .resource_name = slice_from_string(type == OF_TOPIC ? "t" : ""),
+        .resource_name = type == OF_TOPIC ? topic.name : SLICE_LITERAL(""),
         .configs.items = configs};
     for (; *settings != NULL; settings++)
         configs[resource.configs.count++] = (struct incremental_alter_configs_request_alterable_config){

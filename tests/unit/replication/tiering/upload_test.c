@@ -212,6 +212,63 @@ static void an_open_transaction_holds_the_upload_back(void **state)
     assert_false(remote_log_span_from(replica_of(topic.id), 4).segment->is_txn_index_empty);
 }
 
+static void internal_topics_are_not_tiered_whatever_their_settings(void **state)
+{
+    static const char *const names[] = {"__transaction_state", CATALOG_TOPIC};
+    create(SETTINGS(TIERED, SMALL));
+    const struct topic tiered = topic;
+    abort_transaction(begin_transaction());
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        topic.name = slice_from_string(names[i]);
+        alter(SETTINGS(TIERED, "cleanup.policy=delete", "segment.ms=1000", "local.retention.ms=1"));
+    }
+    topic = tiered;
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 3);
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        const struct image *image = handler.host.broker->shards[0].image;
+        const struct partition *partition = replica_of(image_topic_by_name(image, slice_from_string(names[i]))->id);
+        assert_true(partition_log_end(partition) > 0 && log_local_start_offset(partition->log) == 0);
+        assert_null(remote_log_of(partition));
+    }
+}
+
+static void expect_boundary(int64_t kind, int64_t offset, int32_t leader_epoch)
+{
+    struct list_offsets_request_list_offsets_partition part = {.current_leader_epoch = -1, .timestamp = kind};
+    struct list_offsets_request_list_offsets_topic asked = {.name = topic.name, .partitions = {&part, 1}};
+    struct list_offsets_request request = {.replica_id = -1, .topics = {&asked, 1}, .timeout_ms = 1000};
+    struct list_offsets_response response;
+    handler_ask(API_LIST_OFFSETS, &request, &response);
+    const struct list_offsets_response_list_offsets_partition_response *answer =
+        response.topics.items[0].partitions.items;
+    assert_int_equal(answer->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(answer->offset, offset);
+    assert_int_equal(answer->leader_epoch, leader_epoch);
+}
+
+static void list_offsets_gives_each_boundary_with_the_epoch_of_its_record(void **state)
+{
+    enum { EARLIEST = -2, EARLIEST_LOCAL = -4, LATEST_TIERED = -5, COUNT = 5 };
+    struct meta_record election;
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=200"));
+    expect_boundary(LATEST_TIERED, -1, -1);
+    meta_record_init(&election, META_PARTITION_CHANGE);
+    election.partition_change.topic_id = topic.id;
+    election.partition_change.partition_id = 0;
+    election.partition_change.leader = 1;
+    for (int i = 0; i < COUNT; i++) { /* the epoch of each record equals its offset */
+        produce(1);
+        handler_commit(&election);
+    }
+    pass(SETTLE_MS);
+    expect_boundary(EARLIEST, 0, 0);
+    expect_boundary(EARLIEST_LOCAL, 2, 2);
+    expect_boundary(LATEST_TIERED, 3, 3);
+    delete_records(&topic, 1);
+    expect_boundary(EARLIEST, 1, 1);
+}
+
 static void an_outage_of_the_store_only_delays_uploads(void **state)
 {
     create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
@@ -323,6 +380,8 @@ int main(void)
         TIERING_TEST(each_segment_has_the_producer_state_at_its_end_also_after_a_restart),
         TIERING_TEST(a_lost_remote_snapshot_is_replaced_by_the_one_at_the_local_start),
         TIERING_TEST(an_open_transaction_holds_the_upload_back),
+        TIERING_TEST(internal_topics_are_not_tiered_whatever_their_settings),
+        TIERING_TEST(list_offsets_gives_each_boundary_with_the_epoch_of_its_record),
         TIERING_TEST(an_outage_of_the_store_only_delays_uploads),
         TIERING_TEST(a_stop_does_not_wait_for_the_store_and_its_abandoned_uploads_are_deleted),
         TIERING_TEST(a_damaged_segment_is_not_uploaded_until_it_is_repaired),
