@@ -20,7 +20,7 @@ enum {
     UPLOAD_RETRY_MS = 5000,
     UPLOAD_BACKOFF_MIN_MS = 100,
     UPLOAD_BACKOFF_MAX_MS = 5000,
-    UPLOAD_LONG_PAUSE_MS = 60000,
+    UPLOAD_DAMAGE_PAUSE_MS = 60000,
     UPLOAD_EPOCH_LINE_BYTES = 34,
 };
 
@@ -232,7 +232,7 @@ static void upload_check_oldest(struct upload *upload, const struct partition *p
              "or remote.log.manager.copy.max.bytes.per.second",
              "topic=%s partition=%d offset=%lld", partition->topic, partition->index,
              (long long)upload->segment.base_offset);
-        upload_pause(owner, "an upload took too long", UPLOAD_LONG_PAUSE_MS);
+        upload_pause(owner, "an upload took too long", UPLOAD_BACKOFF_MAX_MS);
     }
     if (is_overdue || upload_is_obsolete(upload, partition))
         upload_cancel_all(owner);
@@ -355,7 +355,7 @@ static void upload_fail_reading(struct upload *upload, const struct partition *p
              "a segment is not uploaded because it is damaged or cannot be read; later ones wait for it",
              "topic=%s partition=%d segment=%020lld error=\"%s\"", partition->topic, partition->index,
              (long long)upload->segment.base_offset, err_text(err));
-        upload_pause(owner, "a local segment is damaged", UPLOAD_LONG_PAUSE_MS);
+        upload_pause(owner, "a local segment is damaged", UPLOAD_DAMAGE_PAUSE_MS);
     } else if (err != ERR_CANCELED) {
         upload_pause(owner, "a local segment cannot be read", UPLOAD_BACKOFF_MIN_MS);
     }
@@ -476,7 +476,7 @@ static void upload_put_done(struct s3_request *request)
     struct tier_partition *owner = upload->owner;
     worker_note_store(owner->worker, request);
     if (request->err == ERR_CORRUPT && upload->backoff_ms == UPLOAD_BACKOFF_MAX_MS) { /* the file may have changed */
-        upload_pause(owner, upload_store_problem(request->err), UPLOAD_LONG_PAUSE_MS);
+        upload_pause(owner, upload_store_problem(request->err), UPLOAD_DAMAGE_PAUSE_MS);
         upload_cancel_all(owner);
         return;
     }

@@ -363,8 +363,10 @@ static void an_upload_that_is_too_slow_to_finish_is_reported(void **state)
     assert_int_equal(try_alter(OF_BROKER, SETTINGS("remote.log.manager.copy.max.bytes.per.second=1000"))->error_code,
                      KAFKA_ERROR_NONE);
     alter(SETTINGS(TIERED));
-    pass(GIVEN_UP_MS + SETTLE_MS);
+    pass(GIVEN_UP_MS + 4000);
     assert_string_equal(status().copy_state, "an upload took too long");
+    pass(SETTLE_MS);
+    assert_string_equal(status().copy_state, "uploading");
     assert_int_equal(*metrics_remote_at(replica_of(topic.id)->remote_counts, METRIC_REMOTE_COPY_ERRORS), 1);
 }
 
