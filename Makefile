@@ -3,7 +3,7 @@
 #
 #   make            build/ringmain               make SAN=address|thread|undefined   the same in build-<san>/
 #   make test T=produce   builds and runs the unit tests whose path has "produce", without optimization, in build-debug/
-#   make check      lint, unit tests, simulations, and tests of the binary with the clients found on this machine
+#   make check      quick lint, unit tests, simulations, and tests of the binary with the clients found on this machine
 #   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
 #   make install, make uninstall, make deb   see docs/install.md
@@ -76,7 +76,7 @@ endif
 
 Q := $(if $(V),,@)
 
-.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
+.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint lint-quick format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
 $(BUILD)/%.o: %.c
@@ -151,7 +151,10 @@ docs: tests
 	RINGMAIN_WRITE_DOCS=1 $(BUILD)/tests/unit/net/handlers/document_test >/dev/null
 	RINGMAIN_WRITE_DOCS=1 $(BUILD)/tests/unit/core/metrics/metrics_test >/dev/null
 
-lint:
+lint: lint-quick
+	$(Q)tests/lint/tidy.sh
+
+lint-quick:
 	$(Q)tests/lint/run.sh
 
 # The layout of files that lint looks at as new, and comments that are too long.
@@ -169,7 +172,7 @@ unit-programs: $(UNIT_BIN)
 unit: $(if $(T),$(UNIT_BIN),tests)
 	$(Q)tests/support/run_unit.sh $(BUILD) '$(T)'
 
-check: lint tests
+check: lint-quick tests
 	$(Q)tests/support/run_check.sh $(BUILD)
 
 check-all: $(if $(PARTS),tests,check)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The usual tools on new files (new_files.sh says which): clang-format and clang-tidy on C, shellcheck, ruff and mypy on
+# The usual tools on new files (new_files.sh says which): clang-format on C, shellcheck, ruff and mypy on
 # Python, gofmt and go vet. A tool that is not installed is named and passed over, or is a failure with RINGMAIN_REQUIRE_ALL=1;
 # tools.sh installs them.
 set -u
@@ -30,9 +30,6 @@ check_c() {
     local files
     new files '\.[ch]$' || return
     have clang-format && { clang-format --dry-run --Werror "${files[@]}" || fail; }
-    have clang-tidy || return
-    printf '%s\0' "${files[@]}" | xargs -0 -n 8 -P "$(nproc)" sh -c 'clang-tidy --quiet "$@" -- \
-        -x c -std=gnu11 -D_GNU_SOURCE -DRINGMAIN_VERSION="\"lint\"" -I. 2>/dev/null' tidy || fail
 }
 
 check_shell() {

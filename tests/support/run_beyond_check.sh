@@ -6,8 +6,10 @@ cd "$(dirname "$0")/../.." || exit
 build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="restarts sanitizers faults conformance clusters packaging tuning peers instrumented benchmark"
+ci="tidy restarts sanitizers faults conformance clusters packaging tuning peers instrumented benchmark"
 rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites mutations old_kernel"
+
+part_tidy() { step clang-tidy 600 tests/lint/tidy.sh; }
 
 part_restarts() { # these measure times, so nothing runs beside them
     run restart 400 tests/limits/restart.sh "$binary"

@@ -6,14 +6,16 @@ cd "$(dirname "$0")/../.."
 build=$1
 . tests/support/totals.sh
 
-for tool in clang-format clang-tidy shellcheck ruff mypy gofmt; do
+for tool in clang-format shellcheck ruff mypy gofmt; do
     PATH=build/lint/bin:$PATH installed $tool || skip "lint with $tool" "it is not installed"
 done
 
 run simulations 2400 nice -n 19 tests/support/run_sim.sh "$build" &
+nice -n 10 tests/interop/setup.sh >/dev/null & # what the clients need, and Kafka's tools for all of them
+setup=$!
 # Without brokers beside it: the kernel counts the locked memory of all of a user's rings together, and a test has little.
 run unit 600 tests/support/run_unit.sh "$build"
-tests/interop/setup.sh >/dev/null # what the clients need, and Kafka's tools for all of them
+wait "$setup"
 run cluster 300 python3 tests/cluster/run.py "$build/ringmain" --tier check &
 run stored 100 python3 tests/crash/stored.py "$build/ringmain" &
 run interop 900 tests/interop/run.sh "$build/ringmain"

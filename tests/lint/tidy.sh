@@ -1,0 +1,14 @@
+#!/bin/bash
+# clang-tidy on the new C files (new_files.sh says which). It takes longer than all other checks together, so `make lint` and CI
+# run it, and `make check` does not. Without clang-tidy it says so, or fails with RINGMAIN_REQUIRE_ALL=1.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+PATH=$PWD/build/lint/bin:$PATH
+if ! command -v clang-tidy >/dev/null; then
+    echo "lint: clang-tidy is not installed; tests/lint/tools.sh installs it"
+    [ -z "${RINGMAIN_REQUIRE_ALL:-}" ]
+    exit
+fi
+tests/lint/new_files.sh '\.[ch]$' | xargs -r -d '\n' -n 8 -P "$(nproc)" sh -c 'clang-tidy --quiet "$@" -- \
+    -x c -std=gnu11 -D_GNU_SOURCE -DRINGMAIN_VERSION="\"lint\"" -I. 2>/dev/null' tidy
+echo "clang-tidy: clean"
