@@ -180,8 +180,9 @@ static bool read_all(struct cluster_txns *txns, int64_t until_ns)
     memset(txns->seen, 0, sizeof txns->seen);
     for (int32_t i = 0; i < CLUSTER_TXNS_PARTITIONS; i++) {
         int64_t next = 0, marker = -1;
-        while (read_partition(txns, i, &next, &marker) != ERR_OK) {
-            if (is_late(txns, until_ns)) {
+        /* A reader that advances is not late: each response has at most one remote segment, and there can be many. */
+        for (int64_t before = 0; read_partition(txns, i, &next, &marker) != ERR_OK; before = next) {
+            if (next == before && is_late(txns, until_ns)) {
                 snprintf(txns->why, sizeof txns->why, "K10: a transaction stays open in partition %d at offset %lld",
                          (int)i, (long long)next);
                 return false;
