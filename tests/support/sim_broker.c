@@ -101,7 +101,7 @@ static void stop_now(struct io_msg *msg, struct io *io)
     broker_stop(CONTAINER_OF(msg, struct sim_broker, stop)->broker);
 }
 
-void sim_broker_stop(struct sim_broker *host)
+bool sim_broker_try_stop(struct sim_broker *host)
 {
     int control = sim_node_shards(host->node) - 1;
     host->stop.run = stop_now;
@@ -111,9 +111,18 @@ void sim_broker_stop(struct sim_broker *host)
         assert_true(sim_now_ns(host->sim) < until_ns);
         assert_true(sim_step(host->sim));
     }
-    assert_true(broker_stopped_cleanly(host->broker));
+    bool is_clean = broker_stopped_cleanly(host->broker);
     broker_free(host->broker);
-    expect_no_leaks(host);
+    if (is_clean)
+        expect_no_leaks(host);
+    else /* the process exits without freeing anything */
+        sim_node_crash(host->node, SIM_KILL);
+    return is_clean;
+}
+
+void sim_broker_stop(struct sim_broker *host)
+{
+    assert_true(sim_broker_try_stop(host));
 }
 
 void sim_broker_close(struct sim_broker *host)

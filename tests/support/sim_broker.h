@@ -33,6 +33,7 @@ struct io *sim_broker_other_io(struct sim_broker *host);
 void sim_broker_turn(struct sim_broker *host);
 /* Stops the broker; asserts that it ended cleanly and left nothing behind but its disk. */
 void sim_broker_stop(struct sim_broker *host);
+bool sim_broker_try_stop(struct sim_broker *host); /* the same, but it returns whether the stop was clean */
 /* Starts it again after that, and returns before it is ready. */
 void sim_broker_boot(struct sim_broker *host);
 /* The same where the start may be refused: the node is off then, and `why` says the reason. */

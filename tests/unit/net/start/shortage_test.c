@@ -68,11 +68,12 @@ static int16_t commit_soon(const struct topic *topic)
     return error;
 }
 
-static void restart(bool clean)
+static void restart(bool stops, int64_t free_bytes)
 {
+    enum { CHECKPOINTS_BYTES = 4096 };
     client_close(&handler.client);
-    if (clean)
-        sim_broker_stop(&handler.host);
+    if (stops)
+        assert_int_equal(sim_broker_try_stop(&handler.host), free_bytes >= CHECKPOINTS_BYTES);
     else
         sim_node_crash(handler.host.node, SIM_KILL);
     sim_broker_boot(&handler.host);
@@ -122,7 +123,7 @@ static void on_a_full_drive_the_broker_starts(void **state)
         bool is_known = i % 3 == 0;
         if (is_known)
             wait_for(3);
-        restart(!is_known && i % 2 == 0); /* with nothing left a stop writes nothing, and is not a clean one */
+        restart(!is_known && i % 2 == 0, left_over[i / 2]);
         assert_int_equal(delete_topic(topic.name), KAFKA_ERROR_NONE);
         sim_disk_set_free(disk(), ROOMY_BYTES);
         wait_for(3);
