@@ -246,6 +246,7 @@ static int64_t compacted_bytes(void)
     for (int i = 0; i < 4; i++) {
         fill();
         take_snapshot();
+        log_save_aborted(first()->log); /* or the cleaner waits a minute for the next checkpoint */
         compact();
     }
     return log_size_bytes(first()->log);
