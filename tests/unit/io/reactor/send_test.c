@@ -22,7 +22,16 @@ static uint8_t memory_byte(uint64_t at)
     return (uint8_t)(at * 40503u >> 5);
 }
 
-static uint8_t memory[1 << 20];
+static uint8_t memory[1 << 20], file_bytes[FILE_BYTES];
+
+static int fill_patterns(void **state)
+{
+    for (uint64_t i = 0; i < sizeof(file_bytes); i++)
+        file_bytes[i] = file_byte(i);
+    for (uint64_t i = 0; i < sizeof(memory); i++)
+        memory[i] = memory_byte(i);
+    return 0;
+}
 
 struct stream {
     struct io_send send;
@@ -53,14 +62,8 @@ static int setup_with(void **state, enum machine_transport transport)
     scratch_open(&env->scratch);
     scratch_file(&env->scratch, "pieces", path);
     assert_int_equal(io_open_now(env->io, path, FS_READ | FS_WRITE | FS_CREATE, &env->file), ERR_OK);
-    uint8_t *bytes = malloc(FILE_BYTES);
-    for (uint64_t i = 0; i < FILE_BYTES; i++)
-        bytes[i] = file_byte(i);
-    assert_int_equal(fs_write(io_fs(env->io), env->file, bytes, FILE_BYTES, 0), ERR_OK);
+    assert_int_equal(fs_write(io_fs(env->io), env->file, file_bytes, FILE_BYTES, 0), ERR_OK);
     assert_int_equal(fs_sync(io_fs(env->io), env->file), ERR_OK);
-    free(bytes);
-    for (uint64_t i = 0; i < sizeof(memory); i++)
-        memory[i] = memory_byte(i);
     *state = env;
     return 0;
 }
@@ -148,15 +151,23 @@ static void random_pieces(struct env *env, struct stream *stream, struct prng *p
     stream->send = (struct io_send){.done = stream_done, .pieces = stream->pieces, .count = count};
 }
 
-static uint8_t expected_byte(struct stream *stream)
+static void expect_bytes(struct stream *stream, const uint8_t *bytes, size_t length)
 {
-    while (stream->in_piece == stream->pieces[stream->piece].length) {
-        stream->piece++;
-        stream->in_piece = 0;
+    while (length > 0) {
+        while (stream->in_piece == stream->pieces[stream->piece].length) {
+            stream->piece++;
+            stream->in_piece = 0;
+        }
+        const struct io_piece *piece = &stream->pieces[stream->piece];
+        const uint8_t *expected = (piece->data != NULL ? piece->data : file_bytes + piece->pos) + stream->in_piece;
+        size_t count = size_min(length, piece->length - stream->in_piece);
+        if (memcmp(bytes, expected, count) != 0)
+            fail_msg("the answer differs within %zu bytes from byte %llu", count, (unsigned long long)stream->checked);
+        stream->in_piece += count;
+        stream->checked += count;
+        bytes += count;
+        length -= count;
     }
-    const struct io_piece *piece = &stream->pieces[stream->piece];
-    size_t at = stream->in_piece++;
-    return piece->data != NULL ? piece->data[at] : file_byte((uint64_t)piece->pos + at);
 }
 
 /* Reads at most `limit` bytes of what has come. */
@@ -168,10 +179,7 @@ static void peer_reads(struct stream *stream, size_t limit)
         if (n < 0 && errno == EAGAIN)
             break;
         assert_true(n > 0);
-        for (ssize_t i = 0; i < n; i++)
-            if (buffer[i] != expected_byte(stream))
-                fail_msg("byte %llu of the answer differs", (unsigned long long)(stream->checked + (uint64_t)i));
-        stream->checked += (uint64_t)n;
+        expect_bytes(stream, buffer, (size_t)n);
         limit -= (size_t)n;
     }
     stream->all = stream->done && stream->checked == stream->total;
@@ -386,5 +394,5 @@ int main(void)
         ON_EVERY_TRANSPORT(an_empty_answer_completes),
         ON_EVERY_TRANSPORT(a_greedy_peer_does_not_starve_the_others),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, fill_patterns, NULL);
 }
