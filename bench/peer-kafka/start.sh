@@ -12,9 +12,8 @@ dir=$1
 command -v java >/dev/null || { echo "no java on this machine" >&2; exit 1; }
 [ -f build/kafka/libs/.complete ] || command -v mvn >/dev/null || { echo "no mvn on this machine" >&2; exit 1; }
 tests/support/kafka_jars.sh >&2
-free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
 cores=$(echo "${CPUS:-$(seq -s, "$(nproc)")}" | tr ',' '\n' | wc -l)
-port=$(free_port) controller=$(free_port)
+port=$(python3 tests/harness/ports.py) controller=$(python3 tests/harness/ports.py)
 mkdir -p "$dir"
 cat >"$dir/server.properties" <<EOF
 process.roles=broker,controller

@@ -4,11 +4,15 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 RINGMAIN = os.path.join(ROOT, "build", "ringmain")
 LIMIT = os.path.join(ROOT, "build", "bench", "limits", "limit")
+
+sys.path.insert(0, ROOT)
+from tests.harness.ports import free_port
 
 
 class Cores:
@@ -23,13 +27,6 @@ class Cores:
     @staticmethod
     def pin(cpus):
         return ["taskset", "-c", ",".join(map(str, cpus))]
-
-
-def free_port():
-    import socket
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 def cpu_seconds(pid):

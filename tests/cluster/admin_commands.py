@@ -8,7 +8,8 @@ import subprocess
 import tarfile
 from typing import Any
 
-from tests.harness.nodes import Cluster, free_port, wait_for
+from tests.harness.nodes import Cluster, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 
 SMALL = {"ringmain.shards": "1", "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1"}

@@ -19,7 +19,8 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from tests.harness.nodes import Cluster, Plan, free_port
+from tests.harness.nodes import Cluster, Plan
+from tests.harness.ports import free_port
 
 SOCKET = "RINGMAIN_CLUSTER_SOCKET"
 DEEDS = ("stop", "start", "kill", "pause", "resume")

@@ -10,7 +10,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent, free_port, wait_for
+from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 
 SEED = os.environ.get("RINGMAIN_SEED", "1")

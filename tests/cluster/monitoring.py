@@ -15,7 +15,8 @@ import time
 from pathlib import Path
 
 from tests.harness import frames
-from tests.harness.nodes import TOP, Cluster, Node, free_port, wait_for
+from tests.harness.nodes import TOP, Cluster, Node, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
 
 SMALL = {

@@ -11,7 +11,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from tests.harness import frames, wire
-from tests.harness.nodes import Cluster, Node, Plan, free_port, wait_for
+from tests.harness.nodes import Cluster, Node, Plan, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
 
 Entity = list[tuple[str, str | None]]

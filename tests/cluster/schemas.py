@@ -16,7 +16,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from tests.harness import frames, programs
-from tests.harness.nodes import TOP, Cluster, end_with_parent, free_port, wait_for
+from tests.harness.nodes import TOP, Cluster, end_with_parent, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
 
 APICURIO = "io.apicurio:apicurio-registry-app:2.3.1.Final:tar.gz:all"

@@ -19,7 +19,8 @@ from tests.cluster.migration import compile_java
 from tests.harness import frames
 from tests.harness.broker import Broker
 from tests.harness.certificates import Identity, issue, openssl
-from tests.harness.nodes import JAVA, TOP, Cluster, free_port, wait_for
+from tests.harness.nodes import JAVA, TOP, Cluster, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
 
 HOST, PASSWORD, KEY_PASSWORD, PATIENCE = "127.0.0.1", "store-Secret-1", "key-Secret-2", 90

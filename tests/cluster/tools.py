@@ -9,7 +9,8 @@ import threading
 import time
 from typing import Any
 
-from tests.harness.nodes import Cluster, Node, free_port, wait_for
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 
 PROMISED_SECONDS = 3.0

@@ -6,7 +6,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from tests.harness import wire
-from tests.harness.nodes import Node, free_port, wait_for
+from tests.harness.nodes import Node, wait_for
+from tests.harness.ports import free_port
 from tests.harness.sasl_client import Connection, plain_users
 
 ADMIN = "admin"

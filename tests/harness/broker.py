@@ -13,7 +13,8 @@ import threading
 from pathlib import Path
 from typing import Any
 
-from tests.harness.nodes import end_with_parent, free_port, wait_for
+from tests.harness.nodes import end_with_parent, wait_for
+from tests.harness.ports import free_port
 
 START_SECONDS, STOP_SECONDS = 60, 130
 

@@ -29,7 +29,8 @@ from io import BufferedReader
 from pathlib import Path
 from xml.etree import ElementTree
 
-from tests.harness.nodes import START_SECONDS, TOP, Cluster, end_with_parent, free_port, wait_for
+from tests.harness.nodes import START_SECONDS, TOP, Cluster, end_with_parent, wait_for
+from tests.harness.ports import free_port
 
 MINIO = TOP / "build/minio/bin/minio"
 ACCESS_KEY, SECRET_KEY = "testkey", "testsecret123"

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.harness.network import Network, enter
+from tests.harness.ports import free_port
 from tests.harness.results import Skip
 
 TOP = Path(__file__).resolve().parents[2]
@@ -44,13 +45,6 @@ def wait_for(condition: Callable[[], bool], seconds: float, pause: float = 0.05)
             return True
         time.sleep(pause)
     return condition()
-
-
-def free_port(host: str) -> int:
-    with socket.socket() as s:
-        s.bind((host, 0))
-        port: int = s.getsockname()[1]
-        return port
 
 
 @dataclass

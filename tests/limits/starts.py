@@ -13,7 +13,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.broker import Broker
-from tests.harness.nodes import free_port, wait_for
+from tests.harness.nodes import wait_for
+from tests.harness.ports import free_port
 from tests.harness.results import Results
 
 CONTAINER_BYTES = 300 << 20

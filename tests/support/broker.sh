@@ -2,7 +2,8 @@
 #   broker_start BINARY DIR [key=value ...]   sets broker_pid, broker_port, broker_address; waits for the port
 #   broker_stop [SIGNAL]                      TERM by default; waits for the end
 
-free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
+ports_script=$(realpath "${BASH_SOURCE[0]%/*}/../harness/ports.py")
+free_port() { python3 "$ports_script"; }
 
 broker_launch() { # BINARY DIR PORT [key=value ...]
     local binary=$1 dir=$2 port=$3 args=() setting

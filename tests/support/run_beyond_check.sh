@@ -48,6 +48,7 @@ limits() {
     run limits 400 tests/limits/run.sh "$binary"
     run tuning 300 tests/tuning/run.sh "$binary"
     run accounting 200 python3 tests/support/accounting_test.py "$build"
+    run ports 100 python3 tests/support/ports_test.py
 }
 
 part_faults() (
