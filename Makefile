@@ -103,6 +103,10 @@ $(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
 # Debug information takes most of the time to link them. The programs of `make test` have it.
 $(BUILD)/tests/unit/%_test: LDFLAGS += $(if $(NEEDS),,-Wl,--strip-debug)
 
+# gold links them in less than half the time.
+GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
+$(BUILD)/tests/unit/%_test: private LDFLAGS += $(GOLD)
+
 # With a sanitizer, optimizing these takes longer than all their tests run.
 ifneq ($(SAN),)
 $(BUILD)/net/cli/%.o $(BUILD)/net/tune/%.o $(BUILD)/net/sql/%.o $(BUILD)/net/rest/%.o $(BUILD)/net/client/%.o: CFLAGS += -O0
