@@ -1,20 +1,29 @@
 #include "core/catalog/catalog.h"
 
-struct catalog_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-static uint64_t catalog_hash(struct uuid topic_id, int32_t partition)
+static uint64_t catalog_key_hash(struct catalog_key key)
 {
-    return hash_bytes(topic_id.bytes, sizeof topic_id.bytes, (uint32_t)partition);
+    return hash_bytes(key.topic_id.bytes, sizeof key.topic_id.bytes, (uint32_t)key.partition);
 }
 
 static bool catalog_key_equal(const void *value, const void *key)
 {
-    const struct catalog_log *log = value;
-    const struct catalog_key *wanted = key;
-    return log->partition == wanted->partition && uuid_equal(log->topic_id, wanted->topic_id);
+    const struct catalog_key *stored = value, *wanted = key;
+    return stored->partition == wanted->partition && uuid_equal(stored->topic_id, wanted->topic_id);
+}
+
+void *catalog_map_find(const struct map *map, struct catalog_key key)
+{
+    return map_find(map, catalog_key_hash(key), catalog_key_equal, &key);
+}
+
+bool catalog_map_put(struct map *map, struct catalog_key *value)
+{
+    return map_put(map, catalog_key_hash(*value), value);
+}
+
+void catalog_map_remove(struct map *map, struct catalog_key key)
+{
+    map_remove(map, catalog_key_hash(key), catalog_key_equal, &key);
 }
 
 void catalog_init(struct catalog *catalog, struct mem *mem)
@@ -25,8 +34,7 @@ void catalog_init(struct catalog *catalog, struct mem *mem)
 
 struct catalog_log *catalog_find(const struct catalog *catalog, struct uuid topic_id, int32_t partition)
 {
-    struct catalog_key key = {topic_id, partition};
-    return map_find(&catalog->logs, catalog_hash(topic_id, partition), catalog_key_equal, &key);
+    return catalog_map_find(&catalog->logs, (struct catalog_key){topic_id, partition});
 }
 
 static size_t catalog_segment_bytes(int32_t epoch_count)
@@ -52,8 +60,7 @@ static void catalog_free_log(struct catalog *catalog, struct catalog_log *log)
 
 void catalog_forget(struct catalog *catalog, struct catalog_log *log)
 {
-    struct catalog_key key = {log->topic_id, log->partition};
-    map_remove(&catalog->logs, catalog_hash(key.topic_id, key.partition), catalog_key_equal, &key);
+    catalog_map_remove(&catalog->logs, log->key);
     catalog_free_log(catalog, log);
 }
 
@@ -101,8 +108,8 @@ const struct catalog_segment *catalog_segment_by_id(const struct catalog_log *lo
 struct object_name catalog_segment_name(const struct catalog_log *log, const struct catalog_segment *segment)
 {
     return (struct object_name){.topic = slice_from_string(log->topic),
-                                .topic_id = log->topic_id,
-                                .partition = log->partition,
+                                .topic_id = log->key.topic_id,
+                                .partition = log->key.partition,
                                 .start_offset = segment->start_offset,
                                 .segment_id = segment->id,
                                 .custom_metadata =
@@ -112,9 +119,9 @@ struct object_name catalog_segment_name(const struct catalog_log *log, const str
 struct object_name catalog_purge_marker_name(const struct catalog_log *log)
 {
     return (struct object_name){.topic = slice_from_string(log->topic),
-                                .topic_id = log->topic_id,
-                                .partition = log->partition,
-                                .segment_id = log->topic_id};
+                                .topic_id = log->key.topic_id,
+                                .partition = log->key.partition,
+                                .segment_id = log->key.topic_id};
 }
 
 int32_t catalog_epoch_at(const struct catalog_segment *segment, int64_t offset)
@@ -205,10 +212,9 @@ static struct catalog_log *catalog_add_log(struct catalog *catalog, const struct
     struct catalog_log *log = MEM_NEW(catalog->mem, struct catalog_log);
     if (log == NULL)
         return NULL;
-    log->topic_id = name->topic_id;
-    log->partition = name->partition;
+    log->key = (struct catalog_key){name->topic_id, name->partition};
     log->topic = mem_copy_string(catalog->mem, (const char *)name->topic.data, name->topic.length);
-    if (log->topic != NULL && map_put(&catalog->logs, catalog_hash(log->topic_id, log->partition), log))
+    if (log->topic != NULL && catalog_map_put(&catalog->logs, &log->key))
         return log;
     catalog_free_log(catalog, log);
     return NULL;
@@ -333,7 +339,7 @@ enum err catalog_apply(struct catalog *catalog, const struct catalog_record *rec
 {
     struct catalog_log *log = catalog_find(catalog, record->segment.name.topic_id, record->segment.name.partition);
     if (log != NULL && record->is_update && record->state == CATALOG_DELETE_FINISHED &&
-        uuid_equal(record->segment.name.segment_id, log->topic_id)) {
+        uuid_equal(record->segment.name.segment_id, log->key.topic_id)) {
         log->purge_record_offset = record_offset;
         log->resumed_offset = 0;
         return ERR_OK;

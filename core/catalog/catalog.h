@@ -38,10 +38,19 @@ struct catalog_segment {
     struct manifest_epoch epochs[]; /* ascending */
 };
 
-/* The remote segments of one partition. */
-struct catalog_log {
+struct catalog_key {
     struct uuid topic_id;
     int32_t partition;
+};
+
+/* For a map of structs whose first member is their catalog_key. */
+void *catalog_map_find(const struct map *map, struct catalog_key key);
+bool catalog_map_put(struct map *map, struct catalog_key *value) MUST_CHECK;
+void catalog_map_remove(struct map *map, struct catalog_key key);
+
+/* The remote segments of one partition. */
+struct catalog_log {
+    struct catalog_key key;
     int32_t count;
     struct catalog_segment **segments;
     char *topic;

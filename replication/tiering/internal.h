@@ -156,9 +156,8 @@ struct tier_proposal {
 /* A partition whose remote segments this broker is responsible for: it is the leader, or the topic has been deleted and
  * it leads the partition of __remote_log_metadata that lists them. */
 struct tier_partition {
+    struct catalog_key key;
     struct tier_worker *worker;
-    struct uuid topic_id;
-    int32_t index;
     int32_t leader_epoch; /* -1: the topic has been deleted */
     int64_t since_ns;     /* when this responsibility began */
     int64_t handover_ns;  /* the previous responsibility, of this or another broker, had ended by then */

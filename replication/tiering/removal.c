@@ -241,7 +241,7 @@ static bool removal_may_purge(struct tier_partition *owner, const struct partiti
     struct tier_worker *worker = owner->worker;
     int64_t now_ns = io_now_ns(worker->io);
     bool is_wanted = partition != NULL ? !partition->config->remote_storage_enable
-                                       : image_topic_by_id(worker->context->image, log->topic_id) == NULL;
+                                       : image_topic_by_id(worker->context->image, log->key.topic_id) == NULL;
     if (!is_wanted) {
         owner->purge.made_ns = 0;
         return false;
@@ -307,7 +307,8 @@ static void removal_announce_purge(struct tier_partition *owner, const struct ca
 
 void removal_visit(struct tier_partition *owner, struct partition *partition)
 {
-    const struct catalog_log *log = catalog_find(&owner->worker->remote.catalog, owner->topic_id, owner->index);
+    const struct catalog_log *log =
+        catalog_find(&owner->worker->remote.catalog, owner->key.topic_id, owner->key.partition);
     if (log == NULL || log->count == 0 || worker_block(owner->worker) != TIERING_UNBLOCKED)
         return;
     bool purges = removal_may_purge(owner, partition, log);

@@ -144,7 +144,7 @@ static bool retention_catalog_is_healthy(const struct tier_partition *owner)
     if (topic == NULL || io_now_ns(worker->io) - worker->metadata_ns > TIERING_FRESH_NS)
         return false;
     const struct image_partition *partition =
-        &topic->partitions[catalog_partition_of(owner->topic_id, owner->index, topic->partition_count)];
+        &topic->partitions[catalog_partition_of(owner->key.topic_id, owner->key.partition, topic->partition_count)];
     return partition_has_enough_in_sync(&topic->config, partition->replica_count, partition->isr_count);
 }
 

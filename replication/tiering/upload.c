@@ -317,8 +317,8 @@ static bool upload_describe(struct upload *upload, const struct partition *parti
         (struct catalog_record){.state = CATALOG_COPY_STARTED,
                                 .size_bytes = (int32_t) export->body.length,
                                 .segment = {.name = {.topic = slice_from_string(topic),
-                                                     .topic_id = owner->topic_id,
-                                                     .partition = owner->index,
+                                                     .topic_id = owner->key.topic_id,
+                                                     .partition = owner->key.partition,
                                                      .start_offset = upload->segment.base_offset,
                                                      .segment_id = uuid_from_random(random, io_random(io))},
                                             .end_offset = upload->segment.end_offset - 1,
@@ -504,7 +504,7 @@ static void upload_confirm(struct upload *upload, enum err err)
 {
     struct tier_partition *owner = upload->owner;
     struct tier_worker *worker = owner->worker;
-    const struct catalog_log *log = catalog_find(&worker->remote.catalog, owner->topic_id, owner->index);
+    const struct catalog_log *log = catalog_find(&worker->remote.catalog, owner->key.topic_id, owner->key.partition);
     const struct catalog_segment *listed = catalog_segment_by_id(log, upload->record.segment.name.segment_id);
     worker_visit_soon(owner, TIER_UPLOAD);
     if (err != ERR_OK || listed == NULL || listed->state != CATALOG_COPY_FINISHED) {

@@ -5,27 +5,9 @@
 
 #define OWNER_OF(it) CONTAINER_OF(it, struct tier_partition, link)
 
-struct worker_key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
-static uint64_t worker_hash(struct uuid topic_id, int32_t index)
-{
-    return hash_bytes(topic_id.bytes, sizeof topic_id.bytes, (uint32_t)index);
-}
-
-static bool worker_key_equal(const void *value, const void *key)
-{
-    const struct tier_partition *owner = value;
-    const struct worker_key *wanted = key;
-    return owner->index == wanted->index && uuid_equal(owner->topic_id, wanted->topic_id);
-}
-
 struct tier_partition *worker_find(const struct tier_worker *worker, struct uuid topic_id, int32_t index)
 {
-    struct worker_key key = {topic_id, index};
-    return map_find(&worker->by_id, worker_hash(topic_id, index), worker_key_equal, &key);
+    return catalog_map_find(&worker->by_id, (struct catalog_key){topic_id, index});
 }
 
 /* ---- responsibility for a partition ---- */
@@ -34,7 +16,6 @@ struct tier_partition *worker_find(const struct tier_worker *worker, struct uuid
 static bool worker_release(struct tier_partition *owner)
 {
     struct tier_worker *worker = owner->worker;
-    struct worker_key key = {owner->topic_id, owner->index};
     owner->leader_epoch = TIER_RELEASED_EPOCH;
     upload_cancel_all(owner);
     removal_cancel_all(owner);
@@ -44,7 +25,7 @@ static bool worker_release(struct tier_partition *owner)
         return false;
     worker->remote.handover_ns = io_now_ns(worker->io);
     worker->round.claim_count -= owner->round == worker->round.number;
-    map_remove(&worker->by_id, worker_hash(key.topic_id, key.index), worker_key_equal, &key);
+    catalog_map_remove(&worker->by_id, owner->key);
     list_remove(&owner->link);
     MEM_DELETE(io_mem(worker->io), owner);
     return true;
@@ -70,14 +51,13 @@ static struct tier_partition *worker_claim(struct tier_worker *worker, struct uu
         (owner = MEM_NEW(io_mem(worker->io), struct tier_partition)) == NULL)
         return NULL;
     int64_t now_ns = io_now_ns(worker->io);
-    *owner = (struct tier_partition){.worker = worker,
-                                     .topic_id = topic_id,
-                                     .index = index,
+    *owner = (struct tier_partition){.key = {topic_id, index},
+                                     .worker = worker,
                                      .leader_epoch = leader_epoch,
                                      .since_ns = now_ns,
                                      .handover_ns = leader_epoch == -1 ? now_ns : worker->remote.handover_ns,
                                      .round = worker->round.number};
-    if (!map_put(&worker->by_id, worker_hash(topic_id, index), owner)) {
+    if (!catalog_map_put(&worker->by_id, &owner->key)) {
         MEM_DELETE(io_mem(worker->io), owner);
         return NULL;
     }
@@ -92,7 +72,7 @@ static struct tier_partition *worker_claim(struct tier_worker *worker, struct uu
 
 struct partition *worker_led_partition(const struct tier_partition *owner)
 {
-    struct partition *partition = shard_data_find(owner->worker->data, owner->topic_id, owner->index);
+    struct partition *partition = shard_data_find(owner->worker->data, owner->key.topic_id, owner->key.partition);
     bool is_led = partition != NULL && partition->state == PARTITION_ONLINE && partition->leads &&
                   partition->leader_epoch == owner->leader_epoch;
     return is_led && worker_block(owner->worker) != TIERING_FOREIGN_OWNER ? partition : NULL;
@@ -109,8 +89,10 @@ bool worker_catalog_is_fresh(const struct tier_worker *worker, struct uuid topic
 static void worker_visit(struct tier_partition *owner)
 {
     struct tier_worker *worker = owner->worker;
-    const struct catalog_position *position = remote_shard_position(&worker->remote, owner->topic_id, owner->index);
-    if (!worker_catalog_is_fresh(worker, owner->topic_id, owner->index) || position->current_ns < owner->handover_ns)
+    const struct catalog_position *position =
+        remote_shard_position(&worker->remote, owner->key.topic_id, owner->key.partition);
+    if (!worker_catalog_is_fresh(worker, owner->key.topic_id, owner->key.partition) ||
+        position->current_ns < owner->handover_ns)
         return;
     struct partition *partition = worker_led_partition(owner);
     if (partition != NULL && partition->_follow != NULL) /* it is still truncating or replaying its log */
@@ -175,7 +157,8 @@ static void worker_resume(struct io_hook *hook)
 void worker_count(const struct tier_partition *owner, enum metric metric, uint64_t count)
 {
     struct tier_worker *worker = owner->worker;
-    remote_log_count(worker->context, shard_data_find(worker->data, owner->topic_id, owner->index), metric, count);
+    remote_log_count(worker->context, shard_data_find(worker->data, owner->key.topic_id, owner->key.partition), metric,
+                     count);
 }
 
 void worker_note_store(struct tier_worker *worker, const struct s3_request *request)
@@ -223,16 +206,17 @@ static void worker_look_for_deleted_topics(struct tier_worker *worker)
     MAP_EACH(i, &catalog->logs)
     {
         struct catalog_log *log = catalog->logs.entries[i].value;
-        if (image_topic_by_id(image, log->topic_id) != NULL)
+        if (image_topic_by_id(image, log->key.topic_id) != NULL)
             continue;
         worker->round.settled_offset = -1;
         if (log->count == 0) { /* this may move another entry here, which the next round finds */
             catalog_forget(catalog, log);
             continue;
         }
-        int32_t index = catalog_partition_of(log->topic_id, log->partition, worker->remote.position_count);
-        struct tier_partition *owner =
-            worker_leads_catalog(worker, topic, index) ? worker_claim(worker, log->topic_id, log->partition, -1) : NULL;
+        int32_t index = catalog_partition_of(log->key.topic_id, log->key.partition, worker->remote.position_count);
+        struct tier_partition *owner = worker_leads_catalog(worker, topic, index)
+                                           ? worker_claim(worker, log->key.topic_id, log->key.partition, -1)
+                                           : NULL;
         if (owner != NULL)
             worker_visit(owner);
     }
@@ -386,7 +370,7 @@ void worker_needed_offsets(const struct tier_worker *worker, int64_t *offsets)
     MAP_EACH(i, &remote->catalog.logs)
     {
         const struct catalog_log *log = remote->catalog.logs.entries[i].value;
-        int64_t *offset = &offsets[catalog_partition_of(log->topic_id, log->partition, remote->position_count)];
+        int64_t *offset = &offsets[catalog_partition_of(log->key.topic_id, log->key.partition, remote->position_count)];
         for (int32_t k = 0; *offset > 0 && k < log->count; k++)
             if (log->segments[k]->record_offset < *offset)
                 *offset = log->segments[k]->record_offset;

@@ -154,7 +154,7 @@ static void restore_add_catalog(struct restore_files *files, int32_t index, int3
     MAP_EACH(i, logs)
     {
         const struct catalog_log *log = logs->entries[i].value;
-        if (catalog_partition_of(log->topic_id, log->partition, count) == index)
+        if (catalog_partition_of(log->key.topic_id, log->key.partition, count) == index)
             restore_add_catalog_log(files, log, writer);
     }
 }

@@ -171,7 +171,7 @@ static void restore_check_gaps(const struct catalog_log *log, struct restore_par
             partition->start_offset = next;
         } else if (next > offset) {
             cli_error("Offsets %lld to %lld of %s-%d are in no segment. Consumers must seek past them.",
-                      (long long)offset, (long long)next - 1, log->topic, log->partition);
+                      (long long)offset, (long long)next - 1, log->topic, log->key.partition);
         }
         offset = span.segment == NULL ? partition->end_offset : span.end_offset;
     }
