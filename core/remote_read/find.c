@@ -1,7 +1,10 @@
 /* Searches by timestamp: the catalog chooses a segment, its time index an offset, and a job the record.
  *
  *   a timestamp   remote segments, oldest first --none has it--> log_find
- *   the largest   log_find --> the first remote segment with the largest timestamp, unless the local one is larger
+ *   the largest   log_find --> the remote segments, oldest first, whose largest timestamp can still be the answer
+ *
+ * The catalog's largest timestamp of a segment is only an upper bound if a part of that segment is outside the search,
+ * as after DeleteRecords. The rest of such a segment may have to be read in full.
  */
 #include "core/remote_read/internal.h"
 #include "core/remote_read/remote_find.h"
@@ -78,6 +81,34 @@ static void remote_find_in_range(struct io_job *job, struct fs *fs)
     find->_is_found = log_find_in_batches(&find->_search, find->_range->bytes, find->_next_offset, find->_wanted_ms);
 }
 
+/* Of equal timestamps the first counts. */
+static void remote_find_keep_largest(struct remote_find *find, const struct batch_header *header)
+{
+    const struct log_find *search = &find->_search;
+    if (search->timestamp > find->timestamp || (search->timestamp == find->timestamp && search->offset < find->offset))
+        remote_find_take_result(find);
+    bool is_whole = header->base_offset >= find->_next_offset && batch_last_offset(header) < search->below;
+    int64_t seen_ms = is_whole ? header->max_timestamp : search->timestamp;
+    if (seen_ms >= find->_wanted_ms)
+        find->_wanted_ms = seen_ms < INT64_MAX ? seen_ms + 1 : seen_ms;
+}
+
+static void remote_find_largest_in_range(struct io_job *job, struct fs *fs)
+{
+    struct remote_find *find = CONTAINER_OF(job, struct remote_find, _search._job);
+    struct slice rest = find->_range->bytes;
+    struct batch_header header;
+    find->_is_found = false;
+    for (int64_t offset = find->_next_offset;
+         find->_search.err == ERR_OK && batch_read_stored(rest.data, rest.length, &header) == ERR_OK &&
+         header.size <= rest.length;
+         rest = slice_of(rest.data + header.size, rest.length - header.size)) {
+        if (log_find_in_batches(&find->_search, slice_of(rest.data, header.size), offset, find->_wanted_ms))
+            remote_find_keep_largest(find, &header);
+        offset = batch_last_offset(&header) < offset ? offset : batch_last_offset(&header) + 1;
+    }
+}
+
 static void remote_find_in_range_done(struct io_job *job)
 {
     struct remote_find *find = CONTAINER_OF(job, struct remote_find, _search._job);
@@ -104,6 +135,11 @@ static enum err remote_find_span(const struct remote_find *find, const struct pa
     return ERR_OK;
 }
 
+static bool remote_span_reaches_end(struct catalog_span span, int64_t below)
+{
+    return span.segment->end_offset < span.end_offset && span.segment->end_offset < below;
+}
+
 /* Moves _next_offset on, or starts the job and sets _range. */
 static enum err remote_find_in_segment(struct remote_find *find, struct partition *partition, int64_t below)
 {
@@ -117,7 +153,10 @@ static enum err remote_find_in_segment(struct remote_find *find, struct partitio
             err = remote_part_get(segment, MANIFEST_TIME_INDEX, &item);
             if (err != ERR_OK)
                 return err;
-            int64_t floor = remote_time_floor(item->bytes, &segment->extent, find->_wanted_ms);
+            /* If the record with the segment's largest timestamp was deleted, this floor is below the log start. */
+            bool wants_largest = find->at == LOG_AT_MAX && remote_span_reaches_end(span, below);
+            int64_t floor = remote_time_floor(item->bytes, &segment->extent,
+                                              wants_largest ? span.segment->max_timestamp_ms : find->_wanted_ms);
             floor = floor < span.end_offset ? floor : span.end_offset;
             find->_next_offset = floor > find->_next_offset ? floor : find->_next_offset;
             find->_indexed_offset = span.end_offset;
@@ -136,28 +175,29 @@ static enum err remote_find_in_segment(struct remote_find *find, struct partitio
     item->pins++;
     item->is_used = true;
     find->_range = item;
-    find->_search = (struct log_find){.at = find->at,
-                                      .below = span.end_offset < below ? span.end_offset : below,
-                                      ._job = {.work = remote_find_in_range, .done = remote_find_in_range_done}};
+    find->_search = (struct log_find){.at = find->at, .below = span.end_offset < below ? span.end_offset : below};
+    find->_search._job =
+        (struct io_job){.work = find->at == LOG_AT_MAX ? remote_find_largest_in_range : remote_find_in_range,
+                        .done = remote_find_in_range_done};
     find->_reader->context->jobs++;
     io_job_start(find->_reader->context->io, &find->_search._job);
     return ERR_OK;
 }
 
+/* The largest timestamp that is known to exist: the local one, or that of a segment which is searched as a whole. */
 static enum err remote_find_largest(struct remote_find *find, const struct partition *partition, int64_t below)
 {
-    int64_t largest = 0;
+    int64_t largest = find->timestamp > 0 ? find->timestamp : 0;
     struct catalog_span span;
     for (int64_t offset = find->_next_offset; offset < below; offset = span.end_offset) {
         enum err err = remote_find_span(find, partition, offset, &span);
         if (err != ERR_OK)
             return err;
-        if (span.segment != NULL && span.segment->max_timestamp_ms > largest)
+        if (span.segment != NULL && span.segment->max_timestamp_ms > largest &&
+            span.segment->start_offset >= find->_next_offset && remote_span_reaches_end(span, below))
             largest = span.segment->max_timestamp_ms;
     }
     find->_wanted_ms = largest;
-    if (find->timestamp > largest)
-        find->_next_offset = INT64_MAX;
     return ERR_OK;
 }
 

@@ -25,7 +25,7 @@ struct remote_find {
     struct list _link;          /* while it waits for the store */
     struct uuid _topic_id;
     int32_t _partition;
-    int64_t _wanted_ms;      /* -1: the largest remote timestamp is not known yet */
+    int64_t _wanted_ms;      /* no older record is the answer; -1: not known yet */
     int64_t _next_offset;    /* no record below it is the answer */
     int64_t _indexed_offset; /* the time indexes below it have been used */
     int64_t _deadline_ns;

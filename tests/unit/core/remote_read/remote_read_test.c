@@ -434,21 +434,31 @@ static void found(struct remote_find *find)
     is_done = true;
 }
 
-static struct remote_find *search(int64_t at)
+static struct remote_find *search_below(int64_t at, int64_t below)
 {
     static struct remote_find find;
-    find = (struct remote_find){.done = found, .at = at, .below = written.next_offset, .timeout_ms = 2000};
+    find = (struct remote_find){.done = found, .at = at, .below = below, .timeout_ms = 2000};
     remote_find(partition, &find);
     assert_false(is_done);
     run_until_done();
     return &find;
 }
 
+static struct remote_find *search(int64_t at)
+{
+    return search_below(at, written.next_offset);
+}
+
+static int64_t timestamp_at(int64_t offset)
+{
+    return written.batches[offset / 3].base_timestamp + offset % 3;
+}
+
 /* The first record from the log start on that is not older. */
 static void expect_found(int64_t at, int64_t timestamp)
 {
     int64_t offset = partition_log_start(partition);
-    while (offset < written.next_offset && written.batches[offset / 3].base_timestamp + offset % 3 < timestamp)
+    while (offset < written.next_offset && timestamp_at(offset) < timestamp)
         offset++;
     const struct remote_find *find = search(at);
     assert_int_equal(find->err, ERR_OK);
@@ -475,6 +485,36 @@ static void a_search_by_timestamp_covers_both_tiers(void **state)
         run_for(31 * SECOND_NS);
         sim_store_faults(sim)->is_stalled = true;
         assert_int_equal(search(0)->err, ERR_TIMEOUT);
+        fixture_close();
+    }
+}
+
+static void expect_largest(int64_t below)
+{
+    int64_t best = partition_log_start(partition);
+    for (int64_t offset = best; offset < below; offset++)
+        best = timestamp_at(offset) > timestamp_at(best) ? offset : best;
+    const struct remote_find *find = search_below(LOG_AT_MAX, below);
+    assert_int_equal(find->err, ERR_OK);
+    assert_int_equal(find->offset, best);
+    assert_int_equal(find->timestamp, timestamp_at(best));
+}
+
+static void the_largest_timestamp_is_that_of_a_record_that_was_not_deleted(void **state)
+{
+    for (int slope = -2; slope <= 2; slope += 2) {
+        fixture_open(14);
+        for (int i = 0; i < 100; i++) {
+            write_batch(12000, 1000 + slope * i + (int64_t)(prng_next(sim_prng(sim)) % 40), -1);
+            if (i % 30 == 29)
+                upload();
+        }
+        follow();
+        for (int64_t start = 0; start < written.segment_offset; start += 7) {
+            assert_int_equal(log_advance_start(partition->log, start), ERR_OK);
+            expect_largest(written.next_offset);
+            expect_largest((start + 1 + written.segment_offset) / 2); /* as with an open transaction */
+        }
         fixture_close();
     }
 }
@@ -559,6 +599,7 @@ int main(void)
         cmocka_unit_test(local_segments_go_only_when_a_power_cut_cannot_lose_their_producers),
         cmocka_unit_test(local_segments_go_only_when_a_truncation_cannot_lose_their_producers),
         cmocka_unit_test(a_search_by_timestamp_covers_both_tiers),
+        cmocka_unit_test(the_largest_timestamp_is_that_of_a_record_that_was_not_deleted),
         cmocka_unit_test(searches_pass_over_a_gap_in_the_catalog),
         cmocka_unit_test(a_gap_in_the_catalog_fails_only_the_transactions_that_were_open_there),
         cmocka_unit_test(the_fetch_quota_holds_within_a_tenth),
