@@ -82,6 +82,8 @@ enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segmen
         return ERR_INVALID;
     enum err err = read_lines(fs, log->mem, path, segment->base_offset, &segment->aborted, &segment->aborted_count);
     log->has_corrupt_aborted |= err == ERR_CORRUPT;
+    if (err == ERR_OK || err == ERR_CORRUPT)
+        segment->aborted_is_corrupt = err == ERR_CORRUPT;
     if (err != ERR_OK)
         return err;
     segment->aborted_capacity = segment->aborted_saved_count = segment->aborted_count;
@@ -145,6 +147,20 @@ enum err log_replay_aborted(struct log *log, struct fs *fs, struct segment *segm
     if (err == ERR_OK)
         log_note_aborted(log, segment, line);
     return err;
+}
+
+/* The lines count as saved, so the recovery point does not move back: a start rebuilds a file that is still corrupt. */
+void log_replace_aborted(struct log *log, struct segment *segment, struct segment *rebuilt)
+{
+    ASSERT(!segment->aborted_loaded && segment->aborted == NULL);
+    segment->aborted = rebuilt->aborted;
+    segment->aborted_capacity = rebuilt->aborted_capacity;
+    segment->aborted_count = segment->aborted_saved_count = rebuilt->aborted_count;
+    segment->aborted_loaded = segment->aborted_dirty = log->aborted_dirty = true;
+    segment->aborted_is_corrupt = false;
+    rebuilt->aborted = NULL;
+    rebuilt->aborted_count = rebuilt->aborted_capacity = 0;
+    log_save_aborted(log);
 }
 
 enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment, int64_t below_offset)

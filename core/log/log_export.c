@@ -34,6 +34,19 @@ struct log_export_scan {
 static void export_work(struct io_job *job, struct fs *fs);
 static void export_work_done(struct io_job *job);
 
+int64_t log_last_corrupt_txn_index(const struct log *log)
+{
+    for (struct list *link = log->segments.prev; log->has_corrupt_aborted && link != &log->segments; link = link->prev)
+        if (SEGMENT_OF(link)->aborted_is_corrupt && !SEGMENT_OF(link)->aborted_loaded)
+            return SEGMENT_OF(link)->base_offset;
+    return -1;
+}
+
+bool log_may_export(const struct log *log)
+{
+    return log->cut == NULL && !log->retired && !log->is_renamed;
+}
+
 enum err log_export_start(struct log *log, int64_t offset, struct log_export *export)
 {
     struct segment *segment = log_segment_of(log, offset);
@@ -46,7 +59,8 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
         return ERR_NO_MEMORY;
     scan->job = (struct io_job){.work = export_work, .done = export_work_done};
     scan->export = export;
-    scan->shadow = (struct segment){.base_offset = segment->base_offset, .max_timestamp = -1, .first_timestamp = -1};
+    scan->shadow = (struct segment){
+        .base_offset = segment->base_offset, .max_timestamp = -1, .first_timestamp = -1, .aborted_loaded = true};
     scan->walk = (struct walk){.file = segment->file,
                                .size = segment->size,
                                .next_offset = segment->base_offset,
@@ -158,7 +172,7 @@ static enum err export_note_batches(struct log_export_scan *scan, struct log *lo
     int64_t pos = scan->first_pos;
     for (int i = 0, marker = 0; i < scan->batch_count; i++) {
         const struct batch_header *header = &scan->headers[i];
-        struct log_aborted ignored;
+        struct log_aborted aborted;
         struct slice bytes = SLICE_NULL;
         if (!segment_note(log->mem, &scan->shadow, header, header->base_offset, pos, log->config->index_interval_bytes))
             return ERR_NO_MEMORY;
@@ -166,10 +180,12 @@ static enum err export_note_batches(struct log_export_scan *scan, struct log *lo
             export->first_epoch = header->leader_epoch;
         if (header->attributes & BATCH_CONTROL)
             bytes = slice_of(scan->markers[marker++], size_min(header->size, EXPORT_MARKER_BYTES));
-        export->observer->batch(export->observer, header, bytes, &ignored);
+        if (export->observer->batch(export->observer, header, bytes, &aborted) && export->repairs_txn_index &&
+            log_replay_aborted(log, io_fs(log->io), &scan->shadow, &aborted) != ERR_OK)
+            return ERR_NO_MEMORY;
         pos += (int64_t)header->size;
     }
-    return ERR_OK;
+    return scan->is_canceled ? ERR_CANCELED : ERR_OK; /* by the observer */
 }
 
 static enum err export_make_indexes(struct log_export_scan *scan, struct log *log)
@@ -178,6 +194,10 @@ static enum err export_make_indexes(struct log_export_scan *scan, struct log *lo
     struct segment *segment = export->_segment;
     struct segment_image image;
     enum err err = log_load_aborted(log, io_fs(log->io), segment);
+    if (err == ERR_CORRUPT && export->repairs_txn_index) {
+        log_replace_aborted(log, segment, &scan->shadow);
+        err = ERR_OK;
+    }
     if (err == ERR_OK)
         err = segment_make_image(log->mem, &scan->shadow, &image);
     if (err != ERR_OK)
@@ -210,8 +230,7 @@ static void export_report_damage(const struct log_export_scan *scan, struct log 
 static enum err export_take_step(struct log_export_scan *scan, struct log *log)
 {
     /* In all these cases the transaction index may have been renamed or deleted, and would seem to be empty. */
-    if (scan->is_canceled || scan->cuts != log->cuts || log->cut != NULL || log->retired || log->is_renamed ||
-        scan->export->_segment->remove_ms != 0)
+    if (scan->is_canceled || scan->cuts != log->cuts || !log_may_export(log) || scan->export->_segment->remove_ms != 0)
         return ERR_CANCELED;
     if (scan->err == ERR_CORRUPT)
         export_report_damage(scan, log);
@@ -234,6 +253,7 @@ static void export_work_done(struct io_job *job)
         return;
     }
     segment_drop_index(log->mem, &scan->shadow);
+    segment_drop_aborted(log->mem, &scan->shadow);
     MEM_DELETE(log->mem, scan);
     export->_scan = NULL;
     export->done(export);

@@ -17,8 +17,9 @@
 struct log_export {
     /* Set by the caller, with body.digest: */
     void (*done)(struct log_export *export); /* never inside log_export_start */
-    struct log_observer *observer;           /* is told of every batch, on the shard; its answer is ignored */
+    struct log_observer *observer;           /* is told of every batch, on the shard */
     struct arena *arena;
+    bool repairs_txn_index; /* the observer has the producer state, and its answers replace a corrupt index */
 
     /* Results: */
     enum err err;
@@ -30,6 +31,10 @@ struct log_export {
     struct segment *_segment;
     struct log_export_scan *_scan;
 };
+
+/* The base offset of the last segment whose transaction index was found to be corrupt; -1: none. */
+int64_t log_last_corrupt_txn_index(const struct log *log);
+bool log_may_export(const struct log *log); /* false: it is being truncated, moved or deleted */
 
 /* For the sealed segment that holds `offset`. After an error done() does not follow. */
 enum err log_export_start(struct log *log, int64_t offset, struct log_export *export) MUST_CHECK;

@@ -204,6 +204,8 @@ enum err log_reserve_aborted(struct log *log, const struct log_piece *pieces, in
 void log_note_aborted(struct log *log, struct segment *segment, const struct log_aborted *line); /* room was reserved */
 enum err log_replay_aborted(struct log *log, struct fs *fs, struct segment *segment,
                             const struct log_aborted *line) MUST_CHECK;
+/* In place of a corrupt file, takes over the lines that a replay has collected in `rebuilt`. */
+void log_replace_aborted(struct log *log, struct segment *segment, struct segment *rebuilt);
 /* Forgets those that end at or behind an offset. */
 enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment, int64_t below_offset) MUST_CHECK;
 enum err log_store_aborted(struct log *log, struct fs *fs, struct segment *segment) MUST_CHECK; /* blocking: the stop */

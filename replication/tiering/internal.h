@@ -131,6 +131,7 @@ struct tier_worker {
     } tasks[TIER_TASK_KINDS];
     struct list unconfirmed; /* catalog_write: acknowledged, and not read back yet */
     struct broker_sender writer;
+    struct txn_index_repair *repair; /* NULL: none is running */
     struct io_timer timer;
     struct io_hook hook;
     struct {
@@ -249,6 +250,10 @@ void producer_chain_forget(struct tier_partition *owner);
 void retention_apply_local(struct tier_worker *worker, struct partition *partition);
 void retention_roll(struct partition *partition);
 void retention_visit(struct tier_partition *owner, struct partition *partition);
+
+/* txn_index_repair.c */
+void txn_index_repair_visit(struct tier_worker *worker, struct partition *partition);
+void txn_index_repair_cancel(struct tier_worker *worker); /* worker->repair is NULL a moment later */
 
 /* removal.c */
 void removal_visit(struct tier_partition *owner, struct partition *partition); /* NULL: the topic has been deleted */

@@ -1,4 +1,5 @@
 /* What the metrics, the console and `ringmain tier status` show of a tiered partition. */
+#include "core/log/log_export.h"
 #include "core/log/log_sealed.h"
 #include "replication/tiering/internal.h"
 
@@ -7,6 +8,8 @@ static const char *status_copy_state(const struct tier_worker *worker, const str
 {
     const struct tier_partition *owner = worker_find(worker, partition->topic_id, partition->index);
     const char *obstacle = upload_obstacle(worker, partition, status->pending_upload_offset);
+    if (partition->leads && log_last_corrupt_txn_index(partition->log) >= 0)
+        return "a transaction index is corrupt";
     if (obstacle != NULL)
         return obstacle;
     if (owner != NULL && owner->copy_problem != NULL)

@@ -9,6 +9,7 @@
  *                   retention.c        every replica: local retention. Leader: the log start offset
  *                   removal.c          leader: DELETE_STARTED, three objects, DELETE_FINISHED
  *                   catalog_writer.c   produces those records with acks=all
+ *                   txn_index_repair.c every replica: rebuilds a corrupt transaction index
  *
  * The rules that keep every offset from the log start readable:
  *   1. A segment is uploaded only when it is durable and below the last stable offset, and every CRC matches.

@@ -180,6 +180,8 @@ static void worker_look_at_replica(struct tier_worker *worker, struct partition 
     const struct catalog_log *log = remote_log_of(partition);
     bool is_tiered = partition->config->remote_storage_enable;
     retention_apply_local(worker, partition);
+    if (is_tiered)
+        txn_index_repair_visit(worker, partition);
     if (is_tiered && rolls)
         retention_roll(partition);
     if (!partition->leads || (!is_tiered && (log == NULL || log->count == 0)))
@@ -412,7 +414,8 @@ static void worker_finish_stop(struct io_timer *timer)
 {
     struct tier_worker *worker = CONTAINER_OF(timer, struct tier_worker, timer);
     worker_release_all(worker);
-    if (list_empty(&worker->partitions) && broker_sender_is_idle(&worker->writer)) {
+    txn_index_repair_cancel(worker);
+    if (list_empty(&worker->partitions) && worker->repair == NULL && broker_sender_is_idle(&worker->writer)) {
         io_call_release(&worker->stop_call);
         return;
     }
@@ -432,7 +435,7 @@ void worker_stop(struct io_call *call)
 
 void worker_close(struct tier_worker *worker)
 {
-    ASSERT(list_empty(&worker->partitions));
+    ASSERT(list_empty(&worker->partitions) && worker->repair == NULL);
     remote_reader_close(worker->data);
     io_hook_stop(&worker->hook);
     worker_forget_catalog(worker);

@@ -1,5 +1,6 @@
 /* Goal:   sealed segments reach the store whole, in order and with their producer state, and leave the disk only then.
  * Method: a simulated broker and store; see fixture.h. */
+#include "replication/tiering/internal.h"
 #include "tests/unit/replication/tiering/fixture.h"
 
 static void expect_refusal(const char *const *settings, const char *text)
@@ -321,20 +322,104 @@ static void a_damaged_segment_is_not_uploaded_until_it_is_repaired(void **state)
     expect_readable(0, 4);
 }
 
-static void a_corrupt_transaction_index_is_rebuilt_by_a_clean_restart_and_then_uploaded(void **state)
+#define TXN_INDEX_PATH "/data/t-0/00000000000000000003.txnindex"
+
+/* The transaction begins at offset 1, which is in the store only, and is aborted at offset 3. The settings keep that
+ * segment from being uploaded. Returns the index as it was before it became corrupt. */
+static struct slice corrupt_a_transaction_index(void)
 {
-    create(SETTINGS(SMALL));
-    abort_transaction(begin_transaction());
+    void *bytes;
+    size_t length;
+    create(SETTINGS(TIERED, SMALL));
     produce(1);
-    restart();
-    assert_true(sim_disk_rot(sim_node_disk(handler.host.node), "/data/t-0/00000000000000000001.txnindex", 0, 1));
-    alter(SETTINGS(TIERED));
+    struct batch_header header = begin_transaction();
+    produce(1);
+    abort_transaction(header);
     pass(SETTLE_MS);
-    assert_string_equal(status().copy_state, "a local segment is damaged");
+    alter(SETTINGS("local.retention.bytes=100"));
+    pass(SETTLE_MS);
+    assert_true(status().local_start_offset == 2 && status().pending_upload_offset == 3);
+    alter(SETTINGS("remote.log.copy.disable=true", "local.retention.bytes=-2"));
+    produce(2);
+    restart();
+    struct sim_disk *disk = sim_node_disk(handler.host.node);
+    assert_int_equal(fs_read_file(sim_disk_fs(disk), handler.arena.mem, TXN_INDEX_PATH, 1000, &bytes, &length), ERR_OK);
+    struct slice original = slice_of(arena_copy(&handler.arena, bytes, length), length);
+    mem_free(handler.arena.mem, bytes, length + 1);
+    assert_true(length == LOG_ABORTED_BYTES && sim_disk_rot(disk, TXN_INDEX_PATH, 0, 1));
+    return original;
+}
+
+static void a_corrupt_transaction_index_is_rebuilt_while_the_broker_runs(void **state)
+{
+    struct slice original = corrupt_a_transaction_index();
+    alter(SETTINGS("remote.log.copy.disable=false", "local.retention.bytes=1"));
+    pass(SETTLE_MS);
+    assert_true(status().pending_upload_offset == 5 && status().local_start_offset == 5);
+    assert_true(slice_equal(index_of(3, MANIFEST_TXN_INDEX), original));
+    assert_string_equal(status().copy_state, "up to date");
+}
+
+static void a_corrupt_transaction_index_does_not_keep_earlier_segments_on_the_disk(void **state)
+{
+    struct sim_disk *disk = sim_node_disk(handler.host.node);
+    corrupt_a_transaction_index();
+    assert_true(sim_disk_rot(disk, TXN_INDEX_PATH, 0, 1)); /* valid again until it is uploaded */
+    alter(SETTINGS("remote.log.copy.disable=false"));
+    pass(SETTLE_MS);
+    restart();
+    assert_true(sim_disk_rot(disk, TXN_INDEX_PATH, 0, 1));
+    alter(SETTINGS("local.retention.bytes=200"));
+    pass(SETTLE_MS);
+    assert_int_equal(status().local_start_offset, 3);
+}
+
+static void a_rebuilt_transaction_index_is_written_to_its_file(void **state)
+{
+    corrupt_a_transaction_index();
+    alter(SETTINGS("remote.log.copy.disable=false"));
+    pass(SETTLE_MS);
+    assert_int_equal(log_check_aborted(sim_disk_fs(sim_node_disk(handler.host.node)), test_mem(), "/data/t-0"), ERR_OK);
+}
+
+static void a_transaction_index_is_not_rebuilt_without_the_snapshot_at_the_local_start(void **state)
+{
+    static const char path[] = "/data/t-0/00000000000000000002.snapshot";
+    struct slice original = corrupt_a_transaction_index();
+    assert_true(sim_disk_rot(sim_node_disk(handler.host.node), path, 12, 1));
+    alter(SETTINGS("remote.log.copy.disable=false"));
+    pass(SETTLE_MS);
+    assert_string_equal(status().copy_state, "a transaction index is corrupt");
+    assert_int_equal(status().pending_upload_offset, 3);
+    assert_true(sim_disk_rot(sim_node_disk(handler.host.node), path, 12, 1));
     restart();
     pass(SETTLE_MS);
-    assert_int_equal(status().pending_upload_offset, 2);
-    assert_int_equal(index_of(1, MANIFEST_TXN_INDEX).length, LOG_ABORTED_BYTES);
+    assert_true(slice_equal(index_of(3, MANIFEST_TXN_INDEX), original));
+}
+
+static void start_a_repair(void)
+{
+    corrupt_a_transaction_index();
+    alter(SETTINGS("remote.log.copy.disable=false"));
+    const struct broker *broker = handler.host.broker;
+    while (broker->tiering->workers[partition_shard(topic.id, 0, broker->data_shards)]->repair == NULL)
+        sim_broker_turn(&handler.host);
+}
+
+static void the_broker_stops_during_a_repair(void **state)
+{
+    start_a_repair();
+    restart();
+    pass(SETTLE_MS);
+    assert_int_equal(status().pending_upload_offset, 5);
+}
+
+static void a_topic_is_deleted_during_a_repair(void **state)
+{
+    start_a_repair();
+    delete_topic();
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 0);
 }
 
 static void the_copy_quota_limits_the_rate(void **state)
@@ -387,7 +472,12 @@ int main(void)
         TIERING_TEST(an_outage_of_the_store_only_delays_uploads),
         TIERING_TEST(a_stop_does_not_wait_for_the_store_and_its_abandoned_uploads_are_deleted),
         TIERING_TEST(a_damaged_segment_is_not_uploaded_until_it_is_repaired),
-        TIERING_TEST(a_corrupt_transaction_index_is_rebuilt_by_a_clean_restart_and_then_uploaded),
+        TIERING_TEST(a_corrupt_transaction_index_is_rebuilt_while_the_broker_runs),
+        TIERING_TEST(a_corrupt_transaction_index_does_not_keep_earlier_segments_on_the_disk),
+        TIERING_TEST(a_rebuilt_transaction_index_is_written_to_its_file),
+        TIERING_TEST(a_transaction_index_is_not_rebuilt_without_the_snapshot_at_the_local_start),
+        TIERING_TEST(the_broker_stops_during_a_repair),
+        TIERING_TEST(a_topic_is_deleted_during_a_repair),
         TIERING_TEST(the_copy_quota_limits_the_rate),
         TIERING_TEST(an_upload_that_is_too_slow_to_finish_is_reported),
     };
