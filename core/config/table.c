@@ -1,3 +1,4 @@
+#include "core/config/ignored_records.h"
 #include "core/config/internal.h"
 
 #include <stdio.h>
@@ -314,6 +315,8 @@ static bool check_text(const struct config_key *key, struct slice value, const c
     if (key->check == CONFIG_IP_LIMITS && !config_are_ip_limits(text))
         return refuse(key, value, why,
                       "Each entry must be a host name or an address, a colon and a number: host:100,...");
+    if (strcmp(key->name, IGNORED_RECORDS_KEY) == 0 && !ignored_records_are_valid(text))
+        return refuse(key, value, why, "Each entry must be PARTITION:OFFSET or PARTITION:FIRST-LAST: 3:17,8:20-25");
     if (key->check == CONFIG_NOT_EMPTY && value.length == 0)
         return refuse(key, value, why, "String must be non-empty");
     return true;

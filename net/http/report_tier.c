@@ -1,6 +1,8 @@
 /* The report for `ringmain tier status`: the tiered partitions that this node leads, and the state of the bucket. */
+#include "core/catalog/record.h"
 #include "net/http/report.h"
 #include "replication/bucket/bucket.h"
+#include "replication/tiering/tiering.h"
 
 static void report_tier_partition(struct emit *emit, const char *topic, const struct metrics_partition *partition)
 {
@@ -20,11 +22,30 @@ static void report_tier_partition(struct emit *emit, const char *topic, const st
     emit_object_end(emit);
 }
 
+static void report_tier_bad_records(struct emit *emit, const struct tiering *tiering)
+{
+    const struct tiering_bad_records *bad;
+    emit_array(emit, "bad_records");
+    for (int32_t i = 0; (bad = tiering_bad_records_in(tiering, i)) != NULL; i++) {
+        if (bad->first_offset < 0 && !bad->has_misplaced)
+            continue;
+        emit_object(emit, NULL);
+        emit_int(emit, "partition", i);
+        emit_optional(emit, "first_offset", bad->first_offset);
+        emit_optional(emit, "last_offset", bad->last_offset);
+        emit_bool(emit, "has_misplaced", bad->has_misplaced);
+        emit_bool(emit, "stops_deletions", bad->stops_deletions);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
 void report_tier(struct report *report, const struct scrape_facts *facts)
 {
     struct control *control = report->monitor->control;
     emit_bool(&report->emit, "is_enabled", control->bucket != NULL);
     emit_string(&report->emit, "problem", bucket_problem(control->bucket));
+    report_tier_bad_records(&report->emit, control->shard->broker->tiering);
     emit_array(&report->emit, "partitions");
     for (int32_t i = 0; i < facts->reading->partition_count; i++) {
         const struct metrics_partition *partition = &facts->reading->partitions[i];

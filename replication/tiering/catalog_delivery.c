@@ -1,5 +1,6 @@
 /* Decodes a Fetch response of __remote_log_metadata on the control shard, and has every data shard fold its records.
  * The cursors advance only when all shards have succeeded; a shard skips what it has folded before. */
+#include "core/config/ignored_records.h"
 #include "core/wire/compress.h"
 #include "io/base/array.h"
 #include "replication/tiering/internal.h"
@@ -27,11 +28,28 @@ static void delivery_note_bad(struct delivery *delivery, struct delivered_positi
 {
     const struct cluster_node *node = delivery->tiering->node;
     to->position.has_bad_record = true;
+    delivery->tiering->cursors[to->catalog_partition]->bad.stops_deletions = true;
     metrics_add(node->metrics, METRIC_REMOTE_METADATA_BAD_RECORDS, 1);
     DIAG(node->io, DIAG_ERROR,
          "a record of __remote_log_metadata is not valid; the remote segments that its partition lists are not "
-         "deleted",
+         "deleted; run `ringmain tier status`",
          "partition=%d offset=%lld reason=\"%s\"", to->catalog_partition, (long long)offset, reason);
+}
+
+static void delivery_note_undecodable(struct delivery *delivery, struct delivered_position *to, int64_t offset,
+                                      enum err err)
+{
+    const struct tiering *tiering = delivery->tiering;
+    struct tiering_bad_records *bad = &tiering->cursors[to->catalog_partition]->bad;
+    bad->first_offset = bad->first_offset < 0 ? offset : bad->first_offset;
+    bad->last_offset = offset > bad->last_offset ? offset : bad->last_offset;
+    if (ignored_records_contain(tiering->image->config->ringmain_tier_ignored_metadata_records, to->catalog_partition,
+                                offset))
+        DIAG(tiering->node->io, DIAG_INFO, "ignoring a record of __remote_log_metadata that cannot be decoded",
+             "partition=%d offset=%lld setting=" IGNORED_RECORDS_KEY, to->catalog_partition, (long long)offset);
+    else
+        delivery_note_bad(delivery, to, offset,
+                          err == ERR_UNSUPPORTED ? "its type or version is unknown" : "it cannot be decoded");
 }
 
 /* The records' bytes, uncompressed, in the delivery's arena. */
@@ -60,7 +78,7 @@ static enum err delivery_add_record(struct delivery *delivery, struct delivered_
     struct delivered_record item = {.offset = offset, .catalog_partition = to->catalog_partition};
     enum err err = catalog_record_decode(value, &delivery->arena, &item.record);
     if (err != ERR_OK && err != ERR_NO_MEMORY) {
-        delivery_note_bad(delivery, to, offset, err_text(err));
+        delivery_note_undecodable(delivery, to, offset, err);
         return ERR_OK;
     }
     if (err != ERR_OK)
@@ -68,8 +86,10 @@ static enum err delivery_add_record(struct delivery *delivery, struct delivered_
     const struct object_name *name = &item.record.segment.name;
     /* Partitions were added to the topic. The record is applied, but its order relative to later ones is unknown. */
     if (catalog_partition_of(name->topic_id, name->partition, delivery->shared.partition_count) !=
-        to->catalog_partition)
+        to->catalog_partition) {
+        delivery->tiering->cursors[to->catalog_partition]->bad.has_misplaced = true;
         delivery_note_bad(delivery, to, offset, "it belongs in another partition");
+    }
     item.shard = partition_shard(name->topic_id, name->partition, delivery->tiering->node->shard_count);
     ARRAY_APPEND(&delivery->arena, delivery->shared.records, delivery->shared.record_count, &item);
     return delivery->arena.failed ? ERR_NO_MEMORY : ERR_OK;
@@ -108,7 +128,7 @@ static enum err delivery_add_partition(struct delivery *delivery, const struct c
         if (err == ERR_NO_MEMORY)
             return err;
         if (err != ERR_OK)
-            delivery_note_bad(delivery, to, header.base_offset, err_text(err));
+            delivery_note_undecodable(delivery, to, header.base_offset, err);
         int64_t end_offset = err == ERR_OK ? batch_last_offset(&header) + 1 : header.base_offset + 1;
         /* The offsets of a damaged batch are unknown, so the cursor moves through it one by one. */
         if (err != ERR_OK && end_offset <= to->position.next_offset)

@@ -2,7 +2,8 @@
  *
  *   ListOffsets: the log start --> Fetch --> catalog_deliver: the data shards fold it --> the next Fetch
  *
- * A reader whose next record has been trimmed has missed deletions, so it reads the whole topic again. */
+ * A reader whose next record has been trimmed has missed deletions, so it reads the whole topic again. It does the
+ * same when ringmain.tier.ignored.metadata.records changes. */
 #include "replication/tiering/internal.h"
 
 enum { READER_WAIT_MS = 500, READER_FETCH_BYTES = 1 << 20, READER_PAUSE_MS = 200, READER_EARLIEST = -2 };
@@ -24,6 +25,7 @@ static void reader_start_over(struct tiering *tiering)
             continue;
         cursor->first_offset = cursor->next_offset = -1;
         cursor->trim_offset = cursor->next_trim_offset = cursor->log_start_offset = 0;
+        cursor->bad = (struct tiering_bad_records){.first_offset = -1, .last_offset = -1};
         list_remove(&cursor->trim_link);
         if (cursor->state == CURSOR_IDLE)
             list_remove(&cursor->link);
@@ -70,14 +72,17 @@ void catalog_reader_apply(struct tiering *tiering, const struct image_topic *top
     broker_sender_apply(&tiering->fetches, tiering->image);
     broker_sender_apply(&tiering->lookups, tiering->image);
     broker_sender_apply(&tiering->trims, tiering->image);
-    if (topic != NULL &&
-        (!uuid_equal(topic->id, tiering->topic_id) || topic->partition_count != tiering->cursor_count)) {
+    const char *ignored = tiering->image->config->ringmain_tier_ignored_metadata_records;
+    uint64_t ignored_hash = hash_bytes(ignored, strlen(ignored), 0);
+    if (topic != NULL && (!uuid_equal(topic->id, tiering->topic_id) ||
+                          topic->partition_count != tiering->cursor_count || ignored_hash != tiering->ignored_hash)) {
         if (!reader_reserve(tiering, topic->partition_count)) {
             reader_resume_later(tiering);
             return;
         }
         tiering->topic_id = topic->id;
         tiering->cursor_count = topic->partition_count;
+        tiering->ignored_hash = ignored_hash;
         reader_start_over(tiering);
     }
     catalog_reader_resume(tiering);

@@ -35,6 +35,7 @@ struct catalog_cursor {
     int64_t log_start_offset;
     int64_t sent_ns, paused_until_ns;
     int64_t trim_offset, next_trim_offset;
+    struct tiering_bad_records bad;
 };
 
 struct tiering {
@@ -60,7 +61,8 @@ struct tiering {
     /* catalog_reader.c and catalog_trim.c */
     struct broker_sender fetches, lookups, trims;
     struct uuid topic_id;
-    uint32_t generation; /* grows whenever the topic has to be read again from its start */
+    uint64_t ignored_hash; /* of the ringmain.tier.ignored.metadata.records with which it is being read */
+    uint32_t generation;   /* grows whenever the topic has to be read again from its start */
     struct catalog_cursor **cursors;
     int32_t cursor_count, cursor_capacity; /* those beyond the count are unused, or NULL */
     int32_t delivery_count;

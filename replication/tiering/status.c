@@ -39,6 +39,12 @@ bool tiering_status_of(const struct tiering *tiering, const struct partition *pa
     return true;
 }
 
+const struct tiering_bad_records *tiering_bad_records_in(const struct tiering *tiering, int32_t catalog_partition)
+{
+    bool is_read = tiering != NULL && catalog_partition < tiering->cursor_count;
+    return is_read ? &tiering->cursors[catalog_partition]->bad : NULL;
+}
+
 void tiering_clear_gauges(struct metrics *metrics)
 {
     for (int i = METRIC_REMOTE_FIRST; i < METRIC_REMOTE_END; i++)

@@ -57,6 +57,15 @@ void tiering_close(struct tiering *tiering); /* when it is stopped or never ran,
 enum tiering_block { TIERING_UNBLOCKED, TIERING_OWNER_UNKNOWN, TIERING_FOREIGN_OWNER };
 void tiering_set_block(struct tiering *tiering, enum tiering_block block);
 
+/* The invalid records that this broker has read in one partition of __remote_log_metadata. */
+struct tiering_bad_records {
+    int64_t first_offset, last_offset; /* of those that cannot be decoded, ignored or not; -1: none */
+    bool stops_deletions;
+    bool has_misplaced; /* one belongs in another partition, which cannot be ignored */
+};
+/* NULL: there is no such partition, or `tiering` is NULL. */
+const struct tiering_bad_records *tiering_bad_records_in(const struct tiering *tiering, int32_t catalog_partition);
+
 struct tiering_status {
     int64_t local_start_offset, pending_upload_offset;
     int64_t remote_bytes, copy_lag_bytes, delete_lag_bytes;

@@ -1,4 +1,6 @@
 /* `ringmain tier status`: merges the reports of all brokers (net/http/report_tier.c). */
+#include "core/catalog/record.h"
+#include "core/config/ignored_records.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "net/cli/tier/tier.h"
@@ -10,6 +12,7 @@ enum { STATUS_TEXT_SIZE = 512 };
 struct tier_status {
     struct cli *cli;
     json_t *partitions, *problems;
+    json_t *bad_records; /* one entry for each partition of __remote_log_metadata that has some */
     bool is_enabled;
 };
 
@@ -52,11 +55,33 @@ static bool status_insert(json_t *partitions, json_t *partition, int32_t leader)
            json_array_insert(partitions, low, partition) == 0;
 }
 
+static bool status_is_set(const json_t *object, const char *name)
+{
+    return json_is_true(json_object_get(object, name));
+}
+
+/* All brokers read the same records. A later report replaces the first only if it alone stops the deletions. */
+static bool status_add_bad_records(json_t *all, json_t *bad)
+{
+    size_t at = 0;
+    while (at < json_array_size(all) &&
+           status_number(json_array_get(all, at), "partition") < status_number(bad, "partition"))
+        at++;
+    const json_t *known = json_array_get(all, at);
+    if (known == NULL || status_number(known, "partition") != status_number(bad, "partition"))
+        return json_array_insert(all, at, bad) == 0;
+    return status_is_set(known, "stops_deletions") || !status_is_set(bad, "stops_deletions") ||
+           json_array_set(all, at, bad) == 0;
+}
+
 static bool status_add_report(struct tier_status *status, const json_t *report, int32_t broker)
 {
     json_t *partitions = json_object_get(report, "partitions"), *problem = json_object_get(report, "problem");
     bool is_read = json_is_array(partitions);
-    status->is_enabled |= json_is_true(json_object_get(report, "is_enabled"));
+    const json_t *bad_records = json_object_get(report, "bad_records");
+    status->is_enabled |= status_is_set(report, "is_enabled");
+    for (size_t i = 0; is_read && i < json_array_size(bad_records); i++)
+        is_read = status_add_bad_records(status->bad_records, json_array_get(bad_records, i));
     for (size_t i = 0; is_read && i < json_array_size(partitions); i++)
         if (status_is_selected(status->cli, status_text(json_array_get(partitions, i), "topic")))
             is_read = status_insert(status->partitions, json_array_get(partitions, i), broker);
@@ -147,11 +172,49 @@ static void status_print(const struct tier_status *status)
     }
 }
 
+static bool status_has_stopped_deletions(const struct tier_status *status)
+{
+    for (size_t i = 0; i < json_array_size(status->bad_records); i++)
+        if (status_is_set(json_array_get(status->bad_records, i), "stops_deletions"))
+            return true;
+    return false;
+}
+
+/* The suggested value also has the records that are ignored already, because it replaces the current one. */
+static void status_print_bad_records(const struct tier_status *status)
+{
+    bool may_ignore = false;
+    for (size_t i = 0; i < json_array_size(status->bad_records); i++) {
+        const json_t *bad = json_array_get(status->bad_records, i);
+        bool has_misplaced = status_is_set(bad, "has_misplaced");
+        if (!status_is_set(bad, "stops_deletions"))
+            continue;
+        may_ignore |= !has_misplaced;
+        printf("Partition %lld of " CATALOG_TOPIC " has records that %s, so the remote segments that it lists do not "
+               "expire.\n",
+               status_number(bad, "partition"), has_misplaced ? "belong in another partition" : "cannot be decoded");
+    }
+    if (!may_ignore)
+        return;
+    const char *separator = "If no broker wrote them, ignore them with:\n"
+                            "  ringmain config alter broker '' --set " IGNORED_RECORDS_KEY "=";
+    for (size_t i = 0; i < json_array_size(status->bad_records); i++) {
+        const json_t *bad = json_array_get(status->bad_records, i);
+        if (!json_is_integer(json_object_get(bad, "first_offset")))
+            continue;
+        printf("%s%lld:%lld", separator, status_number(bad, "partition"), status_number(bad, "first_offset"));
+        if (status_number(bad, "last_offset") > status_number(bad, "first_offset"))
+            printf("-%lld", status_number(bad, "last_offset"));
+        separator = ",";
+    }
+    putchar('\n');
+}
+
 static bool status_run(struct tier_status *status)
 {
     struct cli *cli = status->cli;
     struct metadata_response metadata;
-    if (status->partitions == NULL || status->problems == NULL)
+    if (status->partitions == NULL || status->problems == NULL || status->bad_records == NULL)
         return cli_out_of_memory();
     if (client_metadata(&cli->client, NULL, -1, false, &metadata, &cli->arena) != ERR_OK)
         return cli_error("%s", cli->client.why);
@@ -160,14 +223,16 @@ static bool status_run(struct tier_status *status)
         is_complete &= status_read_broker(status, metadata.brokers.items[i].node_id);
     is_complete = is_complete && status_check_complete(status, &metadata);
     if (cli->json)
-        cli_print_json(json_pack("{sbsOsO}", "is_enabled", status->is_enabled, "partitions", status->partitions,
-                                 "problems", status->problems));
+        cli_print_json(json_pack("{sbsOsOsO}", "is_enabled", status->is_enabled, "partitions", status->partitions,
+                                 "problems", status->problems, "bad_records", status->bad_records));
     else
         status_print(status);
     if (!cli->json && is_complete && json_array_size(status->partitions) == 0)
         puts(status->is_enabled ? "No topic has remote.storage.enable=true."
                                 : "Tiered storage is off. Set ringmain.tier.url on all nodes to turn it on.");
-    return is_complete && json_array_size(status->problems) == 0;
+    if (!cli->json)
+        status_print_bad_records(status);
+    return is_complete && json_array_size(status->problems) == 0 && !status_has_stopped_deletions(status);
 }
 
 int tier_status_command(int argc, char **argv)
@@ -175,7 +240,8 @@ int tier_status_command(int argc, char **argv)
     struct cli cli = {.usage = "ringmain tier status [TOPIC]... [OPTION]...\n\n"
                                "Shows for each tiered partition which offsets are on the leader's disk and which are\n"
                                "in the bucket, how much is waiting to be uploaded, and why. Exits with 1 if a broker\n"
-                               "cannot use the bucket, or a partition cannot be shown.",
+                               "cannot use the bucket, an invalid record of __remote_log_metadata stops the\n"
+                               "deletion of remote segments, or a partition cannot be shown.",
                       .examples = "  ringmain tier status\n"
                                   "  ringmain tier status orders --json\n"};
     int code = cli_parse(&cli, argc, argv);
@@ -183,10 +249,12 @@ int tier_status_command(int argc, char **argv)
         return code;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    struct tier_status status = {.cli = &cli, .partitions = json_array(), .problems = json_array()};
+    struct tier_status status = {
+        .cli = &cli, .partitions = json_array(), .problems = json_array(), .bad_records = json_array()};
     code = status_run(&status) ? CLI_OK : CLI_FAILED;
     json_decref(status.partitions);
     json_decref(status.problems);
+    json_decref(status.bad_records);
     cli_disconnect(&cli);
     return code;
 }

@@ -229,6 +229,44 @@ static void an_unknown_record_stops_only_the_deletions(void **state)
     expect_readable(2, 6);
 }
 
+static int16_t try_ignore(const char *list)
+{
+    const char *setting = arena_printf(&handler.arena, "ringmain.tier.ignored.metadata.records=%s", list);
+    int16_t error = try_alter(OF_BROKER, SETTINGS(setting))->error_code;
+    pass(SETTLE_MS);
+    return error;
+}
+
+static void deletions_resume_when_all_undecodable_records_are_ignored(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(4);
+    pass(SETTLE_MS);
+    struct topic catalog = catalog_topic();
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(handler_produce(&catalog, 0, handler_text("garbage"), -1)->error_code, KAFKA_ERROR_NONE);
+    delete_records(&topic, 1);
+    assert_int_equal(try_ignore("0:6, 1:7"), KAFKA_ERROR_NONE);
+    const struct tiering_bad_records *bad = tiering_bad_records_in(handler.host.broker->tiering, 0);
+    assert_true(bad->first_offset == 6 && bad->last_offset == 7 && bad->stops_deletions);
+    assert_int_equal(object_count(), 9);
+    assert_int_equal(try_ignore("1:7,0:0-7"), KAFKA_ERROR_NONE); /* the valid records in that range still count */
+    assert_true(!bad->stops_deletions && object_count() == 6);
+    expect_readable(1, 4);
+    restart();
+    delete_records(&topic, 2);
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 3);
+    expect_readable(2, 4);
+}
+
+static void a_malformed_list_of_ignored_records_is_refused(void **state)
+{
+    static const char *const lists[] = {"7", "0:", "0:7-", "0:7-6", "0:-7", "0:7;1:2", ",", "0:99999999999999999999"};
+    for (size_t i = 0; i < COUNT_OF(lists); i++)
+        assert_int_not_equal(try_ignore(lists[i]), KAFKA_ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +280,8 @@ int main(void)
         TIERING_TEST(a_topic_that_is_deleted_while_the_store_is_down_loses_its_objects_later),
         TIERING_TEST(the_catalog_is_trimmed_to_its_first_segment_that_exists),
         TIERING_TEST(an_unknown_record_stops_only_the_deletions),
+        TIERING_TEST(deletions_resume_when_all_undecodable_records_are_ignored),
+        TIERING_TEST(a_malformed_list_of_ignored_records_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
