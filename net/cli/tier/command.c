@@ -5,7 +5,7 @@ static const char tier_usage[] = "usage: ringmain tier COMMAND [OPTION]...\n"
                                  "\n"
                                  "  test     Check that the bucket can be written, read, listed and deleted from.\n"
                                  "  status   Show what is local and what is remote, the upload lag and its reason.\n"
-                                 "  verify   Find missing and orphaned objects.\n"
+                                 "  verify   Find missing, damaged and orphaned objects.\n"
                                  "  restore  Rebuild a cluster from its bucket after all disks were lost.\n"
                                  "\n"
                                  "Run `ringmain tier COMMAND --help` for the options of a command.\n";

@@ -7,12 +7,12 @@
 #include "io/base/array.h"
 #include "net/cli/tier/restore.h"
 
-enum { RESTORE_WINDOW = 512, RESTORE_PRIVATE_KEY_BYTES = 64 << 10, RESTORE_INDEX_MAX_BYTES = 256 << 20 };
+enum { RESTORE_WINDOW = 512, RESTORE_INDEX_MAX_BYTES = 256 << 20 };
 
 struct restore_reader {
     struct restore *restore;
     struct arena scratch;
-    struct chunks_private_key *keys;
+    const struct chunks_private_key *keys;
     struct tier_transfer manifests[RESTORE_WINDOW];
     int count;
 };
@@ -21,14 +21,6 @@ static void restore_skip(const char *key, const char *reason)
 {
     char text[OBJECT_KEY_SIZE];
     cli_error("The segment of %s is not restored: %s.", tier_printable(key, text), reason);
-}
-
-static const struct s3_entry *restore_find_object(const struct restore *restore, const struct object_name *name,
-                                                  enum object_kind kind)
-{
-    char key[OBJECT_KEY_SIZE];
-    return object_key_format(restore->store.settings.prefix, name, kind, key) ? tier_store_find(&restore->store, key)
-                                                                              : NULL;
 }
 
 static bool restore_set_state(struct restore *restore, const struct object_name *name, enum catalog_state state)
@@ -55,14 +47,14 @@ static bool restore_add_segment(struct restore_reader *reader, const struct tier
         return cli_out_of_memory();
     const struct object_name *name = &manifest.segment.name;
     const struct s3_entry *own =
-        err == ERR_OK && manifest.has_segment ? restore_find_object(restore, name, OBJECT_MANIFEST) : NULL;
+        err == ERR_OK && manifest.has_segment ? tier_store_find_object(&restore->store, name, OBJECT_MANIFEST) : NULL;
     if (own == NULL || own->key != transfer->key) {
         restore_skip(transfer->key, "the manifest is damaged or does not describe the segment");
         return true;
     }
-    const struct s3_entry *log = restore_find_object(restore, name, OBJECT_LOG);
+    const struct s3_entry *log = tier_store_find_object(&restore->store, name, OBJECT_LOG);
     if (log == NULL || log->size_bytes != manifest.object_bytes ||
-        restore_find_object(restore, name, OBJECT_INDEXES) == NULL) {
+        tier_store_find_object(&restore->store, name, OBJECT_INDEXES) == NULL) {
         restore_skip(transfer->key, "an object is missing or has the wrong size");
         return true;
     }
@@ -293,7 +285,7 @@ static bool restore_read_tips(struct restore_reader *reader, struct restore_tip 
                 "The segments of %s are encrypted, and no rsm.config.encryption.key.pairs.ID.private.key.file "
                 "has their key.",
                 tips[i].log->topic);
-        const char *key = restore_find_object(restore, &tips[i].name, OBJECT_INDEXES)->key;
+        const char *key = tier_store_find_object(&restore->store, &tips[i].name, OBJECT_INDEXES)->key;
         indexes[2 * i] = restore_index_transfer(key, manifest->indexes[MANIFEST_PRODUCER_SNAPSHOT]);
         indexes[2 * i + 1] = restore_index_transfer(key, manifest->indexes[MANIFEST_LEADER_EPOCHS]);
     }
@@ -330,31 +322,11 @@ static void restore_gather_tips(struct restore_reader *reader, struct restore_ti
             struct restore_tip *tip = &tips[reader->count];
             *tip = (struct restore_tip){log, partition, catalog_segment_name(log, segment),
                                         .end_offset = segment->end_offset + 1};
-            const struct s3_entry *entry = restore_find_object(restore, &tip->name, OBJECT_MANIFEST);
+            const struct s3_entry *entry = tier_store_find_object(&restore->store, &tip->name, OBJECT_MANIFEST);
             reader->manifests[reader->count++] =
                 (struct tier_transfer){TIER_GET, entry->key, .range = {0, entry->size_bytes}};
         }
     }
-}
-
-static bool restore_read_keys(struct restore_reader *reader)
-{
-    struct cli *cli = &reader->restore->cli;
-    const struct broker_config *config = reader->restore->store.config;
-    reader->keys = ARENA_ARRAY(&cli->arena, struct chunks_private_key, (size_t)config->private_key_file_count + 1);
-    for (int i = 0; !cli->arena.failed && i < config->private_key_file_count; i++) {
-        const struct config_setting *file = &config->private_key_files[i];
-        void *pem;
-        size_t length;
-        enum err err =
-            fs_read_file(io_fs(cli->client.io), cli->client.mem, file->value, RESTORE_PRIVATE_KEY_BYTES, &pem, &length);
-        if (err != ERR_OK)
-            return cli_error("%s cannot be read: %s.", file->value, err_text(err));
-        reader->keys[i] =
-            (struct chunks_private_key){file->name, slice_of(arena_copy(&cli->arena, pem, length + 1), length)};
-        mem_free(cli->client.mem, pem, length + 1);
-    }
-    return !cli->arena.failed || cli_out_of_memory();
 }
 
 bool restore_read_segments(struct restore *restore)
@@ -362,7 +334,8 @@ bool restore_read_segments(struct restore *restore)
     struct restore_reader reader = {.restore = restore};
     struct restore_tip *tips = ARENA_ARRAY(&restore->cli.arena, struct restore_tip, RESTORE_WINDOW);
     arena_init(&reader.scratch, restore->cli.client.mem, SIZE_MAX);
-    bool is_read = restore_read_keys(&reader) && restore_read_bounds(restore) && restore_read_manifests(&reader);
+    bool is_read = tier_store_read_keys(&restore->store, &reader.keys) && restore_read_bounds(restore) &&
+                   restore_read_manifests(&reader);
     while (is_read) {
         restore_gather_tips(&reader, tips);
         if (reader.count == 0)

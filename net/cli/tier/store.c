@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { TIER_WINDOW = 64, TIER_BACKUP_MAX_BYTES = 1 << 30 };
+enum { TIER_WINDOW = 64, TIER_BACKUP_MAX_BYTES = 1 << 30, TIER_PRIVATE_KEY_BYTES = 64 << 10 };
 
 const char *tier_printable(const char *key, char text[OBJECT_KEY_SIZE])
 {
@@ -38,6 +38,27 @@ void tier_store_close(struct tier_store *store)
 {
     s3_close(store->client);
     store->client = NULL;
+}
+
+bool tier_store_read_keys(struct tier_store *store, const struct chunks_private_key **keys)
+{
+    struct cli *cli = store->cli;
+    const struct broker_config *config = store->config;
+    struct chunks_private_key *read =
+        ARENA_ARRAY(&cli->arena, struct chunks_private_key, (size_t)config->private_key_file_count + 1);
+    for (int i = 0; !cli->arena.failed && i < config->private_key_file_count; i++) {
+        const struct config_setting *file = &config->private_key_files[i];
+        void *pem;
+        size_t length;
+        enum err err =
+            fs_read_file(io_fs(cli->client.io), cli->client.mem, file->value, TIER_PRIVATE_KEY_BYTES, &pem, &length);
+        if (err != ERR_OK)
+            return cli_error("%s cannot be read: %s.", file->value, err_text(err));
+        read[i] = (struct chunks_private_key){file->name, slice_of(arena_copy(&cli->arena, pem, length + 1), length)};
+        mem_free(cli->client.mem, pem, length + 1);
+    }
+    *keys = read;
+    return !cli->arena.failed || cli_out_of_memory();
 }
 
 static struct s3_request tier_request(const struct tier_store *store, void (*done)(struct s3_request *request))
@@ -99,6 +120,13 @@ const struct s3_entry *tier_store_find(const struct tier_store *store, const cha
     return store->entry_count == 0
                ? NULL
                : bsearch(&wanted, store->entries, (size_t)store->entry_count, sizeof wanted, tier_entries_compare);
+}
+
+const struct s3_entry *tier_store_find_object(const struct tier_store *store, const struct object_name *name,
+                                              enum object_kind kind)
+{
+    char key[OBJECT_KEY_SIZE];
+    return object_key_format(store->settings.prefix, name, kind, key) ? tier_store_find(store, key) : NULL;
 }
 
 /* ---- transfers ---- */

@@ -7,7 +7,7 @@
 
 #include "core/config/config.h"
 #include "core/objects/backup.h"
-#include "core/objects/manifest.h"
+#include "core/objects/chunks.h"
 #include "core/s3/s3.h"
 #include "net/cli/cli.h"
 
@@ -49,6 +49,10 @@ bool tier_store_open(struct tier_store *store, struct cli *cli) MUST_CHECK; /* a
 void tier_store_close(struct tier_store *store);                            /* also after a failed open */
 bool tier_store_list(struct tier_store *store, const char *prefix) MUST_CHECK;
 const struct s3_entry *tier_store_find(const struct tier_store *store, const char *key); /* in the listing, or NULL */
+const struct s3_entry *tier_store_find_object(const struct tier_store *store, const struct object_name *name,
+                                              enum object_kind kind);
+/* The config->private_key_file_count keys of encrypted segments. */
+bool tier_store_read_keys(struct tier_store *store, const struct chunks_private_key **keys) MUST_CHECK;
 /* Runs them in parallel. What is read lies in the arena. */
 bool tier_store_transfer(struct tier_store *store, struct tier_transfer *transfers, int count,
                          struct arena *arena) MUST_CHECK;

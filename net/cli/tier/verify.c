@@ -1,14 +1,15 @@
 /* `ringmain tier verify`: compares the bucket with __remote_log_metadata while the cluster runs.
  *
- *   list the bucket -> read the topic to its end -> ask the store again about each difference -> read on in the topic
+ *   list the bucket -> read the topic -> ask the store again about each difference -> inspect.h -> read the topic again
  *
  * A broker records a segment before it uploads it, so a listed object that the topic does not know is no upload in
  * progress. It records a deletion before it deletes, so a segment that is still finished at the end is really missing.
  */
 #include "core/catalog/catalog.h"
+#include "core/config/ignored_records.h"
 #include "core/wire/error.h"
 #include "io/base/array.h"
-#include "net/cli/tier/tier.h"
+#include "net/cli/tier/inspect.h"
 #include "net/client/reader.h"
 
 enum verify_kind { VERIFY_MISSING, VERIFY_DAMAGED, VERIFY_ORPHANED, VERIFY_KIND_COUNT, VERIFY_DISMISSED };
@@ -20,21 +21,24 @@ struct verify_finding {
     const char *key;
     struct object_name name;
     int64_t end_offset;           /* not of an orphan */
-    const struct s3_entry *entry; /* not of a missing one */
+    const struct s3_entry *entry; /* of an orphan */
+    const char *damage;           /* of a damaged one */
 };
 
 struct verify {
     struct cli cli;
     struct tier_store store;
+    struct inspect inspect;
     bool deletes;
     int64_t min_age_ms;
 
     struct uuid catalog_id;
     struct catalog catalog;
     struct offsets_item *ends; /* by partition of the topic */
-    int64_t *positions;
+    const char *ignored_records;
     int32_t partition_count;
     int64_t bad_record_count;
+    int64_t unnamed_count; /* segments whose record gives no valid object key */
 
     bool *is_used; /* by entry of the listing */
     struct verify_finding *findings;
@@ -60,7 +64,26 @@ static bool verify_find_catalog(struct verify *verify)
     verify->catalog_id = metadata.topics.items[0].topic_id;
     verify->partition_count = metadata.topics.items[0].partitions.count;
     verify->ends = ARENA_ARRAY(&cli->arena, struct offsets_item, (size_t)verify->partition_count + 1);
-    verify->positions = ARENA_ARRAY(&cli->arena, int64_t, (size_t)verify->partition_count + 1);
+    return !cli->arena.failed || cli_out_of_memory();
+}
+
+/* The cluster-wide value. Without one, or without the right to see it, that of the configuration file applies. */
+static bool verify_find_ignored_records(struct verify *verify)
+{
+    enum { RESOURCE_BROKER = 4 };
+    struct cli *cli = &verify->cli;
+    struct slice key = SLICE_LITERAL(IGNORED_RECORDS_KEY);
+    struct describe_configs_request_describe_configs_resource resource = {
+        .resource_type = RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configuration_keys = {&key, 1}};
+    struct describe_configs_request request = {.resources = {&resource, 1}};
+    struct describe_configs_response response;
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response))
+        return false;
+    verify->ignored_records = verify->store.config->ringmain_tier_ignored_metadata_records;
+    if (response.results.count == 1 && response.results.items[0].configs.count == 1) {
+        struct slice value = response.results.items[0].configs.items[0].value;
+        verify->ignored_records = value.length == 0 ? "" : arena_string(&cli->arena, value.data, value.length);
+    }
     return !cli->arena.failed || cli_out_of_memory();
 }
 
@@ -81,15 +104,20 @@ static bool verify_fold(struct verify *verify, struct reader *reader, struct are
             err = catalog_apply(&verify->catalog, &decoded, record.data.offset);
         if (err == ERR_NO_MEMORY)
             return cli_out_of_memory();
-        verify->bad_record_count += err != ERR_OK;
+        verify->bad_record_count +=
+            err != ERR_OK &&
+            !ignored_records_contain(verify->ignored_records, record.range->partition, record.data.offset);
     }
     return true;
 }
 
-/* From where the last call has stopped to the current end. */
+/* Always from the start, because the records that follow the previous reading may have been trimmed meanwhile. */
 static bool verify_read_catalog(struct verify *verify)
 {
     struct client *client = &verify->cli.client;
+    catalog_fini(&verify->catalog);
+    catalog_init(&verify->catalog, client->mem);
+    verify->bad_record_count = verify->unnamed_count;
     for (int32_t i = 0; i < verify->partition_count; i++)
         verify->ends[i] =
             (struct offsets_item){.topic = SLICE_LITERAL(CATALOG_TOPIC), .partition = i, .timestamp = OFFSETS_LATEST};
@@ -102,10 +130,9 @@ static bool verify_read_catalog(struct verify *verify)
     arena_init(&scratch, client->mem, SIZE_MAX);
     bool is_read = true;
     for (int32_t i = 0; is_read && i < verify->partition_count; i++) {
-        int64_t from = verify->positions[i], end = verify->ends[i].offset;
-        verify->positions[i] = end;
-        is_read = from >= end || reader_add(&reader, SLICE_LITERAL(CATALOG_TOPIC), i, from, end) != NULL ||
-                  cli_out_of_memory();
+        int64_t end = verify->ends[i].offset;
+        is_read =
+            end <= 0 || reader_add(&reader, SLICE_LITERAL(CATALOG_TOPIC), i, 0, end) != NULL || cli_out_of_memory();
     }
     is_read = is_read && verify_fold(verify, &reader, &scratch);
     reader_close(&reader);
@@ -128,20 +155,19 @@ static void verify_add(struct verify *verify, struct verify_finding finding, con
 static void verify_compare_segment(struct verify *verify, const struct catalog_log *log,
                                    const struct catalog_segment *segment)
 {
-    struct verify_finding finding = {.name = catalog_segment_name(log, segment), .end_offset = segment->end_offset};
+    struct verify_finding finding = {
+        .kind = VERIFY_MISSING, .name = catalog_segment_name(log, segment), .end_offset = segment->end_offset};
     char key[OBJECT_KEY_SIZE];
     verify->segment_count += segment->state == CATALOG_COPY_FINISHED;
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         if (!object_key_format(verify->store.settings.prefix, &finding.name, kind, key)) {
-            verify->bad_record_count++;
+            verify->unnamed_count++;
             return;
         }
-        finding.entry = tier_store_find(&verify->store, key);
-        finding.kind = finding.entry == NULL ? VERIFY_MISSING : VERIFY_DAMAGED;
-        if (finding.entry != NULL)
-            verify->is_used[finding.entry - verify->store.entries] = true;
-        if (segment->state == CATALOG_COPY_FINISHED &&
-            (finding.entry == NULL || (kind == OBJECT_LOG && finding.entry->size_bytes != segment->size_bytes)))
+        const struct s3_entry *entry = tier_store_find(&verify->store, key);
+        if (entry != NULL)
+            verify->is_used[entry - verify->store.entries] = true;
+        else if (segment->state == CATALOG_COPY_FINISHED)
             verify_add(verify, finding, key);
     }
 }
@@ -171,30 +197,7 @@ static bool verify_compare(struct verify *verify)
     return !verify->cli.arena.failed || cli_out_of_memory();
 }
 
-/* A compressed or encrypted object has another size than its segment, which its manifest knows. The others are only
- * asked for one byte. */
-static struct tier_transfer verify_question(struct verify *verify, const struct verify_finding *finding)
-{
-    char key[OBJECT_KEY_SIZE];
-    const struct s3_entry *manifest = NULL;
-    if (finding->kind == VERIFY_DAMAGED &&
-        object_key_format(verify->store.settings.prefix, &finding->name, OBJECT_MANIFEST, key))
-        manifest = tier_store_find(&verify->store, key);
-    if (manifest != NULL && manifest->size_bytes > 0 && manifest->size_bytes <= MANIFEST_MAX_BYTES)
-        return (struct tier_transfer){TIER_GET, manifest->key, .range = {0, manifest->size_bytes}};
-    return (struct tier_transfer){TIER_GET, finding->key, .range = {0, 1}};
-}
-
-static bool verify_is_confirmed(const struct verify_finding *finding, const struct tier_transfer *answer,
-                                struct arena *scratch)
-{
-    struct manifest manifest;
-    if (finding->kind != VERIFY_DAMAGED)
-        return (answer->err == ERR_NOT_FOUND) == (finding->kind == VERIFY_MISSING);
-    return answer->err != ERR_OK || manifest_parse(answer->bytes, scratch, &manifest) != ERR_OK ||
-           manifest.object_bytes != finding->entry->size_bytes;
-}
-
+/* The store is asked for one byte of each missing or orphaned object. */
 static bool verify_confirm(struct verify *verify)
 {
     struct tier_transfer questions[512];
@@ -205,15 +208,31 @@ static bool verify_confirm(struct verify *verify)
         struct verify_finding *findings = verify->findings + first;
         int count = (int)size_min(COUNT_OF(questions), (size_t)(verify->finding_count - first));
         for (int i = 0; i < count; i++)
-            questions[i] = verify_question(verify, &findings[i]);
+            questions[i] = (struct tier_transfer){TIER_GET, findings[i].key, .range = {0, 1}};
         is_asked = tier_store_transfer(&verify->store, questions, count, &scratch);
         for (int i = 0; is_asked && i < count; i++)
-            if (!verify_is_confirmed(&findings[i], &questions[i], &scratch))
+            if ((questions[i].err == ERR_NOT_FOUND) != (findings[i].kind == VERIFY_MISSING))
                 findings[i].kind = VERIFY_DISMISSED;
         arena_reset(&scratch);
     }
     arena_fini(&scratch);
     return is_asked;
+}
+
+static void verify_take_finding(struct inspect *inspect, const struct inspect_finding *found)
+{
+    const struct verify_finding finding = {.kind = found->damage != NULL ? VERIFY_DAMAGED : VERIFY_MISSING,
+                                           .name = catalog_segment_name(found->log, found->segment),
+                                           .end_offset = found->segment->end_offset,
+                                           .damage = found->damage};
+    verify_add(CONTAINER_OF(inspect, struct verify, inspect), finding, found->key);
+}
+
+static bool verify_inspect(struct verify *verify)
+{
+    verify->inspect.store = &verify->store;
+    verify->inspect.found = verify_take_finding;
+    return inspect_catalog(&verify->inspect, &verify->catalog) && (!verify->cli.arena.failed || cli_out_of_memory());
 }
 
 static void verify_settle(struct verify *verify)
@@ -285,10 +304,10 @@ static void verify_print_json(const struct verify *verify)
         const struct verify_finding *finding = &verify->findings[i];
         if (finding->kind == VERIFY_DISMISSED)
             continue;
-        json_t *item =
-            json_pack("{sososisIso*}", "key", cli_json_word(finding->key), "topic", cli_json_text(finding->name.topic),
-                      "partition", finding->name.partition, "start_offset", (json_int_t)finding->name.start_offset,
-                      "end_offset", finding->kind == VERIFY_ORPHANED ? NULL : json_integer(finding->end_offset));
+        json_t *item = json_pack(
+            "{sososisIso*ss*}", "key", cli_json_word(finding->key), "topic", cli_json_text(finding->name.topic),
+            "partition", finding->name.partition, "start_offset", (json_int_t)finding->name.start_offset, "end_offset",
+            finding->kind == VERIFY_ORPHANED ? NULL : json_integer(finding->end_offset), "reason", finding->damage);
         if (json_array_append_new(json_object_get(document, verify_kind_names[finding->kind]), item) != 0) {
             json_decref(document);
             document = NULL;
@@ -305,9 +324,10 @@ static void verify_print(const struct verify *verify)
         if (finding->kind == VERIFY_ORPHANED)
             printf("orphaned  %s\n", tier_printable(finding->key, key));
         else if (finding->kind != VERIFY_DISMISSED)
-            printf("%-8s  %s (offsets %lld to %lld)\n", verify_kind_names[finding->kind],
+            printf("%-8s  %s (offsets %lld to %lld)%s%s\n", verify_kind_names[finding->kind],
                    tier_printable(finding->key, key), (long long)finding->name.start_offset,
-                   (long long)finding->end_offset);
+                   (long long)finding->end_offset, finding->damage != NULL ? ": " : "",
+                   finding->damage != NULL ? finding->damage : "");
     }
     printf("Remote segments: %lld. Objects missing: %lld, damaged: %lld, orphaned: %lld.\n",
            (long long)verify->segment_count, (long long)verify->counts[VERIFY_MISSING],
@@ -325,9 +345,9 @@ static bool verify_run(struct verify *verify)
 {
     struct tier_store *store = &verify->store;
     struct backup_owner owner;
-    if (!tier_store_open(store, &verify->cli) || !verify_find_catalog(verify) ||
+    if (!tier_store_open(store, &verify->cli) || !verify_find_catalog(verify) || !verify_find_ignored_records(verify) ||
         !tier_store_list(store, store->settings.prefix) || !tier_store_read_owner(store, &owner) ||
-        !verify_read_catalog(verify) || !verify_compare(verify) || !verify_confirm(verify) ||
+        !verify_read_catalog(verify) || !verify_compare(verify) || !verify_confirm(verify) || !verify_inspect(verify) ||
         !verify_read_catalog(verify))
         return false;
     verify_settle(verify);
@@ -335,6 +355,10 @@ static bool verify_run(struct verify *verify)
     if (verify->bad_record_count > 0)
         is_sound =
             cli_error("%lld records of " CATALOG_TOPIC " cannot be decoded.", (long long)verify->bad_record_count);
+    if (verify->inspect.locked_count > 0)
+        is_sound = cli_error("%lld encrypted segments were not read, because no "
+                             "rsm.config.encryption.key.pairs.ID.private.key.file has their key.",
+                             (long long)verify->inspect.locked_count);
     if (!uuid_is_zero(owner.id) && !uuid_equal(owner.id, verify->catalog_id))
         is_sound = cli_error("This prefix belongs to another cluster, whose id is %s.", owner.cluster_id);
     if (verify->deletes && verify->counts[VERIFY_ORPHANED] > 0)
@@ -353,15 +377,19 @@ int tier_verify_command(int argc, char **argv)
     int64_t min_age_s;
     const struct cli_option options[] = {
         TIER_STORE_OPTIONS(&verify.store),
+        {"--contents", NULL, "Also download all segments, and check their indexes and the CRC of every batch.",
+         .flag = &verify.inspect.reads_contents},
         {"--delete-orphans", NULL, "Delete the objects of segments that the cluster does not know.",
          .flag = &verify.deletes},
         {"--min-age", "SECONDS", "Delete only objects that are at least this old (default 3600).", .texts = &min_age},
     };
     verify.cli =
         (struct cli){.usage = "ringmain tier verify [OPTION]...\n\n"
-                              "Compares the names and sizes of the bucket's objects with the cluster's list of\n"
-                              "remote segments. Exits with 1 if an object is missing or has the wrong size.",
+                              "Compares the bucket with the cluster's list of remote segments. It reads every\n"
+                              "manifest and checks the sizes of the other objects. Exits with 1 if an object\n"
+                              "is missing or damaged.",
                      .examples = "  ringmain tier verify --config server.properties\n"
+                                 "  ringmain tier verify --config server.properties --contents\n"
                                  "  ringmain tier verify --config server.properties --delete-orphans\n",
                      .options = options,
                      .option_count = COUNT_OF(options)};
