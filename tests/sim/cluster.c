@@ -6,6 +6,7 @@
 #include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_power.h"
 #include "tests/sim/cluster_stale.h"
+#include "tests/sim/cluster_switch.h"
 #include "tests/sim/cluster_tiered.h"
 #include "tests/sim/cluster_walk.h"
 #include "tests/sim/cluster_world.h"
@@ -354,6 +355,7 @@ static void storm(struct cluster *cluster, int duration_ms)
     cluster_begin_faults(cluster);
     while (sim_now_ns(cluster->sim) < until_ns) {
         cluster_wait_ms(cluster, cluster_think_ms(cluster, 100 + cluster->think_ms) + 1);
+        cluster_switch_step(cluster);
         if (cluster->has_txns)
             cluster_txns_step(&cluster->txns, cluster_between(cluster, 0, 3) > 0);
         for (int i = 0; cluster->has_share && i < CLUSTER_TXNS_PARTITIONS; i++)
@@ -361,6 +363,7 @@ static void storm(struct cluster *cluster, int duration_ms)
                 cluster_broke(cluster, "%s", cluster->share.why);
     }
     cluster_end_faults(cluster);
+    cluster_switch_finish(cluster);
 }
 
 static void try_rare_failures(struct cluster *cluster)
@@ -408,7 +411,7 @@ static void run_faults(struct cluster *cluster)
 
 void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
 {
-    enum { MOSTLY_PPM = 980000, CHECKS_EVERY = 16 };
+    enum { MOSTLY_PPM = 980000, CHECKS_EVERY = 16, SWITCHES_EVERY = 5 };
     struct cluster *cluster = calloc(1, sizeof *cluster);
     cluster->seed = plan->seed;
     cluster->inside.committed = -1;
@@ -422,6 +425,8 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
         cluster_tiered_open(cluster);
     if (plan->is_walk)
         cluster_walk_open(cluster, plan);
+    else if (plan->is_tiered && plan->seed % SWITCHES_EVERY == 0)
+        cluster_switch_open(cluster);
     cluster_draw_network(cluster);
     sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
     open_cluster(cluster);

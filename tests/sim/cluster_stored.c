@@ -5,24 +5,31 @@
 
 #include <stdlib.h>
 
-void cluster_stored_note_change(struct cluster_stored *stored, const char *key)
+static struct stored_segment *stored_find_or_add(struct cluster_stored *stored, struct object_name name)
 {
-    struct object_name name;
-    enum object_kind kind;
-    if (!object_key_parse("", key, &name, &kind) || !slice_equal_string(name.topic, TOPIC))
-        return;
-    name.topic = SLICE_LITERAL(TOPIC); /* it pointed into the key */
     int at = 0;
     for (; at < stored->count && stored->segments[at].name.start_offset <= name.start_offset; at++)
-        if (uuid_equal(stored->segments[at].name.segment_id, name.segment_id)) {
-            stored->segments[at].has_changed = true;
-            return;
-        }
+        if (uuid_equal(stored->segments[at].name.segment_id, name.segment_id))
+            return &stored->segments[at];
     stored->segments = realloc(stored->segments, ((size_t)stored->count + 1) * sizeof *stored->segments);
     ASSERT(stored->segments != NULL);
     memmove(&stored->segments[at + 1], &stored->segments[at],
             (size_t)(stored->count++ - at) * sizeof *stored->segments);
-    stored->segments[at] = (struct stored_segment){.name = name, .has_changed = true};
+    stored->segments[at] = (struct stored_segment){.name = name};
+    return &stored->segments[at];
+}
+
+bool cluster_stored_note_change(struct cluster_stored *stored, const char *key, bool is_put)
+{
+    struct object_name name;
+    enum object_kind kind;
+    if (!object_key_parse("", key, &name, &kind) || !slice_equal_string(name.topic, TOPIC))
+        return false;
+    name.topic = SLICE_LITERAL(TOPIC); /* it pointed into the key */
+    struct stored_segment *segment = stored_find_or_add(stored, name);
+    segment->has_changed = true;
+    segment->was_deleted[kind] |= !is_put;
+    return is_put && segment->was_deleted[kind];
 }
 
 static int64_t stored_end_of_batches(struct slice log)

@@ -11,11 +11,13 @@ struct cluster_stored {
         struct object_name name;
         int64_t end_offset; /* 0: one of its objects is missing */
         bool has_changed;   /* since end_offset was set */
-    } * segments;           /* by start offset */
+        bool was_deleted[OBJECT_KIND_COUNT];
+    } * segments; /* by start offset */
     int count;
 };
 
-void cluster_stored_note_change(struct cluster_stored *stored, const char *key); /* a PUT or DELETE takes effect */
+/* A PUT or DELETE takes effect. True: it is a PUT of an object that has been deleted before. */
+bool cluster_stored_note_change(struct cluster_stored *stored, const char *key, bool is_put);
 /* The first offset from `offset` on that no complete segment holds; between two events. */
 int64_t cluster_stored_end(struct cluster_stored *stored, struct sim *sim, int32_t partition, int64_t offset);
 void cluster_stored_close(struct cluster_stored *stored);

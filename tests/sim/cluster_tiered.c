@@ -7,6 +7,7 @@
 #include "io/sim/sim_store.h"
 #include "replication/tiering/tiering.h"
 #include "tests/sim/cluster_stored.h"
+#include "tests/sim/cluster_switch.h"
 #include "tests/sim/cluster_walk.h"
 
 #include <inttypes.h>
@@ -18,7 +19,9 @@ enum { TIERED_CLEAN_UP_MS = 60000, TIERED_CRASH_DELAY_MS = 12, TIERED_CHECK_EVER
 struct cluster_tiered {
     struct cluster *cluster;
     struct sim_store_watch watch;
-    bool expires; /* from now on the brokers choose the log start */
+    bool expires;              /* from now on the brokers choose the log start */
+    bool has_delayed_requests; /* they may take effect long after the broker has given up on them */
+    int late_puts;             /* each can leave an orphan, which only `ringmain tier verify` deletes */
     int crash_one_in;
     int victim; /* -1: no crash is planned */
     int64_t crash_ns;
@@ -36,7 +39,8 @@ static void tiered_before_request(struct sim_store_watch *watch, struct sim_node
     if (method == IO_HTTP_GET)
         return;
     cluster_say(cluster, "%s %s", method == IO_HTTP_PUT ? "PUT" : "DELETE", key);
-    cluster_stored_note_change(&tiered->stored, key);
+    if (cluster_stored_note_change(&tiered->stored, key, method == IO_HTTP_PUT) && tiered->has_delayed_requests)
+        tiered->late_puts++;
     cluster_walk_store_step(cluster, node);
     if (!cluster->is_stormy || tiered->victim >= 0 || !cluster_one_in(cluster, tiered->crash_one_in))
         return;
@@ -79,6 +83,7 @@ void cluster_tiered_close(struct cluster *cluster)
     if (cluster->tiered != NULL)
         cluster_stored_close(&cluster->tiered->stored);
     free(cluster->tiered);
+    free(cluster->tier_switch);
 }
 
 /* ---- faults ---- */
@@ -87,7 +92,7 @@ void cluster_tiered_disturb(struct cluster *cluster)
 {
     if (cluster->tiered == NULL || !cluster_one_in(cluster, 3))
         return;
-    int kind = cluster_between(cluster, 0, 7);
+    int kind = cluster_between(cluster, 0, 9);
     cluster_say(cluster, "the store has faults of kind %d", kind);
     *sim_store_faults(cluster->sim) = (struct sim_store_faults){
         .is_down = kind == 0,
@@ -96,7 +101,10 @@ void cluster_tiered_disturb(struct cluster *cluster)
         .error_ppm = kind == 2 ? (uint32_t)cluster_between(cluster, 0, 300000) : 0,
         .lost_response_ppm = kind == 3 ? (uint32_t)cluster_between(cluster, 0, 300000) : 0,
         .ignored_range_ppm = kind == 4 ? 200000 : 0,
+        .is_stalled = kind == 5,
+        .stall_ppm = kind == 6 ? (uint32_t)cluster_between(cluster, 0, 100000) : 0,
     };
+    cluster->tiered->has_delayed_requests |= kind == 6;
 }
 
 void cluster_tiered_repair(struct cluster *cluster)
@@ -117,7 +125,7 @@ static void tiered_crash(struct cluster *cluster, int victim)
 
 /* ---- K18 ---- */
 
-static const struct partition *tiered_replica(const struct cluster *cluster, int i, int32_t index)
+const struct partition *cluster_tiered_replica(const struct cluster *cluster, int i, int32_t index)
 {
     const struct broker *broker = cluster->hosts[i].broker;
     if (cluster->hosts[i].state != HOST_READY)
@@ -132,7 +140,7 @@ static void tiered_check_partition(struct cluster *cluster, int32_t index, bool 
     int64_t start = cluster->parts[index].start_most, *checked = &cluster->tiered->checked_starts[index];
     int64_t local_start = *checked;
     for (int i = 0; i < cluster->count; i++) {
-        const struct partition *partition = tiered_replica(cluster, i, index);
+        const struct partition *partition = cluster_tiered_replica(cluster, i, index);
         if (partition == NULL)
             continue;
         if (partition_log_start(partition) > start)
@@ -155,6 +163,7 @@ void cluster_tiered_pass(struct cluster *cluster)
     struct cluster_tiered *tiered = cluster->tiered;
     if (tiered == NULL || tiered->expires)
         return;
+    cluster_switch_pass(cluster);
     if (tiered->victim >= 0 && sim_now_ns(cluster->sim) >= tiered->crash_ns) {
         tiered_crash(cluster, tiered->victim);
         tiered->victim = -1;
@@ -174,7 +183,7 @@ static const struct partition *tiered_leader(const struct cluster *cluster, int3
                                              struct tiering_status *status)
 {
     for (int i = 0; i < cluster->count; i++) {
-        const struct partition *partition = tiered_replica(cluster, i, index);
+        const struct partition *partition = cluster_tiered_replica(cluster, i, index);
         if (partition != NULL && partition->leads &&
             tiering_status_of(cluster->hosts[i].broker->tiering, partition, status))
             return partition;
@@ -212,20 +221,26 @@ void cluster_tiered_catch_up(struct cluster *cluster)
             cluster_broke(cluster, "K19: tiering does not catch up: %s", backlog);
 }
 
+bool cluster_tiered_try_alter(struct cluster *cluster, int32_t node,
+                              struct incremental_alter_configs_request_alterable_config *configs, int32_t count)
+{
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = SLICE_LITERAL(TOPIC), .configs = {configs, count}};
+    struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
+    struct incremental_alter_configs_response response;
+    return cluster_ask(cluster, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response) &&
+           response.responses.count == 1 && response.responses.items[0].error_code == KAFKA_ERROR_NONE;
+}
+
 static void tiered_alter(struct cluster *cluster, int32_t node, const char *name, int64_t value)
 {
     char text[24];
     snprintf(text, sizeof text, "%" PRId64, value);
     struct incremental_alter_configs_request_alterable_config config = {.name = slice_from_string(name),
                                                                         .value = slice_from_string(text)};
-    struct incremental_alter_configs_request_alter_configs_resource resource = {
-        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = SLICE_LITERAL(TOPIC), .configs = {&config, 1}};
-    struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
-    struct incremental_alter_configs_response response;
     cluster_say(cluster, "%s=%s", name, text);
     cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
-    while (!cluster_ask(cluster, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response) ||
-           response.responses.count != 1 || response.responses.items[0].error_code != KAFKA_ERROR_NONE) {
+    while (!cluster_tiered_try_alter(cluster, node, &config, 1)) {
         if (cluster_is_late(cluster))
             cluster_broke(cluster, "K10: %s cannot be set", name);
         cluster_wait_ms(cluster, 100);
@@ -238,7 +253,7 @@ static void tiered_try_outdated_retention(struct cluster *cluster, int i)
     enum { DAY_MS = 86400000, CONTROLLER_PORT = 9093 };
     int32_t other = (i + 1) % cluster->count + 1;
     for (int32_t index = 0; index < PARTITIONS; index++) { /* local records expire on each replica, as in Kafka */
-        const struct partition *partition = tiered_replica(cluster, i, index);
+        const struct partition *partition = cluster_tiered_replica(cluster, i, index);
         if (partition != NULL && partition_log_start(partition) == log_local_start_offset(partition->log) &&
             partition_log_start(partition) < partition_log_end(partition))
             return;
@@ -309,11 +324,11 @@ static void tiered_try_retention_bytes(struct cluster *cluster)
     }
 }
 
-/* NULL: the topic has none. */
+/* NULL: the topic has no more objects than late PUTs explain. */
 static const char *tiered_any_object(struct cluster *cluster)
 {
-    for (int i = 0; i < sim_store_count(cluster->sim); i++)
-        if (strncmp(sim_store_key(cluster->sim, i), TOPIC "-", strlen(TOPIC "-")) == 0)
+    for (int i = 0, excused = cluster->tiered->late_puts; i < sim_store_count(cluster->sim); i++)
+        if (strncmp(sim_store_key(cluster->sim, i), TOPIC "-", strlen(TOPIC "-")) == 0 && excused-- == 0)
             return sim_store_key(cluster->sim, i);
     return NULL;
 }

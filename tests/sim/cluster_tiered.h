@@ -19,4 +19,10 @@ void cluster_tiered_audit(struct cluster *cluster);
 void cluster_tiered_delete_topic(struct cluster *cluster);
 void cluster_tiered_await_empty_store(struct cluster *cluster);
 
+/* NULL: node `i` has no replica of that partition online. */
+const struct partition *cluster_tiered_replica(const struct cluster *cluster, int i, int32_t index);
+/* One request to change the topic's settings. False: it was not acknowledged, but may still take effect. */
+bool cluster_tiered_try_alter(struct cluster *cluster, int32_t node,
+                              struct incremental_alter_configs_request_alterable_config *configs, int32_t count);
+
 #endif

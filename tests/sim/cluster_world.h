@@ -8,6 +8,7 @@
  *   cluster_network.c  names, addresses that move, firewalls
  *   cluster_tiered.c   the object store of a tiered topic, and crashes during uploads and deletions
  *   cluster_stored.c   which offsets that store has
+ *   cluster_switch.c   tiered storage is turned off and on again
  *   cluster_walk.c     a power cut at each step of uploads and deletions
  *   cluster_inside.c   what must hold between the nodes at any moment
  *   cluster_group.c    members of a group, and who watches its offsets
@@ -206,10 +207,11 @@ struct cluster {
     struct reader reader;
     struct admin admin;
     struct cluster_group group;
-    struct cluster_members *members; /* NULL: this seed has none */
-    struct cluster_gray *gray;       /* NULL: this seed has no gray failure */
-    struct cluster_tiered *tiered;   /* NULL: the topic is not tiered */
-    struct cluster_walk *walk;       /* NULL: an ordinary seed */
+    struct cluster_members *members;    /* NULL: this seed has none */
+    struct cluster_gray *gray;          /* NULL: this seed has no gray failure */
+    struct cluster_tiered *tiered;      /* NULL: the topic is not tiered */
+    struct cluster_switch *tier_switch; /* NULL: its tiering is never turned off */
+    struct cluster_walk *walk;          /* NULL: an ordinary seed */
     struct cluster_inside inside;
     struct foreign_change foreign[FOREIGN_CHANGES_MAX];
     int foreign_count;
