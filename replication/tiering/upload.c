@@ -21,6 +21,8 @@ enum {
     UPLOAD_BACKOFF_MIN_MS = 100,
     UPLOAD_BACKOFF_MAX_MS = 5000,
     UPLOAD_DAMAGE_PAUSE_MS = 60000,
+    UPLOAD_CATALOG_AGE_MS = 1000, /* two fetches of an idle catalog, so an upload rarely waits for it */
+    UPLOAD_CATALOG_POLL_MS = 100,
     UPLOAD_EPOCH_LINE_BYTES = 34,
 };
 
@@ -41,6 +43,7 @@ struct upload {
     bool is_replay_only; /* the segment is in the store already, and is read for its producers */
     bool is_canceled;    /* while it is READING */
     int64_t started_ns, backoff_ms;
+    int64_t finishing_ns; /* when it became FINISHING, or last failed to write COPY_FINISHED */
     struct io_timer retry;
     struct arena arena;
 
@@ -394,16 +397,20 @@ static void upload_read_done(struct log_export *export)
 
 /* ---- the steps that talk to the catalog and the store ---- */
 
+static void upload_run_step_after(struct upload *upload, int64_t delay_ms)
+{
+    struct io *io = upload->owner->worker->io;
+    if (io_timer_start(io, &upload->retry, io_now_ns(io) + delay_ms * TIERING_MS) != ERR_OK)
+        upload_cancel_all(upload->owner);
+}
+
 static void upload_retry_later(struct upload *upload, const char *problem)
 {
-    struct tier_partition *owner = upload->owner;
-    struct io *io = owner->worker->io;
     upload->backoff_ms = upload->backoff_ms == 0 ? UPLOAD_BACKOFF_MIN_MS : upload->backoff_ms * 2;
     if (upload->backoff_ms > UPLOAD_BACKOFF_MAX_MS)
         upload->backoff_ms = UPLOAD_BACKOFF_MAX_MS;
-    upload_pause(owner, problem, upload->backoff_ms);
-    if (io_timer_start(io, &upload->retry, io_now_ns(io) + upload->backoff_ms * TIERING_MS) != ERR_OK)
-        upload_cancel_all(owner);
+    upload_pause(upload->owner, problem, upload->backoff_ms);
+    upload_run_step_after(upload, upload->backoff_ms);
 }
 
 static void upload_retry(struct io_timer *timer)
@@ -422,17 +429,35 @@ static enum err upload_put(struct upload *upload)
     return s3_put(worker->remote.store, &upload->request, key, upload->objects[upload->next_object]);
 }
 
+/* Another leader has finished a segment that ends later. Apache Kafka looks an offset up in the last finished segment
+ * that starts at or below it (RemoteLogLeaderEpochState), so finishing this one would hide the rest of the other. */
+static bool upload_is_superseded(const struct upload *upload, const struct partition *partition)
+{
+    int64_t pending_offset = remote_log_pending_offset(partition);
+    return pending_offset > upload->segment.end_offset && pending_offset > partition_log_start(partition);
+}
+
+/* After a pause of the process, the catalog must be read again before upload_is_superseded can be trusted. */
+static bool upload_awaits_catalog(const struct upload *upload, const struct partition *partition)
+{
+    return upload->step == UPLOAD_FINISHING &&
+           (!remote_log_is_current(partition, upload->finishing_ns - UPLOAD_CATALOG_AGE_MS * TIERING_MS) ||
+            !worker_catalog_is_fresh(upload->owner->worker, partition->topic_id, partition->index));
+}
+
 /* May free the upload. */
 static void upload_run_step(struct upload *upload)
 {
     struct tier_partition *owner = upload->owner;
     const struct partition *partition = worker_led_partition(owner);
     if (partition == NULL || !partition->config->remote_storage_enable ||
-        worker_block(owner->worker) != TIERING_UNBLOCKED) {
+        worker_block(owner->worker) != TIERING_UNBLOCKED || upload_is_superseded(upload, partition)) {
         upload_cancel_all(owner);
     } else if (upload->step == UPLOAD_PUTTING) {
         if (upload_put(upload) != ERR_OK)
             upload_retry_later(upload, "a request to the store cannot be made");
+    } else if (upload_awaits_catalog(upload, partition)) {
+        upload_run_step_after(upload, UPLOAD_CATALOG_POLL_MS);
     } else if (!catalog_write_start(owner->worker, &upload->write)) {
         upload_retry_later(upload, "__remote_log_metadata cannot be written");
     }
@@ -493,6 +518,7 @@ static void upload_put_done(struct s3_request *request)
     }
     if (upload->next_object == OBJECT_KIND_COUNT) {
         upload->step = UPLOAD_FINISHING;
+        upload->finishing_ns = io_now_ns(owner->worker->io);
         upload->record.is_update = true;
         upload->record.state = CATALOG_COPY_FINISHED;
         upload->record.segment.event_timestamp_ms = io_wall_ms(owner->worker->io);
@@ -521,6 +547,7 @@ static void upload_write_done(struct catalog_write *write, enum err err)
     if (upload->step == UPLOAD_CONFIRMING) {
         upload_confirm(upload, err);
     } else if (err != ERR_OK) {
+        upload->finishing_ns = io_now_ns(upload->owner->worker->io);
         upload_retry_later(upload, "__remote_log_metadata cannot be written");
     } else if (upload->step == UPLOAD_ANNOUNCING) {
         upload_note_progress(upload);
