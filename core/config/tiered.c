@@ -1,5 +1,7 @@
 /* The rules between the keys of tiered storage, for a node (tiered.def) and for a topic. The texts of the latter are
  * those of Kafka's LogConfig. */
+#include "core/config/tiered.h"
+
 #include "core/config/internal.h"
 
 #include <stdio.h>
@@ -114,18 +116,20 @@ enum err config_load_tiered(struct broker_config *config, struct arena *arena, s
     return err == ERR_OK ? tiered_load_key_pairs(config, arena, node) : err;
 }
 
-static bool tiered_check_limit(const char *unit, int64_t local, int64_t total, char why[CONFIG_WHY_SIZE])
+/* `prefix` is that of the keys: none for a topic, "log." for a broker. */
+static bool tiered_check_limit(const char *prefix, const char *unit, int64_t local, int64_t total,
+                               char why[CONFIG_WHY_SIZE])
 {
     if (total < 0 || local == CONFIG_AS_TOTAL_RETENTION || (local != -1 && local <= total))
         return true;
     int used = snprintf(why, CONFIG_WHY_SIZE,
-                        "Invalid value %lld for configuration local.retention.%s: ", (long long)local, unit);
+                        "Invalid value %lld for configuration %slocal.retention.%s: ", (long long)local, prefix, unit);
     if (local == -1)
         snprintf(why + used, CONFIG_WHY_SIZE - (size_t)used,
-                 "Value must not be -1 as retention.%s value is set as %lld.", unit, (long long)total);
+                 "Value must not be -1 as %sretention.%s value is set as %lld.", prefix, unit, (long long)total);
     else
         snprintf(why + used, CONFIG_WHY_SIZE - (size_t)used,
-                 "Value must not be more than retention.%s property value: %lld", unit, (long long)total);
+                 "Value must not be more than %sretention.%s property value: %lld", prefix, unit, (long long)total);
     return false;
 }
 
@@ -157,9 +161,16 @@ bool config_check_tiered_topic(const struct broker_config *broker, const struct 
                  "list.");
         return false;
     }
-    return tiered_check_limit("bytes", config->local_retention_bytes, config->retention_bytes, why) &&
-           tiered_check_limit("ms", config->local_retention_ms, config->retention_ms, why) &&
+    return tiered_check_limit("", "bytes", config->local_retention_bytes, config->retention_bytes, why) &&
+           tiered_check_limit("", "ms", config->local_retention_ms, config->retention_ms, why) &&
            (!config->remote_log_copy_disable ||
             (tiered_check_read_only("bytes", config->local_retention_bytes, config->retention_bytes, why) &&
              tiered_check_read_only("ms", config->local_retention_ms, config->retention_ms, why)));
+}
+
+bool config_check_local_retention(const struct broker_config *broker, char why[CONFIG_WHY_SIZE])
+{
+    const struct topic_config *defaults = &broker->topic_defaults;
+    return tiered_check_limit("log.", "ms", defaults->local_retention_ms, defaults->retention_ms, why) &&
+           tiered_check_limit("log.", "bytes", defaults->local_retention_bytes, defaults->retention_bytes, why);
 }

@@ -1,4 +1,5 @@
 #include "core/config/cordons.h"
+#include "core/config/tiered.h"
 #include "core/controller/internal.h"
 #include "core/meta/group_config.h"
 
@@ -292,6 +293,41 @@ static bool is_this_broker(const struct alter *alter)
     return slice_equal_string(alter->name, own);
 }
 
+static bool changes_retention(const struct alter *alter)
+{
+    static const char *const names[] = {"log.retention.ms", "log.retention.bytes", "log.local.retention.ms",
+                                        "log.local.retention.bytes"};
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        struct slice name = slice_from_string(names[i]);
+        int at = find_setting(alter->after, alter->after_count, name);
+        bool was_set = find_setting(alter->before, alter->before_count, name) >= 0;
+        if (at >= 0 ? is_changed(alter, &alter->after[at]) : was_set)
+            return true;
+    }
+    return false;
+}
+
+/* The file of a broker that has forwarded the request is unknown here, so only its dynamic settings can conflict. */
+static struct verdict check_local_retention(const struct alter *alter)
+{
+    const struct controller *controller = alter->controller;
+    struct config_setting unlimited = {.name = "log.retention.ms", .value = "-1"};
+    struct config_settings unknown_file = {&unlimited, 1, 1}, after = {alter->after, alter->after_count, 0};
+    struct config_layers layers = controller->image->layers;
+    if (controller->any_broker)
+        layers = (struct config_layers){.node = &unknown_file, .cluster = layers.cluster};
+    *(alter->name.length == 0 ? &layers.cluster : &layers.broker) = &after;
+    struct config_problems problems = {0};
+    const struct broker_config *config;
+    char why[CONFIG_WHY_SIZE];
+    enum err err = config_load(&layers, controller->arena, &problems, &config);
+    if (err == ERR_NO_MEMORY)
+        return no_memory();
+    return err != ERR_OK || config_check_local_retention(config, why)
+               ? GOOD
+               : refuse(controller->arena, KAFKA_ERROR_INVALID_REQUEST, "%s", why);
+}
+
 static struct verdict check_broker_settings(const struct alter *alter)
 {
     struct arena *arena = alter->controller->arena;
@@ -327,7 +363,7 @@ static struct verdict check_broker_settings(const struct alter *alter)
             return refuse(arena, KAFKA_ERROR_INVALID_REQUEST,
                           "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1");
     }
-    return GOOD;
+    return changes_retention(alter) ? check_local_retention(alter) : GOOD;
 }
 
 static enum err add_config_record(struct controller *controller, int8_t type, struct slice resource, const char *name,

@@ -351,8 +351,8 @@ static void partitions_only_grow(void **state)
     assert_int_equal(image_topic_by_name(cluster->image, SLICE_LITERAL("a"))->partition_count, 5);
 }
 
-static int16_t alter(struct cluster *cluster, int8_t type, const char *resource, const char *key, int8_t operation,
-                     const char *value)
+static int16_t alter_by(struct cluster *cluster, struct controller controller, int8_t type, const char *resource,
+                        const char *key, int8_t operation, const char *value)
 {
     struct incremental_alter_configs_request_alterable_config config = {
         .name = slice_from_string(key), .config_operation = operation, .value = slice_from_string(value)};
@@ -360,10 +360,45 @@ static int16_t alter(struct cluster *cluster, int8_t type, const char *resource,
         .resource_type = type, .resource_name = slice_from_string(resource), .configs = {&config, 1}};
     struct incremental_alter_configs_request request = {.resources = {&item, 1}};
     struct incremental_alter_configs_response response;
-    struct controller controller = controller_of(cluster);
     assert_int_equal(controller_incremental_alter_configs(&controller, &request, &response), ERR_OK);
     commit(cluster, &controller.records);
     return response.responses.items[0].error_code;
+}
+
+static int16_t alter(struct cluster *cluster, int8_t type, const char *resource, const char *key, int8_t operation,
+                     const char *value)
+{
+    return alter_by(cluster, controller_of(cluster), type, resource, key, operation, value);
+}
+
+static void a_brokers_local_retention_cannot_be_changed_to_exceed_the_total(void **state)
+{
+    struct cluster *cluster = *state;
+    enum { SET, DELETE, BROKER = 4 };
+    static const struct {
+        bool is_forwarded;
+        const char *broker, *key, *value; /* a NULL value deletes the key */
+        int16_t code;
+    } cases[] = {
+        {false, "1", "log.local.retention.ms", "-1", 42},
+        {false, "", "log.local.retention.ms", "604800001", 42},
+        {true, "2", "log.local.retention.ms", "-1", 0}, /* its file may have an unlimited retention */
+        {true, "", "log.retention.ms", "1000", 0},
+        {true, "2", "log.local.retention.ms", "1001", 42},
+        {false, "1", "log.retention.ms", "5000", 0},
+        {false, "1", "log.local.retention.ms", "5000", 0},
+        {false, "1", "log.retention.ms", NULL, 42},
+        {true, "", "log.local.retention.bytes", "6", 0},
+        {true, "", "log.retention.bytes", "5", 42},
+        {true, "", "log.retention.bytes", "6", 0},
+    };
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        struct controller controller = controller_of(cluster);
+        controller.any_broker = cases[i].is_forwarded;
+        if (alter_by(cluster, controller, BROKER, cases[i].broker, cases[i].key, cases[i].value == NULL ? DELETE : SET,
+                     cases[i].value) != cases[i].code)
+            fail_msg("case %d", (int)i);
+    }
 }
 
 static void settings_change_with_kafkas_rules(void **state)
@@ -584,6 +619,7 @@ int main(void)
         CASE(a_request_without_time_changes_nothing),
         CASE(partitions_only_grow),
         CASE(settings_change_with_kafkas_rules),
+        CASE(a_brokers_local_retention_cannot_be_changed_to_exceed_the_total),
         CASE(a_described_setting_tells_its_source_and_its_chain),
         CASE(a_setting_is_kept_as_typed_and_described_as_parsed),
         CASE(an_internal_key_is_described_only_where_it_was_set),
