@@ -29,6 +29,9 @@ static void s3_judge_transport(const struct s3_call *call, struct s3_verdict *ve
         s3_verdict_set(verdict, ERR_TLS, S3_RETRY_NEVER, "the object store's certificate is not trusted: %s", why);
     else if (response->err == ERR_UNSUPPORTED || response->err == ERR_IO)
         s3_verdict_set(verdict, response->err, S3_RETRY_NEVER, "%s", why);
+    else if (strstr(why, "wrong version number") != NULL) /* OpenSSL's words for a response that is not TLS */
+        s3_verdict_set(verdict, response->err, S3_RETRY_UNTIL_DEADLINE,
+                       "the endpoint does not respond with TLS; check its scheme and port (%s)", why);
     else
         s3_verdict_set(verdict, response->err, S3_RETRY_UNTIL_DEADLINE, "the object store is unavailable: %s", why);
 }
@@ -201,8 +204,8 @@ static void s3_judge_refusal(struct s3_call *call, struct s3_verdict *verdict)
         s3_verdict_set(verdict, ERR_INVALID, S3_RETRY_NEVER,
                        "the endpoint responded with HTTP status %d and no S3 error; check its scheme and port", status);
     else
-        s3_verdict_set(verdict, ERR_INVALID, S3_RETRY_NEVER, "the object store refused the request: %s: %s", error.code,
-                       error.message);
+        s3_verdict_set(verdict, ERR_INVALID, S3_RETRY_NEVER, "the object store refused the request (%s: %s)",
+                       error.code, error.message);
 }
 
 void s3_call_judge(struct s3_call *call, struct s3_verdict *verdict)

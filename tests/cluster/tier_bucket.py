@@ -121,6 +121,17 @@ def wrong_store_settings_give_one_clear_message(cluster: Cluster) -> list[str]:
         })  # fmt: skip
 
 
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="")
+def a_store_without_tls_and_a_refused_storage_class_are_explained(cluster: Cluster) -> list[str]:
+    with Minio(cluster.folder) as store:
+        cases = {
+            "does not respond with TLS; check its scheme and port": {"ringmain.tier.endpoint": store.endpoint.replace("http", "https")},
+            "refused the request (InvalidStorageClass: ": {"rsm.config.storage.s3.storage.class": "NONE"},
+        }
+        outputs = {expected: offline(cluster, "test", settings=store.settings() | wrong).stderr for expected, wrong in cases.items()}
+        return [f"expected {expected!r}: {text!r}" for expected, text in outputs.items() if expected not in text]
+
+
 def verify(cluster: Cluster, *options: str) -> tuple[int, list[str], list[str], int, int]:
     done = cluster.run("tier", "verify", "--config", str(cluster.node(1).folder / "server.properties"), "--json", *options, seconds=PATIENCE)
     found = json.loads(done.stdout)
