@@ -162,7 +162,9 @@ void io_address_format(const struct io_address *address, char text[IO_ADDRESS_TE
 enum err io_resolve(struct io *io, const char *host, uint16_t port, struct io_address *address);
 
 /* Every data shard listens on the same address. The kernel would let other processes of the same user do so, too: the
- * first listener takes the port only if nobody has it, and the others join that one. */
+ * first listener takes the port only if nobody has it, and the others join that one. The kernel closes a killed
+ * process's ring, and with it its listeners, some milliseconds after the process has ended. So the first listener,
+ * which is opened at the start, blocks for up to half a second while the port is taken. */
 enum io_port_use { IO_PORT_ALONE, IO_PORT_FIRST, IO_PORT_JOIN };
 
 /* On IPv4's any address the machine listens on every address it has, IPv6 included, as Java does. A peer that comes by

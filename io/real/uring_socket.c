@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { ACCEPT_RETRY_MS = 100 };
+enum { ACCEPT_RETRY_MS = 100, BIND_RETRY_US = 5000, BIND_RETRIES = 100 };
 
 /* io_receiver._state */
 enum {
@@ -149,6 +149,10 @@ enum err uring_listen(struct io *io, struct io_listener *listener, const struct 
     const struct io_address any = {.is_ipv6 = true, .port = address->port};
     bool wants_all = !address->is_ipv6 && memcmp(address->bytes, any_ipv4, sizeof(any_ipv4)) == 0;
     enum err err = open_listener(wants_all ? &any : address, options, listener);
+    for (int i = 0; err == ERR_BUSY && options->port_use == IO_PORT_FIRST && i < BIND_RETRIES; i++) {
+        usleep(BIND_RETRY_US);
+        err = open_listener(wants_all ? &any : address, options, listener);
+    }
     if (wants_all && err != ERR_OK && err != ERR_BUSY) /* a machine without IPv6 */
         err = open_listener(address, options, listener);
     if (err != ERR_OK)

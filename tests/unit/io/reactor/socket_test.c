@@ -9,8 +9,10 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <signal.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 
 static uint8_t pattern(uint64_t at)
 {
@@ -312,6 +314,35 @@ static void a_port_is_shared_with_those_who_join_and_taken_for_all_others(void *
     machine_close(machine);
 }
 
+static int previous_listener;
+
+static void close_previous_listener(int number)
+{
+    close(previous_listener);
+}
+
+static void the_first_listener_waits_for_the_port_of_a_killed_process(void **state)
+{
+    struct machine *machine = turning_open();
+    struct turning_pair pair = {.listener = {.accepted = turning_accepted, .stopped = turning_stopped}};
+    struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof name;
+    struct io_address address;
+    previous_listener = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(previous_listener, (struct sockaddr *)&name, length), 0);
+    assert_int_equal(listen(previous_listener, 1), 0);
+    assert_int_equal(getsockname(previous_listener, (struct sockaddr *)&name, &length), 0);
+    assert_true(io_address_parse("127.0.0.1", ntohs(name.sin_port), &address));
+    void (*before)(int) = signal(SIGALRM, close_previous_listener);
+    setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = 20000}, NULL);
+    const struct io_listen_options options = {.backlog = 4, .port_use = IO_PORT_FIRST};
+    assert_int_equal(io_listen(machine_io(machine, 0), &pair.listener, &address, &options), ERR_OK);
+    signal(SIGALRM, before);
+    io_listen_stop(machine_io(machine, 0), &pair.listener);
+    turning_until(machine, &pair.stopped);
+    machine_close(machine);
+}
+
 struct visit {
     struct io_listener listener;
     struct io_op connect;
@@ -554,6 +585,7 @@ int main(void)
         cmocka_unit_test(connecting_to_nobody_is_refused),
         cmocka_unit_test(connecting_can_be_given_up),
         cmocka_unit_test(a_port_is_shared_with_those_who_join_and_taken_for_all_others),
+        cmocka_unit_test(the_first_listener_waits_for_the_port_of_a_killed_process),
         cmocka_unit_test(six_thousand_connections_may_speak_at_once),
         cmocka_unit_test(every_address_of_the_machine_is_listened_on_when_none_is_named),
         cmocka_unit_test(what_accepted_sockets_need_is_set_before_the_first_packet),
