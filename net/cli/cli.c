@@ -254,6 +254,18 @@ bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *reques
     return false;
 }
 
+bool cli_await_coordinator(struct cli *cli, int16_t error, int64_t *until_ns)
+{
+    enum { PAUSE_MS = 50 };
+    struct client *client = &cli->client;
+    if (*until_ns == 0)
+        *until_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
+    if (error != KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS || client_gives_up(client, *until_ns))
+        return false;
+    client_retry(client, PAUSE_MS, *until_ns, error);
+    return true;
+}
+
 bool cli_refused(const char *what, struct slice name, int16_t error, struct slice message)
 {
     fprintf(stderr, "ringmain: %s", what);

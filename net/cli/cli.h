@@ -63,6 +63,8 @@ bool cli_connect(struct cli *cli);
 void cli_disconnect(struct cli *cli);
 /* Calls a broker; false: said why. */
 bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *request, void *response);
+/* True, after a pause: a coordinator is loading, and the call should be repeated. *until_ns is 0 at first. */
+bool cli_await_coordinator(struct cli *cli, int16_t error, int64_t *until_ns);
 /* Prints a protocol error by its name, and what to do. `name` may be null. Always false. */
 bool cli_refused(const char *what, struct slice name, int16_t error, struct slice message);
 /* Prints "ringmain: ", the sentence and a newline to standard error. Always false. */

@@ -46,8 +46,11 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_
                         const char *wanted_type, json_t *groups)
 {
     struct list_groups_response response;
-    if (!cli_call(cli, node, API_LIST_GROUPS, request, &response))
-        return false;
+    int64_t until_ns = 0;
+    do {
+        if (!cli_call(cli, node, API_LIST_GROUPS, request, &response))
+            return false;
+    } while (cli_await_coordinator(cli, response.error_code, &until_ns));
     if (response.error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot list the groups of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
     if (response.groups.count > 1)

@@ -34,8 +34,11 @@ static bool lag_list_groups_at(struct cli *cli, int32_t node, struct slice **nam
     struct list_groups_request request;
     struct list_groups_response response;
     WIRE_DEFAULTS(list_groups_request_schema, &request);
-    if (!cli_call(cli, node, API_LIST_GROUPS, &request, &response))
-        return false;
+    int64_t until_ns = 0;
+    do {
+        if (!cli_call(cli, node, API_LIST_GROUPS, &request, &response))
+            return false;
+    } while (cli_await_coordinator(cli, response.error_code, &until_ns));
     if (response.error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot list the groups of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
     struct slice *all = ARENA_ARRAY(&cli->arena, struct slice, (size_t)*count + (size_t)response.groups.count + 1);

@@ -21,8 +21,11 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_transac
                         json_t *all)
 {
     struct list_transactions_response response;
-    if (!cli_call(cli, node, API_LIST_TRANSACTIONS, request, &response))
-        return false;
+    int64_t until_ns = 0;
+    do {
+        if (!cli_call(cli, node, API_LIST_TRANSACTIONS, request, &response))
+            return false;
+    } while (cli_await_coordinator(cli, response.error_code, &until_ns));
     if (response.error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot list the transactions of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
     if (response.unknown_state_filters.count > 0) {
@@ -113,10 +116,15 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
     WIRE_DEFAULTS(describe_transactions_request_schema, &request);
     request.transactional_ids.items = &name;
     request.transactional_ids.count = 1;
-    if (!cli_call(cli, node, API_DESCRIBE_TRANSACTIONS, &request, &response))
-        return false;
-    const described *txn = response.transaction_states.items;
-    int16_t error = response.transaction_states.count == 1 ? txn->error_code : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    const described *txn;
+    int16_t error;
+    int64_t until_ns = 0;
+    do {
+        if (!cli_call(cli, node, API_DESCRIBE_TRANSACTIONS, &request, &response))
+            return false;
+        txn = response.transaction_states.items;
+        error = response.transaction_states.count == 1 ? txn->error_code : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    } while (cli_await_coordinator(cli, error, &until_ns));
     if (error != KAFKA_ERROR_NONE)
         return cli_refused("Cannot describe transactional id", name, error, SLICE_NULL);
     int64_t now_ms = io_wall_ms(cli->client.io), running_ms = -1;

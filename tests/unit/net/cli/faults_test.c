@@ -463,11 +463,31 @@ static void a_group_commits_only_what_was_written(void **state)
     }
 }
 
+static void commands_wait_for_coordinators_that_are_loading(void **state)
+{
+    static const char *const lines[][2] = {{"txn list --json", "\"x\""},
+                                           {"txn describe x --json", "\"x\""},
+                                           {"group list --json", "\"g\""},
+                                           {"group lag --json", "\"g\""}};
+    fault = (struct fault){0};
+    for (size_t i = 0; i < COUNT_OF(lines); i++) {
+        sim_broker_stop(&host);
+        sim_broker_boot(&host);
+        *sim_disk_faults(sim_node_disk(host.node)) = (struct sim_disk_faults){.slow_ppm = 1000000, .slow_ns = 50000000};
+        while (!host.ready)
+            sim_broker_turn(&host);
+        expect_done(lines[i][0], NULL);
+        assert_non_null(strstr(got->out, lines[i][1]));
+        *sim_disk_faults(sim_node_disk(host.node)) = (struct sim_disk_faults){0};
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(success_is_said_only_when_it_is_so),
         cmocka_unit_test(a_group_commits_only_what_was_written),
+        cmocka_unit_test(commands_wait_for_coordinators_that_are_loading),
     };
     return cmocka_run_group_tests(tests, open_room, NULL);
 }
