@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from tests.harness.load import Load
-from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.nodes import LATE_FENCING, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
 from tests.harness.topics import compare
 
@@ -96,7 +96,7 @@ def last_in_sync_replica_has_lost_its_directory(cluster: Cluster) -> list[str]:
     return problems + ([] if read == "kept\n" else [f"its record is {read!r}"]) + compare(cluster, "folder")
 
 
-@scenario(Tier.CI)
+@scenario(Tier.CI, settings=LATE_FENCING)
 def corrupt_replica_is_repaired_by_a_restart(cluster: Cluster) -> list[str]:
     """A reader meets the damage, in a segment that no start looks at."""
     node, other = cluster.brokers[:2]
@@ -108,7 +108,7 @@ def corrupt_replica_is_repaired_by_a_restart(cluster: Cluster) -> list[str]:
     with min(home.glob("*.log")).open("r+b") as segment:
         segment.write(b"\xff" * 20)
     cluster.run("consume", "rot", "--exit", "--timeout", "2000")
-    problems = [] if any(home.glob("*.damaged")) else ["the damage is not marked"]
+    problems = [] if wait_for(lambda: any(home.glob("*.damaged")), 30) else ["the damage is not marked"]
     node.stop()
     node.start()
     cluster.wait_for_isr("rot", 2)

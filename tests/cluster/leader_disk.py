@@ -25,7 +25,7 @@ def a_full_leader_hands_over(cluster: Cluster) -> list[str]:
     cluster.assign("pinned", [1, 2], *MIN_ISR)
     cluster.wait_for_leader("orders", other_than=full)
     problems = []
-    if not wait_for(lambda: produce(cluster, "orders", "first\n"), 20):
+    if not wait_for(lambda: produce(cluster, "orders", "first\n", seconds=3), 20):
         problems.append("the new leader accepts no record")
     if cluster.leader("pinned") is not full:
         problems.append("a partition was handed over although fewer than min.insync.replicas others are in sync")

@@ -80,8 +80,9 @@ def add_and_take_away(page: Page) -> None:
     done = page.run("cluster", "drain", "4", "--execute")
     page.check("it is emptied", done.returncode == 0 and page.replicas_of(4) == 0, (done, page.replicas_of(4)))
     page.stop(4)
+    page.check("it is fenced", wait_for(lambda: page.is_whole(3), 60), page.state())
     done = page.run("cluster", "remove", "4")
-    page.check("it is removed", done.returncode == 0 and page.replicas_of(4) == -1, done)
+    page.check("it is removed", done.returncode == 0 and wait_for(lambda: page.replicas_of(4) == -1, 60), done)
 
 
 def replace_and_upgrade(page: Page) -> None:

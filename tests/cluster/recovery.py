@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 from tests.harness import programs
-from tests.harness.nodes import Cluster, Node, Plan, wait_for
+from tests.harness.nodes import LATE_FENCING, Cluster, Node, Plan, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.topics import produce, records
 
@@ -16,7 +16,7 @@ def numbers(first: int, last: int) -> str:
 
 
 def write(cluster: Cluster, first: int, last: int) -> None:
-    if not wait_for(lambda: produce(cluster, "t", numbers(first, last)), 30):
+    if not produce(cluster, "t", numbers(first, last)):  # a second command could store them twice
         raise RuntimeError("the records were not acknowledged")
 
 
@@ -98,7 +98,7 @@ def two_of_three_lead_after_a_power_failure(cluster: Cluster) -> list[str]:
     return expect_records(cluster, 100)
 
 
-@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings={"replica.high.watermark.checkpoint.interval.ms": "100"})
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=LATE_FENCING | {"replica.high.watermark.checkpoint.interval.ms": "100"})
 def an_unclean_election_takes_the_longest_log_and_the_rest_is_set_aside(cluster: Cluster) -> list[str]:
     short, longer, whole = cluster.brokers
     create(cluster, short.id, longer.id, whole.id)

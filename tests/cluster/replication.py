@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from tests.harness.load import Load
-from tests.harness.nodes import Cluster, Plan, wait_for
+from tests.harness.nodes import LATE_FENCING, Cluster, Plan, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
 from tests.harness.topics import compare, produce, records, try_create
 
@@ -50,9 +50,9 @@ def topics_are_created_after_controller_failover(cluster: Cluster) -> list[str]:
     return problems + [f"topic made-{i} is gone" for i in range(3) if f"made-{i}" not in names]
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rb")
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rb", settings={"ringmain.session.timeout.ms": "6000"})
 def duplicate_broker_id_is_rejected(cluster: Cluster) -> list[str]:
-    """The second process is not registered, and the first stays unfenced."""
+    """The second process is not registered, and the first stays unfenced for longer than a session."""
     first = cluster.brokers[-1]
     second = cluster.add(first.plan)
     second.id = first.id
@@ -99,7 +99,7 @@ def leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
         cluster.wait_for_leader("cut", other_than=leader)
         if not produce(cluster, "cut", "beside\n"):
             problems.append("the new leader takes nothing")
-        taken = produce(cluster, "cut", "lost\n", through=leader)
+        taken = produce(cluster, "cut", "lost\n", through=leader, seconds=3)
     finally:
         cluster.heal(leader)
     cluster.wait_for_isr("cut", len(others) + 1)
@@ -149,8 +149,10 @@ def stale_replica_is_not_elected(cluster: Cluster) -> list[str]:
     problems = [] if produce(cluster, "old", "newest\n", "--acks", "1") else ["the leader alone takes nothing"]
     new.kill()
     old.start()
-    if wait_for(lambda: cluster.partition("old")["leader"] > 0, 15, 0.5):
+    if wait_for(lambda: cluster.leader("old") is old, 15, 0.5):
         problems.append("a replica that lacks records leads")
+    elif cluster.leader("old") is new:
+        problems.append("the killed broker is still the leader")
     new.start()
     cluster.wait_for_isr("old", 2)
     if records(cluster, "old") != ["newest"]:
@@ -158,14 +160,15 @@ def stale_replica_is_not_elected(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "old")
 
 
-@scenario(Tier.CHECK)
+@scenario(Tier.CHECK, settings=LATE_FENCING)
 def unreplicated_records_are_truncated(cluster: Cluster) -> list[str]:
+    """The follower must stay in the ISR while it is paused."""
     first, second = cluster.brokers[:2]
     cluster.assign("tail", [first.id, second.id])
     cluster.wait_for_isr("tail", 2)
     problems = [] if produce(cluster, "tail", "both\n") else ["nothing is taken"]
     second.pause()
-    produce(cluster, "tail", "one\n" * 10, "--acks", "1")
+    produce(cluster, "tail", "one\n" * 10, "--acks", "1", seconds=3)
     first.kill()
     second.resume()
     cluster.wait_for_leader("tail", other_than=first)
@@ -187,7 +190,7 @@ def acks_all_waits_for_a_paused_follower(cluster: Cluster) -> list[str]:
     cluster.wait_for_isr("silent", 2)
     cluster.excluded = [follower]
     follower.pause()
-    taken = produce(cluster, "silent", "x\n")
+    taken = produce(cluster, "silent", "x\n", seconds=3)
     follower.resume()
     cluster.excluded = []
     cluster.wait_for_isr("silent", 2)
@@ -235,7 +238,7 @@ def acks_all_fails_below_min_isr(cluster: Cluster) -> list[str]:
     cluster.run("config", "alter", "topic", "few", "--set", "min.insync.replicas=2")
     follower.kill()
     cluster.wait_for_isr("few", 1)
-    problems = ["acks=all is taken by too few replicas"] if produce(cluster, "few", "all\n") else []
+    problems = ["acks=all is taken by too few replicas"] if produce(cluster, "few", "all\n", seconds=3) else []
     if not produce(cluster, "few", "one\n", "--acks", "1"):
         problems.append("acks=1 is not taken")
     if "one" in records(cluster, "few"):

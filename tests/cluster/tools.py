@@ -49,6 +49,20 @@ class Tools:
     def describe(self, through: Node) -> Any:
         return json.loads(self.run("cluster describe --json --timeout 10000", through).stdout)
 
+    def wait_for_brokers(self, through: Node, nodes: list[Node]) -> None:
+        """Until that broker's metadata has exactly these brokers unfenced."""
+
+        def unfenced() -> set[int]:
+            return {b["id"] for b in self.describe(through)["brokers"] if b["state"] == "up"}
+
+        if not wait_for(lambda: unfenced() == {node.id for node in nodes}, 60, 0.1):
+            raise RuntimeError(f"node {through.id} knows the unfenced brokers {unfenced()}")
+
+    def active_controller(self) -> Node:
+        leader = self.cluster.active_controller()
+        assert leader is not None, "there is no active controller"
+        return leader
+
     def broker(self, node: Node) -> Any:
         return next(b for b in self.describe(self.cluster.node(1))["brokers"] if b["id"] == node.id)
 
@@ -80,15 +94,17 @@ def expect_no_quorum(tools: Tools, survivor: Node, lost: list[Node]) -> None:
 def tools_report_a_lost_quorum(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     start_with_metrics(cluster)
-    leader = cluster.node(cluster.node(1).known_controller())
+    leader = tools.active_controller()
     first, second = (node for node in cluster.nodes if node is not leader)
+    for node in (first, second):
+        tools.wait_for_brokers(node, cluster.nodes)
     healthy = tools.describe(first)
     tools.check("a follower names the active controller", healthy["controller"] == leader.id and not healthy["problems"], healthy)
     top = tools.run("top --count 1 --timeout 10000", second)
     tools.check("top shows the bootstrap broker", f"node {second.id} " in top.stdout and "WARNING" not in top.stdout, top)
 
     second.kill()
-    wait_for(lambda: second.id not in cluster.alive(), 30, 0.2)
+    tools.wait_for_brokers(first, [leader, first])
     done = tools.run("cluster describe --timeout 10000", first)
     tools.check("one dead voter is a warning", done.returncode == 0 and f"Warning: Voter {second.id}" in done.stdout, done)
 
@@ -110,7 +126,7 @@ def tools_report_a_lost_quorum(cluster: Cluster) -> list[str]:
 def tools_distrust_a_leader_without_followers(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     start_with_metrics(cluster)
-    leader = cluster.node(cluster.node(1).known_controller())
+    leader = tools.active_controller()
     followers = [node for node in cluster.nodes if node is not leader]
     for node in followers:
         node.pause()
@@ -139,7 +155,7 @@ def tools_report_a_hung_dedicated_controller(cluster: Cluster) -> list[str]:
 @scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, namespaces=True)
 def tools_report_dropped_packets(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
-    leader = cluster.node(cluster.node(1).known_controller())
+    leader = tools.active_controller()
     first, second = (node for node in cluster.nodes if node is not leader)
     cluster.isolate(first)
     [done] = tools.quickly(["cluster describe --json"], first)

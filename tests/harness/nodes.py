@@ -30,6 +30,9 @@ TOP = Path(__file__).resolve().parents[2]
 KAFKA = TOP / "build/kafka/libs"
 JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{KAFKA}/*"]
 START_SECONDS = 180
+QUERY_SECONDS = 3
+# A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it about three seconds.
+LATE_FENCING = {"ringmain.session.timeout.ms": "9000"}
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
 
 
@@ -443,8 +446,15 @@ class Cluster:
             raise RuntimeError(f"only brokers {self.alive()} came together: {self.nodes[0].log_tail()}")
 
     def active_controller(self) -> Node | None:
-        answer = self.query("cluster", "describe")
-        quorum = answer["quorum"] if answer else None
+        """None if none is known within 30 s."""
+        quorum = None
+
+        def is_known() -> bool:
+            nonlocal quorum
+            quorum = (self.query("cluster", "describe") or {}).get("quorum")
+            return quorum is not None
+
+        wait_for(is_known, 30, 0.1)
         return self.node(quorum["leader"]) if quorum else None
 
     # ---- commands ------------------------------------------------------------------------------------------------------
@@ -454,9 +464,17 @@ class Cluster:
         return subprocess.run(command, input=text, capture_output=True, text=True, timeout=seconds)
 
     def query(self, *words: str) -> Any:
-        """The JSON output of a command, even if its exit status reports a problem; None if it printed nothing."""
-        done = self.run(*words, "--json", "--timeout", "3000")
-        return json.loads(done.stdout) if done.stdout.strip() else None
+        """The JSON output of a command, even if its exit status reports a problem; None if it printed nothing.
+
+        The timeout is short, so that polling notices changes. A command that has timed out is tried twice more."""
+        for _ in range(3):
+            began = time.monotonic()
+            done = self.run(*words, "--json", "--timeout", str(QUERY_SECONDS * 1000))
+            if done.stdout.strip():
+                return json.loads(done.stdout)
+            if time.monotonic() - began < QUERY_SECONDS:
+                break
+        return None
 
     def kafka(self, tool: str, *words: str, seconds: float = 60) -> subprocess.CompletedProcess[str]:
         """One of Kafka's tools: "TopicCommand", "MetadataQuorumCommand"."""
@@ -480,15 +498,17 @@ class Cluster:
         return self.node(leader) if leader > 0 else None
 
     def wait_for_leader(self, topic: str, number: int = 0, other_than: Node | None = None, seconds: float = 30) -> Node:
+        leader = None
+
         def is_led() -> bool:
+            nonlocal leader
             leader = self.leader(topic, number)
             return leader is not None and leader is not other_than
 
         if not wait_for(is_led, seconds, 0.1):
             raise RuntimeError(f"{topic}-{number} has no new leader: {self.partition(topic, number)}")
-        found = self.leader(topic, number)
-        assert found is not None
-        return found
+        assert leader is not None
+        return leader
 
     def wait_for_isr(self, topic: str, size: int, number: int = 0, seconds: float = 45) -> None:
         if not wait_for(lambda: len(self.partition(topic, number)["isr"]) == size, seconds, 0.2):

@@ -5,14 +5,14 @@ from __future__ import annotations
 from tests.harness.nodes import Cluster, Node, wait_for
 
 
-def produce(cluster: Cluster, topic: str, lines: str, *options: str, through: Node | None = None) -> bool:
-    """Whether the records were acknowledged within a few seconds."""
-    words = ["produce", topic, "--timeout", "3000", *options]
+def produce(cluster: Cluster, topic: str, lines: str, *options: str, through: Node | None = None, seconds: int = 30) -> bool:
+    """Whether the records were acknowledged. A test that expects a refusal passes a short timeout in `seconds`."""
+    words = ["produce", topic, "--timeout", str(seconds * 1000), *options]
     if through is None:
-        return cluster.run(*words, text=lines, seconds=60).returncode == 0
+        return cluster.run(*words, text=lines, seconds=120).returncode == 0
     others, cluster.excluded = cluster.excluded, [n for n in cluster.nodes if n is not through]
     try:
-        return cluster.run(*words, text=lines, seconds=60).returncode == 0
+        return cluster.run(*words, text=lines, seconds=120).returncode == 0
     finally:
         cluster.excluded = others
 
