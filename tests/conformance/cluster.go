@@ -49,7 +49,10 @@ func (c *clusters) do(order string) {
 
 func (c *clusters) differences(node int, s step, version int16) []string {
 	never := func(message) bool { return false }
-	theirs, ours := ask(c.kafka[node-1], s, version, never), ask(c.ringmain[node-1], s, version, never)
+	ours := ask(c.ringmain[node-1], s, version, never)
+	// Kafka's metadata names a new leader before that broker accepts records.
+	isProduce := strings.HasPrefix(s.name, "Produce")
+	theirs := ask(c.kafka[node-1], s, version, func(answer message) bool { return isProduce && isEarly(answer) && !isEarly(ours) })
 	if os.Getenv("CONFORMANCE_SHOW") != "" {
 		fmt.Printf("%s v%d\n  kafka    %s\n  ringmain %s\n", s.name, version, short(theirs), short(ours))
 	}

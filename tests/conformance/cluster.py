@@ -10,11 +10,11 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP))
 
-from tests.harness.nodes import Cluster, Plan, end_with_parent
+from tests.harness.nodes import LATE_FENCING, Cluster, Plan, end_with_parent
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 
-SETTINGS = {
+SETTINGS = LATE_FENCING | {
     "auto.create.topics.enable": "false",
     "auto.leader.rebalance.enable": "false",
     "log.retention.ms": "-1",

@@ -129,6 +129,7 @@ def node_that_drops_its_broker_role_is_fenced_at_once(stage: Stage) -> None:
     del node.settings["advertised.listeners"]  # a tap would not refuse
     stage.up()
     topic = Topic(stage, node, other)
+    until(lambda: topic.state(other)["ErrorCode"] == 0)
     node.kill()
     node.plan.roles = "c"
     node.start()

@@ -23,6 +23,7 @@ class Producer:
     def __init__(self, coordinator: Node, topic: Topic, version: int = 12) -> None:
         self.coordinator, self.topic, self.version, self.name = coordinator, topic, version, f"v{version}"
         self.sequence = 0
+        until(lambda: topic.state(coordinator)["ErrorCode"] == 0)  # it refuses to add a partition that it does not know
         told = until(lambda: self._taken(call(coordinator, "InitProducerId", TransactionalId=self.name, TransactionTimeoutMs=120000)))
         self.id, self.epoch = told["ProducerId"], told["ProducerEpoch"]
 

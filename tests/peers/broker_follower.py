@@ -117,6 +117,6 @@ def follower_backs_off_from_a_leader_without_epochs(stage: Stage) -> None:
     began = time.monotonic()
     time.sleep(5)
     codes = stage.data.codes("Fetch", ours.id, began)
-    within(codes.count(Code.OFFSET_OUT_OF_RANGE), 1, 6)
+    within(codes.count(Code.OFFSET_OUT_OF_RANGE), 1, int(time.monotonic() - began) + 1)  # at most one a second
     topic.write(theirs)
     same(log_of(ours, topic.name)[-1], log_of(theirs, topic.name)[-1])

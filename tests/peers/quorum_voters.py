@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import threading
 import time
+from typing import Any
 
 from logs import voter_sets
 from quorum import ask, change, in_step, leader_among, leads, led_by, members, play, state, tell, voter
@@ -188,10 +190,14 @@ def three_controllers_are_replaced_and_back(stage: Stage) -> None:
 
 @test(Tier.CI)
 def our_command_line_changes_kafkas_voters(stage: Stage) -> None:
+    def command(*words: str) -> Any:
+        """With the default timeout: a change that has timed out may still be made, and then cannot be repeated."""
+        return json.loads(stage.run("cluster", *words, "--json").stdout or "null")
+
     leader, other = stage.cast("Abc,Ac")
     led_by(stage, leader, other)
-    until(lambda: stage.query("cluster", "upgrade-voters"), 20)
-    same(until(lambda: stage.query("cluster", "remove-voter", "2"), 10), {"removed": 2})
-    same([node["role"] for node in stage.query("cluster", "voters")["nodes"]], ["leader", "observer"])
-    same(stage.query("cluster", "add-voter", "2", stage.taps[other.id, "CONTROLLER"].address), {"added": 2})
+    until(lambda: command("upgrade-voters"))
+    same(until(lambda: command("remove-voter", "2")), {"removed": 2})
+    same([node["role"] for node in command("voters")["nodes"]], ["leader", "observer"])
+    same(command("add-voter", "2", stage.taps[other.id, "CONTROLLER"].address), {"added": 2})
     same(members(leader), {node.id: directory_of(node) for node in stage.nodes})
