@@ -15,14 +15,27 @@ expect() { # NAME GOT WANTED
     failed=1
 }
 version() { sed -n 's/^version=//p' "$data/meta.properties"; }
+# Each shard creates its journal after the start, and until then records are fsynced in their segments.
+wait_for_journals() {
+    python3 - "$work/node/broker.log" <<'PY'
+import re, sys, time, urllib.request
+for _ in range(1200):
+    try:
+        url = re.findall(r"url=(http://\S+)", open(sys.argv[1]).read().rpartition('msg="starting"')[2])[0]
+        text = urllib.request.urlopen(url, timeout=60).read().decode()
+    except (IndexError, OSError):
+        text = ""
+    sizes = re.findall(r'^ringmain_journal_size_bytes\{shard="\d+"} (\S+)$', text, re.M)
+    if sizes and all(map(float, sizes)):
+        sys.exit()
+    time.sleep(0.05)
+sys.exit("journal: the broker has not created its journals")
+PY
+}
 
 broker_start "$binary" "$work/node" || exit 1
 port=$broker_port
-for _ in $(seq 100); do # it is made beside the start
-    compgen -G "$data/ringmain-journal.*" >/dev/null && break
-    sleep 0.05
-done
-sleep 0.5
+wait_for_journals || exit 1
 for way in recover start; do
     seq 2000 | "$binary" produce "$way" --bootstrap "$broker_address" --acks all || failed=1
     expect "its mark while it runs" "$(grep broker.id "$data/meta.properties")" broker.id=-2
@@ -36,8 +49,8 @@ for way in recover start; do
         expect "version after a recovery" "$(version)" 1
         cmp "$segment" "$work/$way.log" || failed=1
     fi
-    broker_launch "$binary" "$work/node" "$port" || exit 1
-    sleep 0.5
+    broker_launch "$binary" "$work/node" "$port" ringmain.stop.timeout.ms=60000 || exit 1
+    wait_for_journals || exit 1
     expect "records after $way" "$("$binary" consume "$way" --bootstrap "$broker_address" --beginning --exit | wc -l)" 2000
 done
 broker_stop

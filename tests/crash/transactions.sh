@@ -37,7 +37,11 @@ done
 wait $client
 rc=$?
 cat "$work/said" "$work/errors"
-timeout 60 kcat -q -b "$broker_address" -t out -C -e -X isolation.level=read_committed >"$work/committed" 2>"$work/kcat.log"
+for _ in $(seq 30); do # the last commit is acknowledged before its markers are written
+    timeout 60 kcat -q -b "$broker_address" -t out -C -e -X isolation.level=read_committed >"$work/committed" 2>"$work/kcat.log"
+    [ "$(wc -l <"$work/committed")" -lt "$count" ] || break
+    sleep 0.5
+done
 timeout 60 kcat -q -b "$broker_address" -t out -C -e -X isolation.level=read_uncommitted >"$work/all" 2>>"$work/kcat.log"
 broker_stop
 distinct=$(sort -un "$work/committed" | wc -l) read=$(wc -l <"$work/committed") written=$(wc -l <"$work/all")

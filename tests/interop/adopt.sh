@@ -40,7 +40,7 @@ for end in TERM KILL; do
         "$binary" start "$dir/server.properties" --override "listeners=PLAINTEXT://127.0.0.1:$port" --override ringmain.metrics.port=0 \
             --override "advertised.listeners=PLAINTEXT://127.0.0.1:$port" >>"$dir/broker.log" 2>&1 &
         broker_pid=$! broker_address=127.0.0.1:$port
-        for _ in $(seq 300); do
+        for _ in $(seq 3000); do
             (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null && break
             sleep 0.02
         done

@@ -31,8 +31,18 @@ def run_client(broker, client, word, *arguments):
                           env=COUNTS)
     return done.stdout.strip(), done.stderr[-600:]
 
+def committed(broker, name, count):
+    """How often each value is read, once there are so many values: a commit is acknowledged before its markers are written."""
+    seen = collections.Counter()
+    def is_whole():
+        seen.clear()
+        seen.update(read(broker, name, "read_committed"))
+        return len(seen) >= count
+    wait(is_whole)
+    return seen
+
 def exactly_once(what, broker, name, count):
-    seen = collections.Counter(read(broker, name, "read_committed"))
+    seen = committed(broker, name, count)
     twice = sum(1 for n in seen.values() if n > 1)
     check(what + ": each record once", len(seen) == count and twice == 0,
           "%d of %d, %d more than once" % (len(seen), count, twice))
@@ -142,7 +152,7 @@ def with_command(broker):
     said = broker.query("txn", "describe", "gone")[0]
     check("ringmain txn describe", said["state"] == "Ongoing", str(said))
     type_in("gone", "again\n")
-    seen = collections.Counter(read(broker, "typed", "read_committed"))
+    seen = committed(broker, "typed", 5001)
     check("ringmain produce takes over", seen["again"] == 1 and seen["never"] == 0, str(seen.most_common(3)))
     said = broker.run("txn", "find-hanging", "typed")
     check("ringmain txn find-hanging: none", said.returncode == 0, said.stdout + said.stderr)

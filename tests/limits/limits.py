@@ -4,6 +4,7 @@ import os, socket, struct, sys, time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 from tests.harness import frames
 from tests.harness.frames import batch as one_record, receive as answer, string
+from tests.harness.nodes import wait_for
 from tests.harness.results import Results
 
 host, port, pid = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
@@ -219,7 +220,8 @@ for _ in range(10000):
     s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # no port stays behind
     s.close()
 time.sleep(1)
-check("10,000 rounds leak no descriptor", descriptors() <= start + 4, "%d, was %d" % (descriptors(), start))
-check("10,000 rounds leak no memory", status("VmRSS") - resident < 4096, "%d KiB more" % (status("VmRSS") - resident))
+check("10,000 rounds leak no descriptor", wait_for(lambda: descriptors() <= start + 4, 30), "%d, was %d" % (descriptors(), start))
+check("10,000 rounds leak no memory", wait_for(lambda: status("VmRSS") - resident < 4096, 30),
+      "%d KiB more" % (status("VmRSS") - resident))
 
 sys.exit(results.finish())

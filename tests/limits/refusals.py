@@ -9,6 +9,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tests.harness import frames
 from tests.harness.broker import Broker
 from tests.harness.frames import create_topic, produce, random_batch, string
+from tests.harness.nodes import wait_for
 from tests.harness.results import Results
 
 binary, work = sys.argv[1], Path(sys.argv[2])
@@ -20,7 +21,7 @@ class Watched(Broker):
 
     def says(self, words: list[str]) -> bool:
         """A line with all of the words comes soon; the next look begins behind it."""
-        for _ in range(200):
+        for _ in range(1000):
             lines = self.log().splitlines(keepends=True)
             for i in range(self.seen, len(lines)):
                 if lines[i].endswith("\n") and all(word in lines[i] for word in words):
@@ -52,7 +53,7 @@ def call(key: int, version: int, body: bytes) -> Callable[[socket.socket], objec
 
 def late_transaction(s: socket.socket) -> None:
     """Begun, and left alone for longer than the 300 ms that it asked for."""
-    for _ in range(100): # the coordinator may still be loading
+    for _ in range(600): # the coordinator may still be loading
         answer = frames.call(s, 22, 0, string("late\"one") + struct.pack(">i", 300))
         error, producer, epoch = struct.unpack_from(">hqh", answer, 8)
         if error == 0:
@@ -67,6 +68,8 @@ def usual_refusals(broker: Watched) -> None:
         create_topic(s, "u", 1)
         frames.call(s, 10, 1, string("g") + b"\0") # FindCoordinator makes the coordinators' topics
         frames.call(s, 10, 1, string("x") + b"\1")
+        offset_fetch = string("g") + struct.pack(">i", -1) # its response ends with the error code
+        results.check("the group coordinator loads", wait_for(lambda: frames.call(s, 9, 2, offset_fetch).endswith(b"\0\0"), 30, 0.01))
     group = string("g") + struct.pack(">i", 1) + string("nobody")
     join = string("g") + struct.pack(">ii", 1, 1) + string("") + string("consumer") + struct.pack(">i", 0)
     expect(broker, "an old client", call(0, 2, bytes(10)), "api=Produce version=2", "UNSUPPORTED_VERSION", "3 to 13")

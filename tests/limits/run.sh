@@ -26,9 +26,11 @@ top_shows_it() {
     name=$(printf 'long%.0s' {1..15}) # what is shown stays within 80 columns
     "$binary" bench produce --bootstrap "$broker_address" --seconds 3 --rate 50 --topic "$name" >/dev/null &
     load=$!
-    sleep 1.5
-    "$binary" top --metrics "$1" --count 2 --interval 300 >"$work/top" && grep -q '^longlong' "$work/top" &&
-        [ "$(awk 'length > 80' "$work/top" | wc -l)" -eq 0 ] && [ "$(grep -c '^SHARD' "$work/top")" -eq 2 ] &&
+    until "$binary" top --metrics "$1" --count 2 --interval 300 >"$work/top" && grep -q '^longlong' "$work/top"; do
+        kill -0 "$load" 2>/dev/null || { cat "$work/top"; return 1; }
+        sleep 0.1
+    done
+    [ "$(awk 'length > 80' "$work/top" | wc -l)" -eq 0 ] && [ "$(grep -c '^SHARD' "$work/top")" -eq 2 ] &&
         "$binary" top --metrics "$1" --count 1 --interval 50 --json |
         python3 -c 'import json, sys; assert json.load(sys.stdin)["values"]' || { cat "$work/top"; return 1; }
     wait "$load"

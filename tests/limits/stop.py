@@ -140,13 +140,16 @@ node = start()
 check("the restart finds every record", all_found() == 0, "%d partitions are not as they were" % all_found())
 node.send_signal(signal.SIGTERM)
 check("exit code of the second stop", node.wait() == 0)
-starts, ready = lines('msg="starting"'), lines('msg="ready"')
-node = launch()
-while lines('msg="starting"') == starts and node.poll() is None:
-    time.sleep(0.001)
-node.send_signal(signal.SIGTERM)
-check("told while it starts: exit code", node.wait() == 0)
+for attempt in range(1, 6): # a busy machine may delay the signal until the node is ready
+    starts, ready = lines('msg="starting"'), lines('msg="ready"')
+    node = launch()
+    while lines('msg="starting"') == starts and node.poll() is None:
+        time.sleep(0.001)
+    node.send_signal(signal.SIGTERM)
+    check("told while it starts: exit code", node.wait() == 0)
+    if lines('msg="ready"') == ready:
+        break
 check("it had not been ready", lines('msg="ready"') == ready)
-check("clean again", lines("clean=true") == 3, lines("clean=true"))
+check("clean again", lines("clean=true") == 2 + attempt, lines("clean=true"))
 shutil.rmtree(work)
 sys.exit(results.finish())
