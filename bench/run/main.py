@@ -81,7 +81,12 @@ class Bench:
         remove(self.directory)
 
     def run(self, server, workload, options, seconds=None, warm_up=0.4):
-        report = load(self.cores, server, workload, options, seconds or self.options.seconds, warm_up)
+        seconds = seconds or self.options.seconds
+        report = load(self.cores, server, workload, options, seconds, warm_up)
+        # A smoke run is so short that one stall can cover it, or that it costs less than one tick of CPU time.
+        while self.options.smoke and seconds < 5 and not report["groups"][0].get("requests_per_cpu_s"):
+            seconds *= 2
+            report = load(self.cores, server, workload, options, seconds, warm_up)
         self.raw.append({"target": server.name, "workload": workload, "options": list(map(str, options)),
                          "report": report})
         return report
