@@ -18,7 +18,6 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.broker import Broker
-from tests.harness.nodes import wait_for
 from tests.harness.results import Results
 
 ARCHIVES = Path(__file__).resolve().parent.parent / "data/stored"
@@ -104,7 +103,6 @@ def look(broker: Broker) -> dict[str, Any]:
     seen["latest"] = dict(last)  # type: ignore[arg-type]
     group = json.loads(must(broker, "group", "describe", "readers", "--json"))
     seen["offsets"] = sorted(find(group, "committed"))
-    wait_for(lambda: "COORDINATOR_LOAD_IN_PROGRESS" not in broker.run("txn", "list").stderr, 60)
     seen["transactions"] = [
         t["id"] for t in json.loads(must(broker, "txn", "list", "--json"))
     ]
