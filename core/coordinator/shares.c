@@ -151,6 +151,22 @@ void shares_serve(struct shares *shares, struct share_request *request)
     shares_serve_here(shares, request);
 }
 
+int32_t shares_partition_count(const struct shares *shares)
+{
+    return coordinator_partition_count(shares->coordinator);
+}
+
+int16_t shares_list_starts(struct shares *shares, int32_t partition, struct share_start_lister *lister)
+{
+    struct coordinator_machine *base;
+    int16_t error = coordinator_enter_at(shares->coordinator, partition, &base);
+    if (error != KAFKA_ERROR_NONE)
+        return error;
+    share_state_list_starts(&shares_host_of(base)->machine, lister);
+    coordinator_leave(base);
+    return KAFKA_ERROR_NONE;
+}
+
 /* Deletes the redundant front of a partition's log. If that fails, the next interval tries again. */
 struct shares_prune {
     struct io_call call;

@@ -47,4 +47,8 @@ void shares_submit(struct shares *shares, struct share_request *request);
 /* For the handlers of the APIs 83 to 87: only this broker is asked, and once. done() may come inside the call. */
 void shares_serve(struct shares *shares, struct share_request *request);
 
+int32_t shares_partition_count(const struct shares *shares); /* of __share_group_state; 0: it does not exist */
+/* Lists one of those partitions, inside the call. An error: this broker is not its coordinator, or is loading it. */
+int16_t shares_list_starts(struct shares *shares, int32_t partition, struct share_start_lister *lister) MUST_CHECK;
+
 #endif

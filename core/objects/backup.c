@@ -7,18 +7,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { BACKUP_BATCH_BYTES = 64 << 10, BACKUP_BOUNDS_BYTES = 36, OFFSET_KEY_TYPE = 1, OFFSET_VALUE_VERSION = 4 };
+enum { BACKUP_BATCH_BYTES = 64 << 10, BACKUP_BOUNDS_BYTES = 36, BACKUP_SHARE_BYTES = 28 };
+enum { OFFSET_KEY_TYPE = 1, OFFSET_VALUE_VERSION = 4 };
 
 void backup_key_format(const char *prefix, struct uuid id, enum backup_kind kind, int32_t number,
                        char key[OBJECT_KEY_SIZE])
 {
+    static const char *const names[] = {
+        [BACKUP_OFFSETS] = "offsets", [BACKUP_SHARES] = "shares", [BACKUP_BOUNDS] = "bounds"};
     char folder[UUID_TEXT_SIZE];
     uuid_format(id, folder);
     if (kind == BACKUP_METADATA)
         snprintf(key, OBJECT_KEY_SIZE, "%s" BACKUP_FOLDER "%s/metadata", prefix, folder);
     else
-        snprintf(key, OBJECT_KEY_SIZE, "%s" BACKUP_FOLDER "%s/%s-%d", prefix, folder,
-                 kind == BACKUP_OFFSETS ? "offsets" : "bounds", number);
+        snprintf(key, OBJECT_KEY_SIZE, "%s" BACKUP_FOLDER "%s/%s-%d", prefix, folder, names[kind], number);
 }
 
 bool backup_key_parse(const char *prefix, struct uuid id, const char *key, enum backup_kind *kind, int32_t *number)
@@ -157,6 +159,27 @@ bool backup_read_bounds(const struct batch_record *record, struct backup_bounds 
         .partition = get_i32(data + 16), .start_offset = get_i64(data + 20), .end_offset = get_i64(data + 28)};
     memcpy(bounds->topic_id.bytes, data, sizeof bounds->topic_id.bytes);
     return bounds->start_offset >= 0 && bounds->start_offset < INT64_MAX / 2;
+}
+
+void backup_add_share(struct backup_writer *writer, const struct backup_share *share)
+{
+    wire_put(&writer->key, share->group_id.data, share->group_id.length);
+    wire_put(&writer->value, share->topic_id.bytes, sizeof share->topic_id.bytes);
+    wire_put_i32(&writer->value, share->partition);
+    wire_put_i64(&writer->value, share->start_offset);
+    backup_writer_add(writer);
+}
+
+bool backup_read_share(const struct batch_record *record, struct backup_share *share)
+{
+    const uint8_t *data = record->value.data;
+    if (record->value.length < BACKUP_SHARE_BYTES || record->key.length > INT16_MAX)
+        return false;
+    *share = (struct backup_share){.group_id = record->key.length == 0 ? SLICE_LITERAL("") : record->key,
+                                   .partition = get_i32(data + 16),
+                                   .start_offset = get_i64(data + 20)};
+    memcpy(share->topic_id.bytes, data, sizeof share->topic_id.bytes);
+    return share->start_offset >= 0;
 }
 
 void backup_add_offset(struct backup_writer *writer, const struct backup_offset *offset)

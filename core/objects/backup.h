@@ -3,6 +3,7 @@
  *   <prefix>ringmain/owner                      JSON: the cluster that may upload and delete under this prefix
  *   <prefix>ringmain/<id>/metadata              metadata records: features, topics, configurations, ACLs, quotas
  *   <prefix>ringmain/<id>/offsets-<partition>   records of that partition of __consumer_offsets: committed offsets
+ *   <prefix>ringmain/<id>/shares-<partition>    the start offsets in that partition of __share_group_state
  *   <prefix>ringmain/<id>/bounds-<broker>       the log start and end of the broker's replicas of tiered partitions
  *
  * <id> is the topic id of the cluster's __remote_log_metadata. The cluster id would not do: a cluster that is started
@@ -22,7 +23,7 @@
 
 enum { BACKUP_OWNER_BYTES = 4096 };
 
-enum backup_kind { BACKUP_METADATA, BACKUP_OFFSETS, BACKUP_BOUNDS };
+enum backup_kind { BACKUP_METADATA, BACKUP_OFFSETS, BACKUP_SHARES, BACKUP_BOUNDS };
 
 /* The number is ignored for the metadata. */
 void backup_key_format(const char *prefix, struct uuid id, enum backup_kind kind, int32_t number,
@@ -77,6 +78,16 @@ struct backup_bounds {
 
 void backup_add_bounds(struct backup_writer *writer, const struct backup_bounds *bounds);
 bool backup_read_bounds(const struct batch_record *record, struct backup_bounds *bounds) MUST_CHECK;
+
+struct backup_share {
+    struct slice group_id; /* when it has been read, it points into the record */
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t start_offset;
+};
+
+void backup_add_share(struct backup_writer *writer, const struct backup_share *share);
+bool backup_read_share(const struct batch_record *record, struct backup_share *share) MUST_CHECK;
 
 struct backup_offset {
     struct offset_commit_key key;

@@ -72,6 +72,29 @@ void share_entry_free_if_unused(struct share_state *state, struct share_entry *e
     entry_free(state, entry);
 }
 
+/* A write carries the start offset from before its acknowledgements, so the first batches may be finished. */
+static int64_t entry_first_unfinished(const struct share_entry *entry)
+{
+    struct share_batches batches = share_entry_batches(entry);
+    int64_t offset = entry->value.start_offset;
+    for (int32_t i = 0; i < batches.count && batches.items[i].first_offset <= offset; i++) {
+        if (batches.items[i].delivery_state != SHARE_ACKNOWLEDGED && batches.items[i].delivery_state != SHARE_ARCHIVED)
+            break;
+        offset = batches.items[i].last_offset + 1;
+    }
+    return offset;
+}
+
+void share_state_list_starts(const struct share_state *state, struct share_start_lister *lister)
+{
+    MAP_EACH(i, &state->_by_key)
+    {
+        const struct share_entry *entry = state->_by_key.entries[i].value;
+        if (entry->is_stored && entry->value.start_offset >= 0)
+            lister->found(lister, &entry->key, entry_first_unfinished(entry));
+    }
+}
+
 /* ---- writing ----------------------------------------------------------------------------------------------------- */
 
 static struct share_append *append_new(struct share_state *state, struct share_entry *entry)

@@ -52,6 +52,11 @@ struct share_request {
     int32_t _attempt_count;
 };
 
+/* Is told of each share partition that has a stored start offset. */
+struct share_start_lister {
+    void (*found)(struct share_start_lister *lister, const struct share_key *key, int64_t start_offset);
+};
+
 static inline bool share_key_equal(const struct share_key *one, const struct share_key *other)
 {
     return one->partition == other->partition && uuid_equal(one->topic_id, other->topic_id) &&

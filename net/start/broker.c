@@ -588,7 +588,7 @@ static enum err open_tiering(struct boot *boot, const struct broker_options *opt
     enum err err = tiering_open(&tiering, &boot->broker.tiering, why);
     if (err != ERR_OK)
         return err;
-    boot->control.bucket = bucket_open(tiering.node, boot->broker.tiering, boot->control.groups);
+    boot->control.bucket = bucket_open(tiering.node, boot->broker.tiering, boot->control.groups, boot->control.shares);
     return boot->control.bucket == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 

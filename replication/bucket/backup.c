@@ -2,6 +2,7 @@
  * partition 0 of __remote_log_metadata. An object is written when its content has changed, and once a day in case a
  * delayed request of a former writer has replaced it. */
 #include "core/coordinator/groups.h"
+#include "core/coordinator/shares.h"
 #include "core/meta/builder.h"
 #include "core/metrics/metrics.h"
 #include "core/shard/shard_data.h"
@@ -90,6 +91,30 @@ static bool backup_add_offsets(struct bucket *bucket, int32_t partition)
     return true;
 }
 
+/* ---- the start offsets of share groups ---- */
+
+struct backup_shares {
+    struct share_start_lister lister;
+    struct backup_writer *writer;
+};
+
+static void backup_add_start(struct share_start_lister *lister, const struct share_key *key, int64_t start_offset)
+{
+    const struct backup_share share = {key->group_id, key->topic_id, key->partition, start_offset};
+    backup_add_share(CONTAINER_OF(lister, struct backup_shares, lister)->writer, &share);
+}
+
+/* False: this broker is not their coordinator. */
+static bool backup_add_shares(struct bucket *bucket, int32_t partition)
+{
+    struct backup_shares shares = {{backup_add_start}, &bucket->backup.writer};
+    if (partition >= shares_partition_count(bucket->shares))
+        return false;
+    int16_t error = shares_list_starts(bucket->shares, partition, &shares.lister);
+    bucket->backup.is_incomplete |= error == KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS;
+    return error == KAFKA_ERROR_NONE;
+}
+
 /* ---- metadata ---- */
 
 struct backup_metadata {
@@ -172,9 +197,13 @@ static bool backup_gather(struct bucket *bucket, char key[OBJECT_KEY_SIZE])
 {
     struct bucket_backup *backup = &bucket->backup;
     backup_reset_writer(bucket);
-    if (backup->item < backup->item_count - 2) {
+    if (backup->item < backup->first_share_item) {
         backup_key_format(bucket->prefix, bucket->id, BACKUP_OFFSETS, backup->item, key);
         return backup_add_offsets(bucket, backup->item);
+    }
+    if (backup->item < backup->item_count - 2) {
+        backup_key_format(bucket->prefix, bucket->id, BACKUP_SHARES, backup->item - backup->first_share_item, key);
+        return backup_add_shares(bucket, backup->item - backup->first_share_item);
     }
     if (backup->item == backup->item_count - 2) {
         backup_key_format(bucket->prefix, bucket->id, BACKUP_BOUNDS, bucket->node->id, key);
@@ -277,12 +306,15 @@ static size_t backup_list_partitions(const struct image *image, struct backup_bo
 void bucket_backup_start(struct bucket *bucket)
 {
     struct bucket_backup *backup = &bucket->backup;
-    int32_t item_count = coordinator_partition_count(groups_coordinator(bucket->groups)) + 2;
+    int32_t first_share_item = coordinator_partition_count(groups_coordinator(bucket->groups));
+    int32_t item_count = first_share_item + shares_partition_count(bucket->shares) + 2;
     int64_t now_ns = io_now_ns(bucket->node->io);
-    if (item_count != backup->item_count || now_ns >= backup->rewrite_ns) {
+    if (item_count != backup->item_count || first_share_item != backup->first_share_item ||
+        now_ns >= backup->rewrite_ns) {
         bucket_backup_fini(bucket);
         backup->digests = mem_alloc_zero(backup_mem(bucket), (size_t)item_count * sizeof *backup->digests);
         backup->item_count = backup->digests == NULL ? 0 : item_count;
+        backup->first_share_item = first_share_item;
         backup->rewrite_ns = now_ns + BACKUP_REWRITE_NS;
     }
     backup->bounds_count = backup_list_partitions(bucket->image, NULL);

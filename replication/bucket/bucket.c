@@ -148,7 +148,8 @@ static void bucket_begin_round(struct io_timer *timer)
         bucket_end_round(bucket, ERR_NO_MEMORY, "");
 }
 
-struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tiering, struct groups *groups)
+struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tiering, struct groups *groups,
+                           struct shares *shares)
 {
     struct bucket *bucket = MEM_NEW(io_mem(node->io), struct bucket);
     struct s3_client *client = bucket == NULL ? NULL : s3_open(node->io, tiering_settings(tiering));
@@ -159,6 +160,7 @@ struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tier
     bucket->node = node;
     bucket->tiering = tiering;
     bucket->groups = groups;
+    bucket->shares = shares;
     bucket->client = client;
     bucket->prefix = tiering_settings(tiering)->prefix;
     bucket->is_due = true;

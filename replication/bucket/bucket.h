@@ -16,9 +16,11 @@
 
 struct bucket;
 struct groups;
+struct shares;
 
-/* All three outlive it. It blocks `tiering` until it knows the owner. NULL: out of memory. */
-struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tiering, struct groups *groups) MUST_CHECK;
+/* All four outlive it. It blocks `tiering` until it knows the owner. NULL: out of memory. */
+struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tiering, struct groups *groups,
+                           struct shares *shares) MUST_CHECK;
 
 /* For the rest, `bucket` may be NULL. */
 void bucket_apply(struct bucket *bucket, const struct image *image); /* before tiering_apply; held until the next */

@@ -7,11 +7,13 @@
 #include "io/reactor/scatter.h"
 #include "replication/bucket/bucket.h"
 
-/* A backup writes its objects one at a time: the offsets by partition, the bounds, and last the metadata. */
+/* A backup writes its objects one at a time: the committed offsets and the share groups' start offsets by partition,
+ * the bounds, and last the metadata. */
 struct bucket_backup {
     struct s3_request request;
     struct backup_writer writer;
     int32_t item, item_count;
+    int32_t first_share_item;
     uint64_t *digests; /* by item: of what this broker has written; 0: nothing */
     int64_t rewrite_ns;
     bool is_incomplete; /* a coordinator was loading */
@@ -46,6 +48,7 @@ struct bucket {
     const struct cluster_node *node;
     struct tiering *tiering;
     struct groups *groups;
+    struct shares *shares;
     const struct image *image;
     struct s3_client *client;
     const char *prefix;

@@ -103,7 +103,7 @@ static bool restore_run(struct restore *restore)
     restore_choose_backup(restore);
     restore->owner = (struct backup_owner){.id = restore_random_id(restore), .restored_from = restore->backup_id};
     uuid_format(restore_random_id(restore), restore->owner.cluster_id);
-    if (!restore_read_metadata(restore) || !restore_read_segments(restore))
+    if (!restore_read_metadata(restore) || !restore_read_segments(restore) || !restore_read_shares(restore))
         return false;
     if (uuid_is_zero(restore->backup_id) && restore->catalog.segment_count == 0)
         return cli_error("There is nothing to restore in s3://%s/%s. Check the prefix.", store->settings.bucket,

@@ -3,6 +3,7 @@
  *   restore.c           the command, and what it prints
  *   restore_metadata.c  the image of the new cluster: the backup, and the topics that only their objects prove
  *   restore_segments.c  the catalog, from the manifests; each partition's offsets, leader epochs and producer state
+ *   restore_shares.c    the start offsets of share groups
  *   restore_files.c     the metadata log, __remote_log_metadata, __consumer_offsets, and the logs of all partitions
  *
  * The directories look like those of a node that has run alone and holds the only replica of every partition. Its logs
@@ -39,14 +40,22 @@ struct restore {
     struct image *image;
     struct restore_partition **partitions; /* by the topic's position in the image, and by partition */
     struct catalog catalog;
+    struct backup_share *shares; /* sorted by group */
+    int share_count;
     int64_t next_producer_id;
     int64_t offset_count, clamped_count, aborted_count;
 };
 
 bool restore_read_metadata(struct restore *restore) MUST_CHECK; /* sets the image and allocates the partitions */
 bool restore_read_segments(struct restore *restore) MUST_CHECK;
+bool restore_read_shares(struct restore *restore) MUST_CHECK;       /* after the segments */
 bool restore_check_directories(struct restore *restore) MUST_CHECK; /* they must be empty or absent */
 bool restore_write_files(struct restore *restore) MUST_CHECK;
+
+/* The records of share groups for one of the `count` partitions of __share_group_state, and of __consumer_offsets. */
+void restore_add_share_state(const struct restore *restore, int32_t index, int32_t count, struct backup_writer *writer);
+void restore_add_share_groups(const struct restore *restore, int32_t index, struct arena *scratch,
+                              struct backup_writer *writer);
 
 /* NULL: the image has no such partition. `topic` may be NULL. */
 struct restore_partition *restore_partition_of(const struct restore *restore, const struct image_topic *topic,

@@ -1,4 +1,5 @@
 /* The files are Kafka's, without indexes or recovery points; the first start rebuilds those as after a crash. */
+#include "core/controller/controller.h"
 #include "core/dirs/checkpoint.h"
 #include "core/meta/builder.h"
 #include "core/producers/producer_state.h"
@@ -190,6 +191,7 @@ static void restore_add_offsets(struct restore_files *files, int32_t index, stru
         files->has_failed = true;
         return;
     }
+    restore_add_share_groups(files->restore, index, &files->scratch, writer);
     enum err err;
     while ((err = backup_reader_next(&reader, &record)) == ERR_OK &&
            (err = backup_read_offset(&record, &files->scratch, &offset)) == ERR_OK) {
@@ -234,6 +236,8 @@ static void restore_put_partition(struct restore_files *files, const struct imag
     backup_writer_init(&writer, files->mem, files->now_ms, restore_new_epoch(partition));
     if (uuid_equal(topic->id, files->restore->owner.id))
         restore_add_catalog(files, index, topic->partition_count, &writer);
+    else if (strcmp(topic->name, CONTROLLER_SHARE_TOPIC) == 0)
+        restore_add_share_state(files->restore, index, topic->partition_count, &writer);
     else if (topic->is_internal)
         restore_add_offsets(files, index, &writer);
     struct slice records = backup_writer_finish(&writer);

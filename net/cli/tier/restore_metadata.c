@@ -1,5 +1,6 @@
 /* The backup may be minutes older than the objects. A topic that it does not have as tiered was created or changed
  * later if it has an object that is newer than the backup. Otherwise its objects were waiting to be deleted. */
+#include "core/controller/controller.h"
 #include "core/dirs/checkpoint.h"
 #include "core/meta/builder.h"
 #include "io/base/array.h"
@@ -151,7 +152,7 @@ static void restore_add_topic(struct restore_changes *changes, const struct list
     restore_add_partitions(changes, topic->id, 0, topic->partition_count);
 }
 
-/* The state of transactions and share groups refers to offsets that may be lost, so those topics begin anew. */
+/* The state of transactions refers to offsets that may be lost, so that topic begins anew. */
 static void restore_reset_internal_topics(struct restore_changes *changes)
 {
     const struct restore *restore = changes->restore;
@@ -159,7 +160,7 @@ static void restore_reset_internal_topics(struct restore_changes *changes)
     for (int32_t i = 0; i < restore->image->topic_count; i++) {
         const struct image_topic *topic = restore->image->topics[i];
         if (topic->is_internal && strcmp(topic->name, "__consumer_offsets") != 0 &&
-            strcmp(topic->name, CATALOG_TOPIC) != 0)
+            strcmp(topic->name, CONTROLLER_SHARE_TOPIC) != 0 && strcmp(topic->name, CATALOG_TOPIC) != 0)
             restore_add(changes, META_REMOVE_TOPIC)->remove_topic.topic_id = topic->id;
     }
     const struct listed_topic catalog = {SLICE_LITERAL(CATALOG_TOPIC), restore->owner.id, config->rlmm_num_partitions,
