@@ -215,7 +215,7 @@ void log_tick(struct log *log, int64_t now_ms)
         if (may_close(segment) && io_now_ns(log->io) - segment->used_ns > open_for_ns(log))
             close_file(log, segment);
         if (io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS && segment != log_active(log) &&
-            segment->aborted_loaded && !segment->aborted_dirty &&
+            segment->aborted_loaded && !segment->aborted_dirty && log->saves == 0 &&
             segment->aborted_saved_count == segment->aborted_count && segment->aborted_count > 0)
             segment_drop_aborted(log->mem, segment);
         if (io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS && segment != log_active(log) &&

@@ -1,5 +1,6 @@
 /* Goal:   sealed segments reach the store whole, in order and with their producer state, and leave the disk only then.
  * Method: a simulated broker and store; see fixture.h. */
+#include "core/log/log_internal.h"
 #include "replication/tiering/internal.h"
 #include "tests/unit/replication/tiering/fixture.h"
 
@@ -382,6 +383,21 @@ static void a_rebuilt_transaction_index_is_written_to_its_file(void **state)
     assert_int_equal(log_check_aborted(sim_disk_fs(sim_node_disk(handler.host.node)), test_mem(), "/data/t-0"), ERR_OK);
 }
 
+/* If that write failed too, the next one would store an empty index. */
+static void a_rebuilt_transaction_index_stays_in_memory_while_it_is_written_again(void **state)
+{
+    corrupt_a_transaction_index();
+    alter(SETTINGS("remote.log.copy.disable=false"));
+    pass(SETTLE_MS);
+    struct log *log = replica_of(topic.id)->log;
+    struct segment *segment = log_segment_of(log, 3);
+    segment->aborted_dirty = log->aborted_dirty = true; /* as after a failed write */
+    log_save_aborted(log);
+    segment->used_ns -= (int64_t)3600 * TIERING_SECOND;
+    log_tick(log, io_wall_ms(log->io));
+    assert_true(log->saves == 1 && segment->aborted_count == 1);
+}
+
 static void a_transaction_index_is_not_rebuilt_without_the_snapshot_at_the_local_start(void **state)
 {
     static const char path[] = "/data/t-0/00000000000000000002.snapshot";
@@ -475,6 +491,7 @@ int main(void)
         TIERING_TEST(a_corrupt_transaction_index_is_rebuilt_while_the_broker_runs),
         TIERING_TEST(a_corrupt_transaction_index_does_not_keep_earlier_segments_on_the_disk),
         TIERING_TEST(a_rebuilt_transaction_index_is_written_to_its_file),
+        TIERING_TEST(a_rebuilt_transaction_index_stays_in_memory_while_it_is_written_again),
         TIERING_TEST(a_transaction_index_is_not_rebuilt_without_the_snapshot_at_the_local_start),
         TIERING_TEST(the_broker_stops_during_a_repair),
         TIERING_TEST(a_topic_is_deleted_during_a_repair),
