@@ -33,6 +33,7 @@ static void report_tier_bad_records(struct emit *emit, const struct tiering *tie
         emit_int(emit, "partition", i);
         emit_optional(emit, "first_offset", bad->first_offset);
         emit_optional(emit, "last_offset", bad->last_offset);
+        emit_bool(emit, "has_corrupt", bad->has_corrupt);
         emit_bool(emit, "has_misplaced", bad->has_misplaced);
         emit_bool(emit, "stops_deletions", bad->stops_deletions);
         emit_object_end(emit);

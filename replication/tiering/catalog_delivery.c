@@ -37,7 +37,7 @@ static void delivery_note_bad(struct delivery *delivery, struct delivered_positi
 }
 
 static void delivery_note_undecodable(struct delivery *delivery, struct delivered_position *to, int64_t offset,
-                                      enum err err)
+                                      const char *reason)
 {
     const struct tiering *tiering = delivery->tiering;
     struct tiering_bad_records *bad = &tiering->cursors[to->catalog_partition]->bad;
@@ -48,8 +48,7 @@ static void delivery_note_undecodable(struct delivery *delivery, struct delivere
         DIAG(tiering->node->io, DIAG_INFO, "ignoring a record of __remote_log_metadata that cannot be decoded",
              "partition=%d offset=%lld setting=" IGNORED_RECORDS_KEY, to->catalog_partition, (long long)offset);
     else
-        delivery_note_bad(delivery, to, offset,
-                          err == ERR_UNSUPPORTED ? "its type or version is unknown" : "it cannot be decoded");
+        delivery_note_bad(delivery, to, offset, reason);
 }
 
 /* The records' bytes, uncompressed, in the delivery's arena. */
@@ -78,7 +77,8 @@ static enum err delivery_add_record(struct delivery *delivery, struct delivered_
     struct delivered_record item = {.offset = offset, .catalog_partition = to->catalog_partition};
     enum err err = catalog_record_decode(value, &delivery->arena, &item.record);
     if (err != ERR_OK && err != ERR_NO_MEMORY) {
-        delivery_note_undecodable(delivery, to, offset, err);
+        delivery_note_undecodable(delivery, to, offset,
+                                  err == ERR_UNSUPPORTED ? "its type or version is unknown" : "it cannot be decoded");
         return ERR_OK;
     }
     if (err != ERR_OK)
@@ -127,8 +127,10 @@ static enum err delivery_add_partition(struct delivery *delivery, const struct c
         enum err err = delivery_add_batch(delivery, to, rest.data, &header);
         if (err == ERR_NO_MEMORY)
             return err;
-        if (err != ERR_OK)
-            delivery_note_undecodable(delivery, to, header.base_offset, err);
+        if (err != ERR_OK) {
+            delivery->tiering->cursors[cursor->index]->bad.has_corrupt = true;
+            delivery_note_undecodable(delivery, to, header.base_offset, "its batch is corrupt");
+        }
         int64_t end_offset = err == ERR_OK ? batch_last_offset(&header) + 1 : header.base_offset + 1;
         /* The offsets of a damaged batch are unknown, so the cursor moves through it one by one. */
         if (err != ERR_OK && end_offset <= to->position.next_offset)

@@ -61,6 +61,7 @@ void tiering_set_block(struct tiering *tiering, enum tiering_block block);
 struct tiering_bad_records {
     int64_t first_offset, last_offset; /* of those that cannot be decoded, ignored or not; -1: none */
     bool stops_deletions;
+    bool has_corrupt;   /* a batch is damaged, so a segment's record may be among them */
     bool has_misplaced; /* one belongs in another partition, which cannot be ignored */
 };
 /* NULL: there is no such partition, or `tiering` is NULL. */

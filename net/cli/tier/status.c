@@ -180,21 +180,27 @@ static bool status_has_stopped_deletions(const struct tier_status *status)
     return false;
 }
 
-/* The suggested value also has the records that are ignored already, because it replaces the current one. */
+/* The suggested value also has the records that are ignored already, because it replaces the current one. None is
+ * suggested while a batch is corrupt, because the segments that it lists would be lost. */
 static void status_print_bad_records(const struct tier_status *status)
 {
-    bool may_ignore = false;
+    bool may_ignore = false, has_corrupt = false;
     for (size_t i = 0; i < json_array_size(status->bad_records); i++) {
         const json_t *bad = json_array_get(status->bad_records, i);
         bool has_misplaced = status_is_set(bad, "has_misplaced");
         if (!status_is_set(bad, "stops_deletions"))
             continue;
+        bool is_corrupt = status_is_set(bad, "has_corrupt");
+        const char *fault = is_corrupt ? "are corrupt on a disk" : "cannot be decoded";
         may_ignore |= !has_misplaced;
+        has_corrupt |= is_corrupt;
         printf("Partition %lld of " CATALOG_TOPIC " has records that %s, so the remote segments that it lists do not "
                "expire.\n",
-               status_number(bad, "partition"), has_misplaced ? "belong in another partition" : "cannot be decoded");
+               status_number(bad, "partition"), has_misplaced ? "belong in another partition" : fault);
     }
-    if (!may_ignore)
+    if (has_corrupt)
+        puts("Repair the corrupt replica, as docs/operating.md describes, and then restart the brokers.");
+    if (!may_ignore || has_corrupt)
         return;
     const char *separator = "If no broker wrote them, ignore them with:\n"
                             "  ringmain config alter broker '' --set " IGNORED_RECORDS_KEY "=";

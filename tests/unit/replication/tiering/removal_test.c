@@ -248,7 +248,7 @@ static void deletions_resume_when_all_undecodable_records_are_ignored(void **sta
     delete_records(&topic, 1);
     assert_int_equal(try_ignore("0:6, 1:7"), KAFKA_ERROR_NONE);
     const struct tiering_bad_records *bad = tiering_bad_records_in(handler.host.broker->tiering, 0);
-    assert_true(bad->first_offset == 6 && bad->last_offset == 7 && bad->stops_deletions);
+    assert_true(bad->first_offset == 6 && bad->last_offset == 7 && bad->stops_deletions && !bad->has_corrupt);
     assert_int_equal(object_count(), 9);
     assert_int_equal(try_ignore("1:7,0:0-7"), KAFKA_ERROR_NONE); /* the valid records in that range still count */
     assert_true(!bad->stops_deletions && object_count() == 6);
@@ -258,6 +258,19 @@ static void deletions_resume_when_all_undecodable_records_are_ignored(void **sta
     pass(SETTLE_MS);
     assert_int_equal(object_count(), 3);
     expect_readable(2, 4);
+}
+
+static void a_corrupt_batch_is_told_from_records_that_a_client_has_produced(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(2);
+    pass(SETTLE_MS);
+    restart();
+    assert_true(sim_disk_rot(sim_node_disk(handler.host.node), "/data/" CATALOG_TOPIC "-0/00000000000000000000.log",
+                             BATCH_HEADER_BYTES + 20, 1));
+    assert_int_equal(try_ignore("1:0"), KAFKA_ERROR_NONE); /* so that the topic is read again */
+    const struct tiering_bad_records *bad = tiering_bad_records_in(handler.host.broker->tiering, 0);
+    assert_true(bad->first_offset == 0 && bad->stops_deletions && bad->has_corrupt);
 }
 
 static void a_malformed_list_of_ignored_records_is_refused(void **state)
@@ -281,6 +294,7 @@ int main(void)
         TIERING_TEST(the_catalog_is_trimmed_to_its_first_segment_that_exists),
         TIERING_TEST(an_unknown_record_stops_only_the_deletions),
         TIERING_TEST(deletions_resume_when_all_undecodable_records_are_ignored),
+        TIERING_TEST(a_corrupt_batch_is_told_from_records_that_a_client_has_produced),
         TIERING_TEST(a_malformed_list_of_ignored_records_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
