@@ -190,7 +190,9 @@ static void check_bounds(const struct cluster *cluster, int i)
     const struct sim_node *node = cluster->hosts[i].node;
     size_t memory = sim_node_memory_used(node);
     int sockets = sim_node_open_sockets(node), files = sim_node_open_files(node);
-    if (memory > MEMORY_MAX || sockets > SOCKETS_MAX || files > FILES_MAX)
+    /* While the store stalls, a tiered topic collects small segments, and each stays open for a minute. */
+    int files_max = cluster->tiered != NULL ? 3 * FILES_MAX : FILES_MAX;
+    if (memory > MEMORY_MAX || sockets > SOCKETS_MAX || files > files_max)
         cluster_broke(cluster, "K8: node %d has %zu bytes, %d sockets, %d files", i + 1, memory, sockets, files);
 }
 
