@@ -19,7 +19,7 @@ struct log_export {
     void (*done)(struct log_export *export); /* never inside log_export_start */
     struct log_observer *observer;           /* is told of every batch, on the shard */
     struct arena *arena;
-    bool repairs_txn_index; /* the observer has the producer state, and its answers replace a corrupt index */
+    bool repairs_txn_index; /* the aborted transactions that the observer returns replace a corrupt index */
 
     /* Results: */
     enum err err;

@@ -184,7 +184,7 @@ static enum err remote_find_in_segment(struct remote_find *find, struct partitio
     return ERR_OK;
 }
 
-/* The largest timestamp that is known to exist: the local one, or that of a segment which is searched as a whole. */
+/* A lower bound of the answer: the local timestamp, or the catalog's largest of a segment that is searched whole. */
 static enum err remote_find_largest(struct remote_find *find, const struct partition *partition, int64_t below)
 {
     int64_t largest = find->timestamp > 0 ? find->timestamp : 0;

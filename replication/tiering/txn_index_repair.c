@@ -70,7 +70,7 @@ static enum err txn_index_repair_read(struct txn_index_repair *repair, struct pa
     return log_export_start(partition->log, offset, &repair->export);
 }
 
-/* After an error the answers would be wrong, so the export must not use them. */
+/* After an error the aborted transactions would be wrong, so the export is canceled. */
 static bool txn_index_repair_replay(struct log_observer *observer, const struct batch_header *header,
                                     struct slice bytes, struct log_aborted *aborted)
 {
