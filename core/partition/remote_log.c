@@ -1,6 +1,6 @@
 #include "core/partition/remote_log.h"
 
-#include "core/partition/context.h"
+#include "core/partition/internal.h"
 
 struct remote_lineage {
     struct catalog_lineage base;
@@ -53,6 +53,15 @@ int64_t remote_log_pending_offset(const struct partition *partition)
     int64_t start = log_start_offset(partition->log), local_start = log_local_start_offset(partition->log);
     const struct remote_lineage lineage = {{remote_lineage_epoch_end}, partition->log};
     return catalog_retained_end(remote_log_of(partition), &lineage.base, local_start > start ? local_start : start);
+}
+
+void remote_log_advance_start(struct partition *partition, int64_t offset)
+{
+    enum err err = log_advance_start(partition->log, offset);
+    MAYBE(err != ERR_OK); /* the start has moved; files go later */
+    partition_moved(partition);
+    if (!partition->leads)
+        partition_take_role(partition);
 }
 
 void remote_log_count(struct partition_context *context, struct partition *partition, enum metric metric,

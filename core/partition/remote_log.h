@@ -56,6 +56,9 @@ int64_t remote_log_covered_end(const struct partition *partition, int64_t offset
  * purge marker do not count. */
 int64_t remote_log_pending_offset(const struct partition *partition);
 
+/* Gives up the remote records below the offset. A follower reports the new start to its leader. */
+void remote_log_advance_start(struct partition *partition, int64_t offset);
+
 /* Adds to a counter of the shard and, unless `partition` is NULL, to that of its topic. */
 void remote_log_count(struct partition_context *context, struct partition *partition, enum metric metric,
                       uint64_t count);

@@ -7,13 +7,6 @@
 /* How long the catalog must list nothing at the log start before the start is moved for that reason alone. */
 #define RETENTION_GAP_NS (10 * TIERING_SECOND)
 
-static void retention_advance_start(struct partition *partition, int64_t offset)
-{
-    enum err err = log_advance_start(partition->log, offset);
-    MAYBE(err != ERR_OK); /* the start has moved; files go later */
-    partition_moved(partition);
-}
-
 /* Rule 2 of tiering.h. A purge marker that arrives late can precede segments that the leader no longer has on its disk.
  * Nobody uploads those again, so a follower relies on them once the leader's uploads have passed them. */
 static int64_t retention_uploaded_end(const struct partition *partition)
@@ -31,7 +24,7 @@ void retention_apply_local(struct tier_worker *worker, struct partition *partiti
     int64_t local_start = log_local_start_offset(partition->log);
     if (!partition->config->remote_storage_enable) {
         if (partition_log_start(partition) < local_start && partition->_follow == NULL)
-            retention_advance_start(partition, local_start);
+            remote_log_advance_start(partition, local_start);
         return;
     }
     int64_t end_offset = local_start;
@@ -117,7 +110,7 @@ static void retention_expire(struct tier_partition *owner, struct partition *par
         offset = offset < owner->new_start.offset ? offset : owner->new_start.offset;
         owner->new_start.made_ns = 0;
         if (offset > start)
-            retention_advance_start(partition, offset);
+            remote_log_advance_start(partition, offset);
         return;
     }
     if (owner->new_start.made_ns > 0 || now_ns < owner->next_expiry_ns)
@@ -182,7 +175,7 @@ static void retention_close_gap(struct tier_partition *owner, struct partition *
     DIAG(owner->worker->io, DIAG_INFO, "moving the log start offset past records that are not in remote storage",
          "topic=%s partition=%d from=%lld to=%lld", partition->topic, partition->index, (long long)start,
          (long long)offset);
-    retention_advance_start(partition, offset);
+    remote_log_advance_start(partition, offset);
 }
 
 void retention_visit(struct tier_partition *owner, struct partition *partition)
