@@ -11,6 +11,14 @@ static void expect_refusal(const char *const *settings, const char *text)
     assert_non_null(memmem(result->error_message.data, result->error_message.length, text, strlen(text)));
 }
 
+static void expect_refused_change(const char *const *settings, const char *text)
+{
+    const struct incremental_alter_configs_response_alter_configs_resource_response *result =
+        try_alter(OF_TOPIC, settings);
+    assert_int_equal(result->error_code, KAFKA_ERROR_INVALID_CONFIG);
+    assert_non_null(memmem(result->error_message.data, result->error_message.length, text, strlen(text)));
+}
+
 static void invalid_settings_are_refused_with_kafkas_texts(void **state)
 {
     expect_refusal(SETTINGS(TIERED, "cleanup.policy=compact,delete"),
@@ -22,12 +30,15 @@ static void invalid_settings_are_refused_with_kafkas_texts(void **state)
                    "Value must not be more than retention.bytes property value: 5");
     expect_refusal(SETTINGS(TIERED, "local.retention.ms=5", "remote.log.copy.disable=true"), "the identical value");
     create(SETTINGS("local.retention.ms=-1"));
-    assert_int_equal(try_alter(OF_TOPIC, SETTINGS(TIERED))->error_code, KAFKA_ERROR_INVALID_CONFIG);
+    expect_refused_change(SETTINGS(TIERED), "Value must not be -1 as retention.ms value is set as 604800000.");
     alter(SETTINGS(TIERED, "retention.ms=-1"));
     alter(SETTINGS("cleanup.policy="));
-    assert_int_equal(try_alter(OF_TOPIC, SETTINGS("cleanup.policy=compact"))->error_code, KAFKA_ERROR_INVALID_CONFIG);
-    assert_int_equal(try_alter(OF_TOPIC, SETTINGS("remote.storage.enable=false"))->error_code,
-                     KAFKA_ERROR_INVALID_CONFIG);
+    expect_refused_change(SETTINGS("cleanup.policy=compact"), "only supports topics with cleanup.policy=delete");
+    expect_refused_change(SETTINGS("local.retention.bytes=6", "retention.bytes=5"),
+                          "Value must not be more than retention.bytes property value: 5");
+    expect_refused_change(SETTINGS("local.retention.ms=5", "remote.log.copy.disable=true"), "the identical value");
+    expect_refused_change(SETTINGS("remote.storage.enable=false"),
+                          "It is invalid to disable remote storage without deleting remote data.");
 }
 
 static void the_keys_that_kafka_changes_at_run_time_can_be_changed(void **state)
