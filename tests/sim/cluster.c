@@ -425,7 +425,7 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
         cluster_tiered_open(cluster);
     if (plan->is_walk)
         cluster_walk_open(cluster, plan);
-    else if (plan->is_tiered && plan->seed % SWITCHES_EVERY == 0)
+    else if (plan->is_tiered && plan->seed % SWITCHES_EVERY == 0 && !cluster->may_lose) /* as for `deletes` */
         cluster_switch_open(cluster);
     cluster_draw_network(cluster);
     sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
