@@ -121,8 +121,9 @@ static bool status_check_complete(const struct tier_status *status, const struct
         for (int32_t p = 0; p < metadata->topics.items[t].partitions.count; p++)
             offline_count += metadata->topics.items[t].partitions.items[p].leader_id < 0;
         if (offline_count > 0 && status_is_selected(status->cli, metadata->topics.items[t].name))
-            is_complete = cli_error("%d partitions of %s have no leader and are not shown.", offline_count,
-                                    text_quotable(metadata->topics.items[t].name, name, sizeof name));
+            is_complete = cli_error("Topic %s has no leader for %d of its partitions. If it is tiered, its status "
+                                    "is incomplete.",
+                                    text_quotable(metadata->topics.items[t].name, name, sizeof name), offline_count);
     }
     for (int i = 0; is_complete && i < status->cli->word_count; i++) {
         bool is_found = false;
