@@ -30,6 +30,8 @@ static void txns_tell_late(struct io *io, struct txn_machine *machine)
     machine->late_count = 0;
 }
 
+static void txns_next_ids(struct txns *txns);
+
 static void txns_host_drain(struct coordinator_machine *base)
 {
     struct txns_host *host = txns_host_of(base);
@@ -53,6 +55,9 @@ static void txns_host_drain(struct coordinator_machine *base)
              "used=%zu limit=%zu refused=%lld", machine->mem->used, machine->mem->limit,
              (long long)machine->refused_count);
     machine->refused_count = 0;
+    if (machine->needs_ids)
+        txns_next_ids(host->txns);
+    machine->needs_ids = false;
     txns_tell_late(txns_host_io(host), machine);
     txns_send_marks(host->txns);
 }

@@ -8,6 +8,11 @@ static bool is_exhausted(int16_t epoch)
 
 /* ---- the decision ------------------------------------------------------------------------------------------------ */
 
+bool txn_fence_needs_id(const struct txn_machine *machine, const struct txn *txn)
+{
+    return machine->settings.version >= 2 && is_exhausted(txn->now.epoch);
+}
+
 /* version 2: the epoch moves on with every end. When the client has seen the last but one, it goes on with a new id. */
 static bool make_decision(struct txn_machine *machine, struct txn *txn, bool commit, int16_t client_version,
                           bool nothing_added)

@@ -61,6 +61,8 @@ void txn_answer_all(struct txn_machine *machine, struct list *calls, int16_t err
 /* end.c */
 /* Aborts what is open and fences its producer; call (may be NULL) is told to come again. */
 void txn_fence(struct txn_machine *machine, struct txn *txn, struct txn_call *call);
+/* Whether txn_fence takes a producer id from machine->ids, because the epochs of the current one are exhausted. */
+bool txn_fence_needs_id(const struct txn_machine *machine, const struct txn *txn);
 void txn_decided(struct txn_machine *machine, struct txn *txn); /* the decision is in the log: markers */
 void txn_finish(struct txn_machine *machine, struct txn *txn);  /* all markers are written: the last record */
 

@@ -278,8 +278,10 @@ static void abort_late(struct txn_machine *machine)
         struct txn *txn = CONTAINER_OF(link, struct txn, in_order);
         if (txn->now.state != TXN_ONGOING || txn->busy || txn->deadline_ms >= machine->now_ms)
             continue;
-        if (machine->ids->next == machine->ids->end) /* its epochs may be used up: when there are ids again */
-            return;
+        if (txn_fence_needs_id(machine, txn) && machine->ids->next == machine->ids->end) {
+            machine->needs_ids = true; /* it is aborted after the next interval */
+            continue;
+        }
         tell_late(machine, txn);
         txn_fence(machine, txn, NULL);
     }

@@ -58,7 +58,8 @@ struct txn_settings {
     int16_t version; /* finalized transaction.version */
 };
 
-/* Producer ids to give out, shared by the machines of a node: the caller keeps at least one in it. */
+/* Producer ids to give out, shared by the machines of a node. The caller provides two before txn_init_producer_id and
+ * txn_end, and more when a machine sets needs_ids. */
 struct txn_ids {
     int64_t next, end;
 };
@@ -139,6 +140,7 @@ struct txn_machine {
     int64_t refused_count; /* out: new ids for which there was no room */
     int32_t late_count;    /* out: transactions that were aborted for their time since the caller has set it to 0 */
     struct txn_late late[TXN_LATE_MAX]; /* out: the first of them */
+    bool needs_ids;                     /* out: a transaction that timed out cannot be aborted without a producer id */
     bool resigned;
 };
 

@@ -9,7 +9,7 @@ import time
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.programs import compiled
 from tests.harness.scenario import Need, Tier, scenario
-from tests.harness.transactions import Transactions
+from tests.harness.transactions import Transactions, committed
 
 GROUPS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 
@@ -22,6 +22,11 @@ def leaders(cluster: Cluster, topic: str) -> collections.Counter[int]:
 def busiest(cluster: Cluster, topic: str) -> Node:
     wait_for(lambda: len(leaders(cluster, topic)) > 0, 30, 0.2)  # the first client makes it
     return cluster.node(leaders(cluster, topic).most_common(1)[0][0])
+
+
+def transaction_state(cluster: Cluster, transactional_id: str) -> str:
+    answer = cluster.query("txn", "describe", transactional_id)
+    return str(answer[0]["state"]) if answer else ""
 
 
 @scenario(Tier.ALL, needs=[Need.LIBRDKAFKA, Need.KCAT])
@@ -63,8 +68,7 @@ def topic_deleted_during_a_commit(cluster: Cluster) -> list[str]:
     writer.stdin.flush()
 
     def state() -> str:
-        answer = cluster.query("txn", "describe", "lost")
-        return str(answer[0]["state"]) if answer else ""
+        return transaction_state(cluster, "lost")
 
     if not wait_for(lambda: state() == "Ongoing", 20, 0.2):
         problems.append(f"the transaction has not begun: {state()}")
@@ -78,6 +82,28 @@ def topic_deleted_during_a_commit(cluster: Cluster) -> list[str]:
     writer.wait()
     leader.start()
     return problems
+
+
+@scenario(Tier.ALL, needs=[Need.KCAT], settings={"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"})
+def abandoned_transaction_is_aborted_after_a_failover(cluster: Cluster) -> list[str]:
+    """The producer and the coordinator are killed together, and no producer contacts the new coordinator."""
+    cluster.create("abandoned", partitions=1)
+    words = [cluster.binary, "produce", "abandoned", "--transactional-id", "gone", "--transaction-timeout-ms", "10000"]
+    writer = subprocess.Popen([*words, "--bootstrap", cluster.bootstrap], stdin=subprocess.PIPE)
+    assert writer.stdin is not None
+    cluster.loads.append(writer)
+    writer.stdin.write(b"uncommitted\n" * 1000)
+    writer.stdin.flush()
+    if not wait_for(lambda: transaction_state(cluster, "gone") == "Ongoing", 20, 0.2):
+        return [f"the transaction has not begun: {transaction_state(cluster, 'gone')}"]
+    coordinator = cluster.node(cluster.query("txn", "describe", "gone")[0]["coordinator"])
+    writer.kill()
+    coordinator.kill()
+    cluster.run("produce", "abandoned", text="later\n")
+    is_readable = wait_for(lambda: committed(cluster, "abandoned") == {"later": 1}, 40, 1)
+    state = transaction_state(cluster, "gone")
+    coordinator.start()
+    return [] if is_readable else [f"read_committed consumers are blocked; the transaction is {state}"]
 
 
 @scenario(Tier.ALL)
