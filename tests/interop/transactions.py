@@ -65,7 +65,8 @@ def with_kills(client):
     topic(broker, "out")
     fill(broker, "in", count)
     runner = subprocess.Popen([*TRANSACT[client], "transact", broker.address, "in", "out", "group", "id", str(count)],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=COUNTS)
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                              env={**COUNTS, "TRANSACT_VERBOSE": "1"})
     while runner.poll() is None and kills < 6:
         time.sleep(random.uniform(0.4, 1.6))
         if runner.poll() is None:

@@ -108,6 +108,15 @@ static int commit(void)
     return note(error, "commit");
 }
 
+/* The same holds for an abort. After one that fails for good, only a new producer can end the transaction. */
+static int abort_transaction(void)
+{
+    rd_kafka_error_t *error;
+    while ((error = rd_kafka_abort_transaction(producer, TIMEOUT_MS)) != NULL && rd_kafka_error_is_retriable(error))
+        (void)note(error, "abort");
+    return note(error, "abort") == 0 ? 0 : 2;
+}
+
 /* 0: committed (or aborted on purpose), else as note. */
 static int one_transaction(const char *out, rd_kafka_message_t **messages, int count, int abort)
 {
@@ -133,7 +142,7 @@ static int one_transaction(const char *out, rd_kafka_message_t **messages, int c
     if (result == 0 && !abort)
         result = commit();
     if (result == 1 || (result == 0 && abort)) {
-        int ended = note(rd_kafka_abort_transaction(producer, TIMEOUT_MS), "abort");
+        int ended = abort_transaction();
         result = ended > result ? ended : result;
     }
     rd_kafka_topic_partition_list_destroy(offsets);
