@@ -237,10 +237,10 @@ void cluster_await_recovery(struct cluster *cluster)
     wait_until(cluster, writes_are_over, "not every write has an answer");
     if (cluster->has_txns && !cluster_txns_check(&cluster->txns, cluster->right_by_ns))
         cluster_broke(cluster, "%s", cluster->txns.why);
-    if (cluster->has_txns && cluster_is_late(cluster)) /* that check has read many small segments */
-        cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
     if (cluster->has_share && !cluster_share_check(&cluster->share, sim_now_ns(cluster->sim) + CALM_MS * MS))
         cluster_broke(cluster, "%s", cluster->share.why);
+    if (cluster->has_txns || cluster->has_share) /* these checks wait for timeouts and read many small segments */
+        cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
     wait_until(cluster, is_whole, "not every partition stays in sync");
     for (int32_t i = 0; i < PARTITIONS; i++)
         cluster_audit(cluster, i);
