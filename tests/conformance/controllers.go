@@ -1,7 +1,9 @@
 package main
 
 import (
+	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -10,6 +12,9 @@ import (
 // both clusters, epochs are what each has handed out.
 
 const caughtUp = int64(1) << 40
+
+// A controller connects to these brokers to compare their logs, so their ports lie outside those of tests/harness/ports.py.
+const unusedPorts = 29000
 
 // What one cluster has said about its brokers.
 type registered struct {
@@ -32,7 +37,7 @@ func register(id int32, life byte, change func(r *kmsg.BrokerRegistrationRequest
 		r.BrokerID, r.ClusterID, r.IncarnationID = id, b.registered.clusterID, id16(life, byte(id))
 		r.LogDirs, r.PreviousBrokerEpoch = [][16]byte{id16(0, byte(id))}, -1
 		l := kmsg.NewBrokerRegistrationRequestListener()
-		l.Name, l.Host, l.Port = "PLAINTEXT", "localhost", uint16(20000+id)
+		l.Name, l.Host, l.Port = "PLAINTEXT", "localhost", uint16(unusedPorts+id)
 		r.Listeners = append(r.Listeners, l)
 		for _, name := range []string{"metadata.version", "group.version", "transaction.version", "eligible.leader.replicas.version",
 			"share.version", "streams.version", "kraft.version"} {
@@ -64,6 +69,18 @@ func describeCluster(kind int8) func(b *broker) message {
 		r.EndpointType = kind
 		return r
 	}
+}
+
+// A controller accepts connections before its own registration is committed, and lists no controller until then.
+func describeRegisteredControllers(b *broker) message {
+	request := describeCluster(2)
+	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		response, err := b.send(request(b).(kmsg.Request), 1)
+		if err == nil && len(response.(*kmsg.DescribeClusterResponse).Brokers) > 0 {
+			break
+		}
+	}
+	return request(b)
 }
 
 func assigned(topic string, replicas ...[]int32) func(b *broker) message {
@@ -150,7 +167,7 @@ func controllerSteps() []step {
 	learn := func(name string, request func(b *broker) message, after func(b *broker, answer message), version int16) {
 		s = append(s, step{name: name, request: request, after: after, versions: []int16{version}})
 	}
-	learn("DescribeCluster of controllers", describeCluster(2), func(b *broker, answer message) {
+	learn("DescribeCluster of controllers", describeRegisteredControllers, func(b *broker, answer message) {
 		b.registered.clusterID = answer.(*kmsg.DescribeClusterResponse).ClusterID
 	}, 1)
 	add("DescribeCluster of brokers at a controller", describeCluster(1), 1)
@@ -219,7 +236,12 @@ func controllerSteps() []step {
 
 	const anonymous = "\x00\x00\x05User\x0aANONYMOUS\x00\x00"
 	inner := func(request func(b *broker) message, version int16) func(b *broker) []byte {
-		return func(b *broker) []byte { return b.frame(request(b).(kmsg.Request), version) }
+		return func(b *broker) []byte {
+			frame := b.frame(request(b).(kmsg.Request), version)
+			// The response repeats the correlation id, and retries advance the two counters differently.
+			binary.BigEndian.PutUint32(frame[4:], 1)
+			return frame
+		}
 	}
 	add("Envelope with CreateTopics", envelope(anonymous, inner(assigned("carried", []int32{3}), 4)), 0)
 	add("Envelope of nobody", envelope("", inner(assigned("carried", []int32{3}), 4)), 0)

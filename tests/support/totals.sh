@@ -59,7 +59,7 @@ collect() {
         [ "$(cat "$rc")" -ne 0 ] && [ "$bad" -eq 0 ] && bad=1
         if [ "$bad" -ne 0 ]; then
             echo "--- failed: $(basename "${rc%.*.rc}") ($why)"
-            grep -aiE '^not ok|^FAIL|failed|error|missed|expected' "${rc%.rc}" | grep -avE ' 0 failed' | cut -c1-300 | tail -12
+            grep -aiE '^not ok|^FAIL|^DIFFERS|failed|error|missed|expected' "${rc%.rc}" | grep -avE ' 0 failed' | cut -c1-300 | tail -12
         fi
         [ "${none:-0}" -eq 0 ] || grep -a '^SKIP' "${rc%.rc}" | sort -u
         passed=$((passed + ok)) failed=$((failed + bad)) skipped=$((skipped + none))
