@@ -89,10 +89,10 @@ def abandoned_transaction_is_aborted_after_a_failover(cluster: Cluster) -> list[
     """The producer and the coordinator are killed together, and no producer contacts the new coordinator."""
     cluster.create("abandoned", partitions=1)
     words = [cluster.binary, "produce", "abandoned", "--transactional-id", "gone", "--transaction-timeout-ms", "10000"]
-    writer = subprocess.Popen([*words, "--bootstrap", cluster.bootstrap], stdin=subprocess.PIPE)
+    writer = subprocess.Popen([*words, "--bootstrap", cluster.bootstrap], stdin=subprocess.PIPE, text=True)
     assert writer.stdin is not None
     cluster.loads.append(writer)
-    writer.stdin.write(b"uncommitted\n" * 1000)
+    writer.stdin.write("uncommitted\n" * 1000)
     writer.stdin.flush()
     if not wait_for(lambda: transaction_state(cluster, "gone") == "Ongoing", 20, 0.2):
         return [f"the transaction has not begun: {transaction_state(cluster, 'gone')}"]

@@ -41,8 +41,11 @@ static void begin_transaction(int64_t producer_id, int16_t epoch)
 {
     int32_t index = 0;
     txn_asked_topic topic = {.name = handler_topic("orders", 1, NULL).name, .partitions = {&index, 1}};
-    struct add_partitions_to_txn_request_add_partitions_to_txn_transaction transaction = {
-        .transactional_id = TRANSACTIONAL_ID, .producer_id = producer_id, .producer_epoch = epoch, .topics = {&topic, 1}};
+    struct add_partitions_to_txn_request_add_partitions_to_txn_transaction transaction = {.transactional_id =
+                                                                                              TRANSACTIONAL_ID,
+                                                                                          .producer_id = producer_id,
+                                                                                          .producer_epoch = epoch,
+                                                                                          .topics = {&topic, 1}};
     struct add_partitions_to_txn_request request;
     struct add_partitions_to_txn_response response;
     WIRE_DEFAULTS(add_partitions_to_txn_request_schema, &request);
