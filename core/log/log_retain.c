@@ -106,7 +106,7 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
     int64_t start = log->start_offset, excess_bytes = log->size_bytes - config->retention_bytes;
     int passed = 0;
     log->retain_waits = false;
-    if (log->sealed || log->writing != NULL || log->cut != NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
+    if (log->sealed || log->cut != NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
         return 0;
     if (log->start_offset < log->local_start_offset) /* the oldest records are remote, and expire first */
         return 0;
@@ -114,7 +114,7 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
     {
         struct segment *segment = SEGMENT_OF(link);
         bool last = segment == log_active(log);
-        if ((last && segment->size == 0) || segment->end_offset > below ||
+        if ((last && (segment->size == 0 || log->writing != NULL)) || segment->end_offset > below ||
             !may_go(log, segment, now_ms, excess_bytes) || (last && log_roll(log) != ERR_OK))
             break;
         passed += segment->end_offset > log->start_offset;

@@ -161,6 +161,35 @@ static void wait_for_flush(struct log *log)
         machine_turn(machine, true);
 }
 
+static void write_done(struct log_write *write)
+{
+    assert_int_equal(write->err, ERR_OK);
+}
+
+/* Above ringmain.dirty.bytes a busy partition nearly always has a write in flight. */
+static void retention_deletes_sealed_segments_during_a_write(void **state)
+{
+    config.segment_bytes = 40000;
+    struct log *log = open_log(true, 0, NULL);
+    for (int i = 0; i < 200; i++)
+        append(log, 3, 300, 1000);
+    flush(log);
+    int64_t active_base_offset = log_active(log)->base_offset;
+    make_batch(1, 1, 9999);
+    struct log_piece piece = {.data = buffer, .header = &header};
+    struct log_write write = {.done = write_done, .pieces = &piece, .count = 1};
+    log_write(log, &write);
+    config.retention_ms = 500;
+    assert_true(log_retain(log, 10000, 600) > 0);
+    assert_int_equal(log_start_offset(log), active_base_offset);
+    assert_int_equal(log_segment_count(log), 1);
+    while (log_is_writing(log))
+        machine_turn(machine, true);
+    struct log_read read;
+    assert_int_equal(read_at(log, 600, 100, &read).max_timestamp, 9999);
+    close_log(log);
+}
+
 static void retention_goes_by_time_also_for_the_last_segment_and_by_size(void **state)
 {
     config.segment_bytes = 40000;
@@ -474,6 +503,7 @@ int main(void)
         ON_DISK(after_a_crash_a_torn_tail_is_cut_and_the_rest_is_replayed),
         ON_DISK(after_a_crash_nothing_follows_a_segment_that_lost_its_tail_between_two_batches),
         ON_DISK(moving_the_start_removes_whole_segments_after_their_delay_and_spares_held_ones),
+        ON_DISK(retention_deletes_sealed_segments_during_a_write),
         ON_DISK(retention_goes_by_time_also_for_the_last_segment_and_by_size),
         ON_DISK(retention_takes_a_last_segment_whose_records_were_all_deleted_before),
         ON_DISK(offsets_by_time_are_exact_to_the_record),
