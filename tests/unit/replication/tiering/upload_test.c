@@ -103,6 +103,17 @@ static void enabling_tiering_starts_the_upload_within_one_task_interval(void **s
     assert_int_equal(object_count(), 3);
 }
 
+static void a_restart_does_not_reset_segment_ms(void **state)
+{
+    create(SETTINGS(TIERED, "segment.ms=60000"));
+    produce(3);
+    pass(40000);
+    assert_int_equal(status().remote_segments, 0);
+    restart();
+    pass(30000);
+    assert_int_equal(status().remote_segments, 1);
+}
+
 static void segment_ms_rolls_an_idle_partition(void **state)
 {
     create(SETTINGS(TIERED, "segment.ms=2000"));
@@ -490,6 +501,7 @@ int main(void)
         TIERING_TEST(sealed_segments_are_uploaded_and_then_deleted_locally),
         TIERING_TEST(an_idle_partition_ends_up_in_the_store_even_with_future_timestamps),
         TIERING_TEST(enabling_tiering_starts_the_upload_within_one_task_interval),
+        TIERING_TEST(a_restart_does_not_reset_segment_ms),
         TIERING_TEST(segment_ms_rolls_an_idle_partition),
         TIERING_TEST(each_segment_has_the_producer_state_at_its_end_also_after_a_restart),
         TIERING_TEST(a_lost_remote_snapshot_is_replaced_by_the_one_at_the_local_start),
