@@ -1,5 +1,6 @@
 #include "replication/partitions/internal.h"
 
+#include "core/partition/context.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
@@ -103,14 +104,17 @@ static void fetchers_follow(struct fetchers *fetchers, struct partition *partiti
 {
     struct following *following = following_find(fetchers, partition->topic_id, partition->index);
     struct leader *leader = leader_of(fetchers, id);
-    if (leader == NULL)
-        return; /* the image is applied again when there is memory */
+    if (leader == NULL) {
+        partition->_context->must_retry = true;
+        return;
+    }
     if (following == NULL) {
         following = MEM_NEW(fetchers->mem, struct following);
         if (following == NULL ||
             !map_put(&fetchers->followings, following_hash(partition->topic_id, partition->index), following)) {
             if (following != NULL)
                 MEM_DELETE(fetchers->mem, following);
+            partition->_context->must_retry = true;
             return;
         }
         following->topic_id = partition->topic_id;

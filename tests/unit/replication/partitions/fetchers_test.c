@@ -191,6 +191,19 @@ static void records_are_taken_over_and_the_next_question_begins_behind_them(void
 }
 
 /* The leader epoch rises while the answer is under way: what it brings may not be what the partition has now. */
+static void a_follower_that_had_no_memory_starts_to_fetch_later(void **state)
+{
+    struct mem *mem = io_mem(partition_io(follower(0)));
+    size_t limit = mem->limit;
+    mem->limit = mem->used + sizeof(struct partition); /* too little for the connection to a leader */
+    lead(0, FAR);
+    pass(100);
+    assert_int_equal(fetch_count, 0);
+    mem->limit = limit;
+    pass(6000); /* the shard retries every 5 s */
+    assert_true(fetch_count > 0);
+}
+
 static void an_answer_of_an_earlier_epoch_is_dropped(void **state)
 {
     far_end = 1;
@@ -356,6 +369,7 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
     const struct CMUnitTest tests[] = {
         TEST(records_are_taken_over_and_the_next_question_begins_behind_them),
+        TEST(a_follower_that_had_no_memory_starts_to_fetch_later),
         TEST(an_answer_of_an_earlier_epoch_is_dropped),
         TEST(after_errors_a_partition_pauses_longer_and_longer),
         TEST(a_session_with_a_partition_of_another_leader_begins_anew),
