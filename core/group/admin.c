@@ -67,7 +67,8 @@ bool group_next_offset(const struct group *group, struct group_offset_cursor *cu
                                             .topic_id = stored->topic_id,
                                             .partition = stored->partition,
                                             .leader_epoch = stored->leader_epoch,
-                                            .offset = stored->offset};
+                                            .offset = stored->offset,
+                                            .metadata = stored->metadata};
             return true;
         }
         *cursor = (struct group_offset_cursor){.topic = cursor->topic->next};

@@ -45,6 +45,40 @@ static void a_backup_follows_changes_and_is_not_written_without_any(void **state
     assert_int_equal(sim_store_stats(handler.host.sim)->puts, puts);
 }
 
+static void commit_offset(const char *metadata)
+{
+    struct slice group_id = SLICE_LITERAL("g");
+    struct find_coordinator_request find = {.coordinator_keys = {&group_id, 1}};
+    struct find_coordinator_response found;
+    handler_ask(API_FIND_COORDINATOR, &find, &found); /* creates __consumer_offsets */
+    pass(SETTLE_MS);
+    struct offset_commit_request_offset_commit_request_partition partition = {
+        .committed_offset = 1, .committed_metadata = slice_from_string(metadata)};
+    struct offset_commit_request_offset_commit_request_topic of = {
+        .name = topic.name, .topic_id = topic.id, .partitions = {&partition, 1}};
+    struct offset_commit_request request;
+    struct offset_commit_response response;
+    WIRE_DEFAULTS(offset_commit_request_schema, &request);
+    request.group_id = group_id;
+    request.topics.items = &of;
+    request.topics.count = 1;
+    handler_ask(API_OFFSET_COMMIT, &request, &response);
+    assert_int_equal(response.topics.items[0].partitions.items[0].error_code, KAFKA_ERROR_NONE);
+}
+
+/* Kafka Streams keeps a partition's stream time there. */
+static void the_backup_of_an_offset_has_its_metadata(void **state)
+{
+    enum { OFFSETS_PARTITION = 'g' % 50 };
+    const char *metadata = "stream time";
+    create(SETTINGS(TIERED, SMALL));
+    commit_offset(metadata);
+    pass(BACKUP_MS);
+    struct slice bytes = backup_object(BACKUP_OFFSETS, OFFSETS_PARTITION);
+    assert_true(bytes.length > 0);
+    assert_non_null(memmem(bytes.data, bytes.length, metadata, strlen(metadata)));
+}
+
 static void the_prefix_of_another_cluster_is_left_alone(void **state)
 {
     char text[BACKUP_OWNER_BYTES];
@@ -105,6 +139,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TIERING_TEST(a_backup_follows_changes_and_is_not_written_without_any),
+        TIERING_TEST(the_backup_of_an_offset_has_its_metadata),
         TIERING_TEST(the_prefix_of_another_cluster_is_left_alone),
         TIERING_TEST(a_broker_stops_while_the_store_stalls),
         cmocka_unit_test(records_span_batches_and_damage_is_noticed),
