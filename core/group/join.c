@@ -213,6 +213,7 @@ void group_static_stored(struct group_append *append, int16_t error)
     struct group_call *call = member->join;
     bool leads = group->leader == member;
     group_set_join(member, NULL);
+    group_heartbeat_in(member, member->session_timeout_ms); /* the timer may have fired during the write */
     if (error != KAFKA_ERROR_NONE) {
         fill_joined(call, member, append->leader);
         call->join.member_id = SLICE_LITERAL("");

@@ -236,6 +236,24 @@ static void a_static_member_that_cannot_be_written_down_tries_again(void **state
     assert_int_equal(end_join(&again) | end_join(&a), KAFKA_ERROR_NONE);
 }
 
+static void a_static_member_expires_after_a_join_that_outlasted_its_session(void **state)
+{
+    struct world *world = *state;
+    struct consumer a = consumer("g"), b = consumer("g"), again = consumer("g");
+    a.instance_id = "one";
+    b.instance_id = again.instance_id = "two";
+    a.session_ms = 3 * again.session_ms;
+    settle_two(world, &a, &b);
+    world->hold = true;
+    begin_join(world, &again);
+    pass(world, again.session_ms + 1);
+    release(world);
+    assert_int_equal(end_join(&again), KAFKA_ERROR_NONE);
+    ASSERT_STATE(world, "g", "Stable");
+    pass(world, again.session_ms + 1);
+    assert_int_equal(heartbeat(world, &again), KAFKA_ERROR_UNKNOWN_MEMBER_ID);
+}
+
 static void an_administrator_removes_static_members_by_their_instance(void **state)
 {
     struct world *world = *state;
@@ -584,6 +602,7 @@ int main(void)
         CASE(a_static_member_comes_back_without_a_rebalance),
         CASE(an_old_static_leader_is_not_told_that_it_leads),
         CASE(a_static_member_that_cannot_be_written_down_tries_again),
+        CASE(a_static_member_expires_after_a_join_that_outlasted_its_session),
         CASE(an_administrator_removes_static_members_by_their_instance),
         CASE(a_static_member_may_miss_a_rebalance),
         CASE(the_first_wait_goes_on_as_long_as_members_come),
