@@ -146,9 +146,9 @@ static void resolve_done(struct group_job *job, struct group_machine *machine)
     struct modern_group *base;
     if (machine != NULL) {
         int16_t error = modern_begin(machine, GROUP_TYPE_CONSUMER, resolve->group_id, &base);
-        if (error == KAFKA_ERROR_NONE && consumer_group_of(base)->regex_job == resolve->number) {
-            consumer_group_of(base)->regex_job = 0;
-            bool is_put = resolve_store(resolve, consumer_group_of(base));
+        if (base != NULL && consumer_group_of(base)->regex_job == resolve->number) {
+            consumer_group_of(base)->regex_job = 0; /* also of a group whose deletion may still fail */
+            bool is_put = error == KAFKA_ERROR_NONE && resolve_store(resolve, consumer_group_of(base));
             MAYBE(is_put); /* otherwise the change has failed */
         }
         modern_end(machine, NULL, error);

@@ -229,6 +229,40 @@ static void a_large_assignment_is_computed_by_a_job_while_members_come_and_go(vo
     assert_true(b.epoch == 2 && b.owned == 0xffff);
 }
 
+/* The member leaves its job behind, which ends during a deletion of the group that then fails. */
+static void consumer_finish_job_during_failed_deletion(struct world *world, struct client *client)
+{
+    beat_once(world, client);
+    assert_false(list_empty(&world->machine.jobs));
+    client->epoch = -1;
+    beat_once(world, client);
+    world->hold = true;
+    struct asked *deletion = ask(world, 2);
+    group_delete(&world->machine, SLICE_LITERAL("g"), &deletion->call);
+    jobs_run(world);
+    world->refuse = KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
+    release(world);
+    world->refuse = KAFKA_ERROR_NONE;
+    assert_int_equal(error_of(deletion), KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+}
+
+static void jobs_start_again_after_a_failed_deletion(void **state)
+{
+    struct world *world = *state;
+    struct client gone[] = {{.id = "a", .topics = "0"}, {.id = "b", .regex = "t.*"}};
+    struct client next[] = {{.id = "c", .topics = "0"}, {.id = "d", .regex = "t.*"}};
+    topic_set(world, 0, 31000);
+    for (size_t i = 0; i < COUNT_OF(gone); i++) {
+        consumer_finish_job_during_failed_deletion(world, &gone[i]);
+        beat_all(world, &next[i], 1);
+        assert_int_equal(next[i].owned, 0xffff);
+        next[i].epoch = -1;
+        beat_once(world, &next[i]);
+        jobs_run(world);
+        pass(world, 20000); /* jobs have minimum intervals */
+    }
+}
+
 static void changes_that_come_during_a_write_share_the_next_one_and_a_failed_write_is_undone(void **state)
 {
     struct world *world = *state;
@@ -531,6 +565,7 @@ int main(void)
         CASE(a_large_assignment_is_computed_by_a_job_while_members_come_and_go),
         CASE(a_member_whose_new_expression_is_too_slow_leaves_its_partitions_to_others),
         CASE(a_large_assignment_is_computed_by_a_job_while_members_come_and_go),
+        CASE(jobs_start_again_after_a_failed_deletion),
         CASE(changes_that_come_during_a_write_share_the_next_one_and_a_failed_write_is_undone),
         CASE(a_group_follows_its_configuration_and_the_memory_budget),
         CASE(a_classic_group_is_upgraded_and_downgraded_while_it_has_members),
