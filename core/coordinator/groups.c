@@ -321,6 +321,7 @@ void groups_apply(struct groups *groups, const struct image *image)
         if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
             continue;
         machine->settings.max_batch_bytes = groups->settings.max_batch_bytes;
+        machine->settings.has_rivals = groups->settings.has_rivals;
         groups_leave(machine);
     }
 }

@@ -25,6 +25,8 @@ void txns_mark_back(struct mark *mark, int16_t error)
 {
     struct txns_host *host = mark->host;
     struct txn_marking marking = mark->marking;
+    if (error == KAFKA_ERROR_TRANSACTION_COORDINATOR_FENCED && mark->coordinator_epoch != host->base.epoch)
+        error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* elected again meanwhile: it is retried with the new epoch */
     host->txns->marks_out--;
     host->marks_out--;
     MEM_DELETE(io_mem(host->txns->io), mark);
@@ -189,6 +191,7 @@ static void mark_start(struct txns_host *host, const struct txn_marking *marking
     mark->marking = *marking;
     mark->topic_id = topic_id;
     mark->index = index;
+    mark->coordinator_epoch = host->base.epoch;
     host->marks_out++;
     txns->marks_out++;
     int16_t error = mark_leave(txns, mark, place->leader);

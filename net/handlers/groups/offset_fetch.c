@@ -133,7 +133,8 @@ static bool answer_asked(struct one_group *group, int16_t error)
     return good;
 }
 
-/* All offsets of a group come topic by topic. By id only those can be told whose id is known. */
+/* All offsets of a group come topic by topic. By id only those can be told whose id is known. Offsets of an earlier
+ * topic with the same name are left out. */
 static bool answer_all(struct one_group *group)
 {
     const struct group_call *call = &group->base.call;
@@ -144,13 +145,17 @@ static bool answer_all(struct one_group *group)
     if (group->answer->topics.items == NULL || partitions == NULL)
         return false;
     topic_answer *topic = NULL;
+    const struct image_topic *there = NULL;
     for (int32_t i = 0; i < call->offsets.count; i++) {
         const struct group_offset *item = &call->offsets.items[i];
-        if (topic == NULL || !slice_equal(topic->name, item->topic)) {
-            const struct image_topic *there = image_topic_by_name(image, item->topic);
-            struct uuid id = uuid_is_zero(item->topic_id) && there != NULL ? there->id : item->topic_id;
-            if (by_id && uuid_is_zero(id))
-                continue;
+        if (i == 0 || !slice_equal(call->offsets.items[i - 1].topic, item->topic)) {
+            there = image_topic_by_name(image, item->topic);
+            topic = NULL;
+        }
+        struct uuid id = uuid_is_zero(item->topic_id) && there != NULL ? there->id : item->topic_id;
+        if ((by_id && uuid_is_zero(id)) || (there != NULL && !uuid_equal(id, there->id)))
+            continue;
+        if (topic == NULL) {
             topic = &group->answer->topics.items[group->answer->topics.count++];
             topic->name = item->topic;
             topic->topic_id = id;
@@ -195,6 +200,16 @@ static bool name_topic(struct request *request, asked_topic *asked)
     return topic == NULL || asked->name.data != NULL;
 }
 
+/* A coordinator that was not loaded when a topic was deleted still has its offsets. The id tells them from those of a new
+ * topic with that name, also where the request has none. */
+static struct uuid current_id(const struct one_group *group, const asked_topic *asked)
+{
+    if (group->base.call.version >= FIRST_WITH_TOPIC_IDS)
+        return asked->topic_id;
+    const struct image_topic *topic = image_topic_by_name(group->all->request->shard->image, asked->name);
+    return topic == NULL ? (struct uuid){0} : topic->id;
+}
+
 static bool list_items(struct one_group *group)
 {
     const asked_group *asked = group->asked;
@@ -210,9 +225,10 @@ static bool list_items(struct one_group *group)
             return false;
         if (is_unknown(group, topic))
             continue;
+        struct uuid id = current_id(group, topic);
         for (int32_t p = 0; p < topic->partition_indexes.count; p++)
             group->items[group->count++] = (struct group_offset){
-                .topic = topic->name, .topic_id = topic->topic_id, .partition = topic->partition_indexes.items[p]};
+                .topic = topic->name, .topic_id = id, .partition = topic->partition_indexes.items[p]};
     }
     return true;
 }

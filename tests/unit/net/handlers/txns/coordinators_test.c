@@ -1,395 +1,8 @@
 /* Goal: groups and transactions stay right while their partitions, and those that they write to, are led by another
  * broker: nothing is said to be done that is not, no marker is lost, and who comes back finds what was there.
- * Method: a whole simulated broker, 1, whose metadata the test changes; broker 2 is a script at the other end. */
-#include "core/controller/controller.h"
-#include "core/wire/marker.h"
-#include "net/broker/control.h"
-#include "tests/support/handler_test.h"
-#include "tests/support/sim_far.h"
-
-enum { MS = 1000000, OWN = 1, FAR = 2, MARKERS_MAX = 64 };
-
-static struct sim_far far;
-static struct topic spread; /* three partitions */
-
-/* ---- the other broker -------------------------------------------------------------------------------------------- */
-
-static struct seen {
-    struct write_txn_markers_request_writable_txn_marker marker; /* the last one; its lists are gone */
-    int32_t partitions;
-    struct add_partitions_to_txn_request_add_partitions_to_txn_transaction transaction;
-    int markers, asks;
-} seen;
-static int16_t codes[MARKERS_MAX]; /* of the first answers, then none */
-static int code_count;
-static bool is_silent, holds_asks;
-
-static int16_t next_code(int before)
-{
-    return before < code_count ? codes[before] : KAFKA_ERROR_NONE;
-}
-
-static bool far_marks(const struct sim_far_question *asked, struct write_txn_markers_response *response)
-{
-    const struct write_txn_markers_request *request = asked->request;
-    int16_t code = next_code(seen.markers++);
-    assert_int_equal(request->markers.count, 1);
-    seen.marker = request->markers.items[0];
-    struct write_txn_markers_response_writable_txn_marker_result *result =
-        ARENA_NEW(asked->arena, struct write_txn_markers_response_writable_txn_marker_result);
-    result->producer_id = seen.marker.producer_id;
-    result->topics.count = seen.marker.topics.count;
-    result->topics.items = ARENA_ARRAY(asked->arena, struct write_txn_markers_response_writable_txn_marker_topic_result,
-                                       (size_t)result->topics.count);
-    seen.partitions = 0;
-    for (int32_t i = 0; i < result->topics.count; i++) {
-        const struct write_txn_markers_request_writable_txn_marker_topic *topic = &seen.marker.topics.items[i];
-        struct write_txn_markers_response_writable_txn_marker_topic_result *out = &result->topics.items[i];
-        out->name = topic->name;
-        out->partitions.count = topic->partition_indexes.count;
-        out->partitions.items =
-            ARENA_ARRAY(asked->arena, struct write_txn_markers_response_writable_txn_marker_partition_result,
-                        (size_t)out->partitions.count);
-        for (int32_t k = 0; k < out->partitions.count; k++) { /* backwards: the order is nobody's promise */
-            int32_t index = topic->partition_indexes.items[out->partitions.count - 1 - k];
-            out->partitions.items[k].partition_index = index;
-            out->partitions.items[k].error_code = code;
-            seen.partitions++;
-        }
-    }
-    response->markers.items = result;
-    response->markers.count = 1;
-    return !is_silent;
-}
-
-static bool far_adds(const struct sim_far_question *asked, struct add_partitions_to_txn_response *response)
-{
-    const struct add_partitions_to_txn_request *request = asked->request;
-    int16_t code = next_code(seen.asks++);
-    far.holds = holds_asks;
-    assert_int_equal(request->transactions.count, 1);
-    seen.transaction = request->transactions.items[0];
-    assert_int_equal(seen.transaction.topics.count, 1);
-    const txn_asked_topic *wanted = &seen.transaction.topics.items[0];
-    seen.partitions = wanted->partitions.count;
-    struct add_partitions_to_txn_response_add_partitions_to_txn_result *result =
-        ARENA_NEW(asked->arena, struct add_partitions_to_txn_response_add_partitions_to_txn_result);
-    struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result *out =
-        ARENA_NEW(asked->arena, struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result);
-    out->name = wanted->name;
-    out->results_by_partition.count = seen.partitions;
-    out->results_by_partition.items =
-        ARENA_ARRAY(asked->arena, struct add_partitions_to_txn_response_add_partitions_to_txn_partition_result,
-                    (size_t)seen.partitions);
-    for (int32_t i = 0; i < seen.partitions; i++) {
-        out->results_by_partition.items[i].partition_index = wanted->partitions.items[i];
-        out->results_by_partition.items[i].partition_error_code = code;
-    }
-    result->transactional_id = seen.transaction.transactional_id;
-    result->topic_results.items = out;
-    result->topic_results.count = 1;
-    response->results_by_transaction.items = result;
-    response->results_by_transaction.count = 1;
-    return !is_silent;
-}
-
-static bool far_answer(struct sim_far *of, const struct sim_far_question *asked, void *response)
-{
-    if (asked->api_key == API_FETCH) /* of a follower: it has nothing new */
-        return false;
-    return asked->api_key == API_WRITE_TXN_MARKERS ? far_marks(asked, response) : far_adds(asked, response);
-}
-
-static void far_says(int count, int16_t code)
-{
-    memset(&seen, 0, sizeof seen);
-    code_count = count;
-    for (int i = 0; i < count; i++)
-        codes[i] = code;
-}
-
-/* ---- the cluster's metadata -------------------------------------------------------------------------------------- */
-
-static struct meta_record record;
-
-static const struct image *newest(void)
-{
-    return metadata_latest(broker_control(handler.host.broker)->control->metadata);
-}
-
-static void pass(int ms)
-{
-    int64_t until_ns = sim_now_ns(handler.host.sim) + (int64_t)ms * MS;
-    while (sim_now_ns(handler.host.sim) < until_ns)
-        sim_broker_turn(&handler.host);
-}
-
-static void register_far(void)
-{
-    struct register_broker_record_broker_endpoint endpoint = {
-        .name = SLICE_LITERAL("PLAINTEXT"), .host = SLICE_LITERAL("10.0.0.2"), .port = 9092};
-    meta_record_init(&record, META_REGISTER_BROKER);
-    record.register_broker.broker_id = FAR;
-    record.register_broker.broker_epoch = newest()->offset + 1;
-    record.register_broker.fenced = false;
-    record.register_broker.end_points.items = &endpoint;
-    record.register_broker.end_points.count = 1;
-    handler_commit(&record);
-}
-
-static void fence_far(void)
-{
-    meta_record_init(&record, META_BROKER_REGISTRATION_CHANGE);
-    record.broker_change.broker_id = FAR;
-    record.broker_change.broker_epoch = image_broker_by_id(newest(), FAR)->epoch;
-    record.broker_change.fenced = 1;
-    handler_commit(&record);
-}
-
-static void lead(const char *topic, int32_t index, int32_t leader)
-{
-    const struct image_topic *found = image_topic_by_name(newest(), slice_from_string(topic));
-    assert_non_null(found);
-    meta_record_init(&record, META_PARTITION_CHANGE);
-    record.partition_change.topic_id = found->id;
-    record.partition_change.partition_id = index;
-    record.partition_change.leader = leader;
-    handler_commit(&record);
-}
-
-/* ---- requests ---------------------------------------------------------------------------------------------------- */
-
-static struct find_coordinator_response_coordinator find(int8_t type, const char *key)
-{
-    struct slice name = slice_from_string(key);
-    struct find_coordinator_request request = {.key_type = type, .coordinator_keys = {&name, 1}};
-    struct find_coordinator_response response;
-    handler_ask(API_FIND_COORDINATOR, &request, &response);
-    assert_int_equal(response.coordinators.count, 1);
-    return response.coordinators.items[0];
-}
-
-static int16_t commit_offset(int64_t offset)
-{
-    struct offset_commit_request_offset_commit_request_partition partition;
-    struct offset_commit_request_offset_commit_request_topic of = {
-        .name = spread.name, .topic_id = spread.id, .partitions = {&partition, 1}};
-    struct offset_commit_request request;
-    struct offset_commit_response response;
-    wire_set_defaults(&offset_commit_request_offset_commit_request_partition_struct, &partition);
-    WIRE_DEFAULTS(offset_commit_request_schema, &request);
-    partition.committed_offset = offset;
-    request.group_id = SLICE_LITERAL("g");
-    request.topics.items = &of;
-    request.topics.count = 1;
-    handler_ask(API_OFFSET_COMMIT, &request, &response);
-    return response.topics.items[0].partitions.items[0].error_code;
-}
-
-/* -1: none is stored. */
-static int16_t fetch_offset(int64_t *offset)
-{
-    int32_t index = 0;
-    struct offset_fetch_request_offset_fetch_request_topics of = {
-        .name = spread.name, .topic_id = spread.id, .partition_indexes = {&index, 1}};
-    struct offset_fetch_request_offset_fetch_request_group group;
-    struct offset_fetch_request request;
-    struct offset_fetch_response response;
-    wire_set_defaults(&offset_fetch_request_offset_fetch_request_group_struct, &group);
-    WIRE_DEFAULTS(offset_fetch_request_schema, &request);
-    group.group_id = SLICE_LITERAL("g");
-    group.topics.items = &of;
-    group.topics.count = 1;
-    request.groups.items = &group;
-    request.groups.count = 1;
-    handler_ask(API_OFFSET_FETCH, &request, &response);
-    const struct offset_fetch_response_offset_fetch_response_group *got = &response.groups.items[0];
-    if (got->error_code != KAFKA_ERROR_NONE)
-        return got->error_code;
-    *offset = got->topics.items[0].partitions.items[0].committed_offset;
-    return got->topics.items[0].partitions.items[0].error_code;
-}
-
-struct producer {
-    int64_t id;
-    int16_t epoch;
-};
-
-static struct producer begin_producer(void)
-{
-    struct init_producer_id_request request;
-    struct init_producer_id_response response;
-    assert_int_equal(find(1, "x").error_code, KAFKA_ERROR_NONE);
-    WIRE_DEFAULTS(init_producer_id_request_schema, &request);
-    request.transactional_id = SLICE_LITERAL("x");
-    request.transaction_timeout_ms = 60000;
-    do
-        handler_ask(API_INIT_PRODUCER_ID, &request, &response);
-    while (response.error_code == KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS);
-    assert_int_equal(response.error_code, KAFKA_ERROR_NONE);
-    return (struct producer){response.producer_id, response.producer_epoch};
-}
-
-static int16_t add_partitions(struct producer producer, int count)
-{
-    int32_t indexes[] = {0, 1, 2, 3};
-    txn_asked_topic of = {.name = spread.name, .partitions = {indexes, count}};
-    struct add_partitions_to_txn_request_add_partitions_to_txn_transaction one = {.transactional_id =
-                                                                                      SLICE_LITERAL("x"),
-                                                                                  .producer_id = producer.id,
-                                                                                  .producer_epoch = producer.epoch,
-                                                                                  .topics = {&of, 1}};
-    struct add_partitions_to_txn_request request;
-    struct add_partitions_to_txn_response response;
-    WIRE_DEFAULTS(add_partitions_to_txn_request_schema, &request);
-    request.transactions.items = &one;
-    request.transactions.count = 1;
-    handler_ask(API_ADD_PARTITIONS_TO_TXN, &request, &response);
-    return response.results_by_transaction.items[0]
-        .topic_results.items[0]
-        .results_by_partition.items[0]
-        .partition_error_code;
-}
-
-static int16_t end_transaction(struct producer producer, bool commit)
-{
-    struct end_txn_request request;
-    struct end_txn_response response;
-    WIRE_DEFAULTS(end_txn_request_schema, &request);
-    request.transactional_id = SLICE_LITERAL("x");
-    request.producer_id = producer.id;
-    request.producer_epoch = producer.epoch;
-    request.committed = commit;
-    handler_ask(API_END_TXN, &request, &response);
-    return response.error_code;
-}
-
-static bool is_in_state(const char *state)
-{
-    struct slice id = SLICE_LITERAL("x");
-    struct describe_transactions_request request = {.transactional_ids = {&id, 1}};
-    struct describe_transactions_response response;
-    handler_ask(API_DESCRIBE_TRANSACTIONS, &request, &response);
-    assert_int_equal(response.transaction_states.items[0].error_code, KAFKA_ERROR_NONE);
-    return slice_equal_string(response.transaction_states.items[0].transaction_state, state);
-}
-
-static struct node_link links[3]; /* connections for requests that do not wait for each other */
-static bool is_told;
-
-static void old_told(struct node_call *call)
-{
-    assert_int_equal(call->err, ERR_OK);
-    is_told = true;
-}
-
-/* One record for one partition, on its way. */
-struct sent {
-    struct node_call call;
-    struct produce_request_partition_produce_data partition;
-    struct produce_request_topic_produce_data topic;
-    struct produce_request request;
-    bool is_answered;
-};
-
-static void sent_answered(struct node_call *call)
-{
-    CONTAINER_OF(call, struct sent, call)->is_answered = true;
-}
-
-static void send_record(struct node_link *client, struct sent *sent, int16_t version, struct producer producer,
-                        int32_t index, int32_t sequence)
-{
-    struct batch_header header = {.producer_id = producer.id,
-                                  .producer_epoch = producer.epoch,
-                                  .base_sequence = sequence,
-                                  .attributes = BATCH_TRANSACTIONAL};
-    *sent = (struct sent){
-        .call = {.done = sent_answered, .api_key = API_PRODUCE, .version_max = version, .arena = &handler.arena}};
-    sent->partition.index = index;
-    sent->partition.records.data = handler_batch(SLICE_LITERAL("k"), SLICE_LITERAL("v"), &header);
-    sent->topic = (struct produce_request_topic_produce_data){
-        .name = spread.name, .topic_id = spread.id, .partition_data = {&sent->partition, 1}};
-    sent->request = (struct produce_request){
-        .acks = -1, .timeout_ms = 1000, .transactional_id = SLICE_LITERAL("x"), .topic_data = {&sent->topic, 1}};
-    sent->call.request = &sent->request;
-    node_link_ask(client, &sent->call);
-}
-
-static int16_t await_record(struct sent *sent)
-{
-    struct produce_response response;
-    while (!sent->is_answered)
-        sim_broker_turn(&handler.host);
-    assert_int_equal(sent->call.err, ERR_OK);
-    assert_int_equal(peer_decode(&sent->call.got, &response), ERR_OK);
-    return response.responses.items[0].partition_responses.items[0].error_code;
-}
-
-static int16_t produce_in(int16_t version, struct producer producer, int32_t sequence)
-{
-    struct sent sent;
-    send_record(&links[0], &sent, version, producer, 0, sequence);
-    return await_record(&sent);
-}
-
-static int16_t produce(struct producer producer, int32_t sequence)
-{
-    return produce_in(INT16_MAX, producer, sequence);
-}
-
-/* ---- set up ---------------------------------------------------------------------------------------------------- */
-
-static void open_link(struct node_link *link)
-{
-    node_link_init(link, sim_broker_other_io(&handler.host));
-    link->client_id = SLICE_LITERAL("test");
-    node_link_aim(link, SLICE_LITERAL("10.0.0.1"), 9092);
-}
-
-static int open_all(void **state)
-{
-    const char *const settings[] = {"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-                                    "broker.session.timeout.ms=600000"};
-    sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
-    handler_connect();
-    for (size_t i = 0; i < COUNT_OF(links); i++)
-        open_link(&links[i]);
-    arena_init(&handler.arena, test_mem(), 64 << 20);
-    memset(&far, 0, offsetof(struct sim_far, connections));
-    far.answer = far_answer;
-    sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
-    far_says(0, KAFKA_ERROR_NONE);
-    is_silent = false;
-    spread = handler_topic("t", 3, NULL); /* before there is another broker that could get them */
-    assert_int_equal(find(0, "g").node_id, OWN);
-    assert_int_equal(find(1, "x").node_id, OWN);
-    register_far();
-    return 0;
-}
-
-static void link_closed(struct node_link *link)
-{
-    is_told = true;
-}
-
-static void close_link(struct node_link *link)
-{
-    is_told = false;
-    node_link_close(link, link_closed);
-    while (!is_told)
-        sim_broker_turn(&handler.host);
-    node_link_fini(link);
-}
-
-static int close_all(void **state)
-{
-    for (size_t i = 0; i < COUNT_OF(links); i++)
-        close_link(&links[i]);
-    handler_close(state);
-    sim_far_close(&far);
-    return 0;
-}
+ * Method: coordinators_fixture.h. */
+#include "core/coordinator/groups.h"
+#include "tests/unit/net/handlers/txns/coordinators_fixture.h"
 
 /* ---- groups ------------------------------------------------------------------------------------------------------ */
 
@@ -417,6 +30,58 @@ static void without_a_leader_there_is_no_coordinator(void **state)
     assert_int_equal(find(0, "g").node_id, OWN);
     lead(CONTROLLER_GROUP_TOPIC, 0, -1);
     assert_int_equal(find(0, "g").error_code, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+}
+
+/* The offsets that OffsetFetch version 9, which has no topic ids, returns for partition 0 or for the whole group. */
+static int count_offsets_by_name(bool is_all)
+{
+    int32_t index = 0;
+    struct offset_fetch_request_offset_fetch_request_topics topic = {.name = spread.name,
+                                                                     .partition_indexes = {&index, 1}};
+    struct offset_fetch_request_offset_fetch_request_group group = {
+        .group_id = SLICE_LITERAL("g"), .member_epoch = -1, .topics = {&topic, is_all ? -1 : 1}};
+    struct offset_fetch_request request = {.groups = {&group, 1}};
+    struct offset_fetch_response response;
+    struct node_call call = {
+        .done = old_told, .api_key = API_OFFSET_FETCH, .version_max = 9, .request = &request, .arena = &handler.arena};
+    is_told = false;
+    node_link_ask(&links[0], &call);
+    while (!is_told)
+        sim_broker_turn(&handler.host);
+    assert_int_equal(peer_decode(&call.got, &response), ERR_OK);
+    const struct offset_fetch_response_offset_fetch_response_group *got = &response.groups.items[0];
+    assert_int_equal(got->error_code, KAFKA_ERROR_NONE);
+    return got->topics.count > 0 && got->topics.items[0].partitions.items[0].committed_offset >= 0;
+}
+
+static void offsets_of_a_topic_that_was_recreated_without_the_coordinator_are_not_returned(void **state)
+{
+    pass(100);
+    assert_int_equal(commit_offset(77), KAFKA_ERROR_NONE);
+    assert_true(count_offsets_by_name(false) == 1 && count_offsets_by_name(true) == 1);
+    lead(CONTROLLER_GROUP_TOPIC, 0, -1);
+    meta_record_init(&record, META_REMOVE_TOPIC);
+    record.remove_topic.topic_id = spread.id;
+    handler_commit(&record);
+    fence_far();
+    spread = handler_topic("t", 3, NULL);
+    lead(CONTROLLER_GROUP_TOPIC, 0, OWN);
+    pass(100);
+    assert_int_equal(count_offsets_by_name(false), 0);
+    assert_int_equal(count_offsets_by_name(true), 0);
+    assert_int_equal(commit_offset(2), KAFKA_ERROR_NONE);
+    assert_true(count_offsets_by_name(false) == 1 && count_offsets_by_name(true) == 1);
+}
+
+/* The coordinator was loaded before broker 2 registered. */
+static void a_coordinator_learns_that_the_cluster_has_grown(void **state)
+{
+    struct group_machine *machine;
+    pass(100);
+    assert_int_equal(groups_enter_at(broker_control(handler.host.broker)->control->groups, 0, &machine),
+                     KAFKA_ERROR_NONE);
+    assert_true(machine->settings.has_rivals);
+    groups_leave(machine);
 }
 
 /* ---- markers ----------------------------------------------------------------------------------------------------- */
@@ -505,6 +170,24 @@ static void an_outdated_coordinator_gives_up_until_it_is_elected_again(void **st
     pass(300);
     assert_int_equal(seen.markers, 2);
     assert_int_equal(seen.marker.coordinator_epoch, epoch + 1);
+    assert_true(is_in_state("CompleteCommit"));
+}
+
+static void a_marker_that_is_fenced_after_another_election_is_sent_again(void **state)
+{
+    spread_topic();
+    struct producer producer = begin_producer();
+    far_says(1, KAFKA_ERROR_TRANSACTION_COORDINATOR_FENCED);
+    holds_markers = true;
+    assert_int_equal(add_partitions(producer, 2), KAFKA_ERROR_NONE);
+    assert_int_equal(end_transaction(producer, true), KAFKA_ERROR_NONE);
+    pass(100);
+    lead(CONTROLLER_TRANSACTION_TOPIC, 0, OWN);
+    pass(100);
+    assert_int_equal(seen.markers, 1);
+    holds_markers = false;
+    sim_far_release(&far);
+    pass(300);
     assert_true(is_in_state("CompleteCommit"));
 }
 
@@ -774,10 +457,13 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_group_is_served_where_its_partition_is_led),
         TEST(without_a_leader_there_is_no_coordinator),
+        TEST(offsets_of_a_topic_that_was_recreated_without_the_coordinator_are_not_returned),
+        TEST(a_coordinator_learns_that_the_cluster_has_grown),
         TEST(markers_go_to_the_leaders_of_the_partitions),
         TEST(a_marker_that_is_not_taken_is_sent_until_it_is),
         TEST(codes_that_end_the_matter_are_not_asked_again),
         TEST(an_outdated_coordinator_gives_up_until_it_is_elected_again),
+        TEST(a_marker_that_is_fenced_after_another_election_is_sent_again),
         TEST(who_takes_a_decided_transaction_over_sends_its_markers_again),
         TEST(markers_follow_a_partition_that_moves),
         TEST(partitions_are_added_at_the_coordinator_wherever_it_is),
