@@ -160,8 +160,6 @@ static bool may_close(const struct segment *segment)
 
 void log_spare_descriptors(struct log *log)
 {
-    if (log->writing != NULL)
-        return;
     log_close_removed(log);
     bool waits = false;
     LIST_EACH(link, &log->segments)

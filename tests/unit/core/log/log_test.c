@@ -190,6 +190,26 @@ static void retention_deletes_sealed_segments_during_a_write(void **state)
     close_log(log);
 }
 
+static void descriptors_are_given_back_during_a_write(void **state)
+{
+    config.segment_bytes = 40000;
+    struct log *log = open_log(true, 0, NULL);
+    for (int i = 0; i < 100; i++)
+        append(log, 3, 300, 1000);
+    flush(log);
+    struct log_read read;
+    read_at(log, 0, 100, &read);
+    assert_int_not_equal(SEGMENT_OF(log->segments.next)->file, IO_NONE);
+    make_batch(1, 1, 1000);
+    struct log_piece piece = {.data = buffer, .header = &header};
+    struct log_write write = {.done = write_done, .pieces = &piece, .count = 1};
+    log_write(log, &write);
+    log_spare_descriptors(log);
+    assert_int_equal(SEGMENT_OF(log->segments.next)->file, IO_NONE);
+    assert_int_not_equal(log_active(log)->file, IO_NONE);
+    close_log(log);
+}
+
 static void retention_goes_by_time_also_for_the_last_segment_and_by_size(void **state)
 {
     config.segment_bytes = 40000;
@@ -504,6 +524,7 @@ int main(void)
         ON_DISK(after_a_crash_nothing_follows_a_segment_that_lost_its_tail_between_two_batches),
         ON_DISK(moving_the_start_removes_whole_segments_after_their_delay_and_spares_held_ones),
         ON_DISK(retention_deletes_sealed_segments_during_a_write),
+        ON_DISK(descriptors_are_given_back_during_a_write),
         ON_DISK(retention_goes_by_time_also_for_the_last_segment_and_by_size),
         ON_DISK(retention_takes_a_last_segment_whose_records_were_all_deleted_before),
         ON_DISK(offsets_by_time_are_exact_to_the_record),
