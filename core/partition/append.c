@@ -413,6 +413,8 @@ static void ring_write_done(struct log_write *log_write)
             answer(write->group.appends[i], error);
     }
     MEM_DELETE(partition->_context->mem, write);
+    if (partition->_snapshot_waits)
+        partition->_context->listener->write_ended(partition);
     if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
 }

@@ -14,6 +14,21 @@ static bool snapshot_is_usable(const struct partition *partition)
     return partition->_snapshots.newest <= partition->_checkpoint.recovery_point;
 }
 
+/* A busy leader starts its next write in the turn in which the last one ends, so a timer may never find it idle. */
+static void checkpoint_take_snapshot(struct partition *partition)
+{
+    partition->_snapshot_waits = partition->_write != NULL;
+    if (snapshot_is_usable(partition)) /* else the one that is would go, and a start would read all of the log */
+        snapshot_checkpoint(partition);
+}
+
+void checkpoint_write_ended(struct partition *partition)
+{
+    partition->_snapshot_waits = false;
+    if (partition->state == PARTITION_ONLINE && shard_of(partition)->stop == NULL)
+        checkpoint_take_snapshot(partition);
+}
+
 /* False: it has not grown since the last round. */
 static bool write_down(struct shard_data *data, struct partition *partition)
 {
@@ -25,8 +40,7 @@ static bool write_down(struct shard_data *data, struct partition *partition)
         return false; /* the rest spares a start some work, and what is left is for the metadata */
     log_checkpoint_index(partition->log);
     log_save_aborted(partition->log);
-    if (snapshot_is_usable(partition)) /* else the one that is would go, and a start would read all of the log */
-        snapshot_checkpoint(partition);
+    checkpoint_take_snapshot(partition);
     return has_grown;
 }
 
@@ -46,7 +60,7 @@ void checkpoint_log_moved(struct partition *partition)
             log_recovery_point(partition->log) >= partition->_snapshots.newest)
             shard_data_checkpoint_at_leisure(data);
     } else if (has_grown_much(partition) && data->context.jobs < JOBS_MAX && !data->report.is_running &&
-               snapshot_can_begin(partition)) {
+               (snapshot_can_begin(partition) || (partition->_write != NULL && !partition->_snapshot_running))) {
         write_down(data, partition);
     }
 }

@@ -55,6 +55,7 @@ static bool listener_is_broker_isolated(const struct partition *partition)
 
 const struct partition_listener shard_partition_listener = {
     .persisted = listener_persisted,
+    .write_ended = checkpoint_write_ended,
     .follow_ended = shard_retire_partition,
     .high_watermark_moved = listener_high_watermark_moved,
     .stop_compaction = listener_stop_compaction,

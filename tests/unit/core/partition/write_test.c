@@ -2,6 +2,7 @@
  * machine is the real one; calls of interest go through a table of the test's own, which may hold or fail them. */
 #include "io/reactor/backend.h"
 #include "core/partition/internal.h"
+#include "core/shard/internal.h"
 #include "tests/unit/core/partition/fixture.h"
 
 static struct io_backend faulty;
@@ -141,6 +142,26 @@ static void over_the_budget_appends_go_through_the_ring_in_order_and_unseen_unti
     assert_int_equal(sent[4].append.base_offset, 2);
     assert_int_equal(sent[5].append.base_offset, 8);
     assert_int_equal(partition_log_end(first()), 10);
+    hold_writes = false;
+}
+
+static void a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write(void **state)
+{
+    static struct sent sent[2];
+    interpose();
+    with_budget(0);
+    hold_writes = true;
+    for (int i = 0; i < 2; i++) {
+        send_batch(&sent[i], 1, 9, i * 2, 2);
+        turns(3);
+    }
+    checkpoint_begin_sweep(data, 100);
+    let_go();
+    let_go();
+    await(&sent[1]);
+    while (data->context.jobs > 0)
+        machine_turn(machine, true);
+    assert_int_equal(first()->_snapshots.newest, 2);
     hold_writes = false;
 }
 
@@ -341,6 +362,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(over_the_budget_appends_go_through_the_ring_in_order_and_unseen_until_written),
+        ON_DISK(a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write),
         ON_DISK(a_topic_deleted_while_a_write_is_on_its_way_answers_all_of_them),
         ON_DISK(a_full_disk_refuses_and_loses_nothing),
         ON_DISK(below_the_reserve_produce_is_refused_and_goes_on_when_there_is_room_again),
