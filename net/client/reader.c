@@ -78,6 +78,11 @@ void reader_set_leader_epoch(struct reader_range *range, int32_t leader_epoch)
     range->_epoch_offset = range->next_offset;
 }
 
+void reader_forget_topic(struct reader_range *range)
+{
+    range->_leader.node = -1; /* reader_seek then drops the topic id */
+}
+
 void reader_seek_time(struct reader *reader, struct reader_range *range, int64_t timestamp_ms)
 {
     reader_seek(reader, range, OFFSETS_EARLIEST, range->end_offset);

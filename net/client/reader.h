@@ -129,6 +129,8 @@ void reader_remove(struct reader *reader, struct reader_range *range);
 void reader_clear(struct reader *reader);
 /* These drop what is buffered for the range. The offsets are as for reader_add. */
 void reader_seek(struct reader *reader, struct reader_range *range, int64_t offset, int64_t end_offset);
+/* Before a seek that a user requests: the position is in whichever topic has the range's name now. */
+void reader_forget_topic(struct reader_range *range);
 /* To the first record at or after the time, or to the end of the log if there is none. */
 void reader_seek_time(struct reader *reader, struct reader_range *range, int64_t timestamp_ms);
 /* After reader_add or reader_seek: the leader epoch that was committed with the offset, or -1. */

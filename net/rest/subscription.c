@@ -337,6 +337,7 @@ static bool rest_check_assigned(struct rest_request *request, const struct rest_
 static void rest_move(struct rest_instance *instance, const struct group_position *position, int64_t offset)
 {
     struct reader_range *range = instance->ranges[rest_instance_index_of(instance, position)];
+    reader_forget_topic(range);
     reader_seek(&instance->reader, range, offset, READER_NO_END);
     reader_set_paused(&instance->reader, range, false);
 }

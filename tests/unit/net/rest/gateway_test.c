@@ -221,6 +221,38 @@ static int offsets_in_response(void)
     return bits;
 }
 
+static void delete_topic(void)
+{
+    struct delete_topics_request_delete_topic_state topic = {.name = SLICE_LITERAL("t")};
+    struct delete_topics_request request = {.topics = {&topic, 1}, .timeout_ms = 10000};
+    struct delete_topics_response deleted;
+    struct client admin;
+    struct arena arena;
+    arena_init(&arena, test_mem(), 1 << 20);
+    assert_int_equal(client_open_on(&admin, client.io, turn, SIM_BROKER_ADDRESS, 30000), ERR_OK);
+    assert_int_equal(client_call(&admin, CLIENT_ANY_BROKER, API_DELETE_TOPICS, &request, &deleted, &arena), ERR_OK);
+    assert_int_equal(deleted.responses.items[0].error_code, KAFKA_ERROR_NONE);
+    client_close(&admin);
+    arena_fini(&arena);
+}
+
+static void a_seek_applies_to_a_topic_that_was_created_again(void **state)
+{
+    const char *const records = "{\"records\":[{\"value\":1},{\"value\":2},{\"value\":3}]}";
+    assert_int_equal(call("POST /topics/t/partitions/0", records), 200);
+    assert_int_equal(call("POST /consumers/g", "{\"name\":\"a\",\"format\":\"json\"}"), 200);
+    assert_int_equal(call("POST " INSTANCE "/assignments", PARTITION_0), 204);
+    assert_int_equal(call("POST " INSTANCE "/positions/beginning", PARTITION_0), 204);
+    assert_int_equal(call("GET " INSTANCE "/records?max_bytes=1", ""), 200);
+    assert_int_equal(offsets_in_response(), 0x1);
+    assert_int_equal(call("POST /topics/t/partitions/0", records), 200); /* ends the fetch that is in flight */
+    delete_topic();
+    assert_int_equal(call("POST /topics/t/partitions/0", records), 200);
+    assert_int_equal(call("POST " INSTANCE "/positions/beginning", PARTITION_0), 204);
+    assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+    assert_int_equal(offsets_in_response(), 0x7);
+}
+
 /* The client sends its third poll before it has read the responses to the first two. */
 static void a_failed_allocation_during_pipelined_polls_skips_nothing(void **state)
 {
@@ -384,6 +416,7 @@ int main(void)
         CASE(acknowledged_records_are_stored_once_over_a_breaking_network),
         CASE(a_poll_whose_response_is_cut_off_skips_nothing),
         CASE(a_poll_whose_client_has_gone_while_it_was_queued_skips_nothing),
+        CASE(a_seek_applies_to_a_topic_that_was_created_again),
         CASE(a_failed_allocation_during_pipelined_polls_skips_nothing),
         CASE(a_new_assignment_commits_the_last_poll),
         CASE(dropping_the_assignment_commits_the_last_poll),
