@@ -30,20 +30,12 @@ static bool read_isr(struct arena *arena, const asked_partition *asked, struct i
     return true;
 }
 
-static bool is_replica(const struct image_partition *partition, int32_t id)
-{
-    for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i] == id)
-            return true;
-    return false;
-}
-
 static bool makes_sense(const struct image_partition *partition, const struct id_list *isr, int8_t recovery_state)
 {
     bool has_leader = false;
     for (int32_t i = 0; i < isr->count; i++) {
         has_leader |= isr->items[i] == partition->leader;
-        if (!is_replica(partition, isr->items[i]))
+        if (!image_partition_has_replica(partition, isr->items[i]))
             return false;
         for (int32_t k = 0; k < i; k++)
             if (isr->items[k] == isr->items[i])

@@ -38,6 +38,14 @@ const struct image_partition *image_partition_at(const struct image_topic *topic
     return partition < 0 || partition >= topic->partition_count ? NULL : &topic->partitions[partition];
 }
 
+bool image_partition_has_replica(const struct image_partition *partition, int32_t broker_id)
+{
+    for (int32_t i = 0; i < partition->replica_count; i++)
+        if (partition->replicas[i] == broker_id)
+            return true;
+    return false;
+}
+
 const struct image_broker *image_broker_by_id(const struct image *image, int32_t id)
 {
     for (int32_t i = 0; i < image->broker_count; i++)

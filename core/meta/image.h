@@ -135,6 +135,7 @@ struct image {
 const struct image_topic *image_topic_by_name(const struct image *image, struct slice name); /* NULL: unknown */
 const struct image_topic *image_topic_by_id(const struct image *image, struct uuid id);
 const struct image_partition *image_partition_at(const struct image_topic *topic, int32_t partition); /* NULL */
+bool image_partition_has_replica(const struct image_partition *partition, int32_t broker_id);
 const struct image_broker *image_broker_by_id(const struct image *image, int32_t id);
 /* All of its online log directories are cordoned: it gets no new replicas. */
 bool image_broker_is_cordoned(const struct image_broker *broker);

@@ -44,13 +44,8 @@ const struct image *shard_data_newest_image(const struct shard_data *data)
 
 static bool is_ours(const struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
-    if (partition_shard(topic->id, index, data->context.data_shards) != io_shard(data->io))
-        return false;
-    const struct image_partition *partition = image_partition_at(topic, index);
-    for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i] == data->context.broker_id)
-            return true;
-    return false;
+    return partition_shard(topic->id, index, data->context.data_shards) == io_shard(data->io) &&
+           image_partition_has_replica(image_partition_at(topic, index), data->context.broker_id);
 }
 
 struct differ {

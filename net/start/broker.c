@@ -183,13 +183,14 @@ void boot_listen(struct boot *boot)
     io_call_start(boot_io(boot), next, &boot->errands[next].call);
 }
 
-/* Nothing of the cluster may be taken for a stray because a shard was short of memory for it. */
+/* No replica of this broker may be taken for a stray because a shard was short of memory for it. */
 static void put_away_strays(struct boot *boot)
 {
     const struct image *image = metadata_latest(boot->control.metadata);
     for (int32_t i = 0; i < image->topic_count; i++)
         for (int32_t k = 0; k < image->topics[i]->partition_count; k++)
-            log_dirs_claim(boot->broker.dirs, slice_from_string(image->topics[i]->name), k);
+            if (image_partition_has_replica(&image->topics[i]->partitions[k], image->node_id))
+                log_dirs_claim(boot->broker.dirs, slice_from_string(image->topics[i]->name), k);
     log_dirs_put_away_strays(boot->broker.dirs);
 }
 

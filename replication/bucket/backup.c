@@ -292,9 +292,7 @@ static size_t backup_list_partitions(const struct image *image, struct backup_bo
     for (int32_t t = 0; t < image->topic_count; t++) {
         const struct image_topic *topic = image->topics[t];
         for (int32_t p = 0; topic->config.remote_storage_enable && p < topic->partition_count; p++) {
-            bool is_here = false;
-            for (int32_t r = 0; r < topic->partitions[p].replica_count; r++)
-                is_here |= topic->partitions[p].replicas[r] == image->node_id;
+            bool is_here = image_partition_has_replica(&topic->partitions[p], image->node_id);
             if (is_here && bounds != NULL)
                 bounds[count] = (struct backup_bounds){topic->id, p, -1, -1};
             count += is_here;

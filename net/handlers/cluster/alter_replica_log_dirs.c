@@ -107,14 +107,6 @@ static int named_dir(const struct log_dirs *dirs, struct slice path)
     return -1;
 }
 
-static bool is_of_node(const struct image_partition *partition, int32_t node_id)
-{
-    for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i] == node_id)
-            return true;
-    return false;
-}
-
 /* A copy's directory is "topic-partition.<32 hex digits>-future". */
 static bool has_room_for_name(const struct move *move)
 {
@@ -136,7 +128,8 @@ static int16_t refusal(const struct request *request, struct move *move, const s
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (log_dirs_is_cordoned(dirs, move->dir))
         return KAFKA_ERROR_INVALID_REPLICA_ASSIGNMENT;
-    move->is_wished = (known == NULL || !is_of_node(known, request->shard->broker->node_id)) && move->index >= 0;
+    move->is_wished = (known == NULL ||
+        !image_partition_has_replica(known, request->shard->broker->node_id)) && move->index >= 0;
     return known == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;
 }
 

@@ -198,10 +198,7 @@ static void set_read(struct fetch *fetch, struct fetch_part *part)
 
 static bool has_replica(const struct image_partition *partition, int32_t node_id)
 {
-    for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i] == node_id)
-            return true;
-    return partition->leader == node_id;
+    return partition->leader == node_id || image_partition_has_replica(partition, node_id);
 }
 
 /* A follower's fetch moves the high watermark. Brokers come to another listener than theirs only while
