@@ -212,11 +212,13 @@ void log_dirs_put_away_strays(struct log_dirs *dirs)
         struct log_dirs_found *found = dirs->found.entries[i].value;
         struct slice topic = slice_of(found->topic, found->topic_length);
         bool is_claimed = atomic_load_explicit(&found->claimed, memory_order_relaxed);
-        if (found->is_gone) /* the next checkpoints need not know of it */
+        if (found->is_gone) { /* the next checkpoints need not know of it */
             found->reported |= !is_claimed;
-        else if (!is_claimed && !log_dirs_is_offline(dirs, found->dir) &&
-            log_dirs_join(dirs, found->dir, topic, found->partition, path))
+        } else if (!is_claimed && !log_dirs_is_offline(dirs, found->dir) &&
+                   log_dirs_join(dirs, found->dir, topic, found->partition, path)) {
             checkpoint_add(&dirs->strays, slice_of(path, strlen(path) + 1));
+            atomic_store_explicit(&found->has_left, true, memory_order_relaxed); /* the replica may be assigned again */
+        }
     }
     dirs->strays.failed = false; /* without memory for all of them: the others at the next start */
     if (dirs->strays.length == 0)

@@ -1,5 +1,6 @@
 /* Goal: a start renames the directory of a replica that was removed while the broker was down, as Kafka does.
  * Method: a whole simulated broker, whose directory is put back after the reassignment. */
+#include "core/shard/shard_data.h"
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_tree.h"
 
@@ -19,19 +20,20 @@ static void start(void)
     client_pause(&handler.client, 1000);
 }
 
-static void reassign_to_broker_2(const struct topic *topic, int32_t index)
+/* Partition 0 gets the first `count` of the brokers 2 and 1 as replicas. Only broker 2 is in sync. */
+static void reassign(const struct topic *topic, int32_t count)
 {
     static struct meta_record record;
-    int32_t other = 2;
-    struct uuid directory = {0};
+    int32_t replicas[] = {2, 1};
+    struct uuid directories[COUNT_OF(replicas)] = {0};
     meta_record_init(&record, META_PARTITION_CHANGE);
     record.partition_change.topic_id = topic->id;
-    record.partition_change.partition_id = index;
-    record.partition_change.leader = -1;
-    record.partition_change.replicas.items = record.partition_change.isr.items = &other;
-    record.partition_change.replicas.count = record.partition_change.isr.count = 1;
-    record.partition_change.directories.items = &directory;
-    record.partition_change.directories.count = 1;
+    record.partition_change.partition_id = 0;
+    record.partition_change.leader = 2;
+    record.partition_change.replicas.items = record.partition_change.isr.items = replicas;
+    record.partition_change.directories.items = directories;
+    record.partition_change.replicas.count = record.partition_change.directories.count = count;
+    record.partition_change.isr.count = 1;
     handler_commit(&record);
 }
 
@@ -49,15 +51,24 @@ static void a_replica_that_was_reassigned_meanwhile_becomes_a_stray(void **state
 {
     struct topic topic = handler_topic("t", 2, NULL);
     assert_int_equal(handler_produce(&topic, 0, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
-    assert_int_equal(fs_rename(stop(), "/data/t-0", "/held"), ERR_OK);
-    start();
-    reassign_to_broker_2(&topic, 0);
     struct fs *fs = stop();
+    assert_int_equal(fs_rename(fs, "/data/t-0", "/held"), ERR_OK);
+    assert_int_equal(fs_rename(fs, "/data/recovery-point-offset-checkpoint", "/checkpoint"), ERR_OK);
+    start();
+    reassign(&topic, 1);
+    fs = stop();
     assert_int_equal(fs_rename(fs, "/held", "/data/t-0"), ERR_OK);
+    assert_int_equal(fs_rename(fs, "/checkpoint", "/data/recovery-point-offset-checkpoint"), ERR_OK);
     start();
     assert_false(sim_tree_is_directory(fs, "/data/t-0"));
     assert_true(has_stray_segment(fs));
     assert_true(sim_tree_is_directory(fs, "/data/t-1"));
+    reassign(&topic, 2);
+    const struct broker *broker = handler.host.broker;
+    const struct partition *returned =
+        shard_data_find(broker->shards[partition_shard(topic.id, 0, broker->data_shards)].data, topic.id, 0);
+    assert_int_equal(returned->state, PARTITION_ONLINE);
+    assert_int_equal(partition_log_end(returned), 0); /* not the recovery point of the stray */
 }
 
 int main(void)
