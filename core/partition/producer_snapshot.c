@@ -31,7 +31,8 @@ struct search {
     int64_t most;
     int64_t best; /* -1: none */
     int count;    /* of all that are there */
-    bool has_later;
+    int64_t first_segment; /* its base offset; -1: none */
+    bool must_sweep;       /* the directory has a snapshot that must never be loaded */
 };
 
 static bool parse_name(const char *name, const char *suffix, int64_t *offset)
@@ -50,13 +51,22 @@ static bool visit(void *context, const char *name, bool is_directory)
 {
     struct search *search = context;
     int64_t offset;
+    if (!is_directory && parse_name(name, ".log", &offset) &&
+        (search->first_segment < 0 || offset < search->first_segment))
+        search->first_segment = offset;
     if (is_directory || !parse_name(name, ".snapshot", &offset))
         return true;
     search->count++;
-    search->has_later |= offset > search->most;
+    search->must_sweep |= offset > search->most;
     if (offset <= search->most && offset > search->best)
         search->best = offset;
     return true;
+}
+
+static enum err snapshot_search(struct fs *fs, const char *directory, int64_t most, struct search *search)
+{
+    *search = (struct search){.most = most, .best = -1, .first_segment = -1};
+    return fs_list(fs, directory, visit, search);
 }
 
 struct sweep {
@@ -116,36 +126,30 @@ enum err local_start_read_producers(const struct partition *partition, struct pr
     return snapshot_read_into(partition, log_directory(log), log_local_start_offset(log), state);
 }
 
-static bool snapshot_note_first_segment(void *context, const char *name, bool is_directory)
-{
-    int64_t *first = context, offset;
-    if (!is_directory && parse_name(name, ".log", &offset) && (*first < 0 || offset < *first))
-        *first = offset;
-    return true;
-}
-
 enum err snapshot_load(struct partition *partition, const char *directory, int64_t most,
                        int64_t *offset)
 {
     struct partition_context *context = partition->_context;
-    struct search search = {.most = most, .best = -1};
+    struct search search;
     *offset = 0;
     struct fs *fs = io_fs(context->io);
+    enum err err = snapshot_search(fs, directory, most, &search);
     /* A snapshot at the local start of a tiered log is valid at any recovery point. */
-    int64_t first = -1;
-    enum err err = ERR_OK;
-    if (partition->config->remote_storage_enable)
-        err = fs_list(fs, directory, snapshot_note_first_segment, &first);
-    search.most = first > most ? first : most;
-    if (err == ERR_OK)
-        err = fs_list(fs, directory, visit, &search);
+    int64_t first = partition->config->remote_storage_enable ? search.first_segment : -1;
+    if (err == ERR_OK && first > most)
+        err = snapshot_search(fs, directory, first, &search);
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
+    /* One below the first segment would keep transactions open whose markers are deleted. */
+    if (search.best >= 0 && search.best < search.first_segment) {
+        search.best = -1;
+        search.must_sweep = true;
+    }
     if (search.best >= 0) {
         err = read_at(partition, directory, search.best);
         if (err == ERR_CORRUPT && first > 0 && first < search.best) {
             search.best = first;
-            search.has_later = true;
+            search.must_sweep = true;
             err = read_at(partition, directory, first);
             err = err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
         }
@@ -157,7 +161,7 @@ enum err snapshot_load(struct partition *partition, const char *directory, int64
             search.best = -1; /* as good as none: everything is replayed */
     }
     /* Older ones go with the next that is written: removing thousands of files can take seconds. */
-    if (err == ERR_OK && !search.has_later) {
+    if (err == ERR_OK && !search.must_sweep) {
         partition->_snapshots_known = search.count <= 1;
         return ERR_OK;
     }
@@ -251,11 +255,11 @@ enum err snapshot_store(struct partition *partition)
 static void trim_work(struct io_job *job, struct fs *fs)
 {
     struct snapshot_trim *trim = CONTAINER_OF(job, struct snapshot_trim, _job);
-    struct search search = {.most = trim->most, .best = -1};
+    struct search search;
     char path[FS_PATH_MAX];
     void *bytes;
     size_t length;
-    trim->err = fs_list(fs, trim->_directory, visit, &search);
+    trim->err = snapshot_search(fs, trim->_directory, trim->most, &search);
     trim->best = search.best;
     if (trim->err == ERR_OK)
         trim->err = sweep_others(fs, trim->_directory, trim->best, trim->best, trim->_base);
@@ -293,8 +297,8 @@ enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset
     if (trim->best < 0)
         return ERR_OK;
     int64_t best = trim->best, base = snapshot_base_offset(partition);
-    /* One of an earlier local start would keep transactions open whose markers are not replayed. */
-    bool is_outdated = partition->config->remote_storage_enable && best < log_local_start_offset(partition->log);
+    /* One below the local start would keep transactions open whose markers are not replayed. */
+    bool is_outdated = best < log_local_start_offset(partition->log);
     enum err err = is_outdated ? ERR_NOT_FOUND : read_at(partition, trim->_directory, best);
     if (err == ERR_CORRUPT && base >= 0 && base < best) {
         partition->_snapshots_known = false;

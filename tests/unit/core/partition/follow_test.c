@@ -124,6 +124,29 @@ static void a_plain_batch_in_a_transaction_fails_the_partition(void **state)
 }
 
 /* It led, and has what nobody else got: records, a producer's sequences, the end of a transaction. */
+
+/* The replay begins at the log start, after the marker that ends the snapshot's open transaction. */
+static void a_truncation_ignores_a_snapshot_below_the_log_start(void **state)
+{
+    struct sent_batches sent = {.length = 0};
+    led_by(2, 5, 3, 3);
+    add_batch(&sent, 0, 5, 77, 0, BATCH_TRANSACTIONAL);
+    assert_int_equal(take_over(sent_slice(&sent), 5, 1, 0), KAFKA_ERROR_NONE);
+    snapshot_checkpoint(first());
+    while (first()->_snapshot_running)
+        machine_turn(machine, true);
+    assert_int_equal(first()->_snapshots.newest, 1);
+    sent.length = 0;
+    add_marker(&sent, 1, 5, 77, true);
+    add_batch(&sent, 2, 5, -1, -1, 0);
+    add_batch(&sent, 3, 5, -1, -1, 0);
+    assert_int_equal(take_over(sent_slice(&sent), 5, 3, 2), KAFKA_ERROR_NONE);
+    assert_int_equal(partition_log_start(first()), 2);
+    led_by(3, 6, 3, 3);
+    assert_int_equal(cut_to(3, 6, false), KAFKA_ERROR_NONE);
+    assert_int_equal(partition_last_stable(first()), 3);
+}
+
 static void what_the_new_leader_has_not_is_given_up(void **state)
 {
     struct sent_batches sent = {.length = 0};
@@ -320,6 +343,7 @@ int main(void)
         ON_DISK(an_empty_log_begins_with_the_first_batch),
         ON_DISK(transactions_end_here_too),
         ON_DISK(a_plain_batch_in_a_transaction_fails_the_partition),
+        ON_DISK(a_truncation_ignores_a_snapshot_below_the_log_start),
         ON_DISK(what_the_new_leader_has_not_is_given_up),
         ON_DISK(the_high_watermark_outlives_a_stop),
         ON_DISK(the_high_watermark_is_written_soon),

@@ -210,6 +210,26 @@ static void take_snapshot(void)
 
 /* What began below a snapshot and ended behind it ends after a restart, too, however often it was compacted meanwhile.
  */
+
+/* The marker that ends the snapshot's open transaction is deleted with its segment. */
+static void a_snapshot_below_the_first_segment_is_not_loaded(void **state)
+{
+    topic.config.segment_bytes = 300;
+    write_in_transaction(100, 1);
+    take_snapshot();
+    assert_int_equal(end_transaction(100, true, 5), KAFKA_ERROR_NONE);
+    fill();
+    close_all();
+    remove_files("00000000000000000000.*");
+    remove_files("00000000000000000062.snapshot");
+    remove_files("ringmain-manifest");
+    remove_files(".kafka_cleanshutdown");
+    open_all();
+    apply(&image);
+    assert_true(partition_log_start(first()) > 1);
+    assert_int_equal(partition_last_stable(first()), partition_log_end(first()));
+}
+
 static void compaction_leaves_what_ends_a_transaction_of_a_snapshot(void **state)
 {
     enum { SAME_EPOCH, BUMPED /* by the marker, as transaction.version 2 has it */, GOES_ON, OLDER_OF_TWO, VARIANTS };
@@ -271,6 +291,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(every_restart_keeps_what_is_stable_and_what_was_aborted),
+        ON_DISK(a_snapshot_below_the_first_segment_is_not_loaded),
         ON_DISK(compaction_leaves_what_ends_a_transaction_of_a_snapshot),
         ON_DISK(deleted_records_do_not_hold_readers_back),
         ON_DISK(markers_stay_while_a_replica_is_out_of_sync),
