@@ -118,11 +118,12 @@ void handle_produce(struct request *request)
 
 /* ---- what can be said without the partition ---------------------------------------------------------------------- */
 
-/* Transactional batches need a transactional id, and are of one producer. Kafka looks for the first of them before it
- * looks at anything else, and fails the whole request where it cannot read on. */
+/* Transactional batches need a transactional id, and have one producer id and epoch. Kafka looks for the first of them
+ * before it looks at anything else, and fails the whole request where it cannot read on. */
 static int16_t produce_check_transaction(const struct request *request, const struct produce_request *message)
 {
     int64_t producer_id = BATCH_NO_PRODUCER_ID;
+    int16_t producer_epoch = -1;
     bool found = false;
     for (int32_t i = 0; i < message->topic_data.count; i++)
         for (int32_t k = 0; k < message->topic_data.items[i].partition_data.count; k++) {
@@ -136,9 +137,10 @@ static int16_t produce_check_transaction(const struct request *request, const st
             if (slice_is_null(message->transactional_id) ||
                 (!found && authorize_denies(request, ACL_TRANSACTIONAL_ID, ACL_WRITE, message->transactional_id)))
                 return KAFKA_ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-            if (found && producer_id != header.producer_id)
+            if (found && (producer_id != header.producer_id || producer_epoch != header.producer_epoch))
                 return KAFKA_ERROR_INVALID_PRODUCER_ID_MAPPING;
             producer_id = header.producer_id;
+            producer_epoch = header.producer_epoch;
             found = true;
         }
     return KAFKA_ERROR_NONE;

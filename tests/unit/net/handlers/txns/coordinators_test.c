@@ -264,6 +264,29 @@ static void partitions_of_one_transaction_are_asked_for_together(void **state)
     assert_int_equal(seen.partitions, 2);
 }
 
+/* The coordinator is asked once for all batches of a request, with one producer id and epoch. */
+static void a_request_with_two_producer_epochs_is_refused(void **state)
+{
+    struct producer producer = begin_producer();
+    struct produce_request_partition_produce_data partitions[2] = {0};
+    for (int i = 0; i < 2; i++) {
+        struct batch_header header = {.producer_id = producer.id,
+                                      .producer_epoch = (int16_t)(producer.epoch + i),
+                                      .attributes = BATCH_TRANSACTIONAL};
+        partitions[i].index = i;
+        partitions[i].records.data = handler_batch(SLICE_LITERAL("k"), SLICE_LITERAL("v"), &header);
+    }
+    struct produce_request_topic_produce_data topic = {
+        .name = spread.name, .topic_id = spread.id, .partition_data = {partitions, 2}};
+    struct produce_request request = {
+        .acks = -1, .timeout_ms = 1000, .transactional_id = SLICE_LITERAL("x"), .topic_data = {&topic, 1}};
+    struct produce_response response;
+    handler_ask(API_PRODUCE, &request, &response);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(response.responses.items[0].partition_responses.items[i].error_code,
+                         KAFKA_ERROR_INVALID_PRODUCER_ID_MAPPING);
+}
+
 static void what_the_coordinator_says_is_told_in_the_producers_words(void **state)
 {
     static const int16_t told[][2] = {
@@ -468,6 +491,7 @@ int main(void)
         TEST(markers_follow_a_partition_that_moves),
         TEST(partitions_are_added_at_the_coordinator_wherever_it_is),
         TEST(partitions_of_one_transaction_are_asked_for_together),
+        TEST(a_request_with_two_producer_epochs_is_refused),
         TEST(what_the_coordinator_says_is_told_in_the_producers_words),
         TEST(for_older_producers_it_is_only_looked_at),
         TEST(a_coordinator_that_is_too_old_to_be_asked_agrees),
