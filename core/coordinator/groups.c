@@ -2,6 +2,7 @@
 
 #include "core/controller/controller.h"
 #include "core/coordinator/host_calls.h"
+#include "io/base/interval.h"
 #include "io/reactor/diag.h"
 
 /* A few seconds. An ordinary expression takes about a hundred steps for each topic. */
@@ -297,7 +298,7 @@ static struct group_settings groups_settings(const struct broker_config *config)
         .metadata_max_bytes = config->offset_metadata_max_bytes,
         .commit_timeout_ms = config->offsets_commit_timeout_ms,
         .retention_ms = (int64_t)config->offsets_retention_minutes * 60000,
-        .retention_check_interval_ms = config->offsets_retention_check_interval_ms,
+        .retention_check_interval_ms = interval_bound_ms(config->offsets_retention_check_interval_ms),
         .regex_steps_max = GROUPS_REGEX_STEPS_MAX,
     };
 }

@@ -1,5 +1,6 @@
 /* A segment's files from their first descriptor to their removal. */
 #include "core/log/log_internal.h"
+#include "io/base/interval.h"
 
 #include <stdio.h>
 
@@ -108,7 +109,7 @@ void log_take_out(struct log *log, struct segment *segment)
     log_forget_damage(log, segment);
     list_remove(&segment->link);
     list_push_back(&log->removed, &segment->link);
-    segment->remove_ms = io_wall_ms(log->io) + log->config->file_delete_delay_ms;
+    segment->remove_ms = io_wall_ms(log->io) + interval_bound_ms(log->config->file_delete_delay_ms);
     segment->dirty = false;
     close_removed(log, segment);
     log_settle(log, segment, segment->size);

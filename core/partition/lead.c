@@ -6,17 +6,18 @@
 #include "core/partition/isr_log.h"
 #include "core/partition/stalled_followers.h"
 #include "core/wire/error.h"
+#include "io/base/interval.h"
 
 enum { MS = 1000000 };
 
 struct replicas_leader lead_position(const struct partition *partition)
 {
     const struct partition_context *context = partition->_context;
-    int64_t lag_ms = context->config->replica_lag_time_max_ms, most_ms = INT64_MAX / MS / 4;
+    int64_t lag_ms = interval_bound_ms(context->config->replica_lag_time_max_ms);
     return (struct replicas_leader){.end_offset = log_end_offset(partition->log),
                                     .counted_offset = partition_counted_end(partition),
                                     .now_ns = io_now_ns(context->io),
-                                    .lag_ns = (lag_ms < most_ms ? lag_ms : most_ms) * MS,
+                                    .lag_ns = lag_ms * MS,
                                     .stall_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS,
                                     .fetch_wait_ns = (int64_t)context->config->replica_fetch_wait_max_ms * MS,
                                     .min_in_sync = partition->config->min_insync_replicas};

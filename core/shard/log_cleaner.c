@@ -1,6 +1,7 @@
 /* Chooses the next partition to compact and throttles the work, like Kafka's LogCleanerManager. Each shard has one
  * cleaner and an equal share of log.cleaner.dedupe.buffer.size and log.cleaner.io.max.bytes.per.second. */
 #include "core/shard/internal.h"
+#include "io/base/interval.h"
 #include "io/reactor/diag.h"
 
 #include <stdlib.h>
@@ -17,8 +18,7 @@ static void arm(struct shard_data *data, int64_t delay_ns)
 
 static int64_t backoff_ns(const struct shard_data *data)
 {
-    int64_t backoff_ms = data->context.config->log_cleaner_backoff_ms, most_ms = INT64_MAX / MS / 2;
-    return (backoff_ms < most_ms ? backoff_ms : most_ms) * MS;
+    return interval_bound_ms(data->context.config->log_cleaner_backoff_ms) * MS;
 }
 
 void cleaner_configured(struct shard_data *data)

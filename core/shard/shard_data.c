@@ -3,6 +3,7 @@
 #include "core/log/log_tiered.h"
 #include "core/partition/follow.h"
 #include "core/shard/internal.h"
+#include "io/base/interval.h"
 
 struct io *shard_data_io(struct shard_data *data)
 {
@@ -320,13 +321,13 @@ void shard_data_checkpoint(struct shard_data *data)
 static void start_timer(struct shard_data *data, struct io_timer *timer, int64_t interval_ms)
 {
     if (data->stop == NULL)
-        (void)!io_timer_start(data->io, timer, io_now_ns(data->io) + interval_ms * 1000000);
+        (void)!io_timer_start(data->io, timer, io_now_ns(data->io) + interval_bound_ms(interval_ms) * 1000000);
 }
 
 /* Every change of the metadata publishes the settings anew: what is due must not be put off by it again and again. */
 static void hurry_timer(struct shard_data *data, struct io_timer *timer, int64_t interval_ms)
 {
-    if (!io_timer_running(timer) || timer->deadline_ns > io_now_ns(data->io) + interval_ms * 1000000)
+    if (!io_timer_running(timer) || timer->deadline_ns > io_now_ns(data->io) + interval_bound_ms(interval_ms) * 1000000)
         start_timer(data, timer, interval_ms);
 }
 

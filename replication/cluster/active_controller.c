@@ -20,6 +20,12 @@ static int64_t active_now_ms(const struct active_controller *active)
     return io_now_ns(active_io(active)) / 1000000;
 }
 
+static int64_t active_next_balance_ms(const struct broker_config *config, int64_t now_ms)
+{
+    int64_t seconds = config->leader_imbalance_check_interval_seconds;
+    return now_ms + (seconds < INT32_MAX ? seconds : INT32_MAX) * 1000;
+}
+
 void active_controller_check(struct active_controller *active)
 {
     if (!active->_is_stopping)
@@ -43,7 +49,7 @@ static struct sessions *active_open_sessions(struct active_controller *active)
     if (!active->_has_sessions)
         return NULL;
     active->_epoch = epoch;
-    active->_balance_ms = now_ms + config->leader_imbalance_check_interval_seconds * 1000;
+    active->_balance_ms = active_next_balance_ms(config, now_ms);
     active->_idle_ms = now_ms;
     broker_probes_take_over(&active->_probes);
     return &active->_sessions;
@@ -125,7 +131,7 @@ static enum err active_decide(struct active_controller *active, struct controlle
         if (config->auto_leader_rebalance_enable)
             err = controller_balance_leaders(controller, &more);
         if (err == ERR_OK && !more)
-            active->_balance_ms = now_ms + config->leader_imbalance_check_interval_seconds * 1000;
+            active->_balance_ms = active_next_balance_ms(config, now_ms);
     }
     int64_t idle_ms = config->metadata_max_idle_interval_ms;
     if (err == ERR_OK && controller->records.count == 0 && idle_ms > 0 && now_ms >= active->_idle_ms) {

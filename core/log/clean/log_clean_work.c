@@ -281,7 +281,6 @@ static enum err copy_batch(struct log_clean *clean, const struct batch_header *h
     bool ends_group = clean->_source == clean->_source_count - 1 &&
                       clean->_pos + (int64_t)header->size == clean->_sources[clean->_source].size;
     struct filter filter = {.retain = {.keep = keeps,
-                                       .horizon_ms = clean->now_ms + clean->delete_retention_ms,
                                        .is_idle_marker = control && useless,
                                        .keep_empty = ends_group || is_of_window(clean, header)},
                             .clean = clean,
