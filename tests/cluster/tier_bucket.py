@@ -79,6 +79,15 @@ def wait_for_backup(store: Minio, *parts: bytes) -> None:
     require(is_complete, "the backup is complete")
 
 
+def edit_backup(store: Minio, old: bytes, new: bytes) -> None:
+    """Replaces bytes by as many others. Each object of a small backup is one record batch."""
+    for key in store.keys("ringmain/"):
+        batch = store.get(key)
+        if old in batch:
+            rest = batch[21:].replace(old, new)
+            store.put(key, batch[:17] + struct.pack(">I", frames.crc32c(rest)) + rest)
+
+
 def differences(expected: dict[str, tuple[object, object]]) -> list[str]:
     return [f"{what}: expected {wanted!r}, found {found!r}" for what, (wanted, found) in expected.items() if wanted != found]
 
@@ -349,6 +358,20 @@ def a_cluster_with_configuration_files_is_restored(cluster: Cluster) -> list[str
 
 
 @scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_backup_with_a_setting_that_only_kafka_accepts_is_restored(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create("orders", *TIERED, "--config", "compression.type=snappy", replicas=1)
+        wait_for_backup(store, b"snappy")
+        node.kill()
+        node.lose_disk()
+        edit_backup(store, b"snappy", b"sna\0py")
+        return differences({"the exit code": (0, restore(cluster, node, "--execute").returncode)})
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def acls_are_restored_and_secrets_only_on_request(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -361,18 +384,18 @@ def acls_are_restored_and_secrets_only_on_request(cluster: Cluster) -> list[str]
         must(cluster, "acl", "add", "--allow-principal", "User:alice", "--producer", "--topic", "orders")
         wait_for_backup(store, b"alice")
         backup = b"".join(map(store.get, store.keys("ringmain/")))
-        node.stop()
         cluster.settings["ringmain.tier.backup.credentials"] = "true"
-        node.start()
-        wait_for_backup(store, b"carol")
-        node.kill()
-        node.lose_disk()
-        cluster.settings["ringmain.initial.scram.users"] = "SCRAM-SHA-512=[name=admin,password=password]"
-        restore(cluster, node, "--execute").check_returncode()
-        node.start()
-        users = must(cluster, "user", "list")
+        users = []
+        for name in ("admin", "stale"):
+            node.kill()
+            node.lose_disk()
+            cluster.settings["ringmain.initial.scram.users"] = f"SCRAM-SHA-512=[name={name},password=password]"
+            restore(cluster, node, "--execute").check_returncode()
+            node.start()
+            users.append(re.findall("admin|carol|stale", must(cluster, "user", "list")))
+            wait_for_backup(store, b"admin")
         return differences({
             "secrets in the default backup": (False, b"carol" in backup or b"hidden" in backup),
             "the ACL": (True, "alice" in must(cluster, "acl", "list")),
-            "both users": (True, "carol" in users and "admin" in users),
+            "the users from a backup without users, then from one with users": ([["admin"], ["admin"]], users),
         })  # fmt: skip

@@ -46,7 +46,8 @@ static bool restore_is_topic_name(struct slice name)
     return name.length > 0 && name.length <= CHECKPOINT_TOPIC_MAX;
 }
 
-static enum err restore_apply(struct restore *restore, const struct meta_records *records)
+/* is_backup: the records were in a metadata log already, so they are not checked as new ones are. */
+static enum err restore_apply(struct restore *restore, const struct meta_records *records, bool is_backup)
 {
     struct mem *mem = restore->cli.client.mem;
     struct image_builder builder;
@@ -54,7 +55,8 @@ static enum err restore_apply(struct restore *restore, const struct meta_records
     enum err err = restore->cli.arena.failed ? ERR_NO_MEMORY : ERR_OK;
     image_builder_init(&builder, mem, restore->image);
     for (int i = 0; err == ERR_OK && i < records->count; i++)
-        err = image_builder_propose(&builder, &records->items[i]);
+        err = is_backup ? image_builder_apply(&builder, &records->items[i])
+                        : image_builder_propose(&builder, &records->items[i]);
     if (err == ERR_OK)
         err = image_builder_finish(&builder, restore->image->offset + records->count, 0, &next);
     image_builder_fini(&builder);
@@ -88,14 +90,14 @@ static bool restore_read_backup(struct restore *restore)
     char key[OBJECT_KEY_SIZE], why[512];
     struct slice bytes;
     if (uuid_is_zero(restore->backup_id))
-        return (format_levels(0, NULL, 0, arena, &records, why) && restore_apply(restore, &records) == ERR_OK) ||
+        return (format_levels(0, NULL, 0, arena, &records, why) && restore_apply(restore, &records, false) == ERR_OK) ||
                cli_out_of_memory();
     backup_key_format(restore->store.settings.prefix, restore->backup_id, BACKUP_METADATA, 0, key);
     if (!tier_store_read(&restore->store, tier_store_find(&restore->store, key), &bytes))
         return false;
     enum err err = restore_decode_backup(bytes, arena, &records);
     if (err == ERR_OK)
-        err = restore_apply(restore, &records);
+        err = restore_apply(restore, &records, true);
     return err == ERR_OK || (err == ERR_NO_MEMORY ? cli_out_of_memory() : restore_damaged(key));
 }
 
@@ -260,11 +262,13 @@ bool restore_read_metadata(struct restore *restore)
         return cli_out_of_memory();
     if (!restore_read_backup(restore))
         return false;
-    if (initial_users_read(restore->cli.client.io, store->config, &restore->cli.arena, &changes.records, why) != ERR_OK)
+    /* The setting may be older than the backup, and must not bring back a deleted user or an old password. */
+    if (restore->image->tables[IMAGE_SCRAM_CREDENTIALS] == NULL &&
+        initial_users_read(restore->cli.client.io, store->config, &restore->cli.arena, &changes.records, why) != ERR_OK)
         return cli_error("%s", why);
     restore_reset_internal_topics(&changes);
     restore_adopt_topics(&changes);
-    enum err err = restore_apply(restore, &changes.records);
+    enum err err = restore_apply(restore, &changes.records, false);
     if (err != ERR_OK)
         return cli_error("The metadata of the new cluster cannot be built: %s.", err_text(err));
     return restore_allocate_partitions(restore);
