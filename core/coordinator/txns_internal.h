@@ -48,7 +48,7 @@ struct mark {
     struct mark_flight *flight;
     struct uuid topic_id;
     int32_t index;
-    int32_t coordinator_epoch; /* when the marker was made */
+    int32_t coordinator_epoch; /* The epoch in which the marker was made. */
     struct partition_append append; /* its error is the answer, wherever the marker went */
     struct group_call call;         /* of __consumer_offsets instead */
     struct arena arena;

@@ -338,7 +338,7 @@ static enum err open_contents(struct log *log, struct fs *fs, const struct log_o
     }
     struct segment *active = log_active(log);
     if (active->first_timestamp >= 0 && active->first_timestamp < active->created_ms)
-        active->created_ms = active->first_timestamp; /* or each restart would postpone the roll of an idle log */
+        active->created_ms = active->first_timestamp; /* A restart must not postpone the roll of an idle log. */
     log->described = options->description.length > 0;
     log->completed_offset = options->recovery_point;
     log_journal_open(log, options);

@@ -34,7 +34,7 @@ struct segment {
     int64_t max_timestamp;        /* -1: none */
     int64_t max_timestamp_offset; /* the last one of the first batch that has it */
     int64_t first_timestamp;      /* -1: none; decides when to roll */
-    int64_t created_ms;           /* decides it when there is none; after a restart an estimate */
+    int64_t created_ms;           /* Used without first_timestamp. After a restart it is an estimate. */
     int64_t settled_pos;          /* the device has been told of what lies below */
     int64_t allocated_pos;        /* blocks were asked for below; 0: never */
     int64_t unindexed_bytes;

@@ -138,7 +138,7 @@ struct partition {
     bool _has_role;                   /* events->role knows of it */
     bool _snapshots_known;   /* there are no others */
     bool _snapshot_running, _retire_waits;
-    bool _snapshot_waits; /* for the end of _write */
+    bool _snapshot_waits; /* A snapshot is taken when _write ends. */
     bool _is_leaderless;
     bool _fell_far_behind; /* refetch.c: this catch-up began with an old log */
     bool _is_missing;  /* offline for want of its directory */

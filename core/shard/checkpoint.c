@@ -14,7 +14,7 @@ static bool snapshot_is_usable(const struct partition *partition)
     return partition->_snapshots.newest <= partition->_checkpoint.recovery_point;
 }
 
-/* A busy leader starts its next write in the turn in which the last one ends, so a timer may never find it idle. */
+/* A busy leader starts its next write as soon as the last one ends, so a timer may never find it idle. */
 static void checkpoint_take_snapshot(struct partition *partition)
 {
     partition->_snapshot_waits = partition->_write != NULL;
@@ -55,12 +55,13 @@ void checkpoint_log_moved(struct partition *partition)
     struct shard_data *data = shard_of(partition);
     if (partition->state != PARTITION_ONLINE || partition->_is_copy || data->stop != NULL)
         return;
+    bool waits_only_for_write = partition->_write != NULL && !partition->_snapshot_running;
     if (!snapshot_is_usable(partition)) {
         if (!io_timer_running(&data->watermark_timer) &&
             log_recovery_point(partition->log) >= partition->_snapshots.newest)
             shard_data_checkpoint_at_leisure(data);
     } else if (has_grown_much(partition) && data->context.jobs < JOBS_MAX && !data->report.is_running &&
-               (snapshot_can_begin(partition) || (partition->_write != NULL && !partition->_snapshot_running))) {
+               (snapshot_can_begin(partition) || waits_only_for_write)) {
         write_down(data, partition);
     }
 }

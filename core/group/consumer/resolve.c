@@ -147,7 +147,7 @@ static void resolve_done(struct group_job *job, struct group_machine *machine)
     if (machine != NULL) {
         int16_t error = modern_begin(machine, GROUP_TYPE_CONSUMER, resolve->group_id, &base);
         if (base != NULL && consumer_group_of(base)->regex_job == resolve->number) {
-            consumer_group_of(base)->regex_job = 0; /* also of a group whose deletion may still fail */
+            consumer_group_of(base)->regex_job = 0; /* The deletion of a group may still fail. */
             bool is_put = error == KAFKA_ERROR_NONE && resolve_store(resolve, consumer_group_of(base));
             MAYBE(is_put); /* otherwise the change has failed */
         }

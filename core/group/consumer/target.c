@@ -228,7 +228,7 @@ static void target_compute_done(struct group_job *job, struct group_machine *mac
     if (machine != NULL) {
         int16_t error = modern_begin(machine, GROUP_TYPE_CONSUMER, target->group_id, &base);
         if (base != NULL && consumer_group_of(base)->assignment_job == target->number) {
-            consumer_group_of(base)->assignment_job = 0; /* also of a group whose deletion may still fail */
+            consumer_group_of(base)->assignment_job = 0; /* The deletion of a group may still fail. */
             bool is_put = error == KAFKA_ERROR_NONE && target_store(target, consumer_group_of(base));
             MAYBE(is_put); /* otherwise the change has failed */
         }

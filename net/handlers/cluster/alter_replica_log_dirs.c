@@ -128,8 +128,8 @@ static int16_t refusal(const struct request *request, struct move *move, const s
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (log_dirs_is_cordoned(dirs, move->dir))
         return KAFKA_ERROR_INVALID_REPLICA_ASSIGNMENT;
-    move->is_wished = (known == NULL ||
-        !image_partition_has_replica(known, request->shard->broker->node_id)) && move->index >= 0;
+    bool is_replica = known != NULL && image_partition_has_replica(known, request->shard->broker->node_id);
+    move->is_wished = !is_replica && move->index >= 0;
     return known == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;
 }
 

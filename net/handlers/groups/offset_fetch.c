@@ -200,8 +200,8 @@ static bool name_topic(struct request *request, asked_topic *asked)
     return topic == NULL || asked->name.data != NULL;
 }
 
-/* A coordinator that was not loaded when a topic was deleted still has its offsets. The id tells them from those of a
- * new topic with that name, also where the request has none. */
+/* A coordinator that was not loaded when a topic was deleted still has its offsets. The id distinguishes them from
+ * those of a new topic with that name, also where the request has none. */
 static struct uuid current_id(const struct one_group *group, const asked_topic *asked)
 {
     if (group->base.call.version >= FIRST_WITH_TOPIC_IDS)
