@@ -123,8 +123,6 @@ static void a_plain_batch_in_a_transaction_fails_the_partition(void **state)
     assert_int_equal(partition_log_end(first()), 1);
 }
 
-/* It led, and has what nobody else got: records, a producer's sequences, the end of a transaction. */
-
 /* The replay begins at the log start, after the marker that ends the snapshot's open transaction. */
 static void a_truncation_ignores_a_snapshot_below_the_log_start(void **state)
 {
@@ -147,6 +145,7 @@ static void a_truncation_ignores_a_snapshot_below_the_log_start(void **state)
     assert_int_equal(partition_last_stable(first()), 3);
 }
 
+/* It led, and has what nobody else got: records, a producer's sequences, the end of a transaction. */
 static void what_the_new_leader_has_not_is_given_up(void **state)
 {
     struct sent_batches sent = {.length = 0};

@@ -208,9 +208,6 @@ static void take_snapshot(void)
     assert_int_equal(first()->_snapshots.newest, partition_log_end(first()));
 }
 
-/* What began below a snapshot and ended behind it ends after a restart, too, however often it was compacted meanwhile.
- */
-
 /* The marker that ends the snapshot's open transaction is deleted with its segment. */
 static void a_snapshot_below_the_first_segment_is_not_loaded(void **state)
 {
@@ -230,6 +227,8 @@ static void a_snapshot_below_the_first_segment_is_not_loaded(void **state)
     assert_int_equal(partition_last_stable(first()), partition_log_end(first()));
 }
 
+/* What began below a snapshot and ended behind it ends after a restart, too, however often it was compacted meanwhile.
+ */
 static void compaction_leaves_what_ends_a_transaction_of_a_snapshot(void **state)
 {
     enum { SAME_EPOCH, BUMPED /* by the marker, as transaction.version 2 has it */, GOES_ON, OLDER_OF_TWO, VARIANTS };

@@ -190,7 +190,6 @@ static void records_are_taken_over_and_the_next_question_begins_behind_them(void
     assert_int_equal(last_fetch()->offsets[0], 1);
 }
 
-/* The leader epoch rises while the answer is under way: what it brings may not be what the partition has now. */
 static void a_follower_that_had_no_memory_starts_to_fetch_later(void **state)
 {
     struct mem *mem = io_mem(partition_io(follower(0)));
@@ -204,6 +203,7 @@ static void a_follower_that_had_no_memory_starts_to_fetch_later(void **state)
     assert_true(fetch_count > 0);
 }
 
+/* The leader epoch rises while the answer is under way: what it brings may not be what the partition has now. */
 static void an_answer_of_an_earlier_epoch_is_dropped(void **state)
 {
     far_end = 1;
