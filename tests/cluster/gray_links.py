@@ -82,6 +82,7 @@ def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
 def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[str]:
     problems = []
     for name, both_ways, seconds in (("both-ways", True, 19), ("one-way", False, 8)):
+        time.sleep(2)  # The short session applies only after four heartbeats in a row, 200 ms apart.
         controller = cluster.active_controller()
         assert controller is not None
         problems += cut_link(cluster, name, controller, without_controller(cluster)[0], both_ways, seconds)
