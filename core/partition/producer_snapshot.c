@@ -140,7 +140,7 @@ enum err snapshot_load(struct partition *partition, const char *directory, int64
         err = snapshot_search(fs, directory, first, &search);
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
-    /* One below the first segment would keep transactions open whose markers are deleted. */
+    /* A snapshot below the first segment would reopen transactions whose markers are deleted. */
     if (search.best >= 0 && search.best < search.first_segment) {
         search.best = -1;
         search.must_sweep = true;
@@ -297,7 +297,7 @@ enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset
     if (trim->best < 0)
         return ERR_OK;
     int64_t best = trim->best, base = snapshot_base_offset(partition);
-    /* One below the local start would keep transactions open whose markers are not replayed. */
+    /* A snapshot below the local start would reopen transactions whose markers are not replayed. */
     bool is_outdated = best < log_local_start_offset(partition->log);
     enum err err = is_outdated ? ERR_NOT_FOUND : read_at(partition, trim->_directory, best);
     if (err == ERR_CORRUPT && base >= 0 && base < best) {
