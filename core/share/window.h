@@ -65,7 +65,8 @@ void share_window_skip_to(struct share_window *window, int64_t log_start_offset)
 /* A record batch of the log. */
 struct share_log_batch {
     int64_t first, last;
-    uint32_t pos, size; /* for the caller */
+    uint32_t pos, size;    /* for the caller */
+    int64_t removed_count; /* offsets whose records compaction has removed */
     bool is_aborted;
 };
 
@@ -73,7 +74,7 @@ struct share_acquisition {
     uint64_t member;
     int32_t max_records;                   /* lowered by what was acquired; whole batches may take it below zero */
     int32_t batch_size;                    /* ranges of new records are cut at the first batch boundary after so many */
-    bool is_record_limit;                  /* never more than max_records */
+    bool is_record_limit;                  /* never more records than max_records */
     struct share_acquired_records *ranges; /* the result is appended here */
     int32_t range_count, range_capacity;
 };
@@ -81,8 +82,9 @@ struct share_acquisition {
 /* The offsets that an acquisition could take if the log had them all. False: the window is full. */
 bool share_window_plan(const struct share_window *window, const struct share_acquisition *acquisition, int64_t *first,
                        int64_t *last) MUST_CHECK;
-/* batches: what a read at `read_offset` has found, at least one. Offsets before the first batch were removed by
- * compaction and are archived, like aborted batches. Returns the number of offsets acquired; -1: no memory. */
+/* batches: what a read at `read_offset` has found, at least one. Offsets before and between them were removed by
+ * compaction and are archived, like aborted and empty batches. Returns the number of offsets acquired; -1: no
+ * memory. */
 int64_t share_window_acquire(struct share_window *window, struct share_acquisition *acquisition, int64_t read_offset,
                              const struct share_log_batch *batches, int32_t count, int64_t now_ms);
 

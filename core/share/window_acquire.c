@@ -57,6 +57,27 @@ static bool acquire_archive(struct share_window *window, int64_t first, int64_t 
     return true;
 }
 
+static int64_t batch_record_count(const struct share_log_batch *batch)
+{
+    return batch->last - batch->first + 1 - batch->removed_count;
+}
+
+/* A client spends memory or a fetch on each acquired offset, so it gets none that are known to have no record for
+ * it. False: no memory. */
+static bool acquire_archive_unreadable(struct share_window *window, int64_t read_offset,
+                                       const struct share_log_batch *batches, int32_t count)
+{
+    int64_t first = read_offset;
+    for (const struct share_log_batch *batch = batches; batch != batches + count; batch++) {
+        if (batch->is_aborted || batch_record_count(batch) == 0)
+            continue;
+        if (!acquire_archive(window, first, batch->first - 1))
+            return false;
+        first = batch->last + 1;
+    }
+    return acquire_archive(window, first, batches[count - 1].last);
+}
+
 /* Locks offsets of one run, or behind the window, and returns their run. NULL ends the acquisition. */
 static struct share_run *acquire_lock(struct acquire *acquire, int64_t first, int64_t last)
 {
@@ -87,12 +108,14 @@ static int64_t acquire_new(struct acquire *acquire, int64_t first, int64_t limit
 {
     const struct share_acquisition *acquisition = acquire->acquisition;
     int64_t last = first + offset_min(wanted - 1, limit - first);
-    if (!acquisition->is_record_limit) {
-        int64_t cut = acquisition->batch_size > 0 ? offset_min(last, first + acquisition->batch_size - 1) : last;
-        while (acquire->batch != acquire->last_batch && acquire->batch->last < cut)
-            acquire->batch++;
+    if (!acquisition->is_record_limit && acquisition->batch_size > 0)
+        last = offset_min(last, first + acquisition->batch_size - 1);
+    while (acquire->batch != acquire->last_batch && acquire->batch->last < last)
+        acquire->batch++;
+    /* The rest of a compacted batch also fits a record limit if the whole batch has few enough records. */
+    int64_t offsets_before = offset_max(acquire->batch->first - first, 0);
+    if (!acquisition->is_record_limit || offsets_before + batch_record_count(acquire->batch) <= wanted)
         last = offset_min(acquire->batch->last, limit);
-    }
     struct share_run *run = acquire_lock(acquire, first, last);
     if (run != NULL) {
         run->batch_first = first;
@@ -170,10 +193,7 @@ int64_t share_window_acquire(struct share_window *window, struct share_acquisiti
                               .last_batch = &batches[count - 1],
                               .lock_until_ms = now_ms + window->rules.lock_ms};
     ASSERT(count > 0 && read_offset <= window->end_offset);
-    bool has_memory = acquire_archive(window, read_offset, batches[0].first - 1);
-    for (int32_t i = 0; has_memory && i < count; i++)
-        if (batches[i].is_aborted) /* with the gap before it, which would be acquired without any data */
-            has_memory = acquire_archive(window, i == 0 ? batches[0].first : batches[i - 1].last + 1, batches[i].last);
+    bool has_memory = acquire_archive_unreadable(window, read_offset, batches, count);
     int64_t at = offset_max(batches[0].first, window->start_offset);
     while (has_memory && !acquire.is_over && acquisition->max_records > 0 && at <= acquire.last_batch->last)
         at = acquire_at(&acquire, at);

@@ -102,6 +102,15 @@ struct topic handler_topic(const char *name, int partitions, const char *setting
     return (struct topic){.name = topic.name, .id = response.topics.items[0].topic_id};
 }
 
+void handler_configure(const struct topic *topic, const char *key, const char *value)
+{
+    handler_commit(&(struct meta_record){.type = META_CONFIG,
+                                         .config = {.resource_type = CONFIG_RESOURCE_TOPIC,
+                                                    .resource_name = topic->name,
+                                                    .name = slice_from_string(key),
+                                                    .value = slice_from_string(value)}});
+}
+
 struct slice handler_batch(struct slice key, struct slice value, const struct batch_header *header)
 {
     struct batch_builder builder;

@@ -50,6 +50,7 @@ struct topic {
 };
 /* setting: NULL or "key=value". */
 struct topic handler_topic(const char *name, int partitions, const char *setting);
+void handler_configure(const struct topic *topic, const char *key, const char *value);
 
 /* One uncompressed batch; header: producer and attributes, or NULL. */
 struct slice handler_batch(struct slice key, struct slice value, const struct batch_header *header);

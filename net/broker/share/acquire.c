@@ -138,6 +138,14 @@ static bool acquire_is_aborted(const struct partition_read *read, const struct b
     return false;
 }
 
+/* The header of a message of the formats 0 and 1 has no record count. */
+static int64_t acquire_removed_count(const struct batch_header *header)
+{
+    int64_t offset_count = (int64_t)header->last_offset_delta + 1;
+    bool is_known = header->magic == BATCH_MAGIC && header->record_count >= 0 && header->record_count <= offset_count;
+    return is_known ? offset_count - header->record_count : 0;
+}
+
 enum scan_step { SCAN_MORE, SCAN_ENOUGH, SCAN_CORRUPT, SCAN_NO_MEMORY, SCAN_UNREADABLE };
 
 static enum scan_step acquire_add_batch(struct share_acquire *acquire, const struct batch_header *header)
@@ -167,10 +175,13 @@ static enum scan_step acquire_add_batch(struct share_acquire *acquire, const str
                                  .last = batch_last_offset(header),
                                  .pos = (uint32_t)acquire->_scanned_bytes,
                                  .size = (uint32_t)header->size,
+                                 .removed_count = acquire_removed_count(header),
                                  .is_aborted = acquire_is_aborted(read, header)};
     acquire->_scanned_bytes += header->size;
-    return batch_last_offset(header) >= acquire->_last_offset || acquire->_scanned_bytes == read->length ? SCAN_ENOUGH
-                                                                                                         : SCAN_MORE;
+    /* Empty batches that follow each other are archived with one write. */
+    bool is_empty = acquire_removed_count(header) > header->last_offset_delta;
+    bool has_enough = batch_last_offset(header) >= acquire->_last_offset && !is_empty;
+    return has_enough || acquire->_scanned_bytes == read->length ? SCAN_ENOUGH : SCAN_MORE;
 }
 
 /* Takes the headers in bytes that begin where the scan stands. */

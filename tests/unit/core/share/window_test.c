@@ -36,7 +36,7 @@ static void load(void)
         model.records[i].holder = 0;
 }
 
-/* Batches of 1 to 12 records, of which some are aborted and some were removed by compaction. */
+/* Batches of 1 to 12 records, of which some are aborted. Compaction has removed some, and emptied others. */
 static void begin(uint64_t seed)
 {
     model = (struct model){0};
@@ -45,9 +45,10 @@ static void begin(uint64_t seed)
     for (int64_t first = 0, last; (last = first + (int64_t)prng_below(&model.prng, 12)) < OFFSETS; first = last + 1) {
         uint64_t kind = prng_below(&model.prng, 10);
         if (kind > 0)
-            model.log[model.log_count++] = (struct share_log_batch){first, last, .is_aborted = kind == 1};
+            model.log[model.log_count++] = (struct share_log_batch){
+                first, last, .removed_count = kind == 2 ? last - first + 1 : 0, .is_aborted = kind == 1};
         for (int64_t at = first; at <= last; at++)
-            model.records[at].is_visible = kind > 1;
+            model.records[at].is_visible = kind > 2;
     }
     load();
 }
@@ -75,14 +76,6 @@ static int64_t acquire(struct share_acquisition *acquisition)
     return share_window_acquire(&model.window, acquisition, first, &model.log[from], to - from + 1, model.now_ms);
 }
 
-static bool is_aborted(int64_t offset)
-{
-    for (int32_t i = 0; i < model.log_count; i++)
-        if (model.log[i].first <= offset && offset <= model.log[i].last)
-            return model.log[i].is_aborted;
-    return false;
-}
-
 static void fetch(uint64_t member)
 {
     struct share_acquired_records ranges[RANGES];
@@ -94,7 +87,7 @@ static void fetch(uint64_t member)
         assert_in_range(ranges[i].delivery_count, 1, DELIVERY_LIMIT);
         assert_true(i == 0 || ranges[i].first_offset > ranges[i - 1].last_offset);
         for (int64_t at = ranges[i].first_offset; at <= ranges[i].last_offset; at++) {
-            assert_false(model.records[at].is_finished || is_aborted(at));
+            assert_true(model.records[at].is_visible && !model.records[at].is_finished);
             assert_true(model.records[at].holder == 0 || model.records[at].until_ms <= model.now_ms);
             model.records[at].holder = member;
             model.records[at].until_ms = model.now_ms + LOCK_MS;
@@ -209,6 +202,39 @@ static void a_batch_that_keeps_failing_comes_in_ever_smaller_parts(void **state)
     end();
 }
 
+static void assert_acquires(int32_t max_records, bool is_record_limit, int64_t first, int64_t last)
+{
+    struct share_acquired_records ranges[RANGES];
+    struct share_acquisition acquisition = {1, max_records, max_records, is_record_limit, ranges, 0, RANGES};
+    assert_int_equal(acquire(&acquisition), last - first + 1);
+    assert_int_equal(ranges[0].first_offset, first);
+}
+
+static void a_gap_that_compaction_left_is_archived_and_not_acquired(void **state)
+{
+    int8_t accept = SHARE_ACCEPT;
+    begin(1);
+    model.log[0] = (struct share_log_batch){.first = 0, .last = 0};
+    model.log[1] = (struct share_log_batch){.first = 300, .last = 301};
+    model.log_count = 2;
+    assert_acquires(20, false, 0, 0);
+    assert_int_equal(acknowledge(1, 0, &accept, 1), KAFKA_ERROR_NONE);
+    write_step(true);
+    write_step(true);
+    assert_acquires(20, false, 300, 301);
+    end();
+}
+
+static void a_record_limit_counts_the_records_of_a_compacted_batch_and_not_its_offsets(void **state)
+{
+    begin(1);
+    model.log[0] = (struct share_log_batch){.first = 0, .last = 19, .removed_count = 18};
+    model.log_count = 1;
+    assert_acquires(1, true, 0, 0);
+    assert_acquires(2, true, 1, 19);
+    end();
+}
+
 static void overlapping_batches_combine_by_count_and_then_by_state(void **state)
 {
     enum { SPAN = 40, COUNT = 7 };
@@ -251,6 +277,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_record_is_delivered_and_none_after_its_end),
         cmocka_unit_test(a_batch_that_keeps_failing_comes_in_ever_smaller_parts),
+        cmocka_unit_test(a_gap_that_compaction_left_is_archived_and_not_acquired),
+        cmocka_unit_test(a_record_limit_counts_the_records_of_a_compacted_batch_and_not_its_offsets),
         cmocka_unit_test(overlapping_batches_combine_by_count_and_then_by_state),
         cmocka_unit_test(a_key_is_placed_by_the_java_hash_of_its_text),
     };

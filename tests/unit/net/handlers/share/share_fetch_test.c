@@ -285,6 +285,23 @@ static void produce_in(struct transaction *transaction)
     sender_close(sender);
 }
 
+static void the_empty_batches_of_a_compacted_topic_cost_no_fetch(void **state)
+{
+    topic = handler_topic("compacted", 1, "cleanup.policy=compact");
+    handler_configure(&topic, "segment.ms", "1000");
+    share_test_initialize(&topic, 0, 1, 0);
+    for (int32_t i = 0; i < 4; i++) /* all have the same key; the producer's headers stay */
+        share_test_produce(&topic, 0, 1000, &(struct batch_header){.producer_id = 7, .base_sequence = 1000 * i});
+    produce(1, 1);
+    client_pause(&handler.client, 2000);
+    produce(1, 1);
+    client_pause(&handler.client, 40000);
+    share_test_join(&a, "a", &topic, 1);
+    a.request.max_records = 1;
+    a.request.share_acquire_mode = 1; /* record_limit */
+    assert_string_equal(share_test_fetch(&a), "4000-4000/1");
+}
+
 static void read_committed_hides_aborted_records_and_stops_at_an_open_transaction(void **state)
 {
     enum { ABORTED = 20 }; /* more than the first read has room for */
@@ -456,6 +473,7 @@ int main(void)
         SHARE_TEST(altered_offsets_fence_the_leaders_state, open_one),
         SHARE_TEST(deleted_records_are_skipped, open_one),
         SHARE_TEST(deleting_the_records_of_a_full_window_wakes_a_waiting_fetch, open_one),
+        SHARE_TEST(the_empty_batches_of_a_compacted_topic_cost_no_fetch, open_one),
         SHARE_TEST(read_committed_hides_aborted_records_and_stops_at_an_open_transaction, open_one),
         SHARE_TEST(partitions_that_cannot_be_read_have_errors_of_their_own, open_one),
         SHARE_TEST(a_session_beyond_the_limit_is_refused_after_its_wait, open_few_sessions),
