@@ -39,7 +39,16 @@ static bool find_in_records(struct log_find *find, const struct batch_header *he
     return found;
 }
 
-/* In the job: unpacked in the job's memory, as far as any batch may unfold. */
+/* For a batch whose records are not read: its first offset is the result, so that no record is missed. */
+static bool find_whole_batch(struct log_find *find, const struct batch_header *header, int64_t first_offset)
+{
+    find->offset = first_offset < find->_plan->start_offset ? find->_plan->start_offset : first_offset;
+    find->timestamp = header->max_timestamp;
+    find->leader_epoch = header->leader_epoch;
+    return true;
+}
+
+/* In the job, and decompressed in its memory. */
 static bool find_in_batch(struct log_find *find, const struct batch_header *header, const uint8_t *batch)
 {
     enum compress_codec codec = (enum compress_codec)(header->attributes & BATCH_CODEC_MASK);
@@ -48,25 +57,20 @@ static bool find_in_batch(struct log_find *find, const struct batch_header *head
     if (codec == COMPRESS_NONE)
         return find_in_records(find, header, body);
     compress_buffer_init(&unpacked, io_job_mem(&find->_job));
-    find->err = compress_unpack(codec, body, batch_unpacked_limit(body.length), &unpacked);
+    find->err = compress_unpack(codec, body, BATCH_UNPACKED_MAX_BYTES, &unpacked);
     bool found = find->err == ERR_OK && find_in_records(find, header, slice_of(unpacked.data, unpacked.length));
     compress_buffer_fini(&unpacked);
-    if (find->err == ERR_LIMIT)
-        find->err = ERR_CORRUPT; /* a bomb: no consumer could read it either */
-    return found;
+    if (find->err != ERR_LIMIT)
+        return found;
+    find->err = ERR_OK;
+    return find_whole_batch(find, header, header->base_offset);
 }
 
-/* Of formats 0 and 1. A compressed set is not opened: its first offset is the answer, so that no record is missed. */
+/* Of formats 0 and 1. A compressed set is not opened. */
 static bool find_message(struct log_find *find, const struct batch_header *header)
 {
-    const struct log_find_plan *plan = find->_plan;
     bool is_set = (header->attributes & BATCH_CODEC_MASK) != 0;
-    find->offset = is_set ? plan->next_offset : header->base_offset;
-    if (find->offset < plan->start_offset)
-        find->offset = plan->start_offset;
-    find->timestamp = header->max_timestamp;
-    find->leader_epoch = header->leader_epoch;
-    return true;
+    return find_whole_batch(find, header, is_set ? find->_plan->next_offset : header->base_offset);
 }
 
 /* The batches of one buffer. Moves plan->pos; false: it did not, or the search is over. *need: the size of a batch that

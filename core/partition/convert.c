@@ -2,12 +2,15 @@
 #include "core/partition/validate.h"
 #include "core/wire/error.h"
 
-/* Above what the batch may unfold to, by what the worst codec adds to bytes that it cannot pack. */
+/* An estimate that is enough for every codec but zstd, and includes what the worst codec adds to bytes that it cannot
+ * compress. After a run whose result did not fit, it is the size of that result. */
 size_t partition_convert_bytes(const struct partition_append *append)
 {
-    enum { SLACK_BYTES = 4096 };
+    enum { SLACK_BYTES = 4096, GZIP_BEST_RATIO = 1032 };
+    if (append->convert->length > 0)
+        return append->convert->length;
     bool packed = (append->header.attributes & BATCH_CODEC_MASK) != COMPRESS_NONE;
-    size_t unpacked = packed ? batch_unpacked_limit(append->length) : append->length;
+    size_t unpacked = packed ? size_min(append->length * GZIP_BEST_RATIO, BATCH_UNPACKED_MAX_BYTES) : append->length;
     return size_min(unpacked + unpacked / 6, (size_t)append->convert->rules.max_bytes) + SLACK_BYTES;
 }
 
@@ -26,10 +29,10 @@ void partition_convert(struct partition_append *append, struct mem *mem)
     if (convert->accepted) {
         result = converted.data;
         convert->length = converted.data == batch.data ? 0 : converted.length;
-        ASSERT(convert->length <= convert->capacity);
+    } else { /* the beginning of a list of errors is enough */
+        convert->length = size_min(convert->length, convert->capacity);
     }
-    convert->length = size_min(convert->length, convert->capacity); /* of a list of errors the beginning is enough */
-    if (convert->length > 0)
+    if (convert->length > 0 && convert->length <= convert->capacity)
         memcpy(convert->buffer, result, convert->length);
     arena_fini(&arena);
 }
@@ -38,6 +41,7 @@ bool partition_convert_finish(struct partition_append *append, struct arena *are
 {
     struct partition_convert *convert = append->convert;
     struct batch_verdict *verdict = &convert->verdict;
+    ASSERT(convert->length <= convert->capacity);
     void *kept = convert->length == 0 ? NULL : arena_copy(arena, convert->buffer, convert->length);
     bool remembered = kept != NULL || convert->length == 0;
     append->convert = NULL;

@@ -2,18 +2,6 @@
 
 #include "core/wire/error.h"
 
-enum {
-    UNPACKED_RATIO = 1100,
-    UNPACKED_FLOOR_BYTES = 1 << 16,
-    UNPACKED_CEILING_BYTES = 64 << 20,
-};
-
-size_t batch_unpacked_limit(size_t packed_bytes)
-{
-    size_t by_ratio = size_min(packed_bytes, UNPACKED_CEILING_BYTES) * UNPACKED_RATIO;
-    return size_min(size_max(by_ratio, UNPACKED_FLOOR_BYTES), UNPACKED_CEILING_BYTES);
-}
-
 static bool refuse(struct batch_verdict *verdict, int16_t error, const char *message)
 {
     *verdict = (struct batch_verdict){.error = error, .message = message};
@@ -25,7 +13,7 @@ static bool refuse_err(struct batch_verdict *verdict, enum err err)
     if (err == ERR_NO_MEMORY)
         return refuse(verdict, KAFKA_ERROR_KAFKA_STORAGE_ERROR, "No memory to unpack the record batch.");
     if (err == ERR_LIMIT)
-        return refuse(verdict, KAFKA_ERROR_MESSAGE_TOO_LARGE, "The record batch unpacks to more than is accepted.");
+        return refuse(verdict, KAFKA_ERROR_MESSAGE_TOO_LARGE, "The record batch decompresses to more than 64 MiB.");
     /* As Kafka. A CORRUPT_MESSAGE would be sent again and again, but the checksum says that it came as it was. */
     return refuse(verdict, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, "The compressed records of the batch cannot be unpacked.");
 }
@@ -89,7 +77,7 @@ bool batch_convert(struct slice batch, const struct batch_rules *rules, enum com
     compress_buffer_init(&unpacked, arena->mem);
     bool accepted = true;
     if (packed_with != COMPRESS_NONE) {
-        enum err err = compress_unpack(packed_with, packed, batch_unpacked_limit(packed.length), &unpacked);
+        enum err err = compress_unpack(packed_with, packed, BATCH_UNPACKED_MAX_BYTES, &unpacked);
         body = slice_of(unpacked.data, unpacked.length);
         accepted = err == ERR_OK || refuse_err(verdict, err);
     }

@@ -4,7 +4,7 @@
  * those of an uncompressed one, and with another codec asked for the batch is built again: same records, same base
  * timestamp, producer and sequence, new attributes, maximum timestamp and CRC.
  *
- * Invariants: at most batch_unpacked_limit() bytes are unpacked, so that a bomb is refused at a known price; the
+ * Invariants: at most BATCH_UNPACKED_MAX_BYTES are unpacked, so that a bomb is refused at a known price; the
  * batch given is never changed. Pure; any core, but slow:
  * see docs/decisions/compressed-batches.md for what it costs.
  * Memory: everything from the arena's mem; the new batch stays in the arena, the rest is given back before it returns.
@@ -16,8 +16,8 @@
 #include "core/wire/batch.h"
 #include "core/wire/compress.h"
 
-/* How far a batch of packed_bytes may unfold: the format's own ratios fit (gzip's best is 1032), a bomb does not. */
-size_t batch_unpacked_limit(size_t packed_bytes);
+/* The largest decompressed size of a batch's records. The ratio is not limited: zstd reaches 30,000 on valid data. */
+enum { BATCH_UNPACKED_MAX_BYTES = 64 << 20 };
 
 /* batch: passed batch_check with these rules, which filled *header. codec: the one to pack with; the batch's own only
  * checks. level: as compress_pack takes it. True: *converted is the batch to store (`batch` itself when the codec

@@ -154,7 +154,7 @@ enum err batch_retain(struct batch_retain *retain, struct slice batch, const str
     compress_buffer_init(&unpacked, out->mem);
     enum err err = ERR_OK;
     if (codec != COMPRESS_NONE && header->record_count > 0) {
-        err = compress_unpack(codec, packed, batch_unpacked_limit(packed.length), &unpacked);
+        err = compress_unpack(codec, packed, BATCH_UNPACKED_MAX_BYTES, &unpacked);
         survey.body = slice_of(unpacked.data, unpacked.length);
     }
     if (err == ERR_OK && (size_t)header->record_count > survey.body.length) /* no record is that short */

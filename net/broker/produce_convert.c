@@ -17,8 +17,12 @@ static void convert_job_done(struct io_job *job)
     struct partition_append *append = convert->_now;
     uint8_t *buffer = append->convert->buffer;
     size_t capacity = append->convert->capacity;
-    bool accepted = partition_convert_finish(append, convert->arena);
-    MAYBE(accepted); /* if not, the error is in the append */
+    if (append->convert->length > capacity) { /* it is converted again, with a buffer of that length */
+        list_push_front(&convert->appends, &append->link);
+    } else {
+        bool accepted = partition_convert_finish(append, convert->arena);
+        MAYBE(accepted); /* if not, the error is in the append */
+    }
     mem_free(io_mem(lane->io), buffer, capacity);
     lane->running--;
     if (list_empty(&convert->appends))

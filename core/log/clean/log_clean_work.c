@@ -114,7 +114,7 @@ static enum err map_batch(struct log_clean *clean, const struct batch_header *he
         struct compress_buffer plain;
         compress_buffer_init(&plain, io_job_mem(&clean->_job));
         if (codec != COMPRESS_NONE) {
-            err = compress_unpack(codec, body, batch_unpacked_limit(body.length), &plain);
+            err = compress_unpack(codec, body, BATCH_UNPACKED_MAX_BYTES, &plain);
             body = slice_of(plain.data, plain.length);
         }
         if (err == ERR_OK)

@@ -1,4 +1,5 @@
 /* Produce, from its frame to its answer: what a producer is told of a batch that is taken, and of each that is not. */
+#include "core/wire/batch_convert.h"
 #include "tests/support/handler_test.h"
 
 static void each_batch_is_told_where_it_lies(void **state)
@@ -86,6 +87,65 @@ static void a_producer_that_leaves_out_a_sequence_is_refused(void **state)
                      KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
+/* One record of zeros. */
+static struct slice zstd_batch(size_t value_bytes)
+{
+    void *zeros = calloc(1, value_bytes), *bytes = malloc(value_bytes + 1000);
+    struct batch_builder builder;
+    struct compress_buffer out;
+    batch_builder_init(&builder, bytes, value_bytes + 1000);
+    assert_true(batch_builder_add(&builder, 1000, SLICE_LITERAL("k"), slice_of(zeros, value_bytes), SLICE_NULL, 0));
+    struct slice plain = batch_builder_finish(&builder, NULL);
+    compress_buffer_init(&out, handler.arena.mem);
+    assert_int_equal(compress_pack(COMPRESS_NONE, 0, slice_of(plain.data, BATCH_HEADER_BYTES), &out), ERR_OK);
+    struct slice body = slice_of(plain.data + BATCH_HEADER_BYTES, plain.length - BATCH_HEADER_BYTES);
+    assert_int_equal(compress_pack(COMPRESS_ZSTD, INT32_MIN, body, &out), ERR_OK);
+    batch_set_codec(out.data, out.length, COMPRESS_ZSTD);
+    batch_set_max_timestamp(out.data, out.length, 1000);
+    struct slice batch = slice_of(arena_copy(&handler.arena, out.data, out.length), out.length);
+    compress_buffer_fini(&out);
+    free(zeros);
+    free(bytes);
+    return batch;
+}
+
+static int64_t offset_for_time(const struct topic *topic, int64_t timestamp)
+{
+    struct list_offsets_request_list_offsets_partition partition = {.current_leader_epoch = -1, .timestamp = timestamp};
+    struct list_offsets_request_list_offsets_topic data = {.name = topic->name, .partitions = {&partition, 1}};
+    struct list_offsets_request request = {.replica_id = -1, .topics = {&data, 1}};
+    struct list_offsets_response response;
+    handler_ask(API_LIST_OFFSETS, &request, &response);
+    assert_int_equal(response.topics.items[0].partitions.items[0].error_code, KAFKA_ERROR_NONE);
+    return response.topics.items[0].partitions.items[0].offset;
+}
+
+static void a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio(void **state)
+{
+    struct slice batch = zstd_batch(900000);
+    assert_true(batch.length < 900000 / 5000);
+    struct topic plain = handler_topic("plain", 1, "compression.type=uncompressed");
+    assert_int_equal(handler_produce(&plain, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    assert_true(handler_fetch(&plain, 0, 0, 0)->records.data.length > 900000);
+    struct topic compacted = handler_topic("compacted", 1, "cleanup.policy=compact");
+    handler_configure(&compacted, "segment.ms", "1000");
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(handler_produce(&compacted, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(offset_for_time(&compacted, 1), 0);
+    assert_int_equal(handler_produce(&compacted, 0, handler_text("in the next segment"), 1)->error_code, 0);
+    client_pause(&handler.client, 40000);
+    assert_int_equal(offset_for_time(&compacted, 1), 1);
+}
+
+static void a_batch_that_is_too_large_to_decompress_is_found_by_its_first_offset(void **state)
+{
+    struct slice batch = zstd_batch(BATCH_UNPACKED_MAX_BYTES + 1);
+    struct topic topic = handler_topic("t", 1, NULL), compacted = handler_topic("c", 1, "cleanup.policy=compact");
+    assert_int_equal(handler_produce(&compacted, 0, batch, 1)->error_code, KAFKA_ERROR_MESSAGE_TOO_LARGE);
+    assert_int_equal(handler_produce(&topic, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(offset_for_time(&topic, 1), 0);
+}
+
 static void a_transactional_batch_needs_a_transactional_id(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
@@ -106,6 +166,8 @@ int main(void)
         HANDLER_TEST(a_compacted_topic_names_the_record_without_a_key),
         HANDLER_TEST(acks_are_none_one_or_all),
         HANDLER_TEST(a_producer_that_leaves_out_a_sequence_is_refused),
+        HANDLER_TEST(a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio),
+        HANDLER_TEST(a_batch_that_is_too_large_to_decompress_is_found_by_its_first_offset),
         HANDLER_TEST(a_transactional_batch_needs_a_transactional_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
