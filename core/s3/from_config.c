@@ -30,6 +30,7 @@ bool s3_settings_from_config(const struct broker_config *config, struct arena *a
         .storage_class = config->rsm_storage_class,
         .ca_file = config->ringmain_tier_ca_file,
         .skips_certificate_check = !config->rsm_certificate_check_enabled,
+        .is_read_only = config->ringmain_tier_read_only,
         .access_key_id = config->rsm_access_key_id,
         .secret_access_key = config->rsm_secret_access_key,
         .session_token = config->rsm_session_token,

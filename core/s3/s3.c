@@ -91,6 +91,12 @@ static void s3_call_attempt(struct s3_call *call, enum s3_credentials_state keys
     struct s3_client *client = call->client;
     struct s3_verdict verdict;
     list_push_back(&client->active, &call->link);
+    if (client->settings->is_read_only && (call->operation == S3_PUT || call->operation == S3_DELETE)) {
+        s3_verdict_set(&verdict, ERR_ACCESS, S3_RETRY_NEVER,
+                       "nothing is written to the bucket or deleted from it, because ringmain.tier.read.only is set");
+        s3_call_conclude(call, &verdict);
+        return;
+    }
     if (keys == S3_CREDENTIALS_UNAVAILABLE) {
         s3_verdict_set(&verdict, ERR_AUTHENTICATION, S3_RETRY_BRIEFLY, "%s", client->credentials.why);
         s3_call_conclude(call, &verdict);

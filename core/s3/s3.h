@@ -13,7 +13,7 @@
  *   ERR_LIMIT           s3_get_whole: the object is larger than the buffer; object_bytes has its size if that is known
  *   ERR_INVALID         the bucket does not exist, is in another region, or the request was refused as malformed
  *   ERR_AUTHENTICATION  there are no credentials, or they are wrong
- *   ERR_ACCESS          the credentials lack a permission
+ *   ERR_ACCESS          the credentials lack a permission, or the settings are read-only
  *   ERR_TLS             the server's certificate is not trusted
  *   ERR_UNSUPPORTED     libcurl is not installed
  *   others              the store is unavailable. A PUT or DELETE that failed or was canceled may still take effect

@@ -25,6 +25,7 @@ struct s3_settings {
     const char *storage_class; /* NULL: the bucket's default */
     const char *ca_file;       /* PEM; NULL: AWS_CA_BUNDLE, the system's certificate authorities */
     bool skips_certificate_check;
+    bool is_read_only; /* every PUT and DELETE fails with ERR_ACCESS, and is not sent */
 
     /* Without these, AWS's usual sources are tried in order (core/s3/credentials.h). */
     const char *access_key_id, *secret_access_key, *session_token;

@@ -34,6 +34,7 @@ static void bucket_begin_round_in(struct bucket *bucket, int64_t delay_ms)
 
 static void bucket_set_owner(struct bucket *bucket, enum tiering_block block)
 {
+    block = bucket->is_read_only ? TIERING_READ_ONLY : block;
     bucket->is_owner = block == TIERING_UNBLOCKED;
     tiering_set_block(bucket->tiering, block);
 }
@@ -124,7 +125,7 @@ static void bucket_owner_done(struct s3_request *request)
     struct backup_owner owner;
     if (request->err != ERR_OK && request->err != ERR_NOT_FOUND && request->err != ERR_LIMIT)
         bucket_end_round(bucket, request->err, request->why);
-    else if (uuid_is_zero(bucket->id)) /* this round has only tried the settings */
+    else if (uuid_is_zero(bucket->id) || bucket->is_read_only) /* this round has only tried the settings */
         bucket_end_round(bucket, ERR_OK, "");
     else if (request->err == ERR_NOT_FOUND)
         bucket_claim(bucket);
@@ -179,9 +180,18 @@ void bucket_apply(struct bucket *bucket, const struct image *image)
     struct uuid id = catalog == NULL ? UUID_ZERO : catalog->id;
     bool writes_metadata =
         catalog != NULL && catalog->partition_count > 0 && catalog->partitions[0].leader == image->node_id;
-    if (!uuid_equal(id, bucket->id))
+    bool is_read_only =
+        tiering_settings(bucket->tiering)->is_read_only || (catalog != NULL && catalog->config.remote_log_copy_disable);
+    bool has_changed = !uuid_equal(id, bucket->id) || is_read_only != bucket->is_read_only;
+    if (is_read_only && !bucket->is_read_only)
+        DIAG(bucket->node->io, DIAG_INFO, "the bucket of tiered storage is only read; nothing is uploaded or deleted",
+             "setting=\"%s\"",
+             tiering_settings(bucket->tiering)->is_read_only ? "ringmain.tier.read.only"
+                                                             : "remote.log.copy.disable of " CATALOG_TOPIC);
+    bucket->is_read_only = is_read_only;
+    if (has_changed)
         bucket_set_owner(bucket, TIERING_OWNER_UNKNOWN);
-    bucket->is_due |= !uuid_equal(id, bucket->id) || (writes_metadata && !bucket->writes_metadata);
+    bucket->is_due |= has_changed || (writes_metadata && !bucket->writes_metadata);
     bucket->image = image;
     bucket->id = id;
     bucket->writes_metadata = writes_metadata;

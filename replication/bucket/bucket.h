@@ -7,6 +7,10 @@
  * The owner object guards against mistakes. It is not a lock: a cluster notices a new owner only at its next backup.
  * Because reading it comes first, a wrong bucket, region, secret or certificate is logged here, once.
  *
+ * A broker only reads the bucket, whoever owns it, if ringmain.tier.read.only is set or __remote_log_metadata has
+ * remote.log.copy.disable=true. The latter is part of the metadata, so it also protects the bucket from a rehearsed
+ * restore that is started with another configuration file, or that other nodes join.
+ *
  * Core: control shard. Memory: io_mem of that shard. Errors: everything is retried.
  */
 #ifndef RINGMAIN_REPLICATION_BUCKET_BUCKET_H

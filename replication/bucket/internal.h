@@ -54,7 +54,7 @@ struct bucket {
     const char *prefix;
 
     struct uuid id; /* of __remote_log_metadata; zero: it does not exist */
-    bool is_owner, writes_metadata, is_stopping;
+    bool is_owner, writes_metadata, is_read_only, is_stopping;
     bool is_busy, is_due; /* a round is running; another one follows it at once */
     int call_count;       /* that are running on any shard */
     int64_t retry_ms;

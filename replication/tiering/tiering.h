@@ -53,8 +53,14 @@ bool tiering_is_stopped(const struct tiering *tiering);                 /* no lo
 void tiering_close(struct tiering *tiering); /* when it is stopped or never ran, before the data shards are closed */
 
 /* While the bucket may belong to another cluster, no object is uploaded or deleted. Retention goes on while
- * the owner is only unknown, as during an outage of the store. */
-enum tiering_block { TIERING_UNBLOCKED, TIERING_OWNER_UNKNOWN, TIERING_FOREIGN_OWNER };
+ * the owner is only unknown, as during an outage of the store, and on a read-only broker. */
+enum tiering_block {
+    TIERING_UNBLOCKED,
+    TIERING_OWNER_UNKNOWN,
+    TIERING_FOREIGN_OWNER,
+    TIERING_READ_ONLY,
+    TIERING_OTHER_LOCATION, /* this broker's bucket, prefix or endpoint is not the cluster's */
+};
 void tiering_set_block(struct tiering *tiering, enum tiering_block block);
 
 /* The invalid records that this broker has read in one partition of __remote_log_metadata. */

@@ -127,12 +127,16 @@ static bool upload_is_paused(const struct tier_partition *owner)
 
 const char *upload_obstacle(const struct tier_worker *worker, const struct partition *partition, int64_t offset)
 {
+    static const char *const blocks[] = {[TIERING_OWNER_UNKNOWN] = "checking the bucket's owner",
+                                         [TIERING_FOREIGN_OWNER] = "the bucket belongs to another cluster",
+                                         [TIERING_READ_ONLY] = "the broker only reads the bucket",
+                                         [TIERING_OTHER_LOCATION] = "the bucket or prefix is not the cluster's"};
+    enum tiering_block block = worker_block(worker);
     struct log_sealed segment;
     if (!partition->leads)
         return "follower";
-    if (worker_block(worker) != TIERING_UNBLOCKED)
-        return worker_block(worker) == TIERING_FOREIGN_OWNER ? "the bucket belongs to another cluster"
-                                                             : "checking the bucket's owner";
+    if (block != TIERING_UNBLOCKED)
+        return blocks[block];
     if (partition->config->remote_log_copy_disable)
         return "remote.log.copy.disable is set";
     if (!worker_catalog_is_fresh(worker, partition->topic_id, partition->index))

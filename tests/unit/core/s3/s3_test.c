@@ -303,6 +303,22 @@ static void a_failed_allocation_is_retried_or_reported(void **state)
     }
 }
 
+static void a_read_only_client_sends_no_put_or_delete(void **state)
+{
+    struct fixture f;
+    struct call call;
+    char buffer[8];
+    fixture_open(&f, 1);
+    assert_int_equal(fixture_put(&f, &call, "k", "old"), ERR_OK);
+    f.settings.is_read_only = true;
+    assert_int_equal(fixture_put(&f, &call, "k", "new"), ERR_ACCESS);
+    assert_int_equal(fixture_wait(&f, &call, s3_delete(f.client, call_init(&call), "k")), ERR_ACCESS);
+    assert_non_null(strstr(call.why, "ringmain.tier.read.only"));
+    assert_int_equal(fixture_wait(&f, &call, s3_get_whole(f.client, call_init(&call), "k", buffer, 8)), ERR_OK);
+    assert_memory_equal(buffer, "old", 3);
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,6 +330,7 @@ int main(void)
         cmocka_unit_test(a_listing_has_every_key_of_its_prefix_once),
         cmocka_unit_test(a_file_is_stored_only_with_its_checksum),
         cmocka_unit_test(paced_uploads_do_not_delay_a_read),
+        cmocka_unit_test(a_read_only_client_sends_no_put_or_delete),
         cmocka_unit_test(a_callback_may_close_the_client),
         cmocka_unit_test(a_failed_allocation_is_retried_or_reported),
     };

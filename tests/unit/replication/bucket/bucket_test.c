@@ -102,6 +102,50 @@ static void the_prefix_of_another_cluster_is_left_alone(void **state)
     assert_int_equal(object_count(), 3 * 3);
 }
 
+static void create_with_remote_records(int count)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=-1"));
+    produce(count);
+    pass(SETTLE_MS);
+    assert_int_equal(status().local_start_offset, count);
+}
+
+static void expect_only_reads_of_three_remote_records(void)
+{
+    const struct sim_store_stats before = *sim_store_stats(handler.host.sim);
+    produce(3);
+    delete_records(&topic, 1);
+    pass(SETTLE_MS);
+    expect_readable(1, 6);
+    assert_int_equal(status().local_start_offset, 3);
+    assert_string_equal(status().copy_state, "the broker only reads the bucket");
+    assert_null(problem());
+    delete_topic();
+    pass(SETTLE_MS);
+    restart();
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, before.puts);
+    assert_int_equal(sim_store_stats(handler.host.sim)->deletes, before.deletes);
+}
+
+static void a_read_only_broker_reads_the_prefix_of_another_cluster(void **state)
+{
+    char text[BACKUP_OWNER_BYTES];
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.read.only=true");
+    sim_store_put(handler.host.sim, BACKUP_OWNER,
+                  backup_owner_format(&(struct backup_owner){"other", .id = topic.id}, text));
+    expect_only_reads_of_three_remote_records();
+}
+
+static void a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner(void **state)
+{
+    create_with_remote_records(3);
+    alter_catalog(SETTINGS("remote.log.copy.disable=true"));
+    sim_store_delete(handler.host.sim, BACKUP_OWNER);
+    restart();
+    expect_only_reads_of_three_remote_records();
+}
+
 static void a_broker_stops_while_the_store_stalls(void **state)
 {
     create(SETTINGS(TIERED, SMALL));
@@ -141,6 +185,8 @@ int main(void)
         TIERING_TEST(a_backup_follows_changes_and_is_not_written_without_any),
         TIERING_TEST(the_backup_of_an_offset_has_its_metadata),
         TIERING_TEST(the_prefix_of_another_cluster_is_left_alone),
+        TIERING_TEST(a_read_only_broker_reads_the_prefix_of_another_cluster),
+        TIERING_TEST(a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner),
         TIERING_TEST(a_broker_stops_while_the_store_stalls),
         cmocka_unit_test(records_span_batches_and_damage_is_noticed),
     };

@@ -90,13 +90,11 @@ static inline void delete_topic(void)
 }
 
 static inline struct incremental_alter_configs_response_alter_configs_resource_response *
-try_alter(int8_t type, const char *const *settings)
+try_alter_named(int8_t type, struct slice name, const char *const *settings)
 {
     struct incremental_alter_configs_request_alterable_config configs[SETTINGS_MAX];
     struct incremental_alter_configs_request_alter_configs_resource resource = {
-        .resource_type = type,
-        .resource_name = type == OF_TOPIC ? topic.name : SLICE_LITERAL(""),
-        .configs.items = configs};
+        .resource_type = type, .resource_name = name, .configs.items = configs};
     for (; *settings != NULL; settings++)
         configs[resource.configs.count++] = (struct incremental_alter_configs_request_alterable_config){
             .name = name_of(*settings), .value = value_of(*settings)};
@@ -104,6 +102,17 @@ try_alter(int8_t type, const char *const *settings)
     struct incremental_alter_configs_response response;
     handler_ask(API_INCREMENTAL_ALTER_CONFIGS, &request, &response);
     return response.responses.items;
+}
+
+static inline struct incremental_alter_configs_response_alter_configs_resource_response *
+try_alter(int8_t type, const char *const *settings)
+{
+    return try_alter_named(type, type == OF_TOPIC ? topic.name : SLICE_LITERAL(""), settings);
+}
+
+static inline void alter_catalog(const char *const *settings)
+{
+    assert_int_equal(try_alter_named(OF_TOPIC, SLICE_LITERAL(CATALOG_TOPIC), settings)->error_code, KAFKA_ERROR_NONE);
 }
 
 static inline void alter(const char *const *settings)
@@ -194,6 +203,18 @@ static inline void restart(void)
 {
     client_close(&handler.client);
     sim_broker_stop(&handler.host);
+    start_again();
+}
+
+static inline void restart_with(const char *setting)
+{
+    struct sim_broker *host = &handler.host;
+    struct config_problems problems = {0};
+    client_close(&handler.client);
+    sim_broker_stop(host);
+    assert_int_equal(config_add_override(setting, &host->arena, &host->settings, &problems), ERR_OK);
+    assert_int_equal(
+        config_load(&(struct config_layers){.node = &host->settings}, &host->arena, &problems, &host->config), ERR_OK);
     start_again();
 }
 
