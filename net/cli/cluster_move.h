@@ -11,6 +11,7 @@
 
 #include "net/cli/cluster_view.h"
 
+/* A move that starts in MOVE_DONE only has its preferred leader elected. */
 enum cluster_move_state { MOVE_PLANNED, MOVE_RUNNING, MOVE_DONE };
 
 struct cluster_move {

@@ -85,9 +85,12 @@ static bool plan_load(struct plan *plan)
         plan->moves.items == NULL)
         return cli_out_of_memory();
     plan_load_brokers(plan);
-    for (int32_t i = 0; i < view->partition_count; i++)
+    for (int32_t i = 0, topic = 0; i < view->partition_count; i++) {
+        topic += i > 0 && !slice_equal(view->partitions[i - 1].topic, view->partitions[i].topic);
+        plan->spread.partitions[i].topic = topic;
         if (!plan_load_partition(plan, &view->partitions[i], &plan->spread.partitions[i]))
             return false;
+    }
     spread_count(&plan->spread);
     memcpy(plan->before, plan->spread.brokers, brokers * sizeof *plan->before);
     return true;
@@ -114,6 +117,16 @@ static bool plan_waits_for(const struct plan *plan, const struct cluster_partiti
     return cluster_has(plan->goal == PLAN_ADD ? partition->adding : partition->removing, plan->target->id);
 }
 
+/* The plan counts preferred leaders, so a rebalance also elects those that it does not change. */
+static bool plan_elects(const struct plan *plan, const struct cluster_partition *partition,
+                        const struct spread_partition *planned)
+{
+    if (plan->goal != PLAN_REBALANCE || planned->is_pinned || planned->count == 0)
+        return false;
+    const struct spread_broker *preferred = &plan->spread.brokers[planned->wanted[0]];
+    return preferred->is_usable && preferred->id != partition->leader && cluster_has(partition->isr, preferred->id);
+}
+
 static bool plan_list_moves(struct plan *plan)
 {
     for (int32_t i = 0; i < plan->view.partition_count; i++) {
@@ -127,8 +140,10 @@ static bool plan_list_moves(struct plan *plan)
             ids[k] = plan->spread.brokers[planned->wanted[k]].id;
             move.bytes += cluster_has(partition->replicas, ids[k]) ? 0 : partition->bytes;
         }
-        move.state = plan_differs(partition, move.wanted) ? MOVE_PLANNED : MOVE_RUNNING;
-        if (move.state == MOVE_PLANNED || plan_waits_for(plan, partition))
+        move.state = plan_differs(partition, move.wanted) ? MOVE_PLANNED
+                     : plan_waits_for(plan, partition)    ? MOVE_RUNNING
+                                                          : MOVE_DONE;
+        if (move.state != MOVE_DONE || plan_elects(plan, partition, planned))
             plan->moves.items[plan->moves.count++] = move;
     }
     return true;
@@ -192,15 +207,17 @@ static void plan_print_json(const struct plan *plan)
 static void plan_print_table(const struct plan *plan)
 {
     int64_t bytes = 0;
-    int32_t planned = 0;
+    int32_t counts[MOVE_DONE + 1] = {0};
     for (int32_t i = 0; i < plan->moves.count; i++) {
         bytes += plan->moves.items[i].bytes;
-        planned += plan->moves.items[i].state == MOVE_PLANNED;
+        counts[plan->moves.items[i].state]++;
     }
-    printf("The plan reassigns %d of %d partitions and copies %.1f MB.\n", planned, plan->view.partition_count,
-           (double)bytes / 1e6);
-    if (planned < plan->moves.count)
-        printf("It also waits for reassignments that are already in progress: %d.\n", plan->moves.count - planned);
+    printf("The plan reassigns %d of %d partitions and copies %.1f MB.\n", counts[MOVE_PLANNED],
+           plan->view.partition_count, (double)bytes / 1e6);
+    if (counts[MOVE_DONE] > 0)
+        printf("It elects the preferred leaders of other partitions: %d.\n", counts[MOVE_DONE]);
+    if (counts[MOVE_RUNNING] > 0)
+        printf("It also waits for reassignments that are already in progress: %d.\n", counts[MOVE_RUNNING]);
     printf("  broker      replicas        leaders         data MB\n");
     for (int32_t i = 0; i < plan->spread.broker_count; i++) {
         const struct spread_broker *old = &plan->before[i], *then = &plan->spread.brokers[i];

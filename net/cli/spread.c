@@ -32,6 +32,21 @@ void spread_count(struct spread *spread)
         }
 }
 
+/* Counts the topic's replicas and preferred leaders if `index` is its first partition. */
+static void spread_enter_topic(struct spread *spread, int32_t index)
+{
+    const struct spread_partition *partitions = spread->partitions;
+    if (index > 0 && partitions[index - 1].topic == partitions[index].topic)
+        return;
+    for (int32_t i = 0; i < spread->broker_count; i++)
+        spread->brokers[i]._topic_replicas = spread->brokers[i]._topic_first = 0;
+    for (int32_t i = index; i < spread->partition_count && partitions[i].topic == partitions[index].topic; i++)
+        for (int32_t k = 0; k < partitions[i].count; k++) {
+            spread->brokers[partitions[i].wanted[k]]._topic_replicas++;
+            spread->brokers[partitions[i].wanted[k]]._topic_first += k == 0;
+        }
+}
+
 /* `leaving`: a broker whose replicas the usable ones are about to take over, or -1. */
 static struct spread_means spread_find_means(const struct spread *spread, int32_t leaving)
 {
@@ -87,22 +102,25 @@ static void spread_move(struct spread *spread, struct spread_partition *partitio
 
 /* ---- draining and growing ---------------------------------------------------------------------------------------- */
 
-/* The best broker for the replica at `place`: a rack of its own first, then the least added imbalance. -1: none. */
+/* The best broker for the replica at `place`: a rack of its own first, then the least added imbalance. A replica that
+ * is added goes where its topic has the fewest, so that every broker can lead its share of the topic. -1: none. */
 static int32_t spread_best_broker(const struct spread *spread, struct spread_means means,
                                   const struct spread_partition *partition, int32_t place)
 {
-    int32_t best = -1, best_mates = 0;
+    int32_t best = -1;
+    int64_t best_rank = 0;
     double best_cost = 0;
     for (int32_t i = 0; i < spread->broker_count; i++) {
         const struct spread_broker *broker = &spread->brokers[i];
         if (!broker->is_usable || spread_place_of(partition, i) >= 0)
             continue;
-        int32_t mates = spread_rack_mates(spread, partition, place, i);
+        int64_t rank = (int64_t)spread_rack_mates(spread, partition, place, i) << 32 |
+                       (place == partition->count ? broker->_topic_replicas : 0);
         double cost = (double)partition->bytes * (double)broker->load / (means.bytes * means.bytes) +
                       broker->replicas / (means.replicas * means.replicas);
-        if (best < 0 || mates < best_mates || (mates == best_mates && cost < best_cost)) {
+        if (best < 0 || rank < best_rank || (rank == best_rank && cost < best_cost)) {
             best = i;
-            best_mates = mates;
+            best_rank = rank;
             best_cost = cost;
         }
     }
@@ -136,11 +154,13 @@ void spread_grow(struct spread *spread)
     struct spread_means means = spread_find_means(spread, -1);
     for (int32_t i = 0; i < spread->partition_count; i++) {
         struct spread_partition *partition = &spread->partitions[i];
+        spread_enter_topic(spread, i);
         while (!partition->is_pinned && partition->count < partition->factor) {
             int32_t to = spread_best_broker(spread, means, partition, partition->count);
             if (to < 0)
                 break;
             spread_put(spread, partition, partition->count++, to);
+            spread->brokers[to]._topic_replicas++;
         }
     }
 }
@@ -192,18 +212,35 @@ static bool spread_may_move(const struct spread *spread, const struct spread_par
            spread_rack_mates(spread, partition, place, to) <= spread_rack_mates(spread, partition, place, from);
 }
 
-/* Of the partitions that may move between the brokers, the one whose size is nearest to `bytes`. NULL: none. */
+/* How many more replicas of a topic `from` has than `to`. `index` is the topic's first partition. */
+static int32_t spread_topic_surplus(const struct spread *spread, int32_t index, int32_t from, int32_t to)
+{
+    const struct spread_partition *partitions = spread->partitions;
+    int32_t surplus = 0;
+    for (int32_t i = index; i < spread->partition_count && partitions[i].topic == partitions[index].topic; i++)
+        surplus += (spread_place_of(&partitions[i], from) >= 0) - (spread_place_of(&partitions[i], to) >= 0);
+    return surplus;
+}
+
+/* Of the partitions that may move between the brokers, the one whose size is nearest to `bytes`, and among equals one
+ * of the most uneven topic. NULL: none. */
 static struct spread_partition *spread_nearest(const struct spread *spread, int32_t from, int32_t to, double bytes)
 {
     struct spread_partition *best = NULL;
     double best_distance = 0;
+    int32_t surplus = 0, best_surplus = 0;
     for (int32_t i = 0; i < spread->partition_count; i++) {
         struct spread_partition *partition = &spread->partitions[i];
+        if (i == 0 || partition[-1].topic != partition->topic)
+            surplus = spread_topic_surplus(spread, i, from, to);
         double distance = (double)partition->bytes - bytes;
         distance = distance < 0 ? -distance : distance;
-        if ((best == NULL || distance < best_distance) && spread_may_move(spread, partition, from, to)) {
+        bool is_better =
+            best == NULL || distance < best_distance || (distance == best_distance && surplus > best_surplus);
+        if (is_better && spread_may_move(spread, partition, from, to)) {
             best = partition;
             best_distance = distance;
+            best_surplus = surplus;
         }
     }
     return best;
@@ -296,27 +333,43 @@ static bool spread_even_replicas(struct spread *spread, struct spread_means mean
     return has_moved;
 }
 
-/* Makes the usable replica that leads the fewest partitions the preferred leader. True: something has changed. */
+static bool spread_leads_fewer(const struct spread_broker *a, const struct spread_broker *b)
+{
+    return a->_topic_first != b->_topic_first ? a->_topic_first < b->_topic_first : a->first < b->first;
+}
+
+/* Makes the usable replica that leads the fewest partitions the preferred leader, if that makes the topic more even, or
+ * leaves it as even and makes the totals more so. True: it has changed. */
+static bool spread_choose_leader(struct spread *spread, struct spread_partition *partition)
+{
+    int32_t best = 0, old = partition->wanted[0];
+    for (int32_t k = 1; k < partition->count; k++) {
+        const struct spread_broker *broker = &spread->brokers[partition->wanted[k]];
+        if (broker->is_usable && spread_leads_fewer(broker, &spread->brokers[partition->wanted[best]]))
+            best = k;
+    }
+    struct spread_broker *from = &spread->brokers[old], *to = &spread->brokers[partition->wanted[best]];
+    int32_t topic_excess = from->_topic_first - to->_topic_first;
+    if (topic_excess < 1 || (topic_excess == 1 && from->first - to->first < 2))
+        return false;
+    from->first--;
+    from->_topic_first--;
+    to->first++;
+    to->_topic_first++;
+    partition->wanted[0] = partition->wanted[best];
+    partition->wanted[best] = old;
+    return true;
+}
+
+/* True: something has changed. */
 static bool spread_even_leaders(struct spread *spread)
 {
     bool has_changed = false;
     for (int32_t i = 0; i < spread->partition_count; i++) {
         struct spread_partition *partition = &spread->partitions[i];
-        if (partition->is_pinned || partition->count == 0 || !spread->brokers[partition->wanted[0]].is_usable)
-            continue;
-        int32_t best = 0, old = partition->wanted[0];
-        for (int32_t k = 1; k < partition->count; k++) {
-            const struct spread_broker *broker = &spread->brokers[partition->wanted[k]];
-            if (broker->is_usable && broker->first < spread->brokers[partition->wanted[best]].first)
-                best = k;
-        }
-        if (spread->brokers[old].first - spread->brokers[partition->wanted[best]].first < 2)
-            continue;
-        spread->brokers[old].first--;
-        spread->brokers[partition->wanted[best]].first++;
-        partition->wanted[0] = partition->wanted[best];
-        partition->wanted[best] = old;
-        has_changed = true;
+        spread_enter_topic(spread, i);
+        if (!partition->is_pinned && partition->count > 0 && spread->brokers[partition->wanted[0]].is_usable)
+            has_changed |= spread_choose_leader(spread, partition);
     }
     return has_changed;
 }

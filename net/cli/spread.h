@@ -6,6 +6,8 @@
  * Bytes and replica counts are balanced together: a step is taken if it lowers the sum, over the usable brokers, of
  * (bytes / mean bytes)^2 + (replicas / mean replicas)^2. So the search ends, and a second plan moves nothing.
  *
+ * Preferred leaders are balanced within each topic first, because one busy topic can be the whole load of a cluster.
+ *
  * Pure. Memory: the caller's.
  */
 #ifndef RINGMAIN_NET_CLI_SPREAD_H
@@ -21,9 +23,12 @@ struct spread_broker {
     bool only_gives;         /* spread_even moves no replica to it */
     int64_t load;            /* bytes, by `wanted` */
     int32_t replicas, first; /* how many it has, and of how many it is the preferred leader */
+
+    int32_t _topic_replicas, _topic_first; /* the same for the topic that is being planned */
 };
 
 struct spread_partition {
+    int32_t topic;   /* equal numbers: the same topic, whose partitions are adjacent */
     int64_t bytes;   /* of one replica */
     int32_t *wanted; /* indexes into `brokers`; the first is the preferred leader */
     int32_t count;
@@ -47,7 +52,7 @@ void spread_grow(struct spread *spread);
 /* Removes replicas from partitions that have more than their `factor`: first those that are not in sync, then those on
  * unusable brokers, then those that share a rack, then those on the fullest brokers. The preferred leader goes last. */
 void spread_shrink(struct spread *spread);
-/* Evens out bytes and replica counts, then the preferred leaders. */
+/* Evens out bytes and replica counts, then the preferred leaders of each topic and of all together. */
 void spread_even(struct spread *spread);
 
 #endif

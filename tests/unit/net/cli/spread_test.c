@@ -246,6 +246,54 @@ static void shrinking_keeps_leaders_and_in_sync_replicas_and_stays_even(void **s
         assert_in_range(p.brokers[i].replicas, 7, 8);
 }
 
+static void assert_leaders_of_topic(const struct picture *p, int32_t topic, int32_t least, int32_t most)
+{
+    int32_t counts[BROKERS] = {0};
+    for (int32_t i = 0; i < p->spread.partition_count; i++)
+        counts[p->places[i][0]] += p->partitions[i].topic == topic;
+    for (int32_t i = 0; i < p->spread.broker_count; i++)
+        assert_in_range(counts[i], least, most);
+}
+
+/* As after a restore: an internal topic is spread already, and the first broker has all of three others. */
+static void each_broker_leads_its_share_of_each_topic(void **state)
+{
+    static struct picture p;
+    for (int32_t brokers = 3; brokers <= BROKERS; brokers += 3)
+        for (int32_t factor = 1; factor <= FACTOR; factor++) {
+            draw(&p, brokers, 96, FACTOR, 1);
+            for (int32_t i = 60; i < 96; i++) {
+                p.partitions[i] =
+                    (struct spread_partition){.topic = i / 12, .wanted = p.places[i], .count = 1, .factor = factor};
+                p.places[i][0] = 0;
+            }
+            remember(&p);
+            spread_grow(&p.spread);
+            spread_even(&p.spread);
+            int32_t slack = brokers > FACTOR;
+            for (int32_t topic = 5; topic < 8; topic++)
+                assert_leaders_of_topic(&p, topic, 12 / brokers - slack, 12 / brokers + slack);
+            remember(&p);
+            spread_even(&p.spread);
+            assert_memory_equal(p.before, p.places, sizeof p.before);
+        }
+}
+
+static void the_leaders_of_topics_with_one_partition_are_even(void **state)
+{
+    static struct picture p;
+    draw(&p, 3, 12, 3, 1);
+    for (int32_t i = 0; i < 12; i++) {
+        p.partitions[i].topic = i;
+        for (int32_t k = 0; k < 3; k++)
+            p.places[i][k] = k;
+    }
+    remember(&p);
+    spread_even(&p.spread);
+    for (int32_t i = 0; i < 3; i++)
+        assert_int_equal(p.brokers[i].first, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +307,8 @@ int main(void)
         cmocka_unit_test(offline_partitions_stay_where_they_are),
         cmocka_unit_test(partitions_grow_to_their_factor_on_usable_brokers),
         cmocka_unit_test(shrinking_keeps_leaders_and_in_sync_replicas_and_stays_even),
+        cmocka_unit_test(each_broker_leads_its_share_of_each_topic),
+        cmocka_unit_test(the_leaders_of_topics_with_one_partition_are_even),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
