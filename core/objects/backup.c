@@ -13,8 +13,10 @@ enum { OFFSET_KEY_TYPE = 1, OFFSET_VALUE_VERSION = 4 };
 void backup_key_format(const char *prefix, struct uuid id, enum backup_kind kind, int32_t number,
                        char key[OBJECT_KEY_SIZE])
 {
-    static const char *const names[] = {
-        [BACKUP_OFFSETS] = "offsets", [BACKUP_SHARES] = "shares", [BACKUP_BOUNDS] = "bounds"};
+    static const char *const names[] = {[BACKUP_OFFSETS] = "offsets",
+                                        [BACKUP_SHARES] = "shares",
+                                        [BACKUP_BOUNDS] = "bounds",
+                                        [BACKUP_HEARTBEAT] = "heartbeat"};
     char folder[UUID_TEXT_SIZE];
     uuid_format(id, folder);
     if (kind == BACKUP_METADATA)
@@ -28,7 +30,7 @@ bool backup_key_parse(const char *prefix, struct uuid id, const char *key, enum 
     const char *dash = strrchr(key, '-');
     char canonical[OBJECT_KEY_SIZE];
     *number = dash == NULL ? 0 : (int32_t)(strtol(dash + 1, NULL, 10) & INT32_MAX);
-    for (*kind = BACKUP_METADATA; *kind <= BACKUP_BOUNDS; ++*kind) {
+    for (*kind = BACKUP_METADATA; *kind <= BACKUP_HEARTBEAT; ++*kind) {
         backup_key_format(prefix, id, *kind, *number, canonical);
         if (strcmp(canonical, key) == 0)
             return true;
@@ -61,6 +63,26 @@ bool backup_owner_parse(struct slice text, struct backup_owner *owner)
         text_quotable(slice_from_string(cluster_id), owner->cluster_id, sizeof owner->cluster_id);
     json_decref(document);
     return is_valid;
+}
+
+struct slice backup_heartbeat_format(const struct backup_heartbeat *heartbeat, char text[BACKUP_HEARTBEAT_BYTES])
+{
+    int length = snprintf(
+        text, BACKUP_HEARTBEAT_BYTES, "{\"time_ms\": %lld, \"interval_ms\": %lld, \"has_stopped\": %s}",
+        (long long)heartbeat->time_ms, (long long)heartbeat->interval_ms, heartbeat->has_stopped ? "true" : "false");
+    return slice_of(text, (size_t)length);
+}
+
+bool backup_heartbeat_parse(struct slice text, struct backup_heartbeat *heartbeat)
+{
+    json_int_t time_ms = 0, interval_ms = 0;
+    int has_stopped = false;
+    json_t *document = json_loadb((const char *)text.data, text.length, 0, NULL);
+    bool is_valid = json_unpack(document, "{sIsIsb}", "time_ms", &time_ms, "interval_ms", &interval_ms, "has_stopped",
+                                &has_stopped) == 0;
+    json_decref(document);
+    *heartbeat = (struct backup_heartbeat){time_ms, interval_ms, has_stopped};
+    return is_valid && interval_ms > 0 && interval_ms <= BACKUP_HEARTBEAT_MAX_MS;
 }
 
 /* ---- record batches ---- */
@@ -139,6 +161,15 @@ enum err backup_reader_next(struct backup_reader *reader, struct batch_record *r
     return err;
 }
 
+int64_t backup_written_ms(struct slice object)
+{
+    struct batch_header header;
+    bool is_valid = object.length > 0 && batch_read_header(object.data, object.length, &header) == ERR_OK &&
+                    header.magic == BATCH_MAGIC && header.size <= object.length &&
+                    batch_crc_matches(object.data, &header);
+    return is_valid && header.max_timestamp >= 0 ? header.max_timestamp : -1;
+}
+
 /* ---- records ---- */
 
 void backup_add_bounds(struct backup_writer *writer, const struct backup_bounds *bounds)
@@ -147,6 +178,7 @@ void backup_add_bounds(struct backup_writer *writer, const struct backup_bounds 
     wire_put_i32(&writer->value, bounds->partition);
     wire_put_i64(&writer->value, bounds->start_offset);
     wire_put_i64(&writer->value, bounds->end_offset);
+    wire_put_i64(&writer->value, bounds->uploaded_offset);
     backup_writer_add(writer);
 }
 
@@ -157,6 +189,8 @@ bool backup_read_bounds(const struct batch_record *record, struct backup_bounds 
         return false;
     *bounds = (struct backup_bounds){
         .partition = get_i32(data + 16), .start_offset = get_i64(data + 20), .end_offset = get_i64(data + 28)};
+    if (record->value.length >= BACKUP_BOUNDS_BYTES + 8)
+        bounds->uploaded_offset = get_i64(data + BACKUP_BOUNDS_BYTES);
     memcpy(bounds->topic_id.bytes, data, sizeof bounds->topic_id.bytes);
     return bounds->start_offset >= 0 && bounds->start_offset < INT64_MAX / 2;
 }

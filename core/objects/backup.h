@@ -5,11 +5,13 @@
  *   <prefix>ringmain/<id>/offsets-<partition>   records of that partition of __consumer_offsets: committed offsets
  *   <prefix>ringmain/<id>/shares-<partition>    the start offsets in that partition of __share_group_state
  *   <prefix>ringmain/<id>/bounds-<broker>       the log start and end of the broker's replicas of tiered partitions
+ *   <prefix>ringmain/<id>/heartbeat-<broker>    JSON: it changes while the broker runs, and says when it has stopped
  *
  * <id> is the topic id of the cluster's __remote_log_metadata. The cluster id would not do: a cluster that is started
  * again with empty disks can have the same one, and would overwrite the only description of its predecessor.
  *
- * All but the owner are sequences of record batches, like a segment file. Pure; any thread.
+ * The others are sequences of record batches, like a segment file. Their timestamps say when the object was written,
+ * which its modification time does not in a copy of the bucket. Pure; any thread.
  */
 #ifndef RINGMAIN_CORE_OBJECTS_BACKUP_H
 #define RINGMAIN_CORE_OBJECTS_BACKUP_H
@@ -21,9 +23,9 @@
 #define BACKUP_FOLDER "ringmain/"
 #define BACKUP_OWNER  BACKUP_FOLDER "owner"
 
-enum { BACKUP_OWNER_BYTES = 4096 };
+enum { BACKUP_OWNER_BYTES = 4096, BACKUP_HEARTBEAT_BYTES = 128, BACKUP_HEARTBEAT_MAX_MS = 10000 };
 
-enum backup_kind { BACKUP_METADATA, BACKUP_OFFSETS, BACKUP_SHARES, BACKUP_BOUNDS };
+enum backup_kind { BACKUP_METADATA, BACKUP_OFFSETS, BACKUP_SHARES, BACKUP_BOUNDS, BACKUP_HEARTBEAT };
 
 /* The number is ignored for the metadata. */
 void backup_key_format(const char *prefix, struct uuid id, enum backup_kind kind, int32_t number,
@@ -34,11 +36,22 @@ bool backup_key_parse(const char *prefix, struct uuid id, const char *key, enum 
 struct backup_owner {
     char cluster_id[256]; /* for messages; safe to print */
     struct uuid id;
-    struct uuid restored_from; /* whose backup applies until this cluster has written one; zero: none */
+    /* Whose backup applies until this cluster has written one. Zero: it was not restored. Its own id: it was restored
+     * from a bucket without a backup. */
+    struct uuid restored_from;
 };
 
 struct slice backup_owner_format(const struct backup_owner *owner, char text[BACKUP_OWNER_BYTES]); /* null: no memory */
 bool backup_owner_parse(struct slice text, struct backup_owner *owner) MUST_CHECK;
+
+struct backup_heartbeat {
+    int64_t time_ms;     /* by the broker's clock */
+    int64_t interval_ms; /* until the next one; at most BACKUP_HEARTBEAT_MAX_MS */
+    bool has_stopped;    /* cleanly; no other one follows */
+};
+
+struct slice backup_heartbeat_format(const struct backup_heartbeat *heartbeat, char text[BACKUP_HEARTBEAT_BYTES]);
+bool backup_heartbeat_parse(struct slice text, struct backup_heartbeat *heartbeat) MUST_CHECK;
 
 /* ---- record batches ---- */
 
@@ -68,12 +81,15 @@ struct backup_reader {
 /* ERR_NOT_FOUND at the end, or ERR_CORRUPT. */
 enum err backup_reader_next(struct backup_reader *reader, struct batch_record *record) MUST_CHECK;
 
+int64_t backup_written_ms(struct slice object); /* by its writer's clock; -1: it is empty or damaged */
+
 /* ---- records ---- */
 
 struct backup_bounds {
     struct uuid topic_id;
     int32_t partition;
     int64_t start_offset, end_offset;
+    int64_t uploaded_offset; /* the records before it are in the bucket; 0 in the backups of older releases */
 };
 
 void backup_add_bounds(struct backup_writer *writer, const struct backup_bounds *bounds);

@@ -134,6 +134,8 @@ static bool s3_page_entry_element(struct s3_page_reader *reader, const char *nam
         return length > 0 && length <= 18 && strspn(text, "0123456789") == length;
     } else if (strcmp(name, "LastModified") == 0) {
         reader->entry.modified_ms = s3_parse_time(text);
+    } else if (strcmp(name, "StorageClass") == 0) {
+        reader->entry.is_archived = strcmp(text, "GLACIER") == 0 || strcmp(text, "DEEP_ARCHIVE") == 0;
     }
     return true;
 }

@@ -64,6 +64,7 @@ struct s3_file_body {
 struct s3_entry {
     const char *key;
     int64_t size_bytes, modified_ms;
+    bool is_archived; /* its storage class cannot be read at once */
 };
 
 /* One page of keys in ascending order. It may be empty although more follow. */

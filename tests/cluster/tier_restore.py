@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import socket
 import struct
-import time
 
 from tests.cluster.tier_bucket import (
     ALONE,
@@ -118,7 +117,6 @@ def a_restore_recognizes_topics_and_producers_that_are_newer_than_the_backup(clu
             fill(cluster, topic, range(3))
         for topic in ("dropped", "deleted", "recreated"):
             wait_for_upload(cluster, topic, 2)
-        time.sleep(1.1)  # the restore compares the objects' times in whole seconds
         must(cluster, "topic", "delete", "dropped")
         must(cluster, "quota", "alter", "--user", "alice", "--set", "producer_byte_rate=1")
         wait_for_backup(store, b"alice")

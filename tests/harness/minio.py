@@ -162,6 +162,8 @@ class FaultProxy:
     def __init__(self, store: Minio) -> None:
         self.store = store
         self.choose: Callable[[str, str], Fault] = lambda method, target: Fault.NONE
+        self.refusal: Callable[[str, str], str] = lambda method, target: ""  # the code of a response with status 403
+        self.rewrite: Callable[[int, bytes], tuple[int, bytes]] = lambda status, body: (status, body)  # the store's response
         self.latency_seconds = 0.0
         self.bytes_per_second = 0.0  # of each response; 0: no limit
         self.requests: list[tuple[str, str, str]] = []  # method, target, Range
@@ -203,13 +205,15 @@ class FaultProxy:
         if fault in (Fault.ERROR_500, Fault.SLOW_DOWN):
             status, code = (500, "InternalError") if fault == Fault.ERROR_500 else (503, "SlowDown")
             return self._respond(client, status, [], f"<Error><Code>{code}</Code></Error>".encode(), fault)
+        if refusal := self.refusal(method, target):
+            return self._respond(client, 403, [], f"<Error><Code>{refusal}</Code></Error>".encode(), fault)
         if fault == Fault.IGNORED_RANGE and "range" in headers:
             status, content = self.store.request("GET", urllib.parse.unquote(target).split("/", 2)[2])
             return self._respond(client, status, [], content, fault)
         store.request(method, target, body, headers)
         response = store.getresponse()
-        content = response.read()
-        return fault != Fault.LOST_RESPONSE and self._respond(client, response.status, response.getheaders(), content, fault)
+        status, content = self.rewrite(response.status, response.read())
+        return fault != Fault.LOST_RESPONSE and self._respond(client, status, response.getheaders(), content, fault)
 
     def _respond(self, client: socket.socket, status: int, headers: list[tuple[str, str]], content: bytes, fault: Fault) -> bool:
         lines = [f"{name}: {value}" for name, value in headers if name.lower() not in ("content-length", "transfer-encoding", "connection")]

@@ -36,9 +36,10 @@ static struct remote_extent inspect_extent(const struct inspect_segment *segment
 
 /* Nothing can be said about the other objects without a manifest. */
 static void inspect_report(struct inspect_group *group, struct inspect_segment *segment, enum object_kind kind,
-                           const char *damage)
+                           const char *damage, const char *refusal)
 {
-    const struct inspect_finding finding = {segment->log, segment->listed, segment->entries[kind]->key, damage};
+    const struct inspect_finding finding = {segment->log, segment->listed, segment->entries[kind]->key, damage,
+                                            refusal};
     group->inspect->found(group->inspect, &finding);
     segment->entries[kind] = NULL;
     if (kind == OBJECT_MANIFEST)
@@ -70,8 +71,8 @@ static void inspect_check_size(struct inspect_group *group, struct inspect_segme
                                int64_t size_bytes)
 {
     if (segment->entries[kind] != NULL && segment->entries[kind]->size_bytes != size_bytes)
-        inspect_report(group, segment, kind, "its size differs from that in the manifest");
-    if (size_bytes == 0)
+        inspect_report(group, segment, kind, "its size differs from that in the manifest", NULL);
+    if (size_bytes == 0 || (segment->entries[kind] != NULL && segment->entries[kind]->is_archived))
         segment->entries[kind] = NULL;
 }
 
@@ -83,7 +84,7 @@ static enum err inspect_take_manifest(struct inspect_group *group, struct inspec
     if (err != ERR_OK)
         return err;
     if (!inspect_manifest_fits(segment)) {
-        inspect_report(group, segment, OBJECT_MANIFEST, "it describes another segment");
+        inspect_report(group, segment, OBJECT_MANIFEST, "it describes another segment", NULL);
         return ERR_OK;
     }
     segment->entries[OBJECT_MANIFEST] = NULL;
@@ -204,8 +205,8 @@ static int inspect_next_object(const struct inspect_segment *segment)
 /* Returns the memory that the request needs. */
 static int64_t inspect_plan(struct inspect_segment *segment, int kind, struct tier_transfer *transfer)
 {
-    *transfer =
-        (struct tier_transfer){TIER_GET, segment->entries[kind]->key, .range = {0, segment->entries[kind]->size_bytes}};
+    *transfer = (struct tier_transfer){TIER_GET, segment->entries[kind]->key,
+                                       .range = {0, segment->entries[kind]->size_bytes}, .may_be_refused = true};
     if (kind != OBJECT_LOG)
         return transfer->range.length;
     int64_t length = segment->next_batch_bytes > INSPECT_RANGE_BYTES ? segment->next_batch_bytes : INSPECT_RANGE_BYTES;
@@ -245,7 +246,9 @@ static bool inspect_take(struct inspect_group *group, struct inspect_segment *se
     if (err == ERR_NO_MEMORY)
         return cli_out_of_memory();
     if (err != ERR_OK)
-        inspect_report(group, segment, kind, transfer->err == ERR_NOT_FOUND ? NULL : kinds[kind].damage);
+        inspect_report(group, segment, kind,
+                       transfer->err == ERR_NOT_FOUND || transfer->refusal != NULL ? NULL : kinds[kind].damage,
+                       transfer->refusal);
     return true;
 }
 
@@ -268,14 +271,14 @@ static void inspect_add(struct inspect_group *group, const struct catalog_log *l
 {
     const struct object_name name = catalog_segment_name(log, listed);
     const struct s3_entry *manifest = tier_store_find_object(group->inspect->store, &name, OBJECT_MANIFEST);
-    if (listed->state != CATALOG_COPY_FINISHED || manifest == NULL)
+    if (listed->state != CATALOG_COPY_FINISHED || manifest == NULL || manifest->is_archived)
         return;
     struct inspect_segment *segment = &group->segments[group->count++];
     *segment = (struct inspect_segment){.log = log, .listed = listed, .next.is_verified = true};
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         segment->entries[kind] = tier_store_find_object(group->inspect->store, &name, kind);
     if (manifest->size_bytes == 0 || manifest->size_bytes > MANIFEST_MAX_BYTES)
-        inspect_report(group, segment, OBJECT_MANIFEST, "it cannot be parsed");
+        inspect_report(group, segment, OBJECT_MANIFEST, "it cannot be parsed", NULL);
 }
 
 bool inspect_catalog(struct inspect *inspect, const struct catalog *catalog)

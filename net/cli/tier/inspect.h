@@ -2,7 +2,7 @@
  *
  *   the manifest --> the sizes of the other two objects --> on request: the indexes --> every batch of the log
  *
- * It runs after tier_store_list, and passes over objects that are not in the listing. The downloads in memory are
+ * It runs after tier_store_list, and skips objects that are archived or not in the listing. The downloads in memory are
  * limited to about 64 MiB; an index or a batch that is larger is loaded alone. Thread, errors: see tier.h.
  */
 #ifndef RINGMAIN_NET_CLI_TIER_INSPECT_H
@@ -15,7 +15,8 @@ struct inspect_finding {
     const struct catalog_log *log;
     const struct catalog_segment *segment;
     const char *key;
-    const char *damage; /* constant text; NULL: the object has disappeared since the listing */
+    const char *damage;  /* constant text */
+    const char *refusal; /* why the store refuses the object; with neither, it has disappeared since the listing */
 };
 
 struct inspect {

@@ -48,20 +48,22 @@ bool restore_check_directories(struct restore *restore)
     const struct broker_config *config = restore->store.config;
     const char *paths[FORMAT_DIRS_MAX];
     if (!config->is_broker || !config->is_controller)
-        return cli_error("The restored node must be both a broker and a controller: check process.roles.");
+        return tier_problem(&restore->store,
+                            "The restored node must be both a broker and a controller: check process.roles.");
     if (config->voter_count > 1 && !config->ringmain_quorum_wait_for_all_voters)
-        return cli_error(
+        return tier_problem(
+            &restore->store,
             "Set ringmain.quorum.wait.for.all.voters=true on all controllers first. Otherwise the empty ones "
             "can elect each other, and discard the restored metadata.");
     if (config->log_dir_count > LOG_DIRS_MAX)
-        return cli_error("log.dirs names more than %d directories.", LOG_DIRS_MAX);
+        return tier_problem(&restore->store, "log.dirs names more than %d directories.", LOG_DIRS_MAX);
     for (int i = 0, count = restore_list_directories(config, paths); i < count; i++) {
         bool is_empty = true;
         enum err err = fs_list(io_fs(restore->cli.client.io), paths[i], restore_note_entry, &is_empty);
         if (err != ERR_OK && err != ERR_NOT_FOUND)
-            return cli_error("%s cannot be read: %s.", paths[i], err_text(err));
+            return tier_problem(&restore->store, "%s cannot be read: %s.", paths[i], err_text(err));
         if (!is_empty)
-            return cli_error("%s is not empty. A restore needs empty log directories.", paths[i]);
+            return tier_problem(&restore->store, "%s is not empty. A restore needs empty log directories.", paths[i]);
     }
     return true;
 }
@@ -69,7 +71,7 @@ bool restore_check_directories(struct restore *restore)
 static void restore_note(struct restore_files *files, const char *path, enum err err)
 {
     if (err != ERR_OK && !files->has_failed)
-        cli_error("%s cannot be written: %s.", path, err_text(err));
+        tier_problem(&files->restore->store, "%s cannot be written: %s.", path, err_text(err));
     files->has_failed |= err != ERR_OK;
 }
 
@@ -199,7 +201,7 @@ static void restore_add_offsets(struct restore_files *files, int32_t index, stru
         arena_reset(&files->scratch);
     }
     if (err != ERR_NOT_FOUND)
-        files->has_failed = !restore_damaged(key);
+        files->has_failed = !restore_damaged(files->restore, key);
 }
 
 /* The markers of these transactions were not uploaded, so their outcome is unknown. */
@@ -339,12 +341,18 @@ static void restore_put_metadata(struct restore_files *files)
 static void restore_take_over(struct restore_files *files)
 {
     struct restore *restore = files->restore;
-    char key[OBJECT_KEY_SIZE], text[BACKUP_OWNER_BYTES], properties[CHECKPOINT_META_SIZE];
+    char key[OBJECT_KEY_SIZE], text[BACKUP_OWNER_BYTES];
     snprintf(key, sizeof key, "%s" BACKUP_OWNER, restore->store.settings.prefix);
     struct tier_transfer claim = {TIER_PUT, key, .bytes = backup_owner_format(&restore->owner, text)};
     if (slice_is_null(claim.bytes))
         restore_note(files, key, ERR_NO_MEMORY);
     files->has_failed = files->has_failed || !tier_store_transfer(&restore->store, &claim, 1, &files->scratch);
+}
+
+static void restore_put_identities(struct restore_files *files)
+{
+    const struct restore *restore = files->restore;
+    char properties[CHECKPOINT_META_SIZE];
     for (int i = 0; i < files->count; i++) {
         struct checkpoint_meta meta = {.node_id = restore->store.config->node, .directory_id = files->ids[i]};
         snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", restore->owner.cluster_id);
@@ -368,8 +376,11 @@ bool restore_write_files(struct restore *restore)
         restore_put_log_starts(&files, i);
     restore_put_metadata(&files);
     restore_sync(&files);
-    restore_take_over(&files);
+    if (restore->mode == RESTORE_TAKEOVER)
+        restore_take_over(&files);
+    restore_put_identities(&files);
     restore_sync(&files);
     arena_fini(&files.scratch);
-    return !files.has_failed || cli_error("The restore has failed. Empty the log directories before you try again.");
+    return !files.has_failed ||
+           tier_problem(&restore->store, "The restore has failed. Empty the log directories before you try again.");
 }

@@ -1,5 +1,6 @@
 /* The backup may be minutes older than the objects. A topic that it does not have as tiered was created or changed
- * later if it has an object that is newer than the backup. Otherwise its objects were waiting to be deleted. */
+ * later if it has a segment that is newer than the backup. Otherwise its objects were waiting to be deleted. Both
+ * times are those inside the objects, which a copy of the bucket preserves. */
 #include "core/controller/controller.h"
 #include "core/dirs/checkpoint.h"
 #include "core/meta/builder.h"
@@ -16,7 +17,9 @@ struct listed_topic {
     struct slice name;
     struct uuid id;
     int32_t partition_count;
-    int64_t newest_ms;
+    int64_t newest_ms; /* when its last upload began; -1: no manifest was read */
+    const struct s3_entry **manifests;
+    int manifest_count;
 };
 
 static int restore_topics_compare(const void *name, const void *topic)
@@ -88,17 +91,14 @@ static bool restore_read_backup(struct restore *restore)
     struct arena *arena = &restore->cli.arena;
     struct meta_records records = {0};
     char key[OBJECT_KEY_SIZE], why[512];
-    struct slice bytes;
     if (uuid_is_zero(restore->backup_id))
         return (format_levels(0, NULL, 0, arena, &records, why) && restore_apply(restore, &records, false) == ERR_OK) ||
                cli_out_of_memory();
     backup_key_format(restore->store.settings.prefix, restore->backup_id, BACKUP_METADATA, 0, key);
-    if (!tier_store_read(&restore->store, tier_store_find(&restore->store, key), &bytes))
-        return false;
-    enum err err = restore_decode_backup(bytes, arena, &records);
+    enum err err = restore_decode_backup(restore->metadata, arena, &records);
     if (err == ERR_OK)
         err = restore_apply(restore, &records, true);
-    return err == ERR_OK || (err == ERR_NO_MEMORY ? cli_out_of_memory() : restore_damaged(key));
+    return err == ERR_OK || (err == ERR_NO_MEMORY ? cli_out_of_memory() : restore_damaged(restore, key));
 }
 
 /* ---- changes to it; a full arena shows in restore_apply ---- */
@@ -154,23 +154,45 @@ static void restore_add_topic(struct restore_changes *changes, const struct list
     restore_add_partitions(changes, topic->id, 0, topic->partition_count);
 }
 
+/* It is a new topic with the settings that the controller gives it. The controller omits those that equal this node's
+ * defaults, and chooses min.insync.replicas by the number of brokers, so the former topic supplies both. */
+static void restore_add_catalog_topic(struct restore_changes *changes)
+{
+    struct restore *restore = changes->restore;
+    const struct slice name = SLICE_LITERAL(CATALOG_TOPIC);
+    const struct image_topic *former = image_topic_by_name(restore->image, name);
+    struct controller controller = {.image = restore->image, .arena = &restore->cli.arena};
+    struct create_topics_request request;
+    if (controller_auto_request(&controller, name, &request) != ERR_OK)
+        return;
+    const struct create_topics_request_creatable_topic *created = request.topics.items;
+    restore_add_topic(changes,
+                      &(struct listed_topic){name, restore->owner.id, .partition_count = created->num_partitions});
+    for (int32_t i = 0; former != NULL && i < former->override_count; i++)
+        restore_add_config(changes, name, former->overrides[i].name, former->overrides[i].value);
+    for (int32_t i = 0; i < created->configs.count; i++) {
+        const struct create_topics_request_creatable_topic_config *setting = &created->configs.items[i];
+        if (former == NULL || !slice_equal_string(setting->name, "min.insync.replicas"))
+            restore_add(changes, META_CONFIG)->config = (struct config_record){.resource_type = CONFIG_RESOURCE_TOPIC,
+                                                                               .resource_name = name,
+                                                                               .name = setting->name,
+                                                                               .value = setting->value};
+    }
+    if (restore->mode == RESTORE_REHEARSAL)
+        restore_add_config(changes, name, "remote.log.copy.disable", "true");
+}
+
 /* The state of transactions refers to offsets that may be lost, so that topic begins anew. */
 static void restore_reset_internal_topics(struct restore_changes *changes)
 {
     const struct restore *restore = changes->restore;
-    const struct broker_config *config = restore->store.config;
     for (int32_t i = 0; i < restore->image->topic_count; i++) {
         const struct image_topic *topic = restore->image->topics[i];
         if (topic->is_internal && strcmp(topic->name, "__consumer_offsets") != 0 &&
             strcmp(topic->name, CONTROLLER_SHARE_TOPIC) != 0 && strcmp(topic->name, CATALOG_TOPIC) != 0)
             restore_add(changes, META_REMOVE_TOPIC)->remove_topic.topic_id = topic->id;
     }
-    const struct listed_topic catalog = {SLICE_LITERAL(CATALOG_TOPIC), restore->owner.id, config->rlmm_num_partitions,
-                                         0};
-    restore_add_topic(changes, &catalog);
-    restore_keep_for_ever(changes, catalog.name);
-    restore_add_config(changes, catalog.name, "min.insync.replicas",
-                       arena_printf(&changes->restore->cli.arena, "%d", config->rlmm_min_isr));
+    restore_add_catalog_topic(changes);
 }
 
 static struct listed_topic *restore_list_topics(struct restore *restore, int *count)
@@ -183,16 +205,42 @@ static struct listed_topic *restore_list_topics(struct restore *restore, int *co
         if (!object_key_parse(store->settings.prefix, entry->key, &name, &kind) || kind != OBJECT_MANIFEST ||
             !restore_is_topic_name(name.topic) || name.partition >= RESTORE_PARTITIONS_MAX)
             continue;
-        const struct listed_topic listed = {.name = name.topic, .id = name.topic_id};
+        const struct listed_topic listed = {.name = name.topic, .id = name.topic_id, .newest_ms = -1};
         if (*count == 0 || !uuid_equal(topics[*count - 1].id, listed.id))
             ARRAY_APPEND(&restore->cli.arena, topics, *count, &listed);
         if (restore->cli.arena.failed)
             break;
         struct listed_topic *topic = &topics[*count - 1];
         topic->partition_count = name.partition < topic->partition_count ? topic->partition_count : name.partition + 1;
-        topic->newest_ms = entry->modified_ms > topic->newest_ms ? entry->modified_ms : topic->newest_ms;
+        ARRAY_APPEND(&restore->cli.arena, topic->manifests, topic->manifest_count, &entry);
     }
     return topics;
+}
+
+static bool restore_is_tiered(const struct restore *restore, struct uuid topic_id)
+{
+    const struct image_topic *known = image_topic_by_id(restore->image, topic_id);
+    return known != NULL && known->config.remote_storage_enable;
+}
+
+/* Only of the topics whose age matters: those that the backup does not have as tiered, and their namesakes. */
+static bool restore_read_times(struct restore *restore, struct listed_topic *topics, int count)
+{
+    for (struct listed_topic *topic = topics; topic < topics + count; topic++) {
+        bool is_needed = false;
+        for (const struct listed_topic *other = topics; !is_needed && other < topics + count; other++)
+            is_needed = slice_equal(other->name, topic->name) && !restore_is_tiered(restore, other->id);
+        if (!is_needed)
+            continue;
+        int64_t *times_ms = ARENA_ARRAY(&restore->cli.arena, int64_t, (size_t)topic->manifest_count);
+        if (times_ms == NULL)
+            return cli_out_of_memory();
+        if (!tier_store_read_times(&restore->store, topic->manifests, topic->manifest_count, times_ms))
+            return false;
+        for (int i = 0; i < topic->manifest_count; i++)
+            topic->newest_ms = times_ms[i] > topic->newest_ms ? times_ms[i] : topic->newest_ms;
+    }
+    return true;
 }
 
 static bool restore_has_successor(const struct listed_topic *topics, int count, const struct listed_topic *topic)
@@ -204,22 +252,32 @@ static bool restore_has_successor(const struct listed_topic *topics, int count, 
     return false;
 }
 
-static void restore_adopt_topics(struct restore_changes *changes)
+static bool restore_adopt_topics(struct restore_changes *changes)
 {
     struct restore *restore = changes->restore;
     int count = 0;
-    const struct listed_topic *topics = restore_list_topics(restore, &count);
+    struct listed_topic *topics = restore_list_topics(restore, &count);
+    if (restore->cli.arena.failed)
+        return cli_out_of_memory();
+    if (count > 0 && !restore_read_times(restore, topics, count))
+        return false;
     for (const struct listed_topic *topic = topics; topic != NULL && topic < topics + count; topic++) {
         const struct image_topic *known = image_topic_by_id(restore->image, topic->id);
         const struct image_topic *namesake = image_topic_by_name(restore->image, topic->name);
-        bool is_tiered = known != NULL && known->config.remote_storage_enable;
+        bool is_tiered = restore_is_tiered(restore, topic->id);
         char id[UUID_TEXT_SIZE];
         uuid_format(topic->id, id);
+        if (!is_tiered && topic->newest_ms < 0) {
+            tier_problem(&restore->store, "The objects of %.*s-%s are not restored: none of its manifests can be read.",
+                         SLICE_ARG(topic->name), id);
+            continue;
+        }
         if (!is_tiered &&
             (topic->newest_ms < restore->backup_ms || restore_has_successor(topics, count, topic) ||
              (namesake != NULL && namesake->is_internal) || slice_equal_string(topic->name, CATALOG_TOPIC))) {
-            printf("The objects of %.*s-%s are not restored: the topic was deleted, or tiering was turned off.\n",
-                   SLICE_ARG(topic->name), id);
+            restore_remark(restore,
+                           "The objects of %.*s-%s are not restored: the topic was deleted, or tiering was turned off.",
+                           SLICE_ARG(topic->name), id);
             continue;
         }
         if (known == NULL)
@@ -230,11 +288,13 @@ static void restore_adopt_topics(struct restore_changes *changes)
             continue;
         restore_keep_for_ever(changes, topic->name);
         restore_add_config(changes, topic->name, "remote.storage.enable", "true");
-        printf(
+        restore_remark(
+            restore,
             "No backup has %.*s as a tiered topic, so it gets unlimited retention. Check its settings and its number "
-            "of partitions.\n",
+            "of partitions.",
             SLICE_ARG(topic->name));
     }
+    return true;
 }
 
 static bool restore_allocate_partitions(struct restore *restore)
@@ -265,11 +325,12 @@ bool restore_read_metadata(struct restore *restore)
     /* The setting may be older than the backup, and must not bring back a deleted user or an old password. */
     if (restore->image->tables[IMAGE_SCRAM_CREDENTIALS] == NULL &&
         initial_users_read(restore->cli.client.io, store->config, &restore->cli.arena, &changes.records, why) != ERR_OK)
-        return cli_error("%s", why);
+        return tier_problem(&restore->store, "%s", why);
     restore_reset_internal_topics(&changes);
-    restore_adopt_topics(&changes);
+    if (!restore_adopt_topics(&changes))
+        return false;
     enum err err = restore_apply(restore, &changes.records, false);
     if (err != ERR_OK)
-        return cli_error("The metadata of the new cluster cannot be built: %s.", err_text(err));
+        return tier_problem(&restore->store, "The metadata of the new cluster cannot be built: %s.", err_text(err));
     return restore_allocate_partitions(restore);
 }

@@ -17,10 +17,10 @@ struct restore_reader {
     int count;
 };
 
-static void restore_skip(const char *key, const char *reason)
+static void restore_skip(struct restore *restore, const char *key, const char *reason)
 {
     char text[OBJECT_KEY_SIZE];
-    cli_error("The segment of %s is not restored: %s.", tier_printable(key, text), reason);
+    tier_problem(&restore->store, "The segment of %s is not restored: %s.", tier_printable(key, text), reason);
 }
 
 static bool restore_set_state(struct restore *restore, const struct object_name *name, enum catalog_state state)
@@ -41,6 +41,8 @@ static bool restore_add_segment(struct restore_reader *reader, const struct tier
 {
     struct restore *restore = reader->restore;
     struct manifest manifest;
+    if (transfer->err == ERR_NOT_FOUND) /* a cluster that is running has deleted it since the listing */
+        return true;
     enum err err =
         transfer->err != ERR_OK ? transfer->err : manifest_parse(transfer->bytes, &reader->scratch, &manifest);
     if (err == ERR_NO_MEMORY)
@@ -49,13 +51,13 @@ static bool restore_add_segment(struct restore_reader *reader, const struct tier
     const struct s3_entry *own =
         err == ERR_OK && manifest.has_segment ? tier_store_find_object(&restore->store, name, OBJECT_MANIFEST) : NULL;
     if (own == NULL || own->key != transfer->key) {
-        restore_skip(transfer->key, "the manifest is damaged or does not describe the segment");
+        restore_skip(restore, transfer->key, "the manifest is damaged or does not describe the segment");
         return true;
     }
     const struct s3_entry *log = tier_store_find_object(&restore->store, name, OBJECT_LOG);
     if (log == NULL || log->size_bytes != manifest.object_bytes ||
         tier_store_find_object(&restore->store, name, OBJECT_INDEXES) == NULL) {
-        restore_skip(transfer->key, "an object is missing or has the wrong size");
+        restore_skip(restore, transfer->key, "an object is missing or has the wrong size");
         return true;
     }
     struct catalog_record record = {.segment = manifest.segment, .size_bytes = (int32_t)manifest.segment_bytes};
@@ -88,7 +90,7 @@ static bool restore_read_manifests(struct restore_reader *reader)
             !slice_equal_string(name.topic, topic->name))
             continue;
         if (entry->size_bytes == 0 || entry->size_bytes > MANIFEST_MAX_BYTES)
-            restore_skip(entry->key, "the manifest is damaged");
+            restore_skip(restore, entry->key, "the manifest is damaged");
         else
             reader->manifests[reader->count++] =
                 (struct tier_transfer){TIER_GET, entry->key, .range = {0, entry->size_bytes}};
@@ -109,29 +111,25 @@ static bool restore_apply_bounds(struct restore *restore, struct slice bytes)
     while ((err = backup_reader_next(&reader, &record)) == ERR_OK && backup_read_bounds(&record, &bounds)) {
         const struct image_topic *topic = image_topic_by_id(restore->image, bounds.topic_id);
         struct restore_partition *partition = restore_partition_of(restore, topic, bounds.partition);
-        if (partition != NULL && bounds.start_offset > partition->start_offset)
-            partition->start_offset = partition->end_offset = bounds.start_offset;
-        if (partition != NULL && bounds.end_offset > partition->former_end_offset)
+        if (partition == NULL)
+            continue;
+        if (bounds.start_offset > partition->start_offset)
+            partition->former_start_offset = partition->start_offset = partition->end_offset = bounds.start_offset;
+        if (bounds.end_offset > partition->former_end_offset)
             partition->former_end_offset = bounds.end_offset;
+        /* After an unclean election, a former leader's offset may be one of records that were truncated. */
+        if (!partition->has_bounds || bounds.uploaded_offset < partition->uploaded_offset)
+            partition->uploaded_offset = bounds.uploaded_offset;
+        partition->has_bounds = true;
     }
     return err == ERR_NOT_FOUND;
 }
 
 static bool restore_read_bounds(struct restore *restore)
 {
-    struct tier_store *store = &restore->store;
-    for (const struct s3_entry *entry = store->entries; entry < store->entries + store->entry_count; entry++) {
-        enum backup_kind kind;
-        int32_t broker;
-        struct slice bytes;
-        if (strstr(entry->key, "/bounds-") == NULL ||
-            !backup_key_parse(store->settings.prefix, restore->backup_id, entry->key, &kind, &broker))
-            continue;
-        if (!tier_store_read(store, entry, &bytes))
-            return false;
-        if (!restore_apply_bounds(restore, bytes))
-            return restore_damaged(entry->key);
-    }
+    for (int i = 0; i < restore->bounds_count; i++)
+        if (!restore_apply_bounds(restore, restore->bounds[i].bytes))
+            return restore_damaged(restore, restore->bounds[i].key);
     return true;
 }
 
@@ -153,7 +151,8 @@ static int64_t restore_epoch_end(const struct catalog_lineage *lineage, int32_t 
 
 /* Offsets before the first segment have expired. A later gap means lost objects, because a partition's manifests are
  * both uploaded and deleted in order of offset. It stays, and reads of it fail. */
-static void restore_check_gaps(const struct catalog_log *log, struct restore_partition *partition)
+static void restore_check_gaps(struct restore *restore, const struct catalog_log *log,
+                               struct restore_partition *partition)
 {
     const struct restore_lineage lineage = {{restore_epoch_end}, partition};
     for (int64_t offset = partition->start_offset; offset < partition->end_offset;) {
@@ -162,8 +161,11 @@ static void restore_check_gaps(const struct catalog_log *log, struct restore_par
         if (next > offset && offset == partition->start_offset) {
             partition->start_offset = next;
         } else if (next > offset) {
-            cli_error("Offsets %lld to %lld of %s-%d are in no segment. Consumers must seek past them.",
-                      (long long)offset, (long long)next - 1, log->topic, log->key.partition);
+            restore->has_lost_offsets = true;
+            partition->gap_count += next - offset;
+            tier_problem(&restore->store,
+                         "Offsets %lld to %lld of %s-%d are in no segment. Consumers must seek past them.",
+                         (long long)offset, (long long)next - 1, log->topic, log->key.partition);
         }
         offset = span.segment == NULL ? partition->end_offset : span.end_offset;
     }
@@ -249,7 +251,7 @@ static enum err restore_take_tip(struct restore *restore, const struct restore_t
         return err;
     if (settled.epochs[0].start_offset > settled.start_offset) /* the history is cut at the log start */
         settled.start_offset = settled.epochs[0].start_offset;
-    restore_check_gaps(tip->log, &settled);
+    restore_check_gaps(restore, tip->log, &settled);
     if (settled.start_offset >= settled.end_offset) { /* all that was uploaded had been deleted */
         settled.end_offset = settled.start_offset;
         settled.epoch_count = 0;
@@ -279,9 +281,11 @@ static bool restore_read_tips(struct restore_reader *reader, struct restore_tip 
         struct manifest *manifest = &tips[i].manifest;
         if (reader->manifests[i].err != ERR_OK ||
             manifest_parse(reader->manifests[i].bytes, &reader->scratch, manifest) != ERR_OK)
-            return cli_error("The objects of %s are changing. Is the old cluster still running?", tips[i].log->topic);
+            return tier_problem(&restore->store, "The objects of %s are changing. Is the old cluster still running?",
+                                tips[i].log->topic);
         if (chunks_unlock(manifest, reader->keys, restore->store.config->private_key_file_count) != ERR_OK)
-            return cli_error(
+            return tier_problem(
+                &restore->store,
                 "The segments of %s are encrypted, and no rsm.config.encryption.key.pairs.ID.private.key.file "
                 "has their key.",
                 tips[i].log->topic);
@@ -297,7 +301,7 @@ static bool restore_read_tips(struct restore_reader *reader, struct restore_tip 
             return cli_out_of_memory();
         if (err == ERR_OK)
             continue;
-        restore_skip(indexes[2 * i].key, "its producer snapshot or its leader epochs are damaged");
+        restore_skip(restore, indexes[2 * i].key, "its producer snapshot or its leader epochs are damaged");
         if (!restore_drop(restore, &tips[i].name))
             return false;
     }

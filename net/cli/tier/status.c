@@ -173,6 +173,33 @@ static void status_print(const struct tier_status *status)
     }
 }
 
+/* A state that is not listed here is a failure, so that one of a newer broker is not taken for success. */
+static bool status_is_failing(const json_t *partition)
+{
+    static const char *const healthy[] = {"up to date",
+                                          "uploading",
+                                          "queued",
+                                          "waiting for ",
+                                          "downloading ",
+                                          "checking the bucket's owner",
+                                          "a transaction is open",
+                                          "remote.log.copy.disable is set",
+                                          "the broker only reads the bucket"};
+    struct slice state = status_text(partition, "copy_state");
+    for (size_t i = 0; i < COUNT_OF(healthy); i++)
+        if (strncmp((const char *)state.data, healthy[i], strlen(healthy[i])) == 0)
+            return false;
+    return true;
+}
+
+static size_t status_count_failing(const struct tier_status *status)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(status->partitions); i++)
+        count += status_is_failing(json_array_get(status->partitions, i));
+    return count;
+}
+
 static bool status_has_stopped_deletions(const struct tier_status *status)
 {
     for (size_t i = 0; i < json_array_size(status->bad_records); i++)
@@ -229,9 +256,12 @@ static bool status_run(struct tier_status *status)
     for (int32_t i = 0; i < metadata.brokers.count; i++)
         is_complete &= status_read_broker(status, metadata.brokers.items[i].node_id);
     is_complete = is_complete && status_check_complete(status, &metadata);
+    size_t failing_count = status_count_failing(status);
+    bool is_ok = is_complete && json_array_size(status->problems) == 0 && failing_count == 0 &&
+                 !status_has_stopped_deletions(status);
     if (cli->json)
-        cli_print_json(json_pack("{sbsOsOsO}", "is_enabled", status->is_enabled, "partitions", status->partitions,
-                                 "problems", status->problems, "bad_records", status->bad_records));
+        cli_print_json(json_pack("{sbsbsOsOsO}", "is_ok", is_ok, "is_enabled", status->is_enabled, "partitions",
+                                 status->partitions, "problems", status->problems, "bad_records", status->bad_records));
     else
         status_print(status);
     if (!cli->json && is_complete && json_array_size(status->partitions) == 0)
@@ -239,7 +269,9 @@ static bool status_run(struct tier_status *status)
                                 : "Tiered storage is off. Set ringmain.tier.url on all nodes to turn it on.");
     if (!cli->json)
         status_print_bad_records(status);
-    return is_complete && json_array_size(status->problems) == 0 && !status_has_stopped_deletions(status);
+    if (!cli->json && failing_count > 0)
+        printf("Partitions whose uploads fail: %zu.\n", failing_count);
+    return is_ok;
 }
 
 int tier_status_command(int argc, char **argv)
@@ -247,8 +279,8 @@ int tier_status_command(int argc, char **argv)
     struct cli cli = {.usage = "ringmain tier status [TOPIC]... [OPTION]...\n\n"
                                "Shows for each tiered partition which offsets are on the leader's disk and which are\n"
                                "in the bucket, how much is waiting to be uploaded, and why. Exits with 1 if a broker\n"
-                               "cannot use the bucket, an invalid record of __remote_log_metadata stops the\n"
-                               "deletion of remote segments, or a partition cannot be shown.",
+                               "cannot use the bucket or has found objects missing, uploads or deletions fail,\n"
+                               "or a partition cannot be shown.",
                       .examples = "  ringmain tier status\n"
                                   "  ringmain tier status orders --json\n"};
     int code = cli_parse(&cli, argc, argv);

@@ -4,6 +4,7 @@
 #include "net/cli/tier/tier.h"
 #include "net/start/settings.h"
 
+#include <stdarg.h>
 #include <stdlib.h>
 
 enum { TIER_WINDOW = 64, TIER_BACKUP_MAX_BYTES = 1 << 30, TIER_PRIVATE_KEY_BYTES = 64 << 10 };
@@ -11,6 +12,33 @@ enum { TIER_WINDOW = 64, TIER_BACKUP_MAX_BYTES = 1 << 30, TIER_PRIVATE_KEY_BYTES
 const char *tier_printable(const char *key, char text[OBJECT_KEY_SIZE])
 {
     return text_quotable(slice_from_string(key), text, OBJECT_KEY_SIZE);
+}
+
+bool tier_problem(struct tier_store *store, const char *format, ...)
+{
+    char text[OBJECT_KEY_SIZE + 2 * S3_WHY_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    const char *kept = arena_string(&store->cli->arena, text, strlen(text));
+    ARRAY_APPEND(&store->cli->arena, store->problems, store->problem_count, &kept);
+    return cli_error("%s", text);
+}
+
+json_t *tier_json_texts(const char *const *texts, int count)
+{
+    json_t *array = json_array();
+    for (int i = 0; i < count; i++)
+        json_array_append_new(array, cli_json_word(texts[i]));
+    return array;
+}
+
+void tier_print_json(const struct tier_store *store, bool is_ok, json_t *document)
+{
+    json_object_set_new(document, "is_ok", json_boolean(is_ok));
+    json_object_set_new(document, "problems", tier_json_texts(store->problems, store->problem_count));
+    cli_print_json(document);
 }
 
 bool tier_store_open(struct tier_store *store, struct cli *cli)
@@ -26,10 +54,10 @@ bool tier_store_open(struct tier_store *store, struct cli *cli)
     if (settings_load(cli->client.io, &source, &cli->arena, &store->node_settings, &store->config) > 0)
         return false;
     if (store->config->ringmain_tier_url == NULL && store->config->rsm_bucket_name == NULL)
-        return cli_error(
-            "No bucket is configured. Give --config FILE or --override ringmain.tier.url=s3://BUCKET/PREFIX.");
+        return tier_problem(
+            store, "No bucket is configured. Give --config FILE or --override ringmain.tier.url=s3://BUCKET/PREFIX.");
     if (!s3_settings_from_config(store->config, &cli->arena, &store->settings, why))
-        return cli_error("The settings of tiered storage are not valid: %s.", why);
+        return tier_problem(store, "The settings of tiered storage are not valid: %s.", why);
     store->client = s3_open(cli->client.io, &store->settings);
     return store->client != NULL || cli_out_of_memory();
 }
@@ -81,7 +109,7 @@ static void tier_store_list_done(struct s3_request *request)
     struct arena *arena = &store->cli->arena;
     const struct s3_page *page = &listing->listing.page;
     if (request->err != ERR_OK)
-        cli_error("The bucket cannot be listed: %s.", request->why);
+        tier_problem(store, "The bucket cannot be listed: %s.", request->why);
     for (int i = 0; i < page->count; i++) {
         struct s3_entry entry = page->entries[i];
         entry.key = arena_string(arena, entry.key, strlen(entry.key));
@@ -99,6 +127,8 @@ bool tier_store_list(struct tier_store *store, const char *prefix)
 {
     struct client *client = &store->cli->client;
     struct tier_listing listing = {.listing.request = tier_request(store, tier_store_list_done), .store = store};
+    store->entries = NULL;
+    store->entry_count = 0;
     do {
         if (s3_list(store->client, &listing.listing, prefix, listing.token) != ERR_OK)
             return cli_out_of_memory();
@@ -135,6 +165,7 @@ struct tier_slot {
     struct s3_request request;
     struct tier_transfer *transfer;
     bool *has_failed;
+    struct tier_store *store;
 };
 
 static void tier_store_transfer_done(struct s3_request *request)
@@ -147,12 +178,14 @@ static void tier_store_transfer_done(struct s3_request *request)
     transfer->err = request->err;
     if (is_read && request->err == ERR_OK && request->length < transfer->bytes.length)
         transfer->err = ERR_CORRUPT;
-    if (transfer->err == ERR_OK || *slot->has_failed ||
+    if (transfer->may_be_refused && transfer->err == ERR_ACCESS)
+        transfer->refusal = arena_string(&slot->store->cli->arena, request->why, strlen(request->why));
+    if (transfer->err == ERR_OK || transfer->refusal != NULL || *slot->has_failed ||
         (is_read && (transfer->err == ERR_NOT_FOUND || transfer->err == ERR_CORRUPT)))
         return;
     *slot->has_failed = true;
-    cli_error("The object %s cannot be %s: %s.", tier_printable(transfer->key, key), verbs[transfer->method],
-              request->why);
+    tier_problem(slot->store, "The object %s cannot be %s: %s.", tier_printable(transfer->key, key),
+                 verbs[transfer->method], request->why);
 }
 
 static enum err tier_store_start(struct tier_store *store, struct tier_slot *slot, struct arena *arena)
@@ -178,8 +211,8 @@ bool tier_store_transfer(struct tier_store *store, struct tier_transfer *transfe
         is_running = false;
         for (struct tier_slot *slot = slots; slot < slots + TIER_WINDOW && !has_failed; slot++) {
             if (!s3_is_running(&slot->request) && next < count) {
-                *slot =
-                    (struct tier_slot){tier_request(store, tier_store_transfer_done), &transfers[next++], &has_failed};
+                *slot = (struct tier_slot){tier_request(store, tier_store_transfer_done), &transfers[next++],
+                                           &has_failed, store};
                 has_failed = tier_store_start(store, slot, arena) != ERR_OK && !cli_out_of_memory();
             }
             is_running |= s3_is_running(&slot->request);
@@ -192,29 +225,39 @@ bool tier_store_transfer(struct tier_store *store, struct tier_transfer *transfe
     return !has_failed;
 }
 
-/* The object may have been replaced since the listing, so its size is only a first guess. */
+struct tier_reading {
+    struct s3_request request;
+    struct tier_store *store;
+    const char *key;
+};
+
 static void tier_store_read_done(struct s3_request *request)
 {
+    struct tier_reading *reading = CONTAINER_OF(request, struct tier_reading, request);
+    char key[OBJECT_KEY_SIZE];
     if (request->err != ERR_OK && request->err != ERR_LIMIT)
-        cli_error("An object of the backup cannot be read: %s.", request->why);
+        tier_problem(reading->store, "The object %s cannot be read: %s.", tier_printable(reading->key, key),
+                     request->why);
 }
 
+/* The object may have been replaced since the listing, so its size is only a first guess. */
 bool tier_store_read(struct tier_store *store, const struct s3_entry *entry, struct slice *bytes)
 {
     struct client *client = &store->cli->client;
-    struct s3_request request = tier_request(store, tier_store_read_done);
+    struct tier_reading reading = {tier_request(store, tier_store_read_done), store, entry->key};
+    struct s3_request *request = &reading.request;
     char key[OBJECT_KEY_SIZE];
     for (size_t capacity = (size_t)entry->size_bytes + 1; capacity <= TIER_BACKUP_MAX_BYTES; capacity *= 2) {
         uint8_t *buffer = arena_reserve(&store->cli->arena, capacity);
-        if (buffer == NULL || s3_get_whole(store->client, &request, entry->key, buffer, capacity) != ERR_OK)
+        if (buffer == NULL || s3_get_whole(store->client, request, entry->key, buffer, capacity) != ERR_OK)
             return cli_out_of_memory();
-        while (s3_is_running(&request))
+        while (s3_is_running(request))
             client->turn(client);
-        *bytes = slice_of(buffer, request.length);
-        if (request.err != ERR_LIMIT)
-            return request.err == ERR_OK;
+        *bytes = slice_of(buffer, request->length);
+        if (request->err != ERR_LIMIT)
+            return request->err == ERR_OK;
     }
-    return cli_error("The object %s is larger than 1 GiB.", tier_printable(entry->key, key));
+    return tier_problem(store, "The object %s is larger than 1 GiB.", tier_printable(entry->key, key));
 }
 
 bool tier_store_read_owner(struct tier_store *store, struct backup_owner *owner)
@@ -227,5 +270,33 @@ bool tier_store_read_owner(struct tier_store *store, struct backup_owner *owner)
     if (entry == NULL)
         return true;
     return tier_store_read(store, entry, &text) &&
-           (backup_owner_parse(text, owner) || cli_error("The object %s is damaged.", key));
+           (backup_owner_parse(text, owner) || tier_problem(store, "The object %s is damaged.", key));
+}
+
+bool tier_store_read_times(struct tier_store *store, const struct s3_entry *const *manifests, int count,
+                           int64_t *times_ms)
+{
+    struct tier_transfer transfers[TIER_WINDOW];
+    struct arena scratch;
+    arena_init(&scratch, store->cli->client.mem, SIZE_MAX);
+    bool is_read = true;
+    for (int first = 0; is_read && first < count; first += TIER_WINDOW) {
+        int length = count - first < TIER_WINDOW ? count - first : TIER_WINDOW;
+        for (int i = 0; i < length; i++) {
+            int64_t bytes = manifests[first + i]->size_bytes;
+            transfers[i] = (struct tier_transfer){TIER_GET, manifests[first + i]->key, .may_be_refused = true,
+                                                  .range = {0, bytes > 0 && bytes <= MANIFEST_MAX_BYTES ? bytes : 1}};
+        }
+        is_read = tier_store_transfer(store, transfers, length, &scratch);
+        for (int i = 0; is_read && i < length; i++) {
+            struct manifest manifest;
+            enum err err = transfers[i].err;
+            err = err != ERR_OK ? err : manifest_parse(transfers[i].bytes, &scratch, &manifest);
+            times_ms[first + i] = err == ERR_OK && manifest.has_segment ? manifest.segment.event_timestamp_ms : -1;
+            is_read = err != ERR_NO_MEMORY || cli_out_of_memory();
+        }
+        arena_reset(&scratch);
+    }
+    arena_fini(&scratch);
+    return is_read;
 }
