@@ -14,6 +14,7 @@ enum {
     HTTP_HEADER_SIZE = 160,        /* the headers of interest are shorter */
     HTTP_GRANTS_PER_SECOND = 50,
     HTTP_GRANT_MIN_BYTES = 512,
+    HTTP_CONNECT_MS = 8000, /* includes the name's look-up, which takes 5 s if the first name server is down */
 };
 
 #define HTTP_SECOND_NS ((int64_t)1000000000)
@@ -273,7 +274,10 @@ static bool http_transfer_set_route(struct http_transfer *transfer)
 #if LIBCURL_VERSION_NUM >= 0x075700
     libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
 #endif
-    return HTTP_SET(URL, request->url) && HTTP_SET(PATH_AS_IS, 1L) && HTTP_SET(TCP_KEEPALIVE, 1L) &&
+    /* libcurl tries the next address of a host when half of the remaining time to connect has passed. */
+    long connect_ms = request->stall_ms < HTTP_CONNECT_MS ? (long)request->stall_ms : HTTP_CONNECT_MS;
+    return HTTP_SET(URL, request->url) && HTTP_SET(CONNECTTIMEOUT_MS, connect_ms) && HTTP_SET(PATH_AS_IS, 1L) &&
+           HTTP_SET(TCP_KEEPALIVE, 1L) &&
            HTTP_SET(SUPPRESS_CONNECT_HEADERS, 1L) && /* or a proxy's refusal would be taken for the store's */
            HTTP_SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && (!request->skips_proxy || HTTP_SET(PROXY, "")) &&
            (request->ca_file == NULL || (HTTP_SET(CAINFO, request->ca_file) && HTTP_SET(CAPATH, (char *)NULL))) &&

@@ -4,6 +4,19 @@
 
 #include <netdb.h>
 #include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static bool leaders_accepts(const struct sockaddr_in *address)
+{
+    const struct timeval limit = {.tv_sec = 2}; /* Linux applies it to connect() */
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool accepts = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
+                   connect(fd, (const struct sockaddr *)address, sizeof *address) == 0;
+    if (fd >= 0)
+        close(fd);
+    return accepts;
+}
 
 static void leaders_resolve(struct load_leader *leader, struct slice host, int64_t port)
 {
@@ -14,8 +27,12 @@ static void leaders_resolve(struct load_leader *leader, struct slice host, int64
     leader->port = (uint16_t)port;
     if (getaddrinfo(leader->host, NULL, &hints, &found) != 0)
         load_fail("The host '%s' has no IPv4 address", leader->host);
-    memcpy(&leader->address, found->ai_addr, sizeof leader->address);
-    leader->address.sin_port = htons(leader->port);
+    for (const struct addrinfo *it = found; it != NULL; it = it->ai_next) {
+        memcpy(&leader->address, it->ai_addr, sizeof leader->address);
+        leader->address.sin_port = htons(leader->port);
+        if (it->ai_next != NULL && leaders_accepts(&leader->address))
+            break;
+    }
     freeaddrinfo(found);
 }
 
