@@ -49,6 +49,8 @@ struct s3_call {
     struct arena arena; /* of a listing's page */
     struct io_timer backoff;
     struct io_http http;
+    struct s3_listing absence; /* after a GET was denied */
+    const char *denial;        /* its explanation, in the arena */
 };
 
 struct s3_verdict {
@@ -58,6 +60,7 @@ struct s3_verdict {
         S3_RETRY_BRIEFLY, /* a refusal that other keys, a corrected clock or another region may avoid */
         S3_RETRY_UNTIL_DEADLINE,
     } retry;
+    bool may_be_absent; /* some stores deny the GET of an object that does not exist */
     char why[S3_WHY_SIZE];
 };
 

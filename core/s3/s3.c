@@ -19,16 +19,23 @@ static const int s3_slot_counts[S3_PRIORITY_COUNT] = {
 
 /* ---- the end of a call ---- */
 
-static void s3_call_detach(struct s3_call *call)
+static void s3_call_release_slot(struct s3_call *call)
 {
     struct s3_client *client = call->client;
-    io_http_cancel(client->io, &call->http);
-    io_timer_stop(client->io, &call->backoff);
-    list_remove(&call->link);
-    call->request->_call = NULL;
     client->slots_used[call->priority] -= call->has_slot;
     if (call->has_slot && !list_empty(&client->queued[call->priority]))
         io_at_turn_end(client->io, &client->hook);
+    call->has_slot = false;
+}
+
+static void s3_call_detach(struct s3_call *call)
+{
+    io_http_cancel(call->client->io, &call->http);
+    io_timer_stop(call->client->io, &call->backoff);
+    s3_cancel(&call->absence.request);
+    list_remove(&call->link);
+    call->request->_call = NULL;
+    s3_call_release_slot(call);
 }
 
 static void s3_call_free(struct s3_call *call)
@@ -68,6 +75,34 @@ static void s3_call_conclude(struct s3_call *call, const struct s3_verdict *verd
     s3_call_free(call);
 }
 
+/* ---- a GET that is denied ---- */
+
+/* The key itself is the first of all that begin with it. */
+static void s3_call_list_absence_done(struct s3_request *request)
+{
+    struct s3_call *call = CONTAINER_OF(request, struct s3_call, absence.request);
+    const struct s3_page *page = &call->absence.page;
+    struct s3_verdict verdict;
+    if (request->err != ERR_OK && request->err != ERR_ACCESS)
+        s3_verdict_set(&verdict, request->err, S3_RETRY_NEVER, "%s", request->why);
+    else if (request->err == ERR_OK &&
+             (page->count == 0 ? page->next_token == NULL : strcmp(page->entries[0].key, call->key) != 0))
+        s3_verdict_set(&verdict, ERR_NOT_FOUND, S3_RETRY_NEVER, "the object does not exist");
+    else
+        s3_verdict_set(&verdict, ERR_ACCESS, S3_RETRY_NEVER, "%s", call->denial);
+    s3_call_conclude(call, &verdict);
+}
+
+/* Where a policy limits s3:ListBucket to a prefix, Ceph responds to the GET of a missing object with status 403. */
+static bool s3_call_list_absence(struct s3_call *call, const char *denial)
+{
+    call->denial = arena_string(&call->arena, denial, strlen(denial));
+    call->absence.request = (struct s3_request){
+        .done = s3_call_list_absence_done, .priority = call->priority, .retry_ms = call->request->retry_ms};
+    s3_call_release_slot(call); /* or the listing could wait for it forever */
+    return call->denial != NULL && s3_list(call->client, &call->absence, call->key, NULL) == ERR_OK;
+}
+
 /* ---- attempts ---- */
 
 static void s3_call_backoff_done(struct io_timer *timer)
@@ -83,7 +118,8 @@ static void s3_call_attempt_done(struct io_http *http)
     struct s3_call *call = CONTAINER_OF(http, struct s3_call, http);
     struct s3_verdict verdict;
     s3_call_judge(call, &verdict);
-    s3_call_conclude(call, &verdict);
+    if (!verdict.may_be_absent || !s3_call_list_absence(call, verdict.why))
+        s3_call_conclude(call, &verdict);
 }
 
 static void s3_call_attempt(struct s3_call *call, enum s3_credentials_state keys)
@@ -162,8 +198,8 @@ struct s3_client *s3_open(struct io *io, const struct s3_settings *settings)
 
 static void s3_cancel_all(struct list *calls)
 {
-    LIST_EACH(link, calls)
-    s3_cancel(CONTAINER_OF(link, struct s3_call, link)->request);
+    while (!list_empty(calls)) /* a call may cancel its listing, too */
+        s3_cancel(CONTAINER_OF(calls->next, struct s3_call, link)->request);
 }
 
 void s3_close(struct s3_client *client)

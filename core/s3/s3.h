@@ -8,12 +8,13 @@
  * request, start it again, or close the client. Keys are whole object keys, with the prefix, and are copied.
  *
  * Errors, in request->err, after temporary failures have been retried with backoff for retry_ms:
- *   ERR_NOT_FOUND       GET: the bucket exists and has no such object. A DELETE of a missing object succeeds
+ *   ERR_NOT_FOUND       GET: the bucket exists and has no such object; after status 403 a listing has shown that.
+ *                       A DELETE of a missing object succeeds
  *   ERR_CORRUPT         GET: the range begins at or after the end of the object. PUT: the checksum did not match
  *   ERR_LIMIT           s3_get_whole: the object is larger than the buffer; object_bytes has its size if that is known
  *   ERR_INVALID         the bucket does not exist, is in another region, or the request was refused as malformed
  *   ERR_AUTHENTICATION  there are no credentials, or they are wrong
- *   ERR_ACCESS          the credentials lack a permission, or the settings are read-only
+ *   ERR_ACCESS          the credentials lack a permission, the object is archived, or the settings are read-only
  *   ERR_TLS             the server's certificate is not trusted
  *   ERR_UNSUPPORTED     libcurl is not installed
  *   others              the store is unavailable. A PUT or DELETE that failed or was canceled may still take effect

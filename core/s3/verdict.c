@@ -14,6 +14,7 @@ void s3_verdict_set(struct s3_verdict *verdict, enum err err, enum s3_retry retr
 {
     verdict->err = err;
     verdict->retry = retry;
+    verdict->may_be_absent = false;
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(verdict->why, sizeof verdict->why, format, arguments);
@@ -167,13 +168,27 @@ static bool s3_judge_keys(struct s3_call *call, const struct s3_error *error, st
     return true;
 }
 
-static void s3_judge_refusal(struct s3_call *call, struct s3_verdict *verdict)
+static void s3_judge_denial(const struct s3_call *call, const struct s3_error *error, struct s3_verdict *verdict)
 {
     static const char *const permissions[] = {[S3_PUT] = "PutObject",
                                               [S3_GET_RANGE] = "GetObject and s3:ListBucket",
                                               [S3_GET_WHOLE] = "GetObject and s3:ListBucket",
                                               [S3_DELETE] = "DeleteObject",
                                               [S3_LIST] = "ListBucket"};
+    if (s3_code_is_one_of(error, " InvalidObjectState ")) {
+        s3_verdict_set(verdict, ERR_ACCESS, S3_RETRY_NEVER,
+                       "the object is archived; restore it to a storage class that can be read at once, and remove the "
+                       "lifecycle rule that has moved it (%s)",
+                       error->code);
+        return;
+    }
+    s3_verdict_set(verdict, ERR_ACCESS, S3_RETRY_NEVER, "access to the bucket %s is denied; s3:%s is needed (%s: %s)",
+                   call->client->settings->bucket, permissions[call->operation], error->code, error->message);
+    verdict->may_be_absent = call->operation == S3_GET_RANGE || call->operation == S3_GET_WHOLE;
+}
+
+static void s3_judge_refusal(struct s3_call *call, struct s3_verdict *verdict)
+{
     const struct io_http_response *response = &call->http.response;
     const char *bucket = call->client->settings->bucket;
     int status = response->status;
@@ -193,9 +208,7 @@ static void s3_judge_refusal(struct s3_call *call, struct s3_verdict *verdict)
     else if (s3_code_is_one_of(&error, " BadDigest XAmzContentChecksumMismatch "))
         s3_verdict_set(verdict, ERR_CORRUPT, S3_RETRY_BRIEFLY, "the object store received bytes with another checksum");
     else if (status == 403)
-        s3_verdict_set(verdict, ERR_ACCESS, S3_RETRY_NEVER,
-                       "access to the bucket %s is denied; s3:%s is needed (%s: %s)", bucket,
-                       permissions[call->operation], error.code, error.message);
+        s3_judge_denial(call, &error, verdict);
     else if ((status >= 500 && status != 501) || status == 408 || status == 409 || status == 429 ||
              s3_code_is_one_of(&error, " RequestTimeout IncompleteBody "))
         s3_verdict_set(verdict, ERR_IO, S3_RETRY_UNTIL_DEADLINE, "the object store is unavailable: HTTP status %d %s",

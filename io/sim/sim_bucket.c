@@ -156,8 +156,11 @@ static void sim_bucket_get(struct sim_store *store, struct sim_bucket_request *r
     struct io_http_response *response = &request->response;
     const struct sim_object *object = sim_bucket_find(store, key);
     store->stats.gets++;
-    if (object == NULL) {
-        sim_bucket_refuse(request, 404, "NoSuchKey");
+    const char *denial = object != NULL                 ? store->faults.get_refusal
+                         : store->faults.denies_missing ? "AccessDenied"
+                                                        : NULL;
+    if (object == NULL || denial != NULL) {
+        sim_bucket_refuse(request, denial != NULL ? 403 : 404, denial != NULL ? denial : "NoSuchKey");
         return;
     }
     const char *range = request->ignores_range ? NULL : sim_bucket_after(request->headers, "\nrange: bytes=");

@@ -22,6 +22,8 @@ struct sim_store_faults {
     int64_t delay_min_ns, delay_max_ns; /* of each direction; both 0: 0.5 to 5 ms */
     bool is_down;                       /* connections are refused */
     bool is_stalled;                    /* requests get no response */
+    bool denies_missing;                /* the GET of a missing object gets status 403 */
+    const char *get_refusal;            /* the code with which the GET of an existing object gets 403; NULL: none */
     /* Chances per million requests: */
     uint32_t error_ppm;         /* status 500 or 503 */
     uint32_t stall_ppm;         /* no response; the request may take effect, even after the client has given up */

@@ -319,6 +319,39 @@ static void a_read_only_client_sends_no_put_or_delete(void **state)
     fixture_close(&f);
 }
 
+static void a_denied_get_is_told_from_a_missing_or_archived_object(void **state)
+{
+    struct fixture f;
+    struct call call;
+    char buffer[8];
+    fixture_open(&f, 1);
+    assert_int_equal(fixture_put(&f, &call, "key", "text"), ERR_OK);
+    *sim_store_faults(f.sim) = (struct sim_store_faults){.denies_missing = true, .get_refusal = "AccessDenied"};
+    assert_int_equal(fixture_wait(&f, &call, s3_get_whole(f.client, call_init(&call), "k", buffer, 8)), ERR_NOT_FOUND);
+    assert_int_equal(fixture_wait(&f, &call, s3_get(f.client, call_init(&call), "z", 0, buffer, 8)), ERR_NOT_FOUND);
+    assert_int_equal(fixture_wait(&f, &call, s3_get_whole(f.client, call_init(&call), "key", buffer, 8)), ERR_ACCESS);
+    assert_non_null(strstr(call.why, "s3:GetObject"));
+    sim_store_faults(f.sim)->get_refusal = "InvalidObjectState";
+    assert_int_equal(fixture_wait(&f, &call, s3_get_whole(f.client, call_init(&call), "key", buffer, 8)), ERR_ACCESS);
+    assert_true(strstr(call.why, "is archived") != NULL && strstr(call.why, "s3:GetObject") == NULL);
+    fixture_close(&f);
+}
+
+static void more_denied_gets_than_slots_end_and_can_be_canceled(void **state)
+{
+    static struct call calls[40];
+    char buffer[8];
+    for (int finished = 0; finished < (int)COUNT_OF(calls); finished += 13) {
+        struct fixture f;
+        fixture_open(&f, 1);
+        sim_store_faults(f.sim)->denies_missing = true;
+        for (size_t i = 0; i < COUNT_OF(calls); i++)
+            assert_int_equal(s3_get_whole(f.client, call_init(&calls[i]), "k", buffer, 8), ERR_OK);
+        assert_int_equal(fixture_wait(&f, &calls[finished], ERR_OK), ERR_NOT_FOUND);
+        fixture_close(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -331,6 +364,8 @@ int main(void)
         cmocka_unit_test(a_file_is_stored_only_with_its_checksum),
         cmocka_unit_test(paced_uploads_do_not_delay_a_read),
         cmocka_unit_test(a_read_only_client_sends_no_put_or_delete),
+        cmocka_unit_test(a_denied_get_is_told_from_a_missing_or_archived_object),
+        cmocka_unit_test(more_denied_gets_than_slots_end_and_can_be_canceled),
         cmocka_unit_test(a_callback_may_close_the_client),
         cmocka_unit_test(a_failed_allocation_is_retried_or_reported),
     };
