@@ -14,6 +14,7 @@
 #include "net/broker/control.h"
 #include "net/broker/txn_ids.h"
 #include "net/start/broker.h"
+#include "replication/bucket/bucket.h"
 
 enum boot_stage {
     BOOT_NEW,
@@ -72,6 +73,7 @@ struct boot {
     struct io_timer deadline;
     struct io_timer patience; /* with what the control shard has under way */
     struct log_dirs_unwatch unwatch;
+    struct bucket_leave last_backup;
     enum boot_stage stage;
     int listening_count; /* shards whose listeners are open */
     bool clean, stop_wanted;

@@ -87,14 +87,21 @@ static bool copy_features(struct boot *boot, struct broker_registration_request 
     int count;
     const struct feature *known = features_to_join(&count);
     struct broker_registration_request_feature *list =
-        ARENA_ARRAY(&boot->join.arena, struct broker_registration_request_feature, (size_t)count);
-    for (int i = 0; list != NULL && i < count; i++)
+        ARENA_ARRAY(&boot->join.arena, struct broker_registration_request_feature, (size_t)count + 1);
+    char *location = arena_alloc(&boot->join.arena, BUCKET_LOCATION_SIZE);
+    if (list == NULL || location == NULL)
+        return false;
+    for (int i = 0; i < count; i++)
         list[i] = (struct broker_registration_request_feature){.name = slice_from_string(known[i].name),
                                                                .min_supported_version = known[i].min,
                                                                .max_supported_version = known[i].max};
+    if (boot->broker.tiering != NULL) {
+        bucket_location_format(tiering_settings(boot->broker.tiering), location);
+        list[count++] = (struct broker_registration_request_feature){.name = slice_from_string(location)};
+    }
     request->features.items = list;
     request->features.count = count;
-    return list != NULL;
+    return true;
 }
 
 /* Kafka sorts them. */

@@ -222,10 +222,28 @@ void boot_hand_over(struct boot *boot)
 
 static void leave(struct boot *boot)
 {
+    if (!boot->is_joining) {
+        boot_stop(boot);
+        return;
+    }
     bool leads_partitions = join_leave(boot);
     boot->stage = BOOT_LEAVING;
     if (!leads_partitions)
         boot_hand_over(boot);
+}
+
+static void last_backup_done(struct bucket_leave *last_backup)
+{
+    struct boot *boot = CONTAINER_OF(last_backup, struct boot, last_backup);
+    if (boot->stage == BOOT_READY)
+        leave(boot);
+}
+
+static void save_last_backup(struct boot *boot)
+{
+    boot->last_backup.done = last_backup_done;
+    if (!bucket_leave(boot->control.bucket, &boot->last_backup))
+        leave(boot);
 }
 
 /* A broker that is told while it starts stops with the step of the start that is under way. */
@@ -238,9 +256,9 @@ void broker_stop(struct broker *broker)
         return;
     }
     boot->stop_wanted = true;
-    if (boot->stage == BOOT_READY && boot->is_joining)
-        leave(boot);
-    else if (boot->stage == BOOT_READY || (boot->is_joining && boot->stage == BOOT_REGISTERING))
+    if (boot->stage == BOOT_READY)
+        save_last_backup(boot);
+    else if (boot->is_joining && boot->stage == BOOT_REGISTERING)
         boot_stop(boot);
     else if (!start_deadline(boot))
         boot->clean = false;

@@ -1,4 +1,4 @@
-/* A round:  GET the owner -> [PUT it, if there is none] -> backup.c -> bucket_end_round -> the timer */
+/* A round:  GET the owner -> [none: claim.c -> PUT it] -> backup.c -> bucket_end_round -> the timer */
 #include "core/catalog/record.h"
 #include "core/wire/text.h"
 #include "io/reactor/diag.h"
@@ -7,6 +7,8 @@
 #include <stdio.h>
 
 enum { BUCKET_RETRY_FIRST_MS = 250, BUCKET_RETRY_MAX_MS = 10000, BUCKET_REQUEST_RETRY_MS = 5000 };
+/* For the last backup. A store that is down must not delay the shutdown. */
+enum { BUCKET_LAST_RETRY_MS = 300, BUCKET_LAST_FAILING_MS = 1000 };
 
 enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64_t delay_ms)
 {
@@ -34,7 +36,7 @@ static void bucket_begin_round_in(struct bucket *bucket, int64_t delay_ms)
 
 static void bucket_set_owner(struct bucket *bucket, enum tiering_block block)
 {
-    block = bucket->is_read_only ? TIERING_READ_ONLY : block;
+    block = bucket->is_read_only ? TIERING_READ_ONLY : bucket->is_minority ? TIERING_OTHER_LOCATION : block;
     bucket->is_owner = block == TIERING_UNBLOCKED;
     tiering_set_block(bucket->tiering, block);
 }
@@ -60,11 +62,40 @@ static void bucket_note_problem(struct bucket *bucket, enum err problem, const c
     bucket->problem = problem;
 }
 
+/* `failure` is NULL if it was saved. */
+static void bucket_end_last_backup(struct bucket *bucket, const char *failure)
+{
+    struct bucket_leave *leave = bucket->last.leave;
+    char reason[S3_WHY_SIZE];
+    if (failure != NULL)
+        DIAG(bucket->node->io, DIAG_WARN, "the last backup before the shutdown was not saved in the bucket",
+             "reason=\"%s\"", text_quotable(slice_from_string(failure), reason, sizeof reason));
+    bucket->last.leave = NULL;
+    bucket->last.is_over = true;
+    io_timer_stop(bucket->node->io, &bucket->last.deadline);
+    io_timer_stop(bucket->node->io, &bucket->timer);
+    leave->done(leave);
+}
+
+static void bucket_end_last_round(struct bucket *bucket, enum err err, const char *why)
+{
+    if (bucket->is_due || (err == ERR_OK && bucket->backup.is_incomplete))
+        bucket_begin_round_in(bucket, bucket->is_due ? 0 : BUCKET_RETRY_FIRST_MS);
+    else
+        bucket_end_last_backup(bucket, err == ERR_OK || !bucket->is_owner ? NULL
+                                       : why[0] != '\0'                   ? why
+                                                                          : err_text(err));
+}
+
 void bucket_end_round(struct bucket *bucket, enum err err, const char *why)
 {
     bucket->is_busy = false;
-    if (bucket->is_stopping)
+    if (bucket->is_stopping || bucket->last.is_over)
         return;
+    if (bucket->last.leave != NULL) {
+        bucket_end_last_round(bucket, err, why);
+        return;
+    }
     if (err != ERR_CANCELED && !err_is_shortage(err))
         bucket_note_problem(bucket, bucket_problem_of(err), why);
     bool retries = err != ERR_OK || bucket->backup.is_incomplete;
@@ -79,6 +110,7 @@ void bucket_end_round(struct bucket *bucket, enum err err, const char *why)
 
 static void bucket_accept(struct bucket *bucket)
 {
+    bucket->claim.waiting_since_ns = 0;
     bucket_set_owner(bucket, TIERING_UNBLOCKED);
     bucket_check_schedule(bucket);
     bucket_backup_start(bucket);
@@ -97,7 +129,18 @@ static void bucket_refuse(struct bucket *bucket, const char *cluster_id)
     bucket_end_round(bucket, ERR_WRONG_NODE, why);
 }
 
-static void bucket_claim_done(struct s3_request *request)
+void bucket_refuse_location(struct bucket *bucket, const char *finding)
+{
+    char why[S3_WHY_SIZE];
+    snprintf(why, sizeof why,
+             "this broker's prefix s3://%.63s/%.150s %s; nothing is uploaded or deleted. Give all brokers the same "
+             "ringmain.tier.url and ringmain.tier.endpoint",
+             s3_settings_of(bucket->client)->bucket, bucket->prefix, finding);
+    bucket_set_owner(bucket, TIERING_OTHER_LOCATION);
+    bucket_end_round(bucket, ERR_WRONG_NODE, why);
+}
+
+static void bucket_put_owner_done(struct s3_request *request)
 {
     struct bucket *bucket = CONTAINER_OF(request, struct bucket, request);
     if (request->err != ERR_OK || bucket->is_due)
@@ -106,15 +149,19 @@ static void bucket_claim_done(struct s3_request *request)
         bucket_accept(bucket);
 }
 
-static void bucket_claim(struct bucket *bucket)
+void bucket_put_owner(struct bucket *bucket)
 {
+    if (bucket->is_due) { /* what has permitted the claim may have changed */
+        bucket_end_round(bucket, ERR_CANCELED, "");
+        return;
+    }
     struct backup_owner owner = {.id = bucket->id};
     char key[OBJECT_KEY_SIZE];
     text_quotable(slice_from_string(bucket->image->cluster_id), owner.cluster_id, sizeof owner.cluster_id);
     snprintf(key, sizeof key, "%s" BACKUP_OWNER, bucket->prefix);
     struct slice text = backup_owner_format(&owner, bucket->owner_text);
     bucket_backup_fini(bucket); /* the backup may be gone too */
-    bucket->request.done = bucket_claim_done;
+    bucket->request.done = bucket_put_owner_done;
     if (slice_is_null(text) || s3_put(bucket->client, &bucket->request, key, text) != ERR_OK)
         bucket_end_round(bucket, ERR_NO_MEMORY, "");
 }
@@ -128,7 +175,7 @@ static void bucket_owner_done(struct s3_request *request)
     else if (uuid_is_zero(bucket->id) || bucket->is_read_only) /* this round has only tried the settings */
         bucket_end_round(bucket, ERR_OK, "");
     else if (request->err == ERR_NOT_FOUND)
-        bucket_claim(bucket);
+        bucket_claim_start(bucket);
     else if (request->err != ERR_OK || !backup_owner_parse(slice_of(bucket->owner_text, request->length), &owner))
         bucket_refuse(bucket, "(unreadable)");
     else if (!uuid_equal(owner.id, bucket->id))
@@ -145,7 +192,10 @@ static void bucket_begin_round(struct io_timer *timer)
     bucket->is_busy = true;
     bucket->backup.is_incomplete = false;
     bucket->request.done = bucket_owner_done;
-    if (s3_get_whole(bucket->client, &bucket->request, key, bucket->owner_text, sizeof bucket->owner_text) != ERR_OK)
+    if (bucket->is_minority && !bucket->is_read_only)
+        bucket_refuse_location(bucket, "is not that of most brokers");
+    else if (s3_get_whole(bucket->client, &bucket->request, key, bucket->owner_text, sizeof bucket->owner_text) !=
+             ERR_OK)
         bucket_end_round(bucket, ERR_NO_MEMORY, "");
 }
 
@@ -164,6 +214,7 @@ struct bucket *bucket_open(const struct cluster_node *node, struct tiering *tier
     bucket->shares = shares;
     bucket->client = client;
     bucket->prefix = tiering_settings(tiering)->prefix;
+    bucket_location_format(tiering_settings(tiering), bucket->location);
     bucket->is_due = true;
     bucket->timer.fire = bucket_begin_round;
     bucket->request = (struct s3_request){.priority = S3_PRIORITY_BACKGROUND, .retry_ms = BUCKET_REQUEST_RETRY_MS};
@@ -182,21 +233,54 @@ void bucket_apply(struct bucket *bucket, const struct image *image)
         catalog != NULL && catalog->partition_count > 0 && catalog->partitions[0].leader == image->node_id;
     bool is_read_only =
         tiering_settings(bucket->tiering)->is_read_only || (catalog != NULL && catalog->config.remote_log_copy_disable);
-    bool has_changed = !uuid_equal(id, bucket->id) || is_read_only != bucket->is_read_only;
+    bool is_minority = bucket_location_is_minority(image, bucket->location);
+    bool has_changed =
+        !uuid_equal(id, bucket->id) || is_read_only != bucket->is_read_only || is_minority != bucket->is_minority;
     if (is_read_only && !bucket->is_read_only)
         DIAG(bucket->node->io, DIAG_INFO, "the bucket of tiered storage is only read; nothing is uploaded or deleted",
              "setting=\"%s\"",
              tiering_settings(bucket->tiering)->is_read_only ? "ringmain.tier.read.only"
                                                              : "remote.log.copy.disable of " CATALOG_TOPIC);
     bucket->is_read_only = is_read_only;
+    bucket->is_minority = is_minority;
     if (has_changed)
         bucket_set_owner(bucket, TIERING_OWNER_UNKNOWN);
     bucket->is_due |= has_changed || (writes_metadata && !bucket->writes_metadata);
     bucket->image = image;
     bucket->id = id;
     bucket->writes_metadata = writes_metadata;
-    if (bucket->is_due && !bucket->is_busy)
+    if (bucket->is_due && !bucket->is_busy && !bucket->last.is_over)
         bucket_begin_round_in(bucket, 0);
+}
+
+static void bucket_leave_timed_out(struct io_timer *timer)
+{
+    struct bucket *bucket = CONTAINER_OF(timer, struct bucket, last.deadline);
+    bucket_end_last_backup(bucket,
+                           bucket->problem != ERR_OK ? bucket->why : "it took longer than ringmain.stop.timeout.ms");
+}
+
+bool bucket_leave(struct bucket *bucket, struct bucket_leave *leave)
+{
+    if (bucket == NULL || bucket->is_stopping || uuid_is_zero(bucket->id) || bucket->is_read_only ||
+        bucket->problem == ERR_WRONG_NODE)
+        return false;
+    int64_t limit_ms = bucket->image->config->ringmain_stop_timeout_ms;
+    if (bucket->problem != ERR_OK && limit_ms > BUCKET_LAST_FAILING_MS)
+        limit_ms = BUCKET_LAST_FAILING_MS;
+    bucket->last.deadline.fire = bucket_leave_timed_out;
+    if (bucket_timer_start(bucket, &bucket->last.deadline, limit_ms) != ERR_OK)
+        return false;
+    bucket->last.leave = leave;
+    bucket->request.retry_ms = BUCKET_LAST_RETRY_MS;
+    if (s3_is_running(&bucket->request) && bucket->request.done == bucket_owner_done) { /* it may be retried for long */
+        s3_cancel(&bucket->request);
+        bucket->is_busy = false;
+    }
+    bucket->is_due = true; /* a round that is running may have passed the latest changes */
+    if (!bucket->is_busy)
+        bucket_begin_round_in(bucket, 0);
+    return true;
 }
 
 void bucket_stop(struct bucket *bucket)
@@ -206,6 +290,8 @@ void bucket_stop(struct bucket *bucket)
     bucket->is_stopping = true;
     io_timer_stop(bucket->node->io, &bucket->timer);
     io_timer_stop(bucket->node->io, &bucket->check.timer);
+    io_timer_stop(bucket->node->io, &bucket->claim.timer);
+    io_timer_stop(bucket->node->io, &bucket->last.deadline);
     s3_close(bucket->client);
     bucket->client = NULL;
 }

@@ -24,6 +24,25 @@ struct bucket_backup {
     size_t bounds_count;
 };
 
+enum { BUCKET_SAMPLES_MAX = 16 };
+
+struct bucket_claim {
+    struct io_timer timer;
+    struct io_call call;
+    int shard, poll_count;
+    bool is_complete; /* the shards have read all of __remote_log_metadata */
+    int key_count;
+    char keys[BUCKET_SAMPLES_MAX][OBJECT_KEY_SIZE]; /* manifests of listed segments */
+    int64_t waiting_since_ns;                       /* for another broker's claim; 0: it is not waiting */
+};
+
+/* The last backup, before a clean shutdown. */
+struct bucket_last_backup {
+    struct bucket_leave *leave; /* NULL: it is not under way */
+    struct io_timer deadline;
+    bool is_over; /* no round begins any more */
+};
+
 struct check_segment;
 
 struct bucket_check {
@@ -52,9 +71,11 @@ struct bucket {
     const struct image *image;
     struct s3_client *client;
     const char *prefix;
+    char location[BUCKET_LOCATION_SIZE];
 
     struct uuid id; /* of __remote_log_metadata; zero: it does not exist */
     bool is_owner, writes_metadata, is_read_only, is_stopping;
+    bool is_minority;     /* most brokers have another bucket or prefix */
     bool is_busy, is_due; /* a round is running; another one follows it at once */
     int call_count;       /* that are running on any shard */
     int64_t retry_ms;
@@ -64,7 +85,9 @@ struct bucket {
     struct s3_request request;
     char owner_text[BACKUP_OWNER_BYTES];
 
+    struct bucket_claim claim;
     struct bucket_backup backup;
+    struct bucket_last_backup last;
     struct bucket_check check;
 };
 
@@ -73,6 +96,13 @@ enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64
 void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call);
 bool bucket_call_end(struct bucket *bucket) MUST_CHECK;
 void bucket_end_round(struct bucket *bucket, enum err err, const char *why);
+/* These three end the round. The finding continues a sentence about this broker's prefix. */
+void bucket_claim_start(struct bucket *bucket);
+void bucket_put_owner(struct bucket *bucket);
+void bucket_refuse_location(struct bucket *bucket, const char *finding);
+/* `own` is this broker's location. */
+bool bucket_location_is_minority(const struct image *image, const char *own);
+bool bucket_location_may_claim(const struct image *image, const char *own);
 void bucket_backup_start(struct bucket *bucket); /* ends the round */
 void bucket_backup_fini(struct bucket *bucket);  /* also forgets what has been written */
 void bucket_check_schedule(struct bucket *bucket);

@@ -146,6 +146,72 @@ static void a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner(void **
     expect_only_reads_of_three_remote_records();
 }
 
+static void a_broker_with_another_prefix_writes_nothing_until_it_is_corrected(void **state)
+{
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.url=s3://" SIM_STORE_BUCKET "/mistyped");
+    uint64_t puts = sim_store_stats(handler.host.sim)->puts;
+    produce(3);
+    pass(SETTLE_MS);
+    assert_non_null(strstr(problem(), "s3://bucket/mistyped/ has neither"));
+    assert_int_equal(status().local_start_offset, 3);
+    restart_with("ringmain.tier.url=s3://" SIM_STORE_BUCKET);
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, puts);
+    pass(SETTLE_MS);
+    assert_null(problem());
+    assert_int_equal(status().local_start_offset, 6);
+    expect_readable(0, 6);
+}
+
+static void another_prefix_is_claimed_once_the_remote_records_are_given_up(void **state)
+{
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.url=s3://" SIM_STORE_BUCKET "/new");
+    pass(SETTLE_MS);
+    alter(SETTINGS("remote.storage.enable=false", "remote.log.delete.on.disable=true"));
+    pass(3 * SETTLE_MS);
+    alter(SETTINGS(TIERED));
+    produce(2);
+    pass(SETTLE_MS);
+    assert_null(problem());
+    assert_int_equal(status().local_start_offset, 5);
+    expect_readable(3, 5);
+}
+
+static void a_store_that_denies_missing_objects_is_claimed(void **state)
+{
+    sim_store_faults(handler.host.sim)->denies_missing = true;
+    create_with_remote_records(3);
+    assert_null(problem());
+}
+
+static void a_clean_shutdown_saves_the_latest_offsets_and_settings(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    commit_offset("early");
+    pass(BACKUP_MS);
+    commit_offset("latest");
+    alter(SETTINGS("retention.ms=987654321"));
+    assert_false(metadata_contains("987654321"));
+    restart_with("ringmain.tier.read.only=true");
+    struct slice bytes = backup_object(BACKUP_OFFSETS, 'g' % 50);
+    assert_non_null(memmem(bytes.data, bytes.length, "latest", strlen("latest")));
+    assert_true(metadata_contains("987654321"));
+}
+
+static void the_last_backup_has_a_time_limit(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    for (int stalls = 0; stalls <= 1; stalls++) {
+        *sim_store_faults(handler.host.sim) = (struct sim_store_faults){0};
+        pass(MINUTE_MS);
+        *sim_store_faults(handler.host.sim) = (struct sim_store_faults){.is_stalled = stalls, .is_down = !stalls};
+        int64_t before_ns = sim_now_ns(handler.host.sim);
+        restart();
+        assert_in_range((sim_now_ns(handler.host.sim) - before_ns) / 1000000, 0, stalls ? 6000 : 1000);
+    }
+}
+
 static void a_broker_stops_while_the_store_stalls(void **state)
 {
     create(SETTINGS(TIERED, SMALL));
@@ -187,6 +253,11 @@ int main(void)
         TIERING_TEST(the_prefix_of_another_cluster_is_left_alone),
         TIERING_TEST(a_read_only_broker_reads_the_prefix_of_another_cluster),
         TIERING_TEST(a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner),
+        TIERING_TEST(a_broker_with_another_prefix_writes_nothing_until_it_is_corrected),
+        TIERING_TEST(another_prefix_is_claimed_once_the_remote_records_are_given_up),
+        TIERING_TEST(a_store_that_denies_missing_objects_is_claimed),
+        TIERING_TEST(a_clean_shutdown_saves_the_latest_offsets_and_settings),
+        TIERING_TEST(the_last_backup_has_a_time_limit),
         TIERING_TEST(a_broker_stops_while_the_store_stalls),
         cmocka_unit_test(records_span_batches_and_damage_is_noticed),
     };
