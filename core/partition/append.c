@@ -13,6 +13,7 @@
 #include "core/log/log_follow.h"
 #include "core/partition/lead.h"
 #include "core/partition/internal.h"
+#include "core/partition/remote_log.h"
 #include "core/partition/stalled_disk.h"
 #include "core/partition/stalled_followers.h"
 #include "core/wire/error.h"
@@ -476,8 +477,9 @@ static bool wait_for_index(struct partition *partition)
 static bool has_room_for(const struct partition *partition, const struct partition_append *append)
 {
     const struct log_dirs *dirs = partition->_context->dirs;
-    return append->by_coordinator ? !log_dirs_is_exhausted(dirs, partition->_dir)
-                                  : !log_dirs_is_full(dirs, partition->_dir);
+    bool is_full = append->by_coordinator ? log_dirs_is_exhausted(dirs, partition->_dir)
+                                          : log_dirs_is_full(dirs, partition->_dir);
+    return !is_full || remote_log_is_catalog(partition);
 }
 
 static int16_t check_replicas(const struct partition *partition, struct partition_append *append)

@@ -55,6 +55,11 @@ int64_t remote_log_pending_offset(const struct partition *partition)
     return catalog_retained_end(remote_log_of(partition), &lineage.base, local_start > start ? local_start : start);
 }
 
+bool remote_log_is_catalog(const struct partition *partition)
+{
+    return partition->internal && strcmp(partition->topic, CATALOG_TOPIC) == 0;
+}
+
 void remote_log_advance_start(struct partition *partition, int64_t offset)
 {
     enum err err = log_advance_start(partition->log, offset);

@@ -56,6 +56,10 @@ int64_t remote_log_covered_end(const struct partition *partition, int64_t offset
  * purge marker do not count. */
 int64_t remote_log_pending_offset(const struct partition *partition);
 
+/* A replica of __remote_log_metadata is written however full its disk is: an upload needs two small records there
+ * before it can free a segment. */
+bool remote_log_is_catalog(const struct partition *partition);
+
 /* Gives up the remote records below the offset. A follower reports the new start to its leader. */
 void remote_log_advance_start(struct partition *partition, int64_t offset);
 

@@ -36,8 +36,10 @@ static bool write_down(struct shard_data *data, struct partition *partition)
         return false;
     bool has_grown = log_end_offset(partition->log) != partition->_snapshots.newest;
     log_flush_unjournaled(partition->log); /* the recovery point moves by flushing */
-    if (log_dirs_is_exhausted(data->context.dirs, partition->_dir))
-        return false; /* the rest spares a start some work, and what is left is for the metadata */
+    /* What is left is for the metadata. The rest only speeds up a start, unless uploaded segments wait for it. */
+    if (log_dirs_is_exhausted(data->context.dirs, partition->_dir) &&
+        log_expendable_end(partition->log) == log_local_start_offset(partition->log))
+        return false;
     log_checkpoint_index(partition->log);
     log_save_aborted(partition->log);
     checkpoint_take_snapshot(partition);

@@ -1,5 +1,6 @@
 /* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
  * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
+#include "core/catalog/record.h"
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs_near.h"
 #include "core/partition/stalled_disk.h"
@@ -441,7 +442,7 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     bool has_stepped_down = !moved && partition_has_stepped_down(partition); /* likewise */
     partition->config = &topic->config;
     partition->image = now;
-    partition->internal = topic->is_internal;
+    partition->internal = topic->is_internal || strcmp(topic->name, CATALOG_TOPIC) == 0;
     partition->leader_epoch = now->leader_epoch;
     partition->partition_epoch = is_outrun ? partition->partition_epoch : now->partition_epoch;
     bool leads = now->leader == data->context.broker_id && !has_stepped_down;
