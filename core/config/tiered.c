@@ -174,3 +174,20 @@ bool config_check_local_retention(const struct broker_config *broker, char why[C
     return tiered_check_limit("log.", "ms", defaults->local_retention_ms, defaults->retention_ms, why) &&
            tiered_check_limit("log.", "bytes", defaults->local_retention_bytes, defaults->retention_bytes, why);
 }
+
+void config_protect_tiered(const char *topic, struct topic_config *config)
+{
+    enum { BATCH_BYTES = 1 << 20 }; /* more than a broker writes at once */
+    if (config->remote_storage_enable)
+        config->cleanup_policy &= ~CONFIG_CLEANUP_COMPACT;
+    if (strcmp(topic, "__remote_log_metadata") != 0)
+        return;
+    config->remote_storage_enable = false;
+    config->cleanup_policy = CONFIG_CLEANUP_DELETE; /* the brokers trim it with DeleteRecords */
+    config->retention_ms = config->retention_bytes = -1;
+    config->durability = CONFIG_DURABILITY_FLUSHED;
+    config->preallocate = false; /* a new segment would take the reserve of a full disk */
+    config->message_timestamp_before_max_ms = config->message_timestamp_after_max_ms = INT64_MAX;
+    if (config->max_message_bytes < BATCH_BYTES)
+        config->max_message_bytes = BATCH_BYTES;
+}

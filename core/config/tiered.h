@@ -1,4 +1,4 @@
-/* core/config/tiered.h -- the rule between a broker's local and total retention, for changes at run time.
+/* core/config/tiered.h -- the rules of tiered storage that apply to changes at run time.
  *
  * Pure; any thread. Rules: Kafka's DynamicLogConfig.validateReconfiguration.
  */
@@ -9,5 +9,9 @@
 
 /* False: log.local.retention.ms or .bytes exceeds the total retention. */
 bool config_check_local_retention(const struct broker_config *broker, char why[CONFIG_WHY_SIZE]) MUST_CHECK;
+
+/* Overrules the resolved settings that would lose remote segments or stop their upload. They can come from a broker's
+ * defaults or from Apache Kafka's controller, so refusing them when a topic is altered would not be enough. */
+void config_protect_tiered(const char *topic, struct topic_config *config);
 
 #endif

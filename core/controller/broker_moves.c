@@ -1,4 +1,5 @@
 /* What follows for the partitions when a broker comes, goes, or loses a directory. */
+#include "core/catalog/record.h"
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
@@ -46,9 +47,12 @@ static bool is_concerned(const struct broker_move *move, const struct image_part
            (move->is_unclean && has_id(partition->elr, partition->elr_count, id));
 }
 
-/* What the topic says, else the cluster's setting or this controller's own. */
+/* What the topic says, else the cluster's setting or this controller's own. The list of remote segments is the only
+ * reference to records that no replica has, so only an operator's explicit election may truncate it. */
 bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic)
 {
+    if (strcmp(topic->name, CATALOG_TOPIC) == 0)
+        return false;
     for (int32_t i = 0; i < topic->override_count; i++)
         if (strcmp(topic->overrides[i].name, "unclean.leader.election.enable") == 0)
             return strcmp(topic->overrides[i].value, "true") == 0;

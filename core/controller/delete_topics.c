@@ -1,3 +1,4 @@
+#include "core/catalog/record.h"
 #include "core/controller/internal.h"
 
 struct deletion {
@@ -16,10 +17,25 @@ static void answer(const struct deletion *deletion, struct slice name, struct uu
         .name = name, .topic_id = id, .error_code = code, .error_message = slice_from_string(message)};
 }
 
+static struct verdict check_unused(struct controller *controller, const struct image_topic *topic)
+{
+    const struct image *image = controller->image;
+    if (strcmp(topic->name, CATALOG_TOPIC) != 0)
+        return GOOD;
+    for (int32_t i = 0; i < image->topic_count; i++)
+        if (image->topics[i]->config.remote_storage_enable)
+            return refuse(controller->arena, KAFKA_ERROR_POLICY_VIOLATION,
+                          CATALOG_TOPIC " cannot be deleted, because it lists the remote segments of the topic %s.",
+                          image->topics[i]->name);
+    return GOOD;
+}
+
 static enum err remove_topic(const struct deletion *deletion, const struct image_topic *topic)
 {
     struct controller *controller = deletion->controller;
-    struct verdict verdict = controller_charge(controller, topic->partition_count);
+    struct verdict verdict = check_unused(controller, topic);
+    if (!is_bad(verdict))
+        verdict = controller_charge(controller, topic->partition_count);
     if (is_bad(verdict)) {
         answer(deletion, slice_of(topic->name, topic->name_length), topic->id, verdict.code, verdict.message);
         return ERR_OK;

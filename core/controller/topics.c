@@ -1,3 +1,4 @@
+#include "core/catalog/record.h"
 #include "core/controller/internal.h"
 #include "core/controller/partition_change.h"
 
@@ -425,6 +426,10 @@ static struct verdict grow_one(struct controller *controller,
         return refuse(arena, KAFKA_ERROR_INVALID_PARTITIONS,
                       "The topic %s currently has %d partition(s); %d would not be an increase.", topic->name, has,
                       asked->count);
+    if (strcmp(topic->name, CATALOG_TOPIC) == 0)
+        return (struct verdict){KAFKA_ERROR_INVALID_PARTITIONS,
+                                "Partitions cannot be added to " CATALOG_TOPIC ", because their number determines "
+                                "where a remote segment is listed."};
     struct placement placement = {.partition_count = asked->count - has,
                                   .replica_count = topic->partitions[0].replica_count};
     if (placement.partition_count > *partitions_left)

@@ -1,5 +1,7 @@
 #include "core/meta/internal.h"
 
+#include "core/config/tiered.h"
+
 #include <strings.h>
 
 uint64_t topic_name_hash(struct slice name)
@@ -192,8 +194,9 @@ struct image_topic *topic_pack(struct mem *mem, const struct draft_topic *draft,
     topic->_size = size;
     topic->is_internal = is_internal_name(topic->name);
     config_resolve_topic(config, topic->overrides, topic->override_count, &topic->config);
-    if (topic->is_internal || strcmp(topic->name, "__remote_log_metadata") == 0)
+    if (topic->is_internal)
         topic->config.remote_storage_enable = false; /* as in Kafka's UnifiedLog.isRemoteLogEnabled */
+    config_protect_tiered(topic->name, &topic->config);
     return topic;
 }
 

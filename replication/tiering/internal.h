@@ -156,6 +156,14 @@ struct tier_proposal {
     int64_t made_ns; /* 0: there is none */
 };
 
+/* Offsets from the log start on that the catalog does not explain. */
+struct tier_gap {
+    int64_t end_offset; /* 0: there are none */
+    int64_t list_ns;    /* when the partition's objects are listed next */
+    struct s3_listing listing;
+    bool is_empty, has_unlisted; /* what the bucket has there */
+};
+
 /* A partition whose remote segments this broker is responsible for: it is the leader, or the topic has been deleted and
  * it leads the partition of __remote_log_metadata that lists them. */
 struct tier_partition {
@@ -182,8 +190,10 @@ struct tier_partition {
         bool is_known;
     } producers;
 
+    struct tier_gap gap;
+
     /* retention.c and removal.c */
-    int64_t next_expiry_ns, gap_since_ns;
+    int64_t next_expiry_ns;
     struct tier_proposal new_start, deletion, purge;
     uint64_t deletion_checkpoint;
     int64_t deletable_offset; /* finished segments that end below it may be deleted */
@@ -252,6 +262,10 @@ void producer_chain_forget(struct tier_partition *owner);
 void retention_apply_local(struct tier_worker *worker, struct partition *partition);
 void retention_roll(struct partition *partition);
 void retention_visit(struct tier_partition *owner, struct partition *partition);
+
+/* gap.c */
+void gap_visit(struct tier_partition *owner, struct partition *partition);
+void gap_forget(struct tier_partition *owner);
 
 /* txn_index_repair.c */
 void txn_index_repair_visit(struct tier_worker *worker, struct partition *partition);

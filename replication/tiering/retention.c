@@ -4,9 +4,6 @@
 #include "core/log/log_sealed.h"
 #include "replication/tiering/internal.h"
 
-/* How long the catalog must list nothing at the log start before the start is moved for that reason alone. */
-#define RETENTION_GAP_NS (10 * TIERING_SECOND)
-
 /* Rule 2 of tiering.h. A purge marker that arrives late can precede segments that the leader no longer has on its disk.
  * Nobody uploads those again, so a follower relies on them once the leader's uploads have passed them. */
 static int64_t retention_uploaded_end(const struct partition *partition)
@@ -28,7 +25,8 @@ void retention_apply_local(struct tier_worker *worker, struct partition *partiti
         return;
     }
     int64_t end_offset = local_start;
-    if (remote_log_is_current(partition, worker->remote.enabled_ns))
+    /* A broker that does not find the cluster's objects keeps its own copies: it may be the one that is right. */
+    if (remote_log_is_current(partition, worker->remote.enabled_ns) && worker_block(worker) != TIERING_OTHER_LOCATION)
         end_offset = log_local_retention_end(partition->log, io_wall_ms(worker->io), retention_uploaded_end(partition));
     shard_data_drop_local(partition, end_offset);
 }
@@ -127,61 +125,10 @@ static void retention_expire(struct tier_partition *owner, struct partition *par
         owner->new_start = (struct tier_proposal){offset, now_ns};
 }
 
-/* ---- a log start that is too low ---- */
-
-/* A partition of the catalog with too few in-sync replicas may hide committed records behind its high watermark. */
-static bool retention_catalog_is_healthy(const struct tier_partition *owner)
-{
-    const struct tier_worker *worker = owner->worker;
-    const struct image_topic *topic = image_topic_by_name(worker->context->image, SLICE_LITERAL(CATALOG_TOPIC));
-    if (topic == NULL || io_now_ns(worker->io) - worker->metadata_ns > TIERING_FRESH_NS)
-        return false;
-    const struct image_partition *partition =
-        &topic->partitions[catalog_partition_of(owner->key.topic_id, owner->key.partition, topic->partition_count)];
-    return partition_has_enough_in_sync(&topic->config, partition->replica_count, partition->isr_count);
-}
-
-/* The start of the first finished segment of any lineage that ends at or above the offset. */
-static int64_t retention_first_listed(const struct catalog_log *log, int64_t offset)
-{
-    for (int32_t i = 0; log != NULL && i < log->count; i++)
-        if (log->segments[i]->state == CATALOG_COPY_FINISHED && log->segments[i]->end_offset >= offset)
-            return log->segments[i]->start_offset;
-    return INT64_MAX;
-}
-
-/* A crash or an unclean election can leave a leader with a start whose records have been deleted. The start moves at
- * once if the catalog shows that deletion, and after a delay if it only lacks the records. */
-static void retention_close_gap(struct tier_partition *owner, struct partition *partition)
-{
-    const struct catalog_log *log = remote_log_of(partition);
-    int64_t start = partition_log_start(partition), offset = log_local_start_offset(partition->log);
-    int64_t now_ns = io_now_ns(owner->worker->io), since_ns = owner->gap_since_ns;
-    struct catalog_span span = remote_log_span_from(partition, start);
-    owner->gap_since_ns = 0;
-    if (span.segment != NULL && span.segment->start_offset < offset)
-        offset = span.segment->start_offset;
-    if (offset <= start)
-        return;
-    int64_t bound = log == NULL ? 0 : log->deleted_end_offset;
-    if (bound <= start && retention_catalog_is_healthy(owner)) {
-        owner->gap_since_ns = since_ns > 0 ? since_ns : now_ns;
-        if (now_ns - owner->gap_since_ns >= RETENTION_GAP_NS)
-            bound = retention_first_listed(log, start);
-    }
-    offset = bound < offset ? bound : offset;
-    if (offset <= start)
-        return;
-    DIAG(owner->worker->io, DIAG_INFO, "moving the log start offset past records that are not in remote storage",
-         "topic=%s partition=%d from=%lld to=%lld", partition->topic, partition->index, (long long)start,
-         (long long)offset);
-    remote_log_advance_start(partition, offset);
-}
-
 void retention_visit(struct tier_partition *owner, struct partition *partition)
 {
     if (!partition->config->remote_storage_enable)
         return;
-    retention_close_gap(owner, partition);
+    gap_visit(owner, partition);
     retention_expire(owner, partition);
 }

@@ -10,6 +10,8 @@ static const char *status_copy_state(const struct tier_worker *worker, const str
     const char *obstacle = upload_obstacle(worker, partition, status->pending_upload_offset);
     if (partition->leads && log_last_corrupt_txn_index(partition->log) >= 0)
         return "a transaction index is corrupt";
+    if (owner != NULL && owner->gap.has_unlisted)
+        return "the bucket has segments that __remote_log_metadata does not list";
     if (obstacle != NULL)
         return obstacle;
     if (owner != NULL && owner->copy_problem != NULL)

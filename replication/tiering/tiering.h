@@ -7,6 +7,7 @@
  *                   upload.c           leader: COPY_STARTED, three objects, COPY_FINISHED
  *                   producer_chain.c   the producer snapshots that go with them
  *                   retention.c        every replica: local retention. Leader: the log start offset
+ *                   gap.c              leader: a log start offset whose records cannot be found
  *                   removal.c          leader: DELETE_STARTED, three objects, DELETE_FINISHED
  *                   catalog_writer.c   produces those records with acks=all
  *                   txn_index_repair.c every replica: rebuilds a corrupt transaction index

@@ -19,6 +19,7 @@ static bool worker_release(struct tier_partition *owner)
     owner->leader_epoch = TIER_RELEASED_EPOCH;
     upload_cancel_all(owner);
     removal_cancel_all(owner);
+    gap_forget(owner);
     for (int kind = 0; kind < TIER_TASK_KINDS; kind++)
         list_remove(&owner->tasks[kind].waiting_link);
     if (!list_empty(&owner->tasks[TIER_UPLOAD].running))

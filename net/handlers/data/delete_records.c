@@ -1,9 +1,12 @@
 /* DeleteRecords: moves the start of logs (KIP-107). */
+#include "core/catalog/record.h"
 #include "core/partition/lead.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
 #include "net/broker/on_partitions.h"
+
+#include <stdio.h>
 
 typedef struct delete_records_request_delete_records_partition partition_asked;
 typedef struct delete_records_response_delete_records_partition_result partition_answer;
@@ -13,12 +16,22 @@ struct deleting {
     struct partition_deletion deletion;
 };
 
+/* Only its leader knows which records of __remote_log_metadata no segment needs. It sends the request to itself,
+ * with its id as the client id. */
+static bool delete_records_is_protected(const struct request *request, const struct image_topic *topic)
+{
+    char own_id[12];
+    snprintf(own_id, sizeof own_id, "%d", (int)request->shard->broker->node_id);
+    return topic->is_internal ||
+           (strcmp(topic->name, CATALOG_TOPIC) == 0 && !slice_equal_string(request->header.client_id, own_id));
+}
+
 static int16_t delete_records_admit(struct request *request, struct asked_partition *part, struct asked_topic *topic)
 {
     partition_answer *answer = part->answer;
     int16_t error = on_partitions_check(request, topic, part->on.index);
     answer->low_watermark = -1;
-    return error != KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION && topic->found->is_internal
+    return error != KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION && delete_records_is_protected(request, topic->found)
                ? KAFKA_ERROR_INVALID_TOPIC_EXCEPTION
                : error;
 }
