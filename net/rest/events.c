@@ -98,7 +98,11 @@ static void rest_events_drained(struct http1_exchange *exchange)
 
 static void rest_events_interrupted(struct http1_exchange *exchange)
 {
-    rest_events_end(((struct rest_request *)exchange->context)->state);
+    struct rest_request *request = exchange->context;
+    if (request->denial != NULL)
+        rest_events_fail(request->state, request->denial->error, request->denial->message);
+    else
+        rest_events_end(request->state);
 }
 
 /* False: the stream has ended. */

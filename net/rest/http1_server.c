@@ -279,6 +279,18 @@ void http1_on_interrupt(struct http1_exchange *exchange, void (*on_interrupt)(st
         http1_schedule(exchange->_connection);
 }
 
+static void http1_interrupt_connection(struct http1_connection *connection)
+{
+    connection->is_last = connection->owes_interrupt = true;
+    http1_schedule(connection);
+}
+
+void http1_interrupt(struct http1_exchange *exchange)
+{
+    if (exchange->_connection != NULL)
+        http1_interrupt_connection(exchange->_connection);
+}
+
 void http1_end(struct http1_exchange *exchange)
 {
     struct http1_connection *connection = exchange->_connection;
@@ -655,9 +667,5 @@ void http1_server_stop(struct http1_server *server)
     if (server->_is_listening)
         io_listen_stop(server->_io, &server->listener);
     LIST_EACH(it, &server->_connections)
-    {
-        struct http1_connection *connection = CONTAINER_OF(it, struct http1_connection, link);
-        connection->is_last = connection->owes_interrupt = true;
-        http1_schedule(connection);
-    }
+    http1_interrupt_connection(CONTAINER_OF(it, struct http1_connection, link));
 }

@@ -80,6 +80,8 @@ void http1_consume(struct http1_exchange *exchange, size_t bytes); /* from the f
 /* Called when the connection is lost, the client has closed its side, or the server is stopping; possibly for each of
  * these, and also if the last two have happened before. Never inside this call. */
 void http1_on_interrupt(struct http1_exchange *exchange, void (*on_interrupt)(struct http1_exchange *exchange));
+/* Makes that call due as if the server were stopping. The connection closes after this exchange. */
+void http1_interrupt(struct http1_exchange *exchange);
 
 /* content_type NULL: the response has no body. None of these calls back. */
 void http1_write_response(struct http1_exchange *exchange, int status, const char *content_type, struct slice body);

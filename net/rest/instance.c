@@ -70,7 +70,8 @@ static void rest_instance_start_next(struct io_hook *hook)
     instance->request = request;
     instance->began_ns = io_now_ns(request->gateway->io);
     request->instance = instance;
-    request->route->handler(request);
+    if (rest_check_access(request))
+        request->route->handler(request);
 }
 
 void rest_instance_enqueue(struct rest_request *request)
@@ -393,9 +394,13 @@ void rest_instances_sweep(struct rest_gateway *gateway)
     {
         struct rest_instance *instance = CONTAINER_OF(it, struct rest_instance, link);
         bool is_unused = instance->request == NULL && list_empty(&instance->_queue) && !instance->_is_closing;
-        if (!is_unused || (instance->_used_ns > idle_ns && !gateway->server.is_stopping))
+        bool is_idle = instance->_used_ns <= idle_ns;
+        if (!is_unused || !(is_idle || instance->user->is_rejected || gateway->server.is_stopping))
             continue;
-        if (!gateway->server.is_stopping)
+        if (instance->user->is_rejected)
+            DIAG(gateway->io, DIAG_INFO, "a consumer instance with rejected credentials is removed",
+                 "group=%s instance=%s", instance->_group, instance->_name);
+        else if (!gateway->server.is_stopping)
             DIAG(gateway->io, DIAG_INFO, "an idle consumer instance is removed", "group=%s instance=%s",
                  instance->_group, instance->_name);
         rest_instance_mark_closing(instance);

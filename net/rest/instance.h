@@ -58,7 +58,8 @@ struct rest_instance {
 void rest_instance_enqueue(struct rest_request *request);
 void rest_instance_end_request(struct rest_instance *instance);
 bool rest_instance_is_wanted(const struct rest_instance *instance); /* a request other than a poll is waiting */
-void rest_instances_sweep(struct rest_gateway *gateway); /* closes the idle ones, or all when the gateway stops */
+/* Closes the idle ones and those of rejected users, or all when the gateway stops. */
+void rest_instances_sweep(struct rest_gateway *gateway); 
 /* Replaces the partitions. Those that it has keep their positions unless `progress` says that they are new. */
 bool rest_instance_set_partitions(struct rest_instance *instance, const struct group_position *partitions,
                                   const struct member_progress *progress, int32_t count) MUST_CHECK;

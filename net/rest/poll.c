@@ -184,7 +184,8 @@ static void rest_poll_resume(struct rest_instance *instance)
 
 static void rest_poll_interrupted(struct http1_exchange *exchange)
 {
-    rest_poll_reply_empty(exchange->context);
+    if (rest_check_access(exchange->context))
+        rest_poll_reply_empty(exchange->context);
 }
 
 static bool rest_poll_check_format(struct rest_request *request)

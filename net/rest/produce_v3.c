@@ -381,6 +381,8 @@ static void rest_stream_advance(struct io_hook *hook)
     struct rest_stream *stream = CONTAINER_OF(hook, struct rest_stream, hook);
     struct rest_request *request = stream->production.request;
     stream->is_cut |= request->exchange->is_lost;
+    if (!stream->is_cut && request->denial != NULL)
+        rest_stream_cut(stream, request->denial->error, request->denial->message);
     if (!stream->is_cut && request->gateway->server.is_stopping && !request->exchange->is_body_complete)
         rest_stream_cut(stream, REST_UNAVAILABLE,
                         "The gateway is stopping. Send this record and the later ones again.");

@@ -152,7 +152,14 @@ static void rest_read_timer_fired(struct io_timer *timer)
 
 static void rest_read_interrupted(struct http1_exchange *exchange)
 {
-    rest_read_reply(((struct rest_request *)exchange->context)->state);
+    struct rest_request *request = exchange->context;
+    if (request->denial == NULL) {
+        rest_read_reply(request->state);
+        return;
+    }
+    struct json_writer json = rest_read_close(request->state);
+    json_writer_fini(&json);
+    rest_fail(request, request->denial->error, "%s", request->denial->message);
 }
 
 static void rest_read_begin(struct rest_request *request)

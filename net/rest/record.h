@@ -14,11 +14,6 @@ enum rest_format { REST_BINARY, REST_JSON, REST_TEXT, REST_NO_FORMAT };
 
 #define REST_NO_SCHEMAS "Schema formats are not supported: encode the records yourself and use the binary format."
 
-struct rest_problem {
-    enum rest_error error;
-    const char *message; /* constant; NULL: there is no problem */
-};
-
 struct rest_record {
     struct producer_record data;               /* timestamp_ms -1: it has none */
     int32_t partition;                         /* -1: any */

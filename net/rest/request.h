@@ -49,14 +49,17 @@ struct rest_user {
     struct slice credentials; /* the Authorization header; empty for the gateway's own identity */
     struct network network;
     struct producer *producer;
-    int references; /* requests and instances */
+    int references;   /* requests and instances */
+    bool is_rejected; /* the cluster has rejected the last login */
     struct list idle_readers;
     int idle_reader_count;
     struct arena _arena;
     struct peer_security _security;
     struct producer_listener _listener;
-    int64_t _used_ns, _verified_until_ns;
-    struct list _waiting; /* requests, for the login */
+    int64_t _used_ns, _verified_ns;
+    bool _is_verified;     /* a login has succeeded at _verified_ns, and none was rejected since */
+    struct list _waiting;  /* requests, for the login */
+    struct list _admitted; /* running requests that rely on it */
     struct network_channel _login_channel;
     struct network_call _login;
     struct metadata_request _login_request;
@@ -81,6 +84,8 @@ struct rest_route {
 };
 
 struct rest_request {
+    struct list user_link;             /* among its user's admitted requests */
+    const struct rest_problem *denial; /* not NULL: it has lost its access and must end with this error */
     struct list link; /* while it waits for a login or an instance */
     struct rest_gateway *gateway;
     struct http1_exchange *exchange;
@@ -131,6 +136,11 @@ enum rest_error {
 #define E(name, status, code, strimzi_status) REST_##name,
     REST_ERROR_TABLE(E)
 #undef E
+};
+
+struct rest_problem {
+    enum rest_error error;
+    const char *message; /* constant; NULL: there is no problem */
 };
 
 enum { REST_MESSAGE_SIZE = 1024 };
@@ -188,7 +198,10 @@ static inline bool rest_is_absent(struct json_span span)
 void rest_on_request(struct http1_exchange *exchange);
 /* Sets request->user and calls request->next, or replies. */
 void rest_authenticate(struct rest_request *request);
-void rest_users_sweep(struct rest_gateway *gateway); /* closes the users that are no longer needed */
+/* For a request that has waited. False after the reply with its denial. */
+bool rest_check_access(struct rest_request *request) MUST_CHECK;
+/* Repeats the logins that are due, and closes the users that are no longer needed. */
+void rest_users_sweep(struct rest_gateway *gateway);
 /* The tag of a record that waits for its result. */
 struct rest_delivery {
     void (*done)(struct rest_delivery *delivery, const struct producer_result *result);

@@ -149,6 +149,8 @@ static bool rest_host_is_expected(const struct rest_request *request)
 static void rest_body_done(struct http1_exchange *exchange)
 {
     struct rest_request *request = exchange->context;
+    if (!rest_check_access(request))
+        return;
     if (exchange->problem.status != 0)
         rest_fail_http(request);
     else if ((request->route->flags & REST_ON_INSTANCE) != 0)
@@ -196,6 +198,7 @@ void rest_on_request(struct http1_exchange *exchange)
     request->exchange = exchange;
     request->arena = &exchange->arena;
     request->next = rest_read_body;
+    list_init(&request->user_link);
     exchange->context = request;
     if (exchange->problem.status != 0)
         rest_fail_http(request);

@@ -88,7 +88,7 @@ static void rest_when_stable(struct rest_instance *instance)
 {
     struct rest_request *request = instance->request;
     int64_t timeout_ms = instance->user->network.timeout_ms, until_ns = instance->began_ns + timeout_ms * 1000000;
-    if (rest_instance_report_failure(instance))
+    if (!rest_check_access(request) || rest_instance_report_failure(instance))
         return;
     if (instance->member.state != MEMBER_JOINING) {
         instance->resume = NULL;

@@ -1,5 +1,8 @@
 /* Who a request acts as. On a SASL listener, each distinct Authorization header is a user with connections of its own,
- * so that the brokers apply that user's ACLs and quotas. The gateway verifies nothing itself: it logs in. */
+ * so that the brokers apply that user's ACLs and quotas. The gateway verifies nothing itself: it logs in.
+ *
+ * An open connection to a broker stays authenticated after its user is deleted. So the login is repeated for as long as
+ * the user has requests or instances, and the requests are interrupted if it is rejected or has not succeeded in time. */
 #include "core/login/login.h"
 #include "core/sasl/base64.h"
 #include "core/wire/error.h"
@@ -9,11 +12,19 @@
 #include <openssl/crypto.h>
 
 enum {
-    REST_USER_VERIFIED_MS = 60000, /* after that the next request logs in again, so a changed password takes effect */
+    REST_USER_LOGIN_INTERVAL_MS = 30000,
+    REST_USER_ACCESS_MS = 58000, /* after a login; with the interval of the sweep, less than a minute */
     REST_USER_IDLE_MS = 300000,
     REST_USER_ARENA_BYTES = 1 << 20,
     REST_USER_IDLE_READERS = 8,
 };
+
+static const struct rest_problem rest_rejected = {REST_UNAUTHENTICATED,
+                                                  "The cluster no longer accepts the credentials."};
+static const struct rest_problem rest_unverified = {
+    REST_UNAVAILABLE, "The gateway cannot connect to the cluster to check the credentials again."};
+
+static void rest_user_recheck(struct rest_user *user);
 
 static uint64_t rest_user_hash(const struct rest_gateway *gateway, struct slice credentials)
 {
@@ -99,21 +110,55 @@ void rest_users_sweep(struct rest_gateway *gateway)
     {
         struct rest_user *user = CONTAINER_OF(it, struct rest_user, link);
         bool is_idle = user->_used_ns < rest_after_ms(gateway, -REST_USER_IDLE_MS);
-        if ((is_idle || gateway->server.is_stopping) && rest_user_is_unused(user))
+        if ((is_idle || user->is_rejected || gateway->server.is_stopping) && rest_user_is_unused(user)) {
             rest_user_close(user);
-        else
-            producer_trim(user->producer);
+            continue;
+        }
+        producer_trim(user->producer);
+        if (user->references > 0 && user->_is_verified)
+            rest_user_recheck(user);
     }
 }
 
 /* ---- logging in ---- */
 
+static bool rest_user_was_verified_within(const struct rest_user *user, int64_t ms)
+{
+    return user->_is_verified && user->_verified_ns > rest_after_ms(user->gateway, -ms);
+}
+
+static void rest_user_admit(struct rest_request *request)
+{
+    list_push_back(&request->user->_admitted, &request->user_link);
+    request->next(request);
+}
+
+static void rest_user_deny(struct rest_user *user, const struct rest_problem *denial)
+{
+    for (struct list *it; (it = list_pop_front(&user->_admitted)) != NULL;) {
+        struct rest_request *request = CONTAINER_OF(it, struct rest_request, user_link);
+        request->denial = denial;
+        http1_interrupt(request->exchange);
+    }
+}
+
+bool rest_check_access(struct rest_request *request)
+{
+    return request->denial == NULL || rest_fail(request, request->denial->error, "%s", request->denial->message);
+}
+
 static void rest_user_login_done(struct network_call *call)
 {
     struct rest_user *user = CONTAINER_OF(call, struct rest_user, _login);
     enum err err = call->err;
-    user->_verified_until_ns = err == ERR_OK ? rest_after_ms(user->gateway, REST_USER_VERIFIED_MS) : 0;
-    if (err != ERR_OK)
+    if (err == ERR_OK || err == ERR_AUTHENTICATION) {
+        user->_is_verified = err == ERR_OK;
+        user->is_rejected = err != ERR_OK;
+        user->_verified_ns = io_now_ns(user->gateway->io);
+    }
+    if (user->is_rejected)
+        rest_user_deny(user, &rest_rejected);
+    if (err == ERR_AUTHENTICATION || (err != ERR_OK && !list_empty(&user->_waiting)))
         DIAG(user->gateway->io, DIAG_WARN, "a login with a request's credentials has failed", "reason=\"%s\"",
              call->why);
     network_release(call);
@@ -124,7 +169,7 @@ static void rest_user_login_done(struct network_call *call)
     for (struct list *it; (it = list_pop_front(&waiting)) != NULL;) {
         struct rest_request *request = CONTAINER_OF(it, struct rest_request, link);
         if (err == ERR_OK)
-            request->next(request);
+            rest_user_admit(request);
         else
             rest_fail_kafka(request, network_error_code(err), "The gateway cannot connect to the cluster.");
     }
@@ -132,15 +177,22 @@ static void rest_user_login_done(struct network_call *call)
         rest_user_close(user);
 }
 
-/* On a new connection, since an open one stays authenticated. */
-static void rest_user_log_in(struct rest_request *request)
+/* On a new connection, since an open one stays authenticated. False: there is no memory. */
+static bool rest_user_log_in(struct rest_user *user)
 {
-    struct rest_user *user = request->user;
-    if (network_is_in_flight(&user->_login) || network_send(&user->_login_channel, &user->_login, NETWORK_ANY_BROKER,
-                                                            API_METADATA, &user->_login_request) == ERR_OK)
-        list_push_back(&user->_waiting, &request->link);
-    else
-        rest_fail_memory(request);
+    return network_is_in_flight(&user->_login) || network_send(&user->_login_channel, &user->_login, NETWORK_ANY_BROKER,
+                                                               API_METADATA, &user->_login_request) == ERR_OK;
+}
+
+/* Instances outlast an outage of the cluster, since each request for one needs a login. */
+static void rest_user_recheck(struct rest_user *user)
+{
+    if (rest_user_was_verified_within(user, REST_USER_LOGIN_INTERVAL_MS))
+        return;
+    bool is_started = rest_user_log_in(user);
+    MAYBE(is_started); /* otherwise the next sweep tries again */
+    if (!rest_user_was_verified_within(user, REST_USER_ACCESS_MS))
+        rest_user_deny(user, &rest_unverified);
 }
 
 /* Basic (RFC 7617) or Bearer (RFC 6750). NULL: the header is neither, or no memory. */
@@ -186,6 +238,7 @@ static struct rest_user *rest_user_open(struct rest_gateway *gateway, struct sli
     user->_login.done = rest_user_login_done;
     list_init(&user->idle_readers);
     list_init(&user->_waiting);
+    list_init(&user->_admitted);
     arena_init(&user->_arena, gateway->mem, REST_USER_ARENA_BYTES);
     network_init(&user->network, gateway->io, &user->_security, client->timeout_ms);
     user->network.client_id = SLICE_LITERAL("ringmain-rest");
@@ -258,8 +311,12 @@ void rest_authenticate(struct rest_request *request)
     user->_used_ns = io_now_ns(gateway->io);
     list_remove(&user->link);
     list_push_back(&gateway->users, &user->link);
-    if (credentials.length == 0 || user->_used_ns < user->_verified_until_ns)
+    if (!needs_login)
         request->next(request);
+    else if (rest_user_was_verified_within(user, REST_USER_LOGIN_INTERVAL_MS))
+        rest_user_admit(request);
+    else if (rest_user_log_in(user))
+        list_push_back(&user->_waiting, &request->link);
     else
-        rest_user_log_in(request);
+        rest_fail_memory(request);
 }

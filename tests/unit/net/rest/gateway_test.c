@@ -2,6 +2,7 @@
  * tests/cluster/gateway.py checks the API itself. */
 #include "net/rest/gateway.h"
 
+#include "core/credential/scram_keys.h"
 #include "net/rest/request.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
@@ -19,6 +20,8 @@ static struct sim_broker host;
 static struct client client;
 static struct rest_gateway *gateway;
 static char response[RESPONSE_BYTES];
+static const char *authorization = ""; /* a header line; with one, the gateway uses the SASL listener */
+static enum rest_dialect dialect;
 
 static void turn(struct client *unused)
 {
@@ -27,8 +30,13 @@ static void turn(struct client *unused)
 
 static void open_gateway(void)
 {
-    assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, 30000), ERR_OK);
+    bool uses_sasl = authorization[0] != '\0';
+    const char *address = uses_sasl ? "10.0.0.1:9094" : SIM_BROKER_ADDRESS;
+    assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, address, 30000), ERR_OK);
+    client.security.protocol = uses_sasl ? STREAM_SASL_PLAINTEXT : STREAM_PLAINTEXT;
     struct rest_options options = {.client = &client,
+                                   .dialect = dialect,
+                                   .basic_mechanism = SASL_SCRAM_SHA_256,
                                    .max_connections = 10,
                                    .max_instances = 10,
                                    .max_users = 1,
@@ -63,6 +71,8 @@ static int tear_down(void **state)
 {
     close_gateway();
     sim_broker_close(&host);
+    authorization = "";
+    dialect = REST_CONFLUENT;
     return 0;
 }
 
@@ -129,8 +139,8 @@ static io_socket send_request(const char *line, const char *body)
     static char text[2 * RESPONSE_BYTES];
     snprintf(text, sizeof text,
              "%s HTTP/1.1\r\nHost: gateway\r\nConnection: close\r\nContent-Type: application/json\r\n"
-             "Content-Length: %zu\r\n\r\n%s",
-             line, strlen(body), body);
+             "%sContent-Length: %zu\r\n\r\n%s",
+             line, authorization, strlen(body), body);
     return send_text(text);
 }
 
@@ -221,18 +231,23 @@ static int offsets_in_response(void)
     return bits;
 }
 
+static void call_broker(int16_t api_key, const void *request, void *result, struct arena *arena)
+{
+    struct client admin;
+    arena_init(arena, test_mem(), 1 << 20);
+    assert_int_equal(client_open_on(&admin, client.io, turn, SIM_BROKER_ADDRESS, 30000), ERR_OK);
+    assert_int_equal(client_call(&admin, CLIENT_ANY_BROKER, api_key, request, result, arena), ERR_OK);
+    client_close(&admin);
+}
+
 static void delete_topic(void)
 {
     struct delete_topics_request_delete_topic_state topic = {.name = SLICE_LITERAL("t")};
     struct delete_topics_request request = {.topics = {&topic, 1}, .timeout_ms = 10000};
     struct delete_topics_response deleted;
-    struct client admin;
     struct arena arena;
-    arena_init(&arena, test_mem(), 1 << 20);
-    assert_int_equal(client_open_on(&admin, client.io, turn, SIM_BROKER_ADDRESS, 30000), ERR_OK);
-    assert_int_equal(client_call(&admin, CLIENT_ANY_BROKER, API_DELETE_TOPICS, &request, &deleted, &arena), ERR_OK);
+    call_broker(API_DELETE_TOPICS, &request, &deleted, &arena);
     assert_int_equal(deleted.responses.items[0].error_code, KAFKA_ERROR_NONE);
-    client_close(&admin);
     arena_fini(&arena);
 }
 
@@ -352,6 +367,117 @@ static void a_commit_with_a_body_is_served_beyond_the_memory_limit(void **state)
         call("POST " INSTANCE "/offsets", "{\"offsets\":[{\"topic\":\"t\",\"partition\":0,\"offset\":0}]}"), 200);
 }
 
+static const char *v3_path(const char *suffix)
+{
+    static char line[160];
+    assert_int_equal(call("GET /v3/clusters", ""), 200);
+    snprintf(line, sizeof line, "POST /v3/clusters/%.22s/topics/t/records%s",
+             strstr(response, "cluster_id") + strlen("cluster_id\":\""), suffix);
+    return line;
+}
+
+/* ---- credentials ---- */
+
+static void set_password(const char *password)
+{
+    uint8_t salted[SCRAM_DIGEST_MAX] = {0};
+    struct alter_user_scram_credentials_request_upsertion user = {
+        .name = SLICE_LITERAL("alice"),
+        .mechanism = SCRAM_SHA_256,
+        .iterations = 4096,
+        .salt = SLICE_LITERAL("sixteen bytes..."),
+        .salted_password = slice_of(salted, 32)};
+    struct alter_user_scram_credentials_request request = {.upsertions = {&user, 1}};
+    struct alter_user_scram_credentials_response altered;
+    struct arena arena;
+    assert_true(scram_salt_password(SCRAM_SHA_256, slice_from_string(password), user.salt, user.iterations, salted));
+    call_broker(API_ALTER_USER_SCRAM_CREDENTIALS, &request, &altered, &arena);
+    assert_int_equal(altered.results.items[0].error_code, KAFKA_ERROR_NONE);
+    arena_fini(&arena);
+    client_pause(&client, 100);
+}
+
+static int set_up_with_sasl(void **state)
+{
+    const char *const settings[] = {"auto.create.topics.enable=true",
+                                    "ringmain.durability=os",
+                                    "group.initial.rebalance.delay.ms=0",
+                                    "offsets.topic.num.partitions=1",
+                                    "listeners=PLAINTEXT://10.0.0.1:9092,SASL_PLAINTEXT://10.0.0.1:9094",
+                                    "sasl.enabled.mechanisms=SCRAM-SHA-256"};
+    authorization = "Authorization: Basic YWxpY2U6b2xk\r\n"; /* alice:old */
+    sim_broker_open(&host, 1, settings, COUNT_OF(settings));
+    open_gateway();
+    set_password("old");
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"value\":1}]}"), 200);
+    return 0;
+}
+
+static void an_old_password_loses_all_that_is_open_within_a_minute(void **state)
+{
+    char text[512];
+    snprintf(text, sizeof text,
+             "%s HTTP/1.1\r\nHost: gateway\r\n%sContent-Type: application/json\r\nContent-Length: 999\r\n\r\n"
+             "{\"value\":{\"data\":2}}",
+             v3_path(""), authorization);
+    io_socket producing = send_text(text);
+    client_pause(&client, 1000);
+    subscribe("{\"name\":\"a\"}");
+    io_socket events = send_request("GET /topics/t/events", "");
+    io_socket reads[] = {send_request("GET " INSTANCE "/records?timeout=300000", ""),
+                         send_request("GET " INSTANCE "/records?timeout=300000", ""),
+                         send_request("GET /topics/t/partitions/0/records?offset=latest&timeout=300000", "")};
+    client_pause(&client, 100000);
+    assert_int_equal(CONTAINER_OF(gateway->users.next, struct rest_user, link)->references, 6);
+
+    set_password("new");
+    int64_t changed_ns = sim_now_ns(host.sim);
+    assert_int_equal(receive(events, RESPONSE_BYTES - 1), 200);
+    assert_non_null(strstr(response, "event: error\ndata: {\"error_code\":40101"));
+    assert_int_equal(receive(producing, RESPONSE_BYTES - 1), 200);
+    assert_non_null(strstr(response, "{\"error_code\":401"));
+    for (size_t i = 0; i < COUNT_OF(reads); i++)
+        assert_int_equal(receive(reads[i], RESPONSE_BYTES - 1), 401);
+    client_pause(&client, 3000);
+    assert_int_equal(gateway->instance_count + gateway->user_count, 0);
+    assert_true(sim_now_ns(host.sim) - changed_ns < 60000000000);
+}
+
+static void a_body_that_arrives_after_the_password_has_changed_is_not_stored(void **state)
+{
+    char text[256];
+    client_pause(&client, 20000);
+    snprintf(text, sizeof text,
+             "POST /topics/t HTTP/1.1\r\nHost: gateway\r\n%sContent-Type: application/json\r\nConnection: close\r\n"
+             "Content-Length: 25\r\n\r\n",
+             authorization);
+    io_socket socket = send_text(text);
+    set_password("new");
+    client_pause(&client, 20000);
+    send_more(socket, "{\"records\":[{\"value\":2}]}");
+    assert_int_equal(receive(socket, RESPONSE_BYTES - 1), 401);
+}
+
+static void credentials_that_cannot_be_checked_end_streams_but_keep_instances(void **state)
+{
+    char text[512];
+    snprintf(text, sizeof text,
+             "%s HTTP/1.1\r\nHost: gateway\r\n%sContent-Type: application/json\r\nContent-Length: 999\r\n\r\n",
+             v3_path(""), authorization);
+    gateway->options.instance_timeout_ms = 300000;
+    assert_int_equal(call("POST /consumers/g", "{\"name\":\"a\"}"), 200);
+    io_socket producing = send_text(text);
+    client_pause(&client, 1000);
+    sim_broker_stop(&host);
+    assert_int_equal(receive(producing, RESPONSE_BYTES - 1), 503);
+    assert_non_null(strstr(response, "check the credentials"));
+    sim_broker_boot(&host);
+    client_pause(&client, 10000);
+    assert_int_equal(call("GET " INSTANCE "/subscription", ""), 200);
+}
+
+/* ---- allocations ---- */
+
 /* Returns how many requests have failed. */
 static int run_every_route(const char *cluster)
 {
@@ -408,6 +534,7 @@ static void any_allocation_may_fail_without_a_crash_a_hang_or_a_leak(void **stat
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define SASL_CASE(name) cmocka_unit_test_setup_teardown(name, set_up_with_sasl, tear_down)
 
 int main(void)
 {
@@ -424,6 +551,9 @@ int main(void)
         CASE(a_waiting_poll_gives_way_to_a_delete),
         CASE(an_automatic_commit_does_not_take_back_the_clients_own),
         CASE(a_commit_with_a_body_is_served_beyond_the_memory_limit),
+        SASL_CASE(an_old_password_loses_all_that_is_open_within_a_minute),
+        SASL_CASE(a_body_that_arrives_after_the_password_has_changed_is_not_stored),
+        SASL_CASE(credentials_that_cannot_be_checked_end_streams_but_keep_instances),
         CASE(any_allocation_may_fail_without_a_crash_a_hang_or_a_leak),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
