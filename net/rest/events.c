@@ -228,8 +228,11 @@ static void rest_events_described(struct rest_request *request)
     struct rest_events *events = request->state;
     const struct rest_start *start = &events->start;
     struct slice id = request->exchange->head.last_event_id;
-    if (id.length == 0)
-        id = http1_unescape(http1_parameter(request->exchange->head.query, "last_event_id"), request->arena);
+    struct slice parameter = http1_parameter(request->exchange->head.query, "last_event_id");
+    if (id.length == 0 && parameter.length > 0) {
+        id = http1_unescape(parameter, request->arena);
+        id = slice_is_null(id) ? parameter : id; /* which is refused below */
+    }
     events->first = request->partition < 0 ? 0 : request->partition;
     events->count = request->partition < 0 ? rest_described_topic(request)->partitions.count : 1;
     if (events->count > REST_EVENTS_PARTITIONS_MAX) {

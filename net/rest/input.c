@@ -29,6 +29,73 @@ bool rest_read_object(struct rest_request *request, struct json_span *object)
     return object->kind == JSON_KIND_OBJECT || rest_fail(request, REST_BAD_PAYLOAD, "The body must be a JSON object.");
 }
 
+/* -1: the name is not in the list. */
+static int rest_name_index(const char *names, struct slice name)
+{
+    for (int index = 0; *names != '\0'; index++) {
+        size_t length = strcspn(names, ",");
+        if (slice_equal(name, slice_of(names, length)))
+            return index;
+        names += length + strspn(names + length, ", ");
+    }
+    return -1;
+}
+
+struct json_span rest_take_members(struct json_span object, const char *names, struct json_span *values, size_t count)
+{
+    struct json_items items = json_items_of(object);
+    for (size_t i = 0; i < count; i++)
+        values[i] = (struct json_span){.kind = JSON_KIND_MISSING};
+    for (struct json_member member; json_next_member(&items, &member);) {
+        uint8_t buffer[REST_NAME_MAX];
+        bool fits = member.name.text.length <= sizeof buffer;
+        int index = fits ? rest_name_index(names, json_span_string(member.name, buffer)) : -1;
+        bool is_wanted = index >= 0 && (size_t)index < count;
+        if (is_wanted ? values[index].kind != JSON_KIND_MISSING : index < 0 && !rest_is_absent(member.value))
+            return member.name;
+        if (is_wanted)
+            values[index] = member.value;
+    }
+    return (struct json_span){.kind = JSON_KIND_MISSING};
+}
+
+bool rest_read_members(struct rest_request *request, const char *names, struct json_span *values, size_t count)
+{
+    struct json_span body;
+    if (!rest_read_object(request, &body))
+        return false;
+    struct slice name = rest_take_members(body, names, values, count).text;
+    return name.length == 0 ||
+           rest_fail(request, REST_BAD_PAYLOAD, "The body has the unknown or repeated member %.*s. This route takes %s.",
+                     (int)size_min(name.length, REST_NAME_MAX), (const char *)name.data, count == 0 ? "none" : names);
+}
+
+/* JavaScript libraries add the parameter _ to bypass caches. */
+bool rest_check_query(struct rest_request *request)
+{
+    const char *names = request->route->parameters;
+    uint32_t seen = 0;
+    for (struct slice query = request->exchange->head.query; names != NULL && !slice_is_null(query);) {
+        struct slice pair = http1_cut(&query, '&');
+        if (pair.length == 0)
+            continue;
+        struct slice name = http1_cut(&pair, '=');
+        if (slice_equal_string(name, "_"))
+            continue;
+        int index = rest_name_index(names, name);
+        if (index < 0 || (seen & 1U << index) != 0)
+            return rest_fail(request, REST_MALFORMED,
+                             "The query has the unknown or repeated parameter \"%.*s\". This route takes %s.",
+                             (int)size_min(name.length, REST_NAME_MAX), (const char *)name.data,
+                             names[0] == '\0' ? "none" : names);
+        seen |= 1U << index;
+    }
+    struct slice async = names == NULL ? SLICE_NULL : http1_parameter(request->exchange->head.query, "async");
+    return slice_is_null(async) || http1_equal_ignoring_case(async, "true") ||
+           http1_equal_ignoring_case(async, "false") ||
+           rest_fail(request, REST_MALFORMED, "The parameter async must be true or false.");
+}
+
 bool rest_read_number(struct rest_request *request, const char *name, int64_t most, int64_t *value)
 {
     struct slice text = http1_parameter(request->exchange->head.query, name);
@@ -129,6 +196,14 @@ bool rest_is_utf8(struct slice text)
 {
     bool has_control = false;
     return rest_check_text(text, &has_control);
+}
+
+bool rest_mentions(struct slice text, const char *lower)
+{
+    for (size_t at = 0, length = strlen(lower); at + length <= text.length; at++)
+        if (http1_equal_ignoring_case(slice_of(text.data + at, length), lower))
+            return true;
+    return false;
 }
 
 bool rest_is_name(struct slice text)

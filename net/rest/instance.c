@@ -457,6 +457,19 @@ static const char *rest_take_reset(struct slice text, enum reader_reset *reset)
     return NULL;
 }
 
+/* The setting has two names, and a client for both dialects may send both. */
+static const char *rest_take_auto_commit(struct slice text, struct rest_instance_settings *settings)
+{
+    bool is_enabled;
+    if (!rest_take_choice(text, "false", "true", &is_enabled))
+        return "must be true or false";
+    if (settings->has_auto_commit && is_enabled != settings->commits_automatically)
+        return "contradicts an earlier setting";
+    settings->has_auto_commit = true;
+    settings->commits_automatically = is_enabled;
+    return NULL;
+}
+
 static const char rest_unknown_setting[] = "is not a setting of a consumer instance";
 
 /* NULL, or what is wrong with it. */
@@ -475,8 +488,7 @@ static const char *rest_take_setting(struct rest_instance_settings *settings, st
     if (slice_equal_string(key, "auto.offset.reset"))
         return rest_take_reset(text, &settings->reset);
     if (slice_equal_string(key, "auto.commit.enable") || slice_equal_string(key, "enable.auto.commit"))
-        return rest_take_choice(text, "false", "true", &settings->commits_automatically) ? NULL
-                                                                                         : "must be true or false";
+        return rest_take_auto_commit(text, settings);
     if (slice_equal_string(key, "isolation.level"))
         return rest_take_choice(text, "read_uncommitted", "read_committed", &settings->reads_committed)
                    ? NULL
@@ -489,7 +501,19 @@ static const char *rest_take_setting(struct rest_instance_settings *settings, st
     return is_number ? NULL : "must be a number of milliseconds";
 }
 
-/* Like Confluent's proxy, its dialect ignores unknown settings. */
+/* Confluent's dialect ignores other consumer properties. It does not ignore what may be a misspelled or nested form of
+ * a setting that decides what is read or committed. */
+static bool rest_may_ignore_setting(struct slice key, struct json_span value)
+{
+    static const char *const words[] = {"auto", "commit", "offset", "reset", "isolation", "format"};
+    if (slice_equal_string(key, "auto.commit.interval.ms") || slice_equal_string(key, "allow.auto.create.topics"))
+        return true;
+    for (size_t i = 0; i < COUNT_OF(words); i++)
+        if (rest_mentions(key, words[i]))
+            return false;
+    return value.kind != JSON_KIND_OBJECT;
+}
+
 static bool rest_read_settings(struct rest_request *request, struct rest_instance_settings *settings,
                                struct slice *name)
 {
@@ -508,7 +532,7 @@ static bool rest_read_settings(struct rest_request *request, struct rest_instanc
             continue;
         }
         const char *problem = rest_take_setting(settings, key, rest_setting_text(member.value, request->arena));
-        if (problem == NULL || (problem == rest_unknown_setting && !rest_is_strimzi(request)))
+        if (problem == NULL || (problem == rest_unknown_setting && !rest_is_strimzi(request) && rest_may_ignore_setting(key, member.value)))
             continue;
         return rest_fail(request, problem == rest_unknown_setting ? REST_BAD_PAYLOAD : REST_BAD_SETTING, "%.*s %s.",
                          (int)size_min(key.length, REST_NAME_MAX), (const char *)key.data, problem);

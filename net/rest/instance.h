@@ -18,6 +18,7 @@ struct rest_instance_settings {
     enum rest_format format;
     enum reader_reset reset;
     bool commits_automatically, reads_committed;
+    bool has_auto_commit; /* the request has set it */
     int64_t poll_ms; /* of a poll without a timeout */
 };
 

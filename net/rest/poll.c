@@ -200,12 +200,19 @@ static bool rest_poll_check_format(struct rest_request *request)
     return rest_fail(request, REST_WRONG_FORMAT, "The instance returns %s.", rest_format_type(own));
 }
 
+/* -1 is the default in Confluent's API, and generated clients send it. */
+static bool rest_poll_read_limit(struct rest_request *request, const char *name, int64_t *value)
+{
+    return slice_equal_string(http1_parameter(request->exchange->head.query, name), "-1") ||
+           rest_read_number(request, name, INT64_MAX, value);
+}
+
 void rest_poll(struct rest_request *request)
 {
     struct rest_instance *instance = request->instance;
     int64_t timeout_ms = instance->settings.poll_ms, max_bytes = REST_POLL_BYTES;
-    if (!rest_poll_check_format(request) || !rest_read_number(request, "timeout", INT64_MAX, &timeout_ms) ||
-        !rest_read_number(request, "max_bytes", INT64_MAX, &max_bytes))
+    if (!rest_poll_check_format(request) || !rest_poll_read_limit(request, "timeout", &timeout_ms) ||
+        !rest_poll_read_limit(request, "max_bytes", &max_bytes))
         return;
     struct rest_poll *poll = request->state = ARENA_NEW(request->arena, struct rest_poll);
     if (poll == NULL) {

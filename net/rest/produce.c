@@ -238,7 +238,7 @@ static void rest_produce_without_waiting(struct rest_production *production, str
 static void rest_produce_on_topic(struct rest_production *production, struct producer_topic *topic)
 {
     struct rest_request *request = production->request;
-    bool is_async = slice_equal_string(http1_parameter(request->exchange->head.query, "async"), "true");
+    bool is_async = http1_equal_ignoring_case(http1_parameter(request->exchange->head.query, "async"), "true");
     bool fails_per_record = rest_is_strimzi(request) && !is_async && request->partition < 0;
     if (topic == NULL)
         rest_production_fail_lookup(production);
@@ -278,7 +278,7 @@ void rest_produce(struct rest_request *request)
 {
     struct slice content_type = request->exchange->head.content_type, type = http1_next_media_type(&content_type);
     enum rest_format format = http1_equal_ignoring_case(type, REST_JSON_TYPE) ? REST_JSON : rest_format_of_type(type);
-    struct json_span body;
+    struct json_span records;
     if (format == REST_NO_FORMAT) {
         rest_fail(request, REST_WRONG_TYPE, "%s",
                   rest_names_schema_format(type)
@@ -286,9 +286,8 @@ void rest_produce(struct rest_request *request)
                       : "Content-Type must be application/vnd.kafka.FORMAT.v2+json, with json, binary or text.");
         return;
     }
-    if (!rest_read_object(request, &body))
+    if (!rest_read_members(request, "records", &records, 1))
         return;
-    struct json_span records = json_member_named(body, SLICE_LITERAL("records"));
     struct rest_production *production = rest_production_of_array(request, records, "records");
     if (production == NULL || !rest_produce_parse(production, records, format))
         return;

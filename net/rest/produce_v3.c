@@ -156,10 +156,9 @@ static bool rest_batch_check_ids(struct rest_production *production)
 
 static void rest_batch_begin(struct rest_request *request)
 {
-    struct json_span body, element;
-    if (!rest_read_object(request, &body))
+    struct json_span entries, element;
+    if (!rest_read_members(request, "entries", &entries, 1))
         return;
-    struct json_span entries = json_member_named(body, SLICE_LITERAL("entries"));
     struct rest_production *production = rest_production_of_array(request, entries, "entries");
     if (production == NULL)
         return;

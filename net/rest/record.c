@@ -41,9 +41,8 @@ bool rest_names_schema_format(struct slice text)
 {
     static const char *const names[] = {"avro", "protobuf", "jsonschema"};
     for (size_t i = 0; i < COUNT_OF(names); i++)
-        for (size_t at = 0; at + strlen(names[i]) <= text.length; at++)
-            if (http1_equal_ignoring_case(slice_of(text.data + at, strlen(names[i])), names[i]))
-                return true;
+        if (rest_mentions(text, names[i]))
+            return true;
     return false;
 }
 
@@ -79,7 +78,7 @@ static struct rest_problem rest_parse_data(struct json_span span, enum rest_form
 }
 
 /* The JSON of a header is longer than its encoding, so the array's length is enough space. */
-static struct rest_problem rest_parse_headers(struct json_span array, const char *name_key, struct arena *arena,
+static struct rest_problem rest_parse_headers(struct json_span array, const char *names, struct arena *arena,
                                               struct producer_record *record)
 {
     if (rest_is_absent(array))
@@ -91,11 +90,13 @@ static struct rest_problem rest_parse_headers(struct json_span array, const char
     record->headers = slice_of(encoded, 0);
     record->header_count = 0;
     for (struct json_span header; encoded != NULL && json_next_element(&items, &header); record->header_count++) {
-        struct slice name = rest_string(json_member_named(header, slice_from_string(name_key)), arena), value;
-        if (slice_is_null(name))
-            return (struct rest_problem){REST_BAD_PAYLOAD, "A header has no name (key in v2, name in v3)."};
-        struct rest_problem problem =
-            rest_parse_data(json_member_named(header, SLICE_LITERAL("value")), REST_BINARY, arena, &value);
+        struct json_span members[2];
+        bool is_known = rest_take_members(header, names, members, COUNT_OF(members)).kind == JSON_KIND_MISSING;
+        struct slice name = rest_string(members[0], arena), value;
+        if (!is_known || slice_is_null(name))
+            return (struct rest_problem){REST_BAD_PAYLOAD,
+                                         "A header must have a name (key in v2, name in v3), and besides only value."};
+        struct rest_problem problem = rest_parse_data(members[1], REST_BINARY, arena, &value);
         if (problem.message != NULL)
             return problem;
         record->headers.length += batch_put_header(encoded + record->headers.length, name, value);
@@ -147,7 +148,7 @@ struct rest_problem rest_parse_v2_record(struct json_span object, enum rest_form
         } else if (rest_member_is(&member, "partition")) {
             problem = rest_parse_partition(member.value, &record->partition);
         } else if (rest_member_is(&member, "headers")) {
-            problem = rest_parse_headers(member.value, "key", arena, &record->data);
+            problem = rest_parse_headers(member.value, "key, value", arena, &record->data);
         } else if (rest_member_is(&member, "timestamp")) {
             problem = rest_parse_timestamp(member.value, &record->data.timestamp_ms);
         } else {
@@ -185,6 +186,8 @@ static struct rest_problem rest_parse_v3_data(struct json_span object, struct ar
     }
     if (*format == REST_NO_FORMAT)
         return (struct rest_problem){REST_BAD_PAYLOAD, "type must be BINARY, JSON or STRING. " REST_NO_SCHEMAS};
+    if (data.kind == JSON_KIND_MISSING)
+        return (struct rest_problem){REST_BAD_PAYLOAD, "key and value must have data. A tombstone has the data null."};
     return rest_parse_data(data, *format, arena, bytes);
 }
 
@@ -201,7 +204,7 @@ struct rest_problem rest_parse_v3_record(struct json_span object, struct arena *
         else if (rest_member_is(&member, "partition_id"))
             problem = rest_parse_partition(member.value, &record->partition);
         else if (rest_member_is(&member, "headers"))
-            problem = rest_parse_headers(member.value, "name", arena, &record->data);
+            problem = rest_parse_headers(member.value, "name, value", arena, &record->data);
         else if (rest_member_is(&member, "timestamp"))
             problem = rest_parse_timestamp(member.value, &record->data.timestamp_ms);
         else if (!rest_member_is(&member, "id"))

@@ -79,8 +79,10 @@ struct rest_route {
         REST_ON_INSTANCE = 2, /* waits for the instance's earlier requests */
         REST_STREAMS = 4,     /* the handler reads the body */
         REST_V3 = 8,
-        REST_PROBE = 16, /* uses the gateway's own credentials, if it has any */
+        REST_PROBE = 16,   /* uses the gateway's own credentials, if it has any */
+        REST_NO_BODY = 32, /* it changes something, so a body with members is refused and not ignored */
     } flags;
+    const char *parameters; /* of the query, as a list of names; NULL: the route only describes, and ignores them */
 };
 
 struct rest_request {
@@ -177,8 +179,17 @@ static inline int64_t rest_after_ms(const struct rest_gateway *gateway, int64_t 
 
 /* ---- input.c ---- */
 
+/* A list of names has the form "topic, partition". Ignoring another name could turn a request into a different one. */
+
 /* The body as a JSON object; an empty body counts as one without members. False after the reply. */
 bool rest_read_object(struct rest_request *request, struct json_span *object) MUST_CHECK;
+/* values[i] becomes the member with the i-th name, or missing; names beyond `count` are allowed and skipped. Returns
+ * the name of a member that is repeated, or that is neither in the list nor null; otherwise a missing span. */
+struct json_span rest_take_members(struct json_span object, const char *names, struct json_span *values, size_t count);
+/* Both of these. False after the reply. */
+bool rest_read_members(struct rest_request *request, const char *names, struct json_span *values,
+                       size_t count) MUST_CHECK;
+bool rest_check_query(struct rest_request *request) MUST_CHECK; /* against the route's list; false after the reply */
 /* A parameter of the query from 0 to `most`; *value stays if it is absent. False after the reply. */
 bool rest_read_number(struct rest_request *request, const char *name, int64_t most, int64_t *value) MUST_CHECK;
 /* The content of a JSON string. Null: it is something else, or there is no memory. */
@@ -186,6 +197,7 @@ struct slice rest_string(struct json_span span, struct arena *arena);
 bool rest_integer(struct json_span span, int64_t least, int64_t most, int64_t *value) MUST_CHECK;
 bool rest_time(struct json_span span, int64_t *timestamp_ms) MUST_CHECK; /* milliseconds, or a string of RFC 3339 */
 bool rest_is_utf8(struct slice text);
+bool rest_mentions(struct slice text, const char *lower); /* in any case */
 bool rest_is_name(struct slice text); /* 1 to REST_NAME_MAX bytes of UTF-8 without control characters */
 
 static inline bool rest_is_absent(struct json_span span)

@@ -6,42 +6,43 @@
 #define REST_PARTITION REST_TOPIC "/partitions/{partition}"
 #define REST_INSTANCE  "/consumers/{group}/instances/{name}"
 #define REST_CLUSTER   "/v3/clusters/{cluster}"
+#define REST_START     "offset, timestamp, format, isolation"
 
 static const struct rest_route rest_routes[] = {
-    {"POST", REST_TOPIC, rest_produce, 0},
-    {"POST", REST_PARTITION, rest_produce, 0},
-    {"POST", REST_CLUSTER REST_TOPIC "/records", rest_produce_stream, REST_V3 | REST_STREAMS},
-    {"POST", REST_CLUSTER REST_TOPIC "/records:batch", rest_produce_batch, REST_V3},
-    {"GET", REST_INSTANCE "/records", rest_poll, REST_ON_INSTANCE},
-    {"POST", REST_INSTANCE "/offsets", rest_commit, REST_ON_INSTANCE},
-    {"GET", REST_INSTANCE "/offsets", rest_get_committed, REST_ON_INSTANCE},
-    {"POST", REST_INSTANCE "/subscription", rest_subscribe, REST_ON_INSTANCE},
-    {"GET", REST_INSTANCE "/subscription", rest_get_subscription, REST_ON_INSTANCE},
-    {"DELETE", REST_INSTANCE "/subscription", rest_unsubscribe, REST_ON_INSTANCE},
-    {"POST", REST_INSTANCE "/assignments", rest_assign, REST_ON_INSTANCE},
-    {"GET", REST_INSTANCE "/assignments", rest_get_assignment, REST_ON_INSTANCE},
-    {"POST", REST_INSTANCE "/positions", rest_seek, REST_ON_INSTANCE},
-    {"POST", REST_INSTANCE "/positions/beginning", rest_seek_beginning, REST_ON_INSTANCE},
-    {"POST", REST_INSTANCE "/positions/end", rest_seek_end, REST_ON_INSTANCE},
-    {"DELETE", REST_INSTANCE, rest_delete_instance, REST_ON_INSTANCE},
-    {"POST", "/consumers/{group}", rest_create_instance, 0},
-    {"GET", REST_PARTITION "/records", rest_read_records, 0},
-    {"GET", REST_PARTITION "/events", rest_stream_events, 0},
-    {"GET", REST_TOPIC "/events", rest_stream_events, 0},
-    {"GET", "/brokers", rest_get_brokers, 0},
-    {"GET", "/topics", rest_get_topics, 0},
-    {"GET", REST_TOPIC, rest_get_topic, 0},
-    {"GET", REST_TOPIC "/partitions", rest_get_partitions, 0},
-    {"GET", REST_PARTITION, rest_get_partitions, 0},
-    {"GET", REST_PARTITION "/offsets", rest_get_offsets, 0},
-    {"POST", "/admin/topics", rest_create_topic, 0},
-    {"GET", "/v3/clusters", rest_get_clusters, REST_V3},
-    {"GET", REST_CLUSTER, rest_get_clusters, REST_V3},
-    {"GET", "/", rest_get_root, REST_PUBLIC},
-    {"GET", "/openapi", rest_get_openapi, REST_PUBLIC},
-    {"GET", "/openapi.json", rest_get_openapi, REST_PUBLIC},
-    {"GET", "/healthy", rest_get_healthy, REST_PUBLIC},
-    {"GET", "/ready", rest_get_ready, REST_PROBE},
+    {"POST", REST_TOPIC, rest_produce, 0, "async"},
+    {"POST", REST_PARTITION, rest_produce, 0, "async"},
+    {"POST", REST_CLUSTER REST_TOPIC "/records", rest_produce_stream, REST_V3 | REST_STREAMS, ""},
+    {"POST", REST_CLUSTER REST_TOPIC "/records:batch", rest_produce_batch, REST_V3, ""},
+    {"GET", REST_INSTANCE "/records", rest_poll, REST_ON_INSTANCE | REST_NO_BODY, "timeout, max_bytes"},
+    {"POST", REST_INSTANCE "/offsets", rest_commit, REST_ON_INSTANCE, "async"},
+    {"GET", REST_INSTANCE "/offsets", rest_get_committed, REST_ON_INSTANCE, NULL},
+    {"POST", REST_INSTANCE "/subscription", rest_subscribe, REST_ON_INSTANCE, ""},
+    {"GET", REST_INSTANCE "/subscription", rest_get_subscription, REST_ON_INSTANCE, NULL},
+    {"DELETE", REST_INSTANCE "/subscription", rest_unsubscribe, REST_ON_INSTANCE | REST_NO_BODY, ""},
+    {"POST", REST_INSTANCE "/assignments", rest_assign, REST_ON_INSTANCE, ""},
+    {"GET", REST_INSTANCE "/assignments", rest_get_assignment, REST_ON_INSTANCE, NULL},
+    {"POST", REST_INSTANCE "/positions", rest_seek, REST_ON_INSTANCE, ""},
+    {"POST", REST_INSTANCE "/positions/beginning", rest_seek_beginning, REST_ON_INSTANCE, ""},
+    {"POST", REST_INSTANCE "/positions/end", rest_seek_end, REST_ON_INSTANCE, ""},
+    {"DELETE", REST_INSTANCE, rest_delete_instance, REST_ON_INSTANCE | REST_NO_BODY, ""},
+    {"POST", "/consumers/{group}", rest_create_instance, 0, ""},
+    {"GET", REST_PARTITION "/records", rest_read_records, 0, REST_START ", count, max_bytes, timeout"},
+    {"GET", REST_PARTITION "/events", rest_stream_events, 0, REST_START ", last_event_id"},
+    {"GET", REST_TOPIC "/events", rest_stream_events, 0, REST_START ", last_event_id"},
+    {"GET", "/brokers", rest_get_brokers, 0, NULL},
+    {"GET", "/topics", rest_get_topics, 0, NULL},
+    {"GET", REST_TOPIC, rest_get_topic, 0, NULL},
+    {"GET", REST_TOPIC "/partitions", rest_get_partitions, 0, NULL},
+    {"GET", REST_PARTITION, rest_get_partitions, 0, NULL},
+    {"GET", REST_PARTITION "/offsets", rest_get_offsets, 0, NULL},
+    {"POST", "/admin/topics", rest_create_topic, 0, ""},
+    {"GET", "/v3/clusters", rest_get_clusters, REST_V3, NULL},
+    {"GET", REST_CLUSTER, rest_get_clusters, REST_V3, NULL},
+    {"GET", "/", rest_get_root, REST_PUBLIC, NULL},
+    {"GET", "/openapi", rest_get_openapi, REST_PUBLIC, NULL},
+    {"GET", "/openapi.json", rest_get_openapi, REST_PUBLIC, NULL},
+    {"GET", "/healthy", rest_get_healthy, REST_PUBLIC, NULL},
+    {"GET", "/ready", rest_get_ready, REST_PROBE, NULL},
 };
 
 /* ---- paths ---- */
@@ -149,11 +150,14 @@ static bool rest_host_is_expected(const struct rest_request *request)
 static void rest_body_done(struct http1_exchange *exchange)
 {
     struct rest_request *request = exchange->context;
-    if (!rest_check_access(request))
-        return;
-    if (exchange->problem.status != 0)
+    if (exchange->problem.status != 0) {
         rest_fail_http(request);
-    else if ((request->route->flags & REST_ON_INSTANCE) != 0)
+        return;
+    }
+    if (!rest_check_access(request) ||
+        ((request->route->flags & REST_NO_BODY) != 0 && !rest_read_members(request, "", NULL, 0)))
+        return;
+    if ((request->route->flags & REST_ON_INSTANCE) != 0)
         rest_instance_enqueue(request);
     else
         request->route->handler(request);
@@ -202,6 +206,6 @@ void rest_on_request(struct http1_exchange *exchange)
     exchange->context = request;
     if (exchange->problem.status != 0)
         rest_fail_http(request);
-    else if (rest_find_route(request) && rest_is_admitted(request))
+    else if (rest_find_route(request) && rest_is_admitted(request) && rest_check_query(request))
         rest_authenticate(request);
 }

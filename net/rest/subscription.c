@@ -3,8 +3,6 @@
 #include "net/client/sort_names.h"
 #include "net/rest/instance.h"
 
-#include <stdlib.h>
-
 enum { REST_LIST_MAX = 10000, REST_PATTERN_MAX_BYTES = 1024, REST_METADATA_MAX_BYTES = 32000 };
 
 /* The partitions that a body names. */
@@ -15,32 +13,72 @@ struct rest_positions {
     struct rest_positions *times; /* of a seek: `offset` holds a time for ListOffsets */
 };
 
-static bool rest_parse_position(struct json_span object, const char *number_key, struct arena *arena,
-                                struct group_position *position)
+/* What the entries of a list may have. The first names of `members` are in the order of rest_entry_member. */
+struct rest_list_form {
+    const char *name, *required, *members;
+    bool (*parse_number)(struct json_span span, int64_t *number); /* NULL: only topic and partition are read */
+};
+
+enum rest_entry_member { REST_ENTRY_TOPIC, REST_ENTRY_PARTITION, REST_ENTRY_NUMBER, REST_ENTRY_METADATA };
+
+static bool rest_parse_offset(struct json_span span, int64_t *offset)
 {
-    struct json_span number = json_member_named(object, slice_from_string(number_key == NULL ? "" : number_key));
-    struct json_span metadata = json_member_named(object, SLICE_LITERAL("metadata"));
-    int64_t partition;
-    position->topic = rest_string(json_member_named(object, SLICE_LITERAL("topic")), arena);
-    position->metadata = rest_string(metadata, arena);
-    if (!rest_is_name(position->topic) || position->metadata.length > REST_METADATA_MAX_BYTES ||
-        (!rest_is_absent(metadata) && slice_is_null(position->metadata)) ||
-        !rest_integer(json_member_named(object, SLICE_LITERAL("partition")), 0, INT32_MAX, &partition))
-        return false;
-    position->partition = (int32_t)partition;
-    if (number_key == NULL)
-        return true;
-    return strcmp(number_key, "timestamp") == 0 ? rest_time(number, &position->offset)
-                                                : rest_integer(number, 0, INT64_MAX - 1, &position->offset);
+    return rest_integer(span, 0, INT64_MAX - 1, offset);
 }
 
-/* number_key: "offset", "timestamp" or NULL. NULL after the reply. */
-static struct rest_positions *rest_read_positions(struct rest_request *request, const char *key, const char *number_key)
+/* A record that a poll has returned is a valid entry of `offsets`, and such an entry can name a partition to describe. */
+#define REST_OFFSET_MEMBERS "topic, partition, offset, metadata, key, value, timestamp, headers"
+
+static const struct rest_list_form rest_offset_list = {"offsets", "topic, partition and offset", REST_OFFSET_MEMBERS,
+                                                       rest_parse_offset};
+static const struct rest_list_form rest_time_list = {"timestamps", "topic, partition and timestamp",
+                                                     "topic, partition, timestamp, metadata", rest_time};
+static const struct rest_list_form rest_partition_list = {"partitions", "topic and partition", "topic, partition", NULL};
+static const struct rest_list_form rest_described_list = {"partitions", "topic and partition", REST_OFFSET_MEMBERS,
+                                                          NULL};
+
+static bool rest_parse_position(struct json_span object, const struct rest_list_form *form, struct arena *arena,
+                                struct group_position *position)
 {
-    struct json_span body, element;
-    if (!rest_read_object(request, &body))
-        return NULL;
-    struct json_span array = json_member_named(body, slice_from_string(key));
+    struct json_span members[REST_ENTRY_METADATA + 1];
+    int64_t partition;
+    if (rest_take_members(object, form->members, members, COUNT_OF(members)).kind != JSON_KIND_MISSING)
+        return false;
+    position->topic = rest_string(members[REST_ENTRY_TOPIC], arena);
+    position->metadata = rest_string(members[REST_ENTRY_METADATA], arena);
+    if (!rest_is_name(position->topic) || position->metadata.length > REST_METADATA_MAX_BYTES ||
+        (!rest_is_absent(members[REST_ENTRY_METADATA]) && slice_is_null(position->metadata)) ||
+        !rest_integer(members[REST_ENTRY_PARTITION], 0, INT32_MAX, &partition))
+        return false;
+    position->partition = (int32_t)partition;
+    return form->parse_number == NULL || form->parse_number(members[REST_ENTRY_NUMBER], &position->offset);
+}
+
+/* Keeps the items sorted. The last entry of a partition counts, as in both APIs. False: there are too many. */
+static bool rest_put_position(struct rest_positions *positions, const struct group_position *position)
+{
+    struct group_position *items = positions->items;
+    int32_t low = 0;
+    for (int32_t high = positions->count; low < high;) {
+        int32_t middle = low + (high - low) / 2;
+        if (group_position_compare(&items[middle], position) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == positions->count || group_position_compare(&items[low], position) != 0) {
+        if (positions->count == REST_LIST_MAX)
+            return false;
+        memmove(items + low + 1, items + low, (size_t)(positions->count++ - low) * sizeof *items);
+    }
+    items[low] = *position;
+    return true;
+}
+
+/* NULL after the reply. */
+static struct rest_positions *rest_parse_positions(struct rest_request *request, struct json_span array,
+                                                   const struct rest_list_form *form)
+{
     size_t count = array.kind == JSON_KIND_ARRAY ? json_item_count(array) : 0;
     struct rest_positions *positions = ARENA_NEW(request->arena, struct rest_positions);
     struct group_position *items = ARENA_ARRAY(request->arena, struct group_position, size_min(count, REST_LIST_MAX));
@@ -48,29 +86,31 @@ static struct rest_positions *rest_read_positions(struct rest_request *request, 
         rest_fail_memory(request);
         return NULL;
     }
-    bool is_valid = (rest_is_absent(array) || array.kind == JSON_KIND_ARRAY) && count <= REST_LIST_MAX;
+    *positions = (struct rest_positions){.items = items, .is_absent = rest_is_absent(array)};
+    bool is_valid = positions->is_absent || array.kind == JSON_KIND_ARRAY;
     struct json_items elements = json_items_of(array);
-    for (size_t i = 0; is_valid && i < count && json_next_element(&elements, &element); i++)
-        is_valid = rest_parse_position(element, number_key, request->arena, &items[i]);
-    if (is_valid)
-        qsort(items, count, sizeof *items, group_position_compare);
-    for (size_t i = 1; is_valid && i < count; i++)
-        is_valid = group_position_compare(&items[i - 1], &items[i]) != 0;
-    *positions = (struct rest_positions){.items = items, .count = (int32_t)count, .is_absent = rest_is_absent(array)};
+    for (struct json_span element; is_valid && json_next_element(&elements, &element);) {
+        struct group_position position = {0};
+        is_valid = rest_parse_position(element, form, request->arena, &position) &&
+                   rest_put_position(positions, &position);
+    }
     if (is_valid)
         return positions;
     rest_fail(request, REST_BAD_PAYLOAD,
-              "%s must list at most %d different partitions, each with topic, partition%s%s.", key, REST_LIST_MAX,
-              number_key == NULL ? "" : ", ", number_key == NULL ? "" : number_key);
+              "%s must list at most %d different partitions, each with %s and no unknown member.", form->name,
+              REST_LIST_MAX, form->required);
     return NULL;
 }
 
-static struct rest_positions *rest_read_partitions(struct rest_request *request)
+/* For a body that has this list and nothing else. NULL after the reply. */
+static struct rest_positions *rest_read_positions(struct rest_request *request, const struct rest_list_form *form)
 {
-    struct rest_positions *positions = rest_read_positions(request, "partitions", NULL);
-    if (positions == NULL || !positions->is_absent)
-        return positions;
-    rest_fail(request, REST_BAD_PAYLOAD, "The body has no partitions.");
+    struct json_span array;
+    if (!rest_read_members(request, form->name, &array, 1))
+        return NULL;
+    if (!rest_is_absent(array))
+        return rest_parse_positions(request, array, form);
+    rest_fail(request, REST_BAD_PAYLOAD, "The body has no %s.", form->name);
     return NULL;
 }
 
@@ -155,11 +195,10 @@ static void rest_subscribe_topics(struct rest_request *request, struct json_span
 
 void rest_subscribe(struct rest_request *request)
 {
-    struct json_span body;
-    if (!rest_read_object(request, &body))
+    struct json_span members[2];
+    if (!rest_read_members(request, "topics, topic_pattern", members, COUNT_OF(members)))
         return;
-    struct json_span topics = json_member_named(body, SLICE_LITERAL("topics"));
-    struct json_span pattern = json_member_named(body, SLICE_LITERAL("topic_pattern"));
+    struct json_span topics = members[0], pattern = members[1];
     if (!rest_is_absent(topics) && !rest_is_absent(pattern))
         rest_fail(request, REST_WRONG_STATE, "topics and topic_pattern exclude each other.");
     else if (!rest_instance_is_subscribed(request->instance) && request->instance->partition_count > 0)
@@ -286,7 +325,7 @@ static void rest_assign_metadata_done(struct network_call *call)
 
 void rest_assign(struct rest_request *request)
 {
-    struct rest_positions *positions = rest_read_partitions(request);
+    struct rest_positions *positions = rest_read_positions(request, &rest_partition_list);
     if (positions == NULL)
         return;
     request->state = positions;
@@ -389,8 +428,11 @@ static void rest_seek_look_up(struct rest_request *request)
 
 void rest_seek(struct rest_request *request)
 {
-    struct rest_positions *offsets = rest_read_positions(request, "offsets", "offset");
-    struct rest_positions *times = offsets == NULL ? NULL : rest_read_positions(request, "timestamps", "timestamp");
+    struct json_span lists[2];
+    if (!rest_read_members(request, "offsets, timestamps", lists, COUNT_OF(lists)))
+        return;
+    struct rest_positions *offsets = rest_parse_positions(request, lists[0], &rest_offset_list);
+    struct rest_positions *times = offsets == NULL ? NULL : rest_parse_positions(request, lists[1], &rest_time_list);
     if (times == NULL)
         return;
     offsets->times = times;
@@ -403,7 +445,7 @@ void rest_seek(struct rest_request *request)
 
 static void rest_seek_edge(struct rest_request *request, int64_t edge)
 {
-    struct rest_positions *times = rest_read_partitions(request);
+    struct rest_positions *times = rest_read_positions(request, &rest_partition_list);
     if (times == NULL)
         return;
     struct rest_positions *offsets = ARENA_NEW(request->arena, struct rest_positions);
@@ -497,10 +539,17 @@ static void rest_commit_when_stable(struct rest_request *request)
         rest_fail_memory(request);
 }
 
-/* Confluent's clients name the last record that they have processed, and Strimzi's the next one. */
+/* Confluent's clients name the last record that they have processed, and Strimzi's the next one. Only a body
+ * without any member commits all that was polled. */
 void rest_commit(struct rest_request *request)
 {
-    struct rest_positions *positions = rest_read_positions(request, "offsets", "offset");
+    struct json_span body;
+    if (!rest_read_object(request, &body))
+        return;
+    struct rest_positions *positions =
+        json_item_count(body) == 0
+            ? rest_parse_positions(request, (struct json_span){.kind = JSON_KIND_MISSING}, &rest_offset_list)
+            : rest_read_positions(request, &rest_offset_list);
     if (positions == NULL)
         return;
     for (int32_t i = 0; i < positions->count; i++)
@@ -538,7 +587,7 @@ static void rest_get_committed_done(struct group_client_call *call)
 
 void rest_get_committed(struct rest_request *request)
 {
-    struct rest_positions *positions = rest_read_partitions(request);
+    struct rest_positions *positions = rest_read_positions(request, &rest_described_list);
     if (positions == NULL)
         return;
     request->state = positions;

@@ -412,13 +412,12 @@ static void rest_create_topic_done(struct network_call *call)
 
 void rest_create_topic(struct rest_request *request)
 {
-    struct json_span body;
+    struct json_span members[3];
     int64_t partitions = -1, replicas = -1;
-    if (!rest_read_object(request, &body))
+    if (!rest_read_members(request, "topic_name, partitions_count, replication_factor", members, COUNT_OF(members)))
         return;
-    struct slice name = rest_string(json_member_named(body, SLICE_LITERAL("topic_name")), request->arena);
-    struct json_span count = json_member_named(body, SLICE_LITERAL("partitions_count"));
-    struct json_span factor = json_member_named(body, SLICE_LITERAL("replication_factor"));
+    struct slice name = rest_string(members[0], request->arena);
+    struct json_span count = members[1], factor = members[2];
     if (!rest_is_name(name) ||
         (!rest_is_absent(count) && !rest_integer(count, 1, REST_NEW_PARTITIONS_MAX, &partitions)) ||
         (!rest_is_absent(factor) && !rest_integer(factor, 1, INT16_MAX, &replicas))) {

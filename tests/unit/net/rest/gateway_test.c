@@ -21,7 +21,6 @@ static struct client client;
 static struct rest_gateway *gateway;
 static char response[RESPONSE_BYTES];
 static const char *authorization = ""; /* a header line; with one, the gateway uses the SASL listener */
-static enum rest_dialect dialect;
 
 static void turn(struct client *unused)
 {
@@ -35,7 +34,6 @@ static void open_gateway(void)
     assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, address, 30000), ERR_OK);
     client.security.protocol = uses_sasl ? STREAM_SASL_PLAINTEXT : STREAM_PLAINTEXT;
     struct rest_options options = {.client = &client,
-                                   .dialect = dialect,
                                    .basic_mechanism = SASL_SCRAM_SHA_256,
                                    .max_connections = 10,
                                    .max_instances = 10,
@@ -72,7 +70,6 @@ static int tear_down(void **state)
     close_gateway();
     sim_broker_close(&host);
     authorization = "";
-    dialect = REST_CONFLUENT;
     return 0;
 }
 
@@ -376,6 +373,89 @@ static const char *v3_path(const char *suffix)
     return line;
 }
 
+/* ---- input that is not understood ---- */
+
+#define ENTRY(rest) "{\"topic\":\"t\",\"partition\":0" rest "}"
+
+static void expect_unknown_input_to_change_nothing(void)
+{
+    static const char *const requests[][2] = {
+        {"POST " INSTANCE "/offsets", "{\"partitions\":[" ENTRY(",\"offset\":0") "]}"},
+        {"POST " INSTANCE "/offsets", ENTRY(",\"offset\":0")},
+        {"POST " INSTANCE "/offsets", "{\"offsets\":null}"},
+        {"POST " INSTANCE "/offsets", "{\"partitions\":null}"},
+        {"POST " INSTANCE "/offsets", "{\"offsets\":[" ENTRY(",\"offset\":2") "],\"offsets\":[]}"},
+        {"POST " INSTANCE "/offsets", "{\"offsets\":[" ENTRY(",\"offset\":2,\"offset\":0") "]}"},
+        {"POST " INSTANCE "/offsets?offset=0", ""},
+        {"POST " INSTANCE "/positions", "{\"offsets\":[" ENTRY(",\"offset\":0") "],\"timestamp\":[]}"},
+        {"POST " INSTANCE "/positions/end", "{\"partitions\":[" ENTRY(",\"offset\":1") "]}"},
+        {"POST " INSTANCE "/assignments", "{\"partitions\":[" ENTRY(",\"offset\":1") "]}"},
+        {"POST " INSTANCE "/assignments", "{\"partitions\":[],\"topics\":[\"t\"]}"},
+        {"POST /consumers/g/instances/b/subscription", "{\"topics\":[\"t\"],\"pattern\":\"u\"}"},
+        {"DELETE " INSTANCE "/subscription", "{\"topics\":[\"u\"]}"},
+        {"DELETE " INSTANCE "?commit=false", ""},
+        {"DELETE " INSTANCE, "{\"commit\":false}"},
+        {"GET " INSTANCE "/records?maxbytes=1", ""},
+        {"GET " INSTANCE "/records?max_bytes=1&max_bytes=9", ""},
+        {"GET /topics/t/partitions/0/records?ofset=1", ""},
+        {"GET /topics/t/events?last_event_id=%zz", ""},
+        {"POST /consumers/g", "{\"autoCommit\":false}"},
+        {"POST /consumers/g", "{\"config\":{\"enable.auto.commit\":false}}"},
+        {"POST /consumers/g", "{\"enable.auto.commit\":false,\"auto.commit.enable\":\"true\"}"},
+        {"POST /topics/t/partitions/0?key=k", "{\"records\":[{\"value\":4}]}"},
+        {"POST /topics/t/partitions/0?async=1", "{\"records\":[{\"value\":4}]}"},
+        {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":4}],\"value_schema_id\":1}"},
+        {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":4,\"headers\":[{\"key\":\"h\",\"val\":\"\"}]}]}"},
+        {"POST /admin/topics", "{\"topic_name\":\"u\",\"partitions\":3}"},
+    };
+    assign_three_records();
+    assert_int_equal(call("POST /consumers/g", "{\"name\":\"b\"}"), 200);
+    assert_int_equal(call("GET " INSTANCE "/records?max_bytes=1&timeout=-1&_=7", ""), 200);
+    for (size_t i = 0; i < COUNT_OF(requests); i++) {
+        int status = receive(send_request(requests[i][0], requests[i][1]), 200);
+        if (status != 400 && status != 422)
+            fail_msg("%s %s: %s", requests[i][0], requests[i][1], response);
+    }
+    assert_int_equal(call(v3_path("?partition_id=1"), "{\"partition_id\":0}"), 400);
+    assert_int_equal(call(v3_path(":batch"), "{\"entries\":[{\"id\":\"1\",\"partition_id\":0}],\"key\":1}"), 400);
+    assert_int_equal(call(v3_path(""), "{\"partition_id\":0,\"value\":{\"type\":\"JSON\"}}"), 200);
+    assert_non_null(strstr(response, "\"error_code\":400"));
+    assert_int_equal(call("GET " INSTANCE "/offsets", PARTITION_0), 200);
+    assert_int_equal(offsets_in_response(), 0);
+    assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+    assert_int_equal(offsets_in_response(), 0x6);
+}
+
+static void unknown_input_changes_nothing_in_confluents_dialect(void **state)
+{
+    expect_unknown_input_to_change_nothing();
+    assert_int_equal(call("POST /consumers/g", "{\"max.poll.records\":9,\"auto.commit.interval.ms\":9}"), 200);
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"value\":4}],\"value_schema\":null}"), 200);
+}
+
+static void unknown_input_changes_nothing_in_strimzis_dialect(void **state)
+{
+    gateway->options.dialect = REST_STRIMZI;
+    expect_unknown_input_to_change_nothing();
+}
+
+static void the_last_entry_of_a_partition_counts(void **state)
+{
+    static char body[RESPONSE_BYTES];
+    char *end = stpcpy(body, "{\"offsets\":[");
+    for (int i = 0; i < 10001; i++)
+        end = stpcpy(end, ENTRY(",\"offset\":2") ",");
+    stpcpy(end, ENTRY(",\"offset\":1,\"key\":null,\"value\":2,\"timestamp\":5") "]}");
+    assign_three_records();
+    assert_int_equal(call("POST " INSTANCE "/assignments", "{\"partitions\":[" ENTRY("") "," ENTRY("") "]}"), 204);
+    assert_int_equal(call("POST " INSTANCE "/offsets?async=false", body), 200);
+    assert_int_equal(call("GET " INSTANCE "/offsets", PARTITION_0), 200);
+    assert_int_equal(offsets_in_response(), 1 << 2);
+    assert_int_equal(call("POST " INSTANCE "/positions", body), 204);
+    assert_int_equal(call("GET " INSTANCE "/records", ""), 200);
+    assert_int_equal(offsets_in_response(), 0x6);
+}
+
 /* ---- credentials ---- */
 
 static void set_password(const char *password)
@@ -551,6 +631,9 @@ int main(void)
         CASE(a_waiting_poll_gives_way_to_a_delete),
         CASE(an_automatic_commit_does_not_take_back_the_clients_own),
         CASE(a_commit_with_a_body_is_served_beyond_the_memory_limit),
+        CASE(unknown_input_changes_nothing_in_confluents_dialect),
+        CASE(unknown_input_changes_nothing_in_strimzis_dialect),
+        CASE(the_last_entry_of_a_partition_counts),
         SASL_CASE(an_old_password_loses_all_that_is_open_within_a_minute),
         SASL_CASE(a_body_that_arrives_after_the_password_has_changed_is_not_stored),
         SASL_CASE(credentials_that_cannot_be_checked_end_streams_but_keep_instances),
