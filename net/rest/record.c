@@ -1,5 +1,6 @@
 #include "net/rest/record.h"
 
+#include "core/codec/json_normalize.h"
 #include "core/sasl/base64.h"
 #include "core/wire/batch.h"
 
@@ -77,6 +78,17 @@ static struct rest_problem rest_parse_data(struct json_span span, enum rest_form
                                  : rest_no_problem;
 }
 
+static struct rest_problem rest_parse_key(struct json_span span, enum rest_format format, struct arena *arena,
+                                          struct slice *bytes)
+{
+    if (format != REST_JSON || rest_is_absent(span))
+        return rest_parse_data(span, format, arena, bytes);
+    enum err err = json_normalize(span, arena, bytes);
+    if (err == ERR_LIMIT)
+        return (struct rest_problem){REST_BAD_PAYLOAD, "A JSON key may be nested at most 32 levels deep."};
+    return err == ERR_OK ? rest_no_problem : rest_no_memory;
+}
+
 /* The JSON of a header is longer than its encoding, so the array's length is enough space. */
 static struct rest_problem rest_parse_headers(struct json_span array, const char *names, struct arena *arena,
                                               struct producer_record *record)
@@ -144,7 +156,7 @@ struct rest_problem rest_parse_v2_record(struct json_span object, enum rest_form
             record->has_value = true;
             problem = rest_parse_data(member.value, format, arena, &record->data.value);
         } else if (rest_member_is(&member, "key")) {
-            problem = rest_parse_data(member.value, format, arena, &record->data.key);
+            problem = rest_parse_key(member.value, format, arena, &record->data.key);
         } else if (rest_member_is(&member, "partition")) {
             problem = rest_parse_partition(member.value, &record->partition);
         } else if (rest_member_is(&member, "headers")) {
@@ -159,8 +171,11 @@ struct rest_problem rest_parse_v2_record(struct json_span object, enum rest_form
     return problem;
 }
 
-static struct rest_problem rest_parse_v3_data(struct json_span object, struct arena *arena, enum rest_format *format,
-                                              struct slice *bytes)
+typedef struct rest_problem rest_data_parser(struct json_span span, enum rest_format format, struct arena *arena,
+                                             struct slice *bytes);
+
+static struct rest_problem rest_parse_v3_data(struct json_span object, rest_data_parser *parse, struct arena *arena,
+                                              enum rest_format *format, struct slice *bytes)
 {
     struct json_items items = json_items_of(object);
     struct json_span data = {.kind = JSON_KIND_MISSING};
@@ -188,7 +203,7 @@ static struct rest_problem rest_parse_v3_data(struct json_span object, struct ar
         return (struct rest_problem){REST_BAD_PAYLOAD, "type must be BINARY, JSON or STRING. " REST_NO_SCHEMAS};
     if (data.kind == JSON_KIND_MISSING)
         return (struct rest_problem){REST_BAD_PAYLOAD, "key and value must have data. A tombstone has the data null."};
-    return rest_parse_data(data, *format, arena, bytes);
+    return parse(data, *format, arena, bytes);
 }
 
 struct rest_problem rest_parse_v3_record(struct json_span object, struct arena *arena, struct rest_record *record)
@@ -198,9 +213,9 @@ struct rest_problem rest_parse_v3_record(struct json_span object, struct arena *
     record->id = json_member_named(object, SLICE_LITERAL("id"));
     for (struct json_member member; problem.message == NULL && json_next_member(&items, &member);) {
         if (rest_member_is(&member, "value"))
-            problem = rest_parse_v3_data(member.value, arena, &record->value_format, &record->data.value);
+            problem = rest_parse_v3_data(member.value, rest_parse_data, arena, &record->value_format, &record->data.value);
         else if (rest_member_is(&member, "key"))
-            problem = rest_parse_v3_data(member.value, arena, &record->key_format, &record->data.key);
+            problem = rest_parse_v3_data(member.value, rest_parse_key, arena, &record->key_format, &record->data.key);
         else if (rest_member_is(&member, "partition_id"))
             problem = rest_parse_partition(member.value, &record->partition);
         else if (rest_member_is(&member, "headers"))

@@ -1,7 +1,8 @@
 /* net/rest/record.h -- records as the JSON of requests and responses.
  *
- * The embedded format says how a key or value is written in JSON. Its bytes are never changed: a number such as 1.10 is
- * stored as it was sent. JSON null is Kafka's null, so a null value is a tombstone. Header values are always base64.
+ * The embedded format says how a key or value is written in JSON. A JSON value is stored as it was sent, such as 1.10,
+ * and a JSON key in its normal form. JSON null is Kafka's null, so a null value is a tombstone. Header values are
+ * always base64.
  *
  * Memory: parsed records point into the JSON text or the arena. Errors: struct rest_problem.
  */

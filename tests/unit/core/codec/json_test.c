@@ -1,3 +1,4 @@
+#include "core/codec/json_normalize.h"
 #include "core/codec/json_scan.h"
 #include "core/codec/json_write.h"
 #include "io/base/prng.h"
@@ -173,6 +174,35 @@ static void the_writer_stops_at_its_limit(void **state)
     assert_int_equal(mem->used, 0);
 }
 
+/* The expected texts are the output of Jackson 2.21. */
+static void normalized_values_have_the_bytes_that_jackson_writes(void **state)
+{
+    static const char *const examples[][2] = {
+        {"\"Jos\\u00e9\"", "\"José\""},
+        {"\"😀\"", "\"\\uD83D\\uDE00\""},
+        {"\"\\ud83d\\ude00 \\ud800 \\/ \\u001f\\u007f\\u0022\\u000a\\u005c\\b\\\\u0041\"",
+         "\"\\uD83D\\uDE00 \\uD800 / \\u001F\x7f\\\"\\n\\\\\\b\\\\u0041\""},
+        {"-0", "0"},
+        {"[-0.0, 0e0, 1.10, 1e2, 1E7, 9999999.0, 0.001, 0.00099, 12345678.9, 0.30000000000000004]",
+         "[-0.0,0.0,1.1,100.0,1.0E7,9999999.0,0.001,9.9E-4,1.23456789E7,0.30000000000000004]"},
+        {"[-1e999, 5e-324, 123456789012345678901234567890]", "[\"-Infinity\",4.9E-324,123456789012345678901234567890]"},
+        {"{ \"b\" : 1, \"a\": [ {}, [], null, true ], \"\\u0062\": 3 }", "{\"b\":3,\"a\":[{},[],null,true]}"},
+    };
+    char deep[2 * JSON_NORMALIZE_DEPTH_MAX + 3] = "";
+    struct arena arena;
+    struct slice text;
+    arena_init(&arena, test_mem(), 1 << 20);
+    for (size_t i = 0; i < COUNT_OF(examples); i++) {
+        assert_int_equal(json_normalize(scanned(examples[i][0]), &arena, &text), ERR_OK);
+        assert_string_equal(arena_string(&arena, text.data, text.length), examples[i][1]);
+    }
+    memset(deep, '[', JSON_NORMALIZE_DEPTH_MAX + 1);
+    memset(deep + JSON_NORMALIZE_DEPTH_MAX + 1, ']', JSON_NORMALIZE_DEPTH_MAX + 1);
+    assert_int_equal(json_normalize(scanned(deep), &arena, &text), ERR_LIMIT);
+    assert_int_equal(json_normalize(json_element_at(scanned(deep), 0), &arena, &text), ERR_OK);
+    arena_fini(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -184,6 +214,7 @@ int main(void)
         cmocka_unit_test(numbers_keep_their_value),
         cmocka_unit_test(the_writer_emits_no_control_character_and_no_invalid_utf8),
         cmocka_unit_test(the_writer_stops_at_its_limit),
+        cmocka_unit_test(normalized_values_have_the_bytes_that_jackson_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

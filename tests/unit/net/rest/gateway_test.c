@@ -373,6 +373,21 @@ static const char *v3_path(const char *suffix)
     return line;
 }
 
+static void all_spellings_of_a_json_key_are_one_key_on_every_route(void **state)
+{
+    const char *const stored = "\"key\":\"eyJpZCI6IsOpIn0=\""; /* {"id":"é"} */
+    int count = 0;
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"key\":{\"id\":\"é\"},\"value\":1}]}"), 200);
+    bool is_first = strstr(response, "\"partition\":0") != NULL;
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"key\":{\"id\": \"\\u00e9\"},\"value\":1}]}"), 200);
+    assert_int_equal(call(v3_path(""), "{\"key\":{\"type\":\"JSON\",\"data\":{ \"id\":\"\\u00E9\"}}}"), 200);
+    assert_int_equal(call(v3_path(":batch"), "{\"entries\":[{\"id\":\"1\",\"key\":{\"data\":{\"\\u0069d\":\"é\"}}}]}"), 207);
+    assert_int_equal(call(is_first ? "GET /topics/t/partitions/0/records" : "GET /topics/t/partitions/1/records", ""), 200);
+    for (const char *at = response; (at = strstr(at, stored)) != NULL; at++)
+        count++;
+    assert_int_equal(count, 4);
+}
+
 /* ---- input that is not understood ---- */
 
 #define ENTRY(rest) "{\"topic\":\"t\",\"partition\":0" rest "}"
@@ -567,7 +582,7 @@ static int run_every_route(const char *cluster)
     const char *const requests[][2] = {
         {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":1,\"headers\":[{\"key\":\"h\"}]},{\"value\":2}]}"},
         {stream, "{\"value\":{\"type\":\"BINARY\",\"data\":\"MQ==\"}} {}"},
-        {batch, "{\"entries\":[{\"id\":\"1\"}]}"},
+        {batch, "{\"entries\":[{\"id\":\"1\",\"key\":{\"data\":{\"a\":1}}}]}"},
         {"GET /topics/t", ""},
         {"GET /topics/t/partitions/0/offsets", ""},
         {"GET /topics/t/partitions/0/records?count=2", ""},
@@ -631,6 +646,7 @@ int main(void)
         CASE(a_waiting_poll_gives_way_to_a_delete),
         CASE(an_automatic_commit_does_not_take_back_the_clients_own),
         CASE(a_commit_with_a_body_is_served_beyond_the_memory_limit),
+        CASE(all_spellings_of_a_json_key_are_one_key_on_every_route),
         CASE(unknown_input_changes_nothing_in_confluents_dialect),
         CASE(unknown_input_changes_nothing_in_strimzis_dialect),
         CASE(the_last_entry_of_a_partition_counts),
