@@ -225,6 +225,7 @@ bool cli_connect(struct cli *cli)
         return false;
     enum err err = cli_ground != NULL ? client_open_on(&cli->client, cli_ground->io, cli_ground->turn, cli->bootstrap,
                                                        (int)timeout)
+                   : cli->is_server ? client_open_serving(&cli->client, cli->bootstrap, (int)timeout)
                    : cli->catch_signals ? client_open_catching(&cli->client, cli->bootstrap, (int)timeout)
                                         : client_open(&cli->client, cli->bootstrap, (int)timeout);
     if (err != ERR_OK)

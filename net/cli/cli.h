@@ -42,6 +42,7 @@ struct cli {
     const char *json_help; /* what --json does; NULL: one document */
     const char *timeout_help; /* what --timeout does; NULL: the usual text */
     bool catch_signals;    /* set before cli_connect: SIGINT ends the running call, not the process */
+    bool is_server;        /* the same, and SIGHUP is counted in client.hangups */
     struct client client;
     struct arena arena;
 };

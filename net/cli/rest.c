@@ -7,12 +7,13 @@
 #include "net/client/security.h"
 #include "net/rest/gateway.h"
 
-enum { REST_STOP_MS = 20000, REST_PEM_MAX_BYTES = 1 << 20, REST_URL_MAX_BYTES = 1024 };
+enum { REST_STOP_MS = 20000, REST_PEM_MAX_BYTES = 1 << 20, REST_TLS_ARENA_BYTES = 16 << 20, REST_URL_MAX_BYTES = 1024 };
 
 struct rest_arguments {
     const char *listen, *dialect, *advertised_url, *certificate, *key;
     const char *max_connections, *max_instances, *max_users, *max_body, *memory, *instance_timeout;
     bool allows_anonymous;
+    struct config_settings properties; /* of --command-config, which may be a pipe and is read once */
 };
 
 static bool rest_limit(const char *option, const char *text, int64_t least, int64_t most, int64_t *value)
@@ -57,55 +58,91 @@ static bool rest_choose(const struct rest_arguments *arguments, struct rest_opti
 }
 
 /* Unlike other commands, this one needs no credentials of its own: requests bring theirs. */
-static bool rest_use_config(struct cli *cli, const char *path, struct rest_options *options)
+static bool rest_use_config(struct cli *cli, const char *path, struct config_settings *properties, struct rest_options *options)
 {
     struct client *client = &cli->client;
-    struct config_settings properties = {0};
-    if (!command_config_parse(cli, path, &cli->arena, &properties))
+    if (!command_config_parse(cli, path, &cli->arena, properties))
         return false;
-    const char *mechanism = config_setting(&properties, "sasl.mechanism");
-    bool has_login = options->allows_anonymous || config_setting(&properties, "sasl.jaas.config") != NULL;
-    if ((has_login ? client_use_properties(client, &properties) : client_use_transport(client, &properties)) != ERR_OK)
+    const char *mechanism = config_setting(properties, "sasl.mechanism");
+    bool has_login = options->allows_anonymous || config_setting(properties, "sasl.jaas.config") != NULL;
+    if ((has_login ? client_use_properties(client, properties) : client_use_transport(client, properties)) != ERR_OK)
         return cli_error("%s: %s", path, client->why);
     if (mechanism != NULL && !sasl_mechanism_parse(slice_from_string(mechanism), &options->basic_mechanism))
         return cli_error("%s: sasl.mechanism must be one of " SASL_MECHANISM_NAMES ".", path);
     if (mechanism == NULL || options->basic_mechanism == SASL_OAUTHBEARER || options->basic_mechanism == SASL_GSSAPI)
         options->basic_mechanism = SASL_PLAIN;
-    return command_config_use_servers(cli, path, &properties);
+    return command_config_use_servers(cli, path, properties);
 }
 
-static const char *rest_read_pem(struct cli *cli, const char *path)
+/* ---- certificates ---- */
+
+static enum err rest_read_pem(struct arena *arena, struct io *io, const char *path, const char **pem,
+                              char why[TLS_WHY_SIZE])
 {
     void *text;
     size_t length;
-    enum err err = fs_read_file(io_fs(cli->client.io), cli->client.mem, path, REST_PEM_MAX_BYTES, &text, &length);
-    if (err != ERR_OK) {
-        cli_error("Cannot read %s: %s.", path, err_text(err));
-        return NULL;
+    enum err err = fs_read_file(io_fs(io), arena->mem, path, REST_PEM_MAX_BYTES, &text, &length);
+    if (err == ERR_OK) {
+        *pem = arena_string(arena, text, length);
+        mem_free(arena->mem, text, length + 1);
+        err = *pem == NULL ? ERR_NO_MEMORY : ERR_OK;
     }
-    const char *copy = arena_string(&cli->arena, text, length);
-    mem_free(cli->client.mem, text, length + 1);
-    if (copy == NULL)
-        cli_out_of_memory();
-    return copy;
+    if (err != ERR_OK)
+        snprintf(why, TLS_WHY_SIZE, "Cannot read %s: %s.", path, err_text(err));
+    return err;
+}
+
+/* TLS_SERVER: for HTTPS. TLS_CLIENT: for the connections to the brokers. */
+static enum err rest_load_tls(struct io *io, const struct rest_arguments *arguments, enum tls_role role,
+                              struct tls_context **context, char why[TLS_WHY_SIZE])
+{
+    struct config_setting items[] = {
+        {"ssl.keystore.type", "PEM", 0}, {"ssl.keystore.certificate.chain", NULL, 0}, {"ssl.keystore.key", NULL, 0}};
+    struct config_settings own = {items, COUNT_OF(items), COUNT_OF(items)};
+    struct config_layers layers = {.node = role == TLS_SERVER ? &own : &arguments->properties};
+    struct tls_settings settings;
+    struct arena arena;
+    arena_init(&arena, io_mem(io), REST_TLS_ARENA_BYTES);
+    snprintf(why, TLS_WHY_SIZE, "%s", err_text(ERR_NO_MEMORY));
+    enum err err = role == TLS_SERVER ? rest_read_pem(&arena, io, arguments->certificate, &items[1].value, why) : ERR_OK;
+    if (err == ERR_OK && role == TLS_SERVER)
+        err = rest_read_pem(&arena, io, arguments->key, &items[2].value, why);
+    if (err == ERR_OK)
+        err = config_tls_settings(&layers, NULL, &arena, &settings);
+    if (err == ERR_OK)
+        err = tls_context_open(role, &settings, io_fs(io), io_mem(io), context, why);
+    arena_fini(&arena);
+    return err;
 }
 
 static bool rest_open_tls(struct cli *cli, const struct rest_arguments *arguments, struct rest_options *options)
 {
-    struct config_setting items[] = {{"ssl.keystore.type", "PEM", 0},
-                                     {"ssl.keystore.certificate.chain", rest_read_pem(cli, arguments->certificate), 0},
-                                     {"ssl.keystore.key", rest_read_pem(cli, arguments->key), 0}};
-    struct config_settings properties = {items, COUNT_OF(items), COUNT_OF(items)};
-    struct tls_settings settings;
     char why[TLS_WHY_SIZE];
-    if (items[1].value == NULL || items[2].value == NULL)
-        return false;
-    if (config_tls_settings(&(struct config_layers){.node = &properties}, NULL, &cli->arena, &settings) != ERR_OK)
-        return cli_out_of_memory();
-    return tls_context_open(TLS_SERVER, &settings, io_fs(cli->client.io), cli->client.mem, &options->tls, why) ==
-               ERR_OK ||
-           cli_error("Cannot use %s and %s: %s", arguments->certificate, arguments->key, why);
+    enum err err = rest_load_tls(cli->client.io, arguments, TLS_SERVER, &options->tls, why);
+    if (err == ERR_TLS)
+        return cli_error("Cannot use %s and %s: %s", arguments->certificate, arguments->key, why);
+    return err == ERR_OK || cli_error("%s", why);
 }
+
+/* Open connections keep the old certificates, and so do new ones if the files are not usable. */
+static void rest_reload_tls(struct io *io, const struct rest_arguments *arguments, enum tls_role role,
+                            struct tls_context *current)
+{
+    const char *use = role == TLS_SERVER ? "https" : "brokers";
+    struct tls_context *next = NULL;
+    char why[TLS_WHY_SIZE];
+    if (current == NULL)
+        return;
+    if (rest_load_tls(io, arguments, role, &next, why) == ERR_OK && tls_context_check_dates(next, why) == ERR_OK) {
+        tls_context_replace(current, next);
+        DIAG(io, DIAG_INFO, "TLS certificates were loaded", "for=%s", use);
+    } else {
+        DIAG(io, DIAG_ERROR, "TLS certificates were not reloaded", "for=%s reason=\"%s\"", use, why);
+    }
+    tls_context_close(next);
+}
+
+/* ---- serving ---- */
 
 static bool rest_resolve(struct cli *cli, const char *listen, struct io_address *address)
 {
@@ -141,19 +178,24 @@ static void rest_announce(const struct cli *cli, const struct rest_options *opti
     }
 }
 
-static int rest_serve(struct cli *cli, const char *listen, struct rest_options *options)
+static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, const char *listen, struct rest_options *options)
 {
     struct client *client = &cli->client;
     struct rest_gateway *gateway;
-    arena_fini(&cli->arena); /* it has the text of the private key */
     enum err err = rest_gateway_open(options, &gateway);
     if (err != ERR_OK) {
         cli_error("Cannot listen on %s: %s.", listen, err_text(err));
         return CLI_FAILED;
     }
     rest_announce(cli, options, rest_gateway_port(gateway));
-    while (client->interrupts == 0)
+    while (client->interrupts == 0) {
+        if (client->hangups > 0) {
+            client->hangups = 0;
+            rest_reload_tls(client->io, arguments, TLS_SERVER, options->tls);
+            rest_reload_tls(client->io, arguments, TLS_CLIENT, client->security.tls);
+        }
         client->turn(client);
+    }
     rest_gateway_stop(gateway);
     int64_t until_ns = io_now_ns(client->io) + (int64_t)REST_STOP_MS * 1000000;
     while (!rest_gateway_has_stopped(gateway) && client->interrupts == 1 && io_now_ns(client->io) < until_ns)
@@ -166,21 +208,21 @@ static int rest_serve(struct cli *cli, const char *listen, struct rest_options *
     return CLI_OK;
 }
 
-static int rest_run(struct cli *cli, const struct rest_arguments *arguments, struct rest_options *options)
+static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct rest_options *options)
 {
     const char *config = cli->command_config;
     const char *usual = options->dialect == REST_STRIMZI ? "127.0.0.1:8080" : "127.0.0.1:8082";
     const char *listen = arguments->listen != NULL ? arguments->listen : usual;
     cli->command_config = NULL;
-    cli->catch_signals = true;
+    cli->is_server = true;
     if (!cli_connect(cli))
         return CLI_FAILED;
     options->client = &cli->client;
     int code = CLI_USAGE;
     if (rest_resolve(cli, listen, &options->address)) {
-        bool is_ready = (config == NULL || rest_use_config(cli, config, options)) &&
+        bool is_ready = (config == NULL || rest_use_config(cli, config, &arguments->properties, options)) &&
                         (arguments->certificate == NULL || rest_open_tls(cli, arguments, options));
-        code = is_ready ? rest_serve(cli, listen, options) : CLI_FAILED;
+        code = is_ready ? rest_serve(cli, arguments, listen, options) : CLI_FAILED;
     }
     cli_disconnect(cli);
     tls_context_close(options->tls);

@@ -2,6 +2,7 @@
 
 #include "core/wire/api.h"
 #include "core/wire/error.h"
+#include "io/real/console.h"
 #include "io/stream/tls_context.h"
 #include "net/client/network.h"
 
@@ -343,11 +344,19 @@ static void on_signal(struct io *control, int count, void *context)
         peer_close(&client->_awaited->peer);
 }
 
-static enum err open_own(struct client *client, const char *bootstrap, int timeout_ms, bool catching)
+static bool client_on_hangup(void *context)
+{
+    struct client *client = context;
+    if (console_terminal_has_closed())
+        return false;
+    client->hangups++;
+    return true;
+}
+
+static enum err open_own(struct client *client, const char *bootstrap, int timeout_ms, struct machine_options options)
 {
     struct machine *machine;
-    struct machine_options options = {
-        .data_shards = 0, .on_signal = catching ? on_signal : NULL, .context = catching ? client : NULL};
+    options.context = client;
     *client = (struct client){0};
     enum err err = machine_open(&options, &machine, client->why);
     if (err != ERR_OK)
@@ -359,12 +368,18 @@ static enum err open_own(struct client *client, const char *bootstrap, int timeo
 
 enum err client_open(struct client *client, const char *bootstrap, int timeout_ms)
 {
-    return open_own(client, bootstrap, timeout_ms, false);
+    return open_own(client, bootstrap, timeout_ms, (struct machine_options){0});
 }
 
 enum err client_open_catching(struct client *client, const char *bootstrap, int timeout_ms)
 {
-    return open_own(client, bootstrap, timeout_ms, true);
+    return open_own(client, bootstrap, timeout_ms, (struct machine_options){.on_signal = on_signal});
+}
+
+enum err client_open_serving(struct client *client, const char *bootstrap, int timeout_ms)
+{
+    return open_own(client, bootstrap, timeout_ms,
+                    (struct machine_options){.on_signal = on_signal, .on_hangup = client_on_hangup});
 }
 
 enum err client_open_on(struct client *client, struct io *io, void (*turn)(struct client *client),

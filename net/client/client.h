@@ -31,6 +31,7 @@ struct client {
     const char *bootstrap;
     int timeout_ms; /* of connecting, and of each call without a byte of its answer */
     int interrupts; /* client_open_catching: signals that have come since client_go_on */
+    int hangups;    /* client_open_serving: the SIGHUPs that ask for a reload; the caller resets it */
     char why[1024];
     /* Optional. Called once, when a connection (api_key -1) or a response has taken CLIENT_SLOW_MS. */
     void (*on_slow)(const char *host, uint16_t port, int16_t api_key);
@@ -51,6 +52,8 @@ enum err client_open(struct client *client, const char *bootstrap, int timeout_m
 /* The same; SIGINT and SIGTERM do not end the process, but the call that is waiting (its connection is closed) and all
  * later ones, with ERR_CANCELED, until client_go_on. */
 enum err client_open_catching(struct client *client, const char *bootstrap, int timeout_ms) MUST_CHECK;
+/* The same for a server. As in a broker, SIGHUP interrupts it only if its terminal has closed. */
+enum err client_open_serving(struct client *client, const char *bootstrap, int timeout_ms) MUST_CHECK;
 /* The same as client_open on a loop that somebody else turns (the simulation). */
 enum err client_open_on(struct client *client, struct io *io, void (*turn)(struct client *client),
                         const char *bootstrap, int timeout_ms) MUST_CHECK;

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 import re
+import signal
 import socket
+import ssl
 import subprocess
 import time
 from itertools import islice
 from typing import Any
 
+from tests.harness.certificates import issue
 from tests.harness.gateway import BINARY, JSON, PATIENCE_SECONDS, TEXT, Gateway, basic, encoded
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
@@ -263,6 +266,31 @@ def gateway_without_a_broker_refuses_clearly(cluster: Cluster) -> list[str]:
         for connection in held:
             connection.close()
         assert wait_for(lambda: gateway.call("GET", "/healthy").status == 204, PATIENCE_SECONDS)
+    return []
+
+
+@scenario(Tier.CI, nodes="")
+def sighup_reloads_the_gateways_certificates(cluster: Cluster) -> list[str]:
+    first, second = (issue(cluster.folder / name, f"/CN={name}") for name in ("first", "second"))
+    store, trusted = cluster.folder / "gateway.pem", cluster.folder / "trusted.pem"
+    store.write_text(first.store.read_text())
+    trusted.write_text(first.certificate.read_text())
+    properties = {"security.protocol": "SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": str(trusted)}
+    options = ["--tls-certificate", str(store), "--tls-key", str(store)]
+    options += ["--command-config", write_properties(cluster.folder / "gateway.properties", properties)]
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        with Gateway(cluster, *options, bootstrap=f"127.0.0.1:{silent.getsockname()[1]}", tls=context) as gateway:
+            instance = gateway.instance("group", "one")
+            renewed = second.store.read_text()
+            for count, (content, served) in enumerate([(renewed[:-50], first), (renewed, second)], 1):
+                store.write_text(content)
+                gateway.process.send_signal(signal.SIGHUP)
+                assert wait_for(lambda: gateway.log().count('were loaded" for=brokers') == count, PATIENCE_SECONDS)  # noqa: B023
+                assert ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate(gateway.address)) == served.der()
+            assert gateway.log().count("were not reloaded") == 1
+            gateway.call("GET", instance + "/subscription").expect(200)
     return []
 
 
