@@ -15,12 +15,17 @@ struct avro_decoder {
 };
 
 static void avro_decode_value(struct avro_decoder *decoder, const struct avro_type *type, int depth);
+static void avro_write_bytes(struct avro_decoder *decoder, const struct avro_type *type, struct slice content);
 
+/* If the whole schema is bytes, the payload has no length: AbstractKafkaAvroSerializer. */
 const char *avro_decode(const struct avro_type *type, struct slice payload, struct json_writer *out)
 {
     struct avro_decoder decoder = {
         .input.rest = payload, .out = out, .elements_left = payload.length + AVRO_EMPTY_ELEMENTS_MAX};
-    avro_decode_value(&decoder, type, 0);
+    if (type->kind == AVRO_BYTES)
+        avro_write_bytes(&decoder, type, schema_input_take(&decoder.input, payload.length));
+    else
+        avro_decode_value(&decoder, type, 0);
     if (decoder.input.rest.length > 0 && !out->failed)
         return "the payload goes on after the value";
     return decoder.input.why;
@@ -76,11 +81,9 @@ static void avro_write_duration(struct json_writer *out, struct schema_input *by
     json_write_close(out, '}');
 }
 
-static void avro_decode_bytes(struct avro_decoder *decoder, const struct avro_type *type)
+static void avro_write_bytes(struct avro_decoder *decoder, const struct avro_type *type, struct slice content)
 {
-    struct schema_input bytes = {.rest = type->kind == AVRO_FIXED
-                                             ? schema_input_take(&decoder->input, (uint64_t)type->size)
-                                             : avro_take_bytes(&decoder->input)};
+    struct schema_input bytes = {.rest = content};
     if (avro_has_failed(decoder))
         return;
     if (type->logical == AVRO_DECIMAL) {
@@ -171,8 +174,10 @@ static void avro_decode_value(struct avro_decoder *decoder, const struct avro_ty
         schema_write_double(decoder->out, schema_input_fixed(&decoder->input, 8));
         break;
     case AVRO_BYTES:
+        avro_write_bytes(decoder, type, avro_take_bytes(&decoder->input));
+        break;
     case AVRO_FIXED:
-        avro_decode_bytes(decoder, type);
+        avro_write_bytes(decoder, type, schema_input_take(&decoder->input, (uint64_t)type->size));
         break;
     case AVRO_STRING:
         avro_check(decoder, schema_write_string(decoder->out, avro_take_bytes(&decoder->input)));

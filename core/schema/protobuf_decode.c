@@ -29,6 +29,7 @@ struct protobuf_decoder {
     size_t count, capacity, step_count;
     int depth;
     const char *why;
+    bool has_skipped_field; /* the payload has one that its type has not */
 };
 
 static void protobuf_write_message(struct protobuf_decoder *decoder, const struct protobuf_type *type,
@@ -63,33 +64,74 @@ static void protobuf_push(struct protobuf_decoder *decoder, struct protobuf_occu
     decoder->stack[decoder->count++] = occurrence;
 }
 
-/* A count of zero stands for the first message of the file. */
-static const struct protobuf_type *protobuf_read_indexes(const struct protobuf_type *type, struct schema_input *input)
+enum protobuf_numbering { PROTOBUF_ALL_MESSAGES, PROTOBUF_WITHOUT_MAP_ENTRIES };
+
+/* NULL: there is none, or it is the entry of a map, which is never the type of a record. */
+static const struct protobuf_type *protobuf_nested_at(const struct protobuf_type *parent, int64_t index,
+                                                      enum protobuf_numbering numbering)
 {
-    int64_t count = schema_input_zigzag(input);
-    for (int64_t i = 0; input->why == NULL && (i < count || i == 0); i++) {
-        int64_t index = count == 0 ? 0 : schema_input_zigzag(input);
-        if (count < 0 || index < 0 || index >= type->nested_count)
-            schema_input_fail(input, "its message index is not in the schema");
-        else
-            type = type->nested[index];
-    }
-    return type;
+    if (parent == NULL || index < 0 || index >= parent->nested_count)
+        return NULL;
+    if (numbering == PROTOBUF_ALL_MESSAGES)
+        return parent->nested[index]->form == PROTOBUF_FORM_MAP_ENTRY ? NULL : parent->nested[index];
+    for (int i = 0; i < parent->nested_count; i++)
+        if (parent->nested[i]->form != PROTOBUF_FORM_MAP_ENTRY && index-- == 0)
+            return parent->nested[i];
+    return NULL;
 }
 
+/* A count of zero stands for the first message of the file. types: by numbering. */
+static void protobuf_read_indexes(const struct protobuf_type *file, struct schema_input *input,
+                                  const struct protobuf_type *types[2])
+{
+    int64_t count = schema_input_zigzag(input);
+    types[0] = types[1] = file;
+    for (int64_t i = 0; input->why == NULL && (i < count || i == 0); i++) {
+        int64_t index = count == 0 ? 0 : schema_input_zigzag(input);
+        types[0] = protobuf_nested_at(types[0], index, PROTOBUF_ALL_MESSAGES);
+        types[1] = protobuf_nested_at(types[1], index, PROTOBUF_WITHOUT_MAP_ENTRIES);
+        if (count < 0 || (types[0] == NULL && types[1] == NULL))
+            schema_input_fail(input, "its message index is not in the schema");
+    }
+}
+
+/* True: the message is valid and has only fields of that type. */
+static bool protobuf_decode_as(const struct protobuf_type *type, struct slice message, struct json_writer *out,
+                               const char **why)
+{
+    struct protobuf_decoder decoder = {.out = out};
+    protobuf_push(&decoder, (struct protobuf_occurrence){.data = message.data, .value = message.length});
+    protobuf_write_message(&decoder, type, (struct protobuf_range){0, decoder.count});
+    mem_free(out->mem, decoder.stack, decoder.capacity * sizeof *decoder.stack);
+    *why = decoder.why;
+    return decoder.why == NULL && !decoder.has_skipped_field;
+}
+
+/* Serializers that work from a descriptor count the entry types of maps in the indexes. Java's counts the messages that
+ * the registered text declares, and no entry types if it normalizes (ProtobufSchema.toMessageIndexes). If these are
+ * different types, the one that Java's deserializer would choose is taken unless only the other fits the message. */
 const char *protobuf_decode(const struct protobuf_schema *schema, struct slice indexes, struct slice payload,
                             struct json_writer *out)
 {
     struct schema_input input = {.rest = indexes.length > 0 ? indexes : payload};
-    const struct protobuf_type *type = protobuf_read_indexes(schema->_file, &input);
+    const struct protobuf_type *types[2];
+    protobuf_read_indexes(schema->_file, &input, types);
     if (input.why != NULL)
         return input.why;
-    struct protobuf_decoder decoder = {.out = out};
     struct slice message = indexes.length > 0 ? payload : input.rest;
-    protobuf_push(&decoder, (struct protobuf_occurrence){.data = message.data, .value = message.length});
-    protobuf_write_message(&decoder, type, (struct protobuf_range){0, decoder.count});
-    mem_free(out->mem, decoder.stack, decoder.capacity * sizeof *decoder.stack);
-    return decoder.why;
+    bool skips_entries = types[0] == NULL || (types[1] != NULL && schema->_file->has_map_fields);
+    const struct protobuf_type *usual = types[skips_entries], *other = types[!skips_entries];
+    const struct protobuf_type *const attempts[] = {usual, other, usual};
+    size_t attempt_count = other == NULL || other == usual ? 1 : COUNT_OF(attempts), length = out->length;
+    bool needs_comma = out->needs_comma;
+    const char *why = NULL;
+    for (size_t i = 0; i < attempt_count; i++) {
+        out->length = length;
+        out->needs_comma = needs_comma;
+        if (protobuf_decode_as(attempts[i], message, out, &why))
+            break;
+    }
+    return why;
 }
 
 /* ---- the wire ---------------------------------------------------------------------------------------------------- */
@@ -146,10 +188,12 @@ static struct protobuf_range protobuf_collect(struct protobuf_decoder *decoder, 
         struct schema_input input = {.rest = slice_of(decoder->stack[part].data, decoder->stack[part].value)};
         for (struct protobuf_item item; protobuf_goes_on(decoder) && protobuf_next_item(&input, &item);) {
             const struct protobuf_field *field = protobuf_find_field(type, (int64_t)item.number);
+            decoder->has_skipped_field |= field == NULL;
             if (field == NULL)
                 continue;
             bool has_bytes = item.wire == PROTOBUF_LEN;
-            if (item.wire != protobuf_wire_of(field->kind) && !(field->is_repeated && has_bytes))
+            bool has_either_type = field->is_repeated || field->kind == PROTOBUF_NAMED;
+            if (item.wire != protobuf_wire_of(field->kind) && !(has_either_type && has_bytes))
                 protobuf_fail(decoder, "a field has another wire type than the schema says");
             struct protobuf_occurrence occurrence = {.data = has_bytes ? item.bytes.data : NULL,
                                                      .value = has_bytes ? item.bytes.length : item.value,
@@ -251,7 +295,9 @@ static void protobuf_write_single(struct protobuf_decoder *decoder, const struct
         protobuf_write_message(decoder, field->type, range);
     else if (field->kind == PROTOBUF_STRING)
         protobuf_fail(decoder, schema_write_string(decoder->out, protobuf_bytes_of(last)));
-    else if (field->kind == PROTOBUF_BYTES)
+    else if (field->kind == PROTOBUF_NAMED && range.from == range.to)
+        json_write_null(decoder->out);
+    else if (field->kind == PROTOBUF_BYTES || (field->kind == PROTOBUF_NAMED && last.data != NULL))
         schema_write_bytes(decoder->out, protobuf_bytes_of(last));
     else
         protobuf_write_number(decoder->out, field, last.value);
@@ -308,7 +354,7 @@ static void protobuf_write_field(struct protobuf_decoder *decoder, const struct 
     for (size_t i = range.from; i < range.to && protobuf_goes_on(decoder); i++) {
         if (is_map)
             protobuf_write_map_entry(decoder, field->type, (struct protobuf_range){i, i + 1});
-        else if (decoder->stack[i].data != NULL && protobuf_wire_of(field->kind) != PROTOBUF_LEN)
+        else if (decoder->stack[i].data != NULL && field->kind != PROTOBUF_NAMED && protobuf_wire_of(field->kind) != PROTOBUF_LEN)
             protobuf_write_packed(decoder, field, protobuf_bytes_of(decoder->stack[i]));
         else
             protobuf_write_single(decoder, field, (struct protobuf_range){i, i + 1});
@@ -323,7 +369,7 @@ static void protobuf_write_object(struct protobuf_decoder *decoder, const struct
     for (int i = 0; i < type->field_count && protobuf_goes_on(decoder); i++) {
         const struct protobuf_field *field = &type->fields[i];
         struct protobuf_range range = protobuf_range_of(decoder, type, all, field);
-        if (range.from == range.to && field->has_presence && !field->is_repeated)
+        if (range.from == range.to && (field->has_presence || field->kind == PROTOBUF_NAMED) && !field->is_repeated)
             continue;
         json_write_key(decoder->out, field->name);
         protobuf_write_field(decoder, field, range);
@@ -344,23 +390,27 @@ static void protobuf_write_unwrapped(struct protobuf_decoder *decoder, const str
     json_write_null(decoder->out);
 }
 
-/* False: it is out of range. */
+/* False: it is not valid. */
 static bool protobuf_write_time(struct protobuf_decoder *decoder, const struct protobuf_type *type,
                                 struct protobuf_range all)
 {
     int64_t seconds = (int64_t)protobuf_get(decoder, type, all, 1).value;
     int64_t nanos = (int32_t)protobuf_get(decoder, type, all, 2).value;
-    int digits = nanos % 1000000 == 0 ? 3 : nanos % 1000 == 0 ? 6 : 9;
-    int64_t ticks = nanos / (digits == 3 ? 1000000 : digits == 6 ? 1000 : 1);
-    if (type->form == PROTOBUF_FORM_TIMESTAMP)
-        return schema_write_instant(decoder->out, seconds, ticks, digits, "Z");
+    if (type->form == PROTOBUF_FORM_TIMESTAMP) {
+        bool is_valid = nanos >= 0 && nanos < 1000000000;
+        if (is_valid && !schema_write_instant(decoder->out, seconds, nanos, 9, "Z"))
+            schema_write_out_of_range(decoder->out, seconds);
+        return is_valid;
+    }
     if (seconds == INT64_MIN || llabs(nanos) >= 1000000000 ||
         (seconds != 0 && nanos != 0 && (seconds < 0) != (nanos < 0)))
         return false;
     char text[64];
-    snprintf(text, sizeof text, "%s%lld.%0*llds", seconds < 0 || nanos < 0 ? "-" : "", llabs(seconds), digits,
-             llabs(ticks));
-    json_write_text(decoder->out, text);
+    int length = snprintf(text, sizeof text, "%s%lld.%09lld", seconds < 0 || nanos < 0 ? "-" : "", llabs(seconds),
+                          llabs(nanos));
+    while (text[length - 1] == '0' && text[length - 2] != '.')
+        length--;
+    json_write_json(decoder->out, slice_of(text, (size_t)length));
     return true;
 }
 

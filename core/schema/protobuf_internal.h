@@ -7,7 +7,7 @@
 
 /* The numbers of FieldDescriptorProto.Type. */
 enum protobuf_kind {
-    PROTOBUF_NAMED, /* a message or an enum, until protobuf_link */
+    PROTOBUF_NAMED, /* a message or an enum; after protobuf_link, one that is not defined */
     PROTOBUF_DOUBLE,
     PROTOBUF_FLOAT,
     PROTOBUF_INT64,
@@ -60,7 +60,8 @@ struct protobuf_type {
     int field_count;
     struct protobuf_type **nested; /* messages only, in the order of the descriptor */
     int nested_count;
-    struct protobuf_type *next;
+    bool has_map_fields;        /* of a file: its text has map<>, whose entry types it does not declare */
+    struct protobuf_type *next; /* the type, or the file, that was added before */
 };
 
 /* One field on the wire. */
@@ -78,6 +79,7 @@ bool protobuf_next_item(struct schema_input *input, struct protobuf_item *item);
 struct protobuf_type *protobuf_add_file(struct protobuf_schema *schema) MUST_CHECK;
 struct protobuf_type *protobuf_add_type(struct protobuf_schema *schema, struct protobuf_type *parent, struct slice name,
                                         enum protobuf_form form) MUST_CHECK;
+void protobuf_add_common(struct protobuf_schema *schema);
 /* Copies the field and its names. */
 void protobuf_add_field(struct protobuf_schema *schema, struct protobuf_type *type, struct protobuf_field field);
 const struct protobuf_field *protobuf_find_field(const struct protobuf_type *type, int64_t number); /* NULL: none */

@@ -4,34 +4,6 @@
 
 #include <stdlib.h>
 
-/* Serializers do not register these files, because every registry has them. */
-static const char *const protobuf_common_files[] = {
-    "syntax = 'proto3'; package google.protobuf;"
-    "message Timestamp { int64 seconds = 1; int32 nanos = 2; }"
-    "message Duration { int64 seconds = 1; int32 nanos = 2; }"
-    "message Empty {}"
-    "message Any { string type_url = 1; bytes value = 2; }"
-    "message FieldMask { repeated string paths = 1; }"
-    "message Struct { map<string, Value> fields = 1; }"
-    "message ListValue { repeated Value values = 1; }"
-    "enum NullValue { NULL_VALUE = 0; }"
-    "message Value { oneof kind { NullValue null_value = 1; double number_value = 2; string string_value = 3;"
-    "  bool bool_value = 4; Struct struct_value = 5; ListValue list_value = 6; } }"
-    "message DoubleValue { double value = 1; } message FloatValue { float value = 1; }"
-    "message Int64Value { int64 value = 1; } message UInt64Value { uint64 value = 1; }"
-    "message Int32Value { int32 value = 1; } message UInt32Value { uint32 value = 1; }"
-    "message BoolValue { bool value = 1; } message StringValue { string value = 1; }"
-    "message BytesValue { bytes value = 1; }",
-    "syntax = 'proto3'; package google.type;"
-    "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"
-    "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"
-    "message Money { string currency_code = 1; int64 units = 2; int32 nanos = 3; }"
-    "message LatLng { double latitude = 1; double longitude = 2; }"
-    "message Decimal { string value = 1; }",
-    "syntax = 'proto3'; package confluent.type;"
-    "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }",
-};
-
 static enum protobuf_form protobuf_form_of(struct slice full_name, enum protobuf_form form)
 {
     static const char *const unwrapped[] = {"Struct",      "ListValue",  "Value",       "DoubleValue",
@@ -61,8 +33,11 @@ static void protobuf_check_memory(struct protobuf_schema *schema)
 
 struct protobuf_type *protobuf_add_file(struct protobuf_schema *schema)
 {
-    schema->_file = schema_alloc(&schema->names, 1, sizeof *schema->_file);
-    return schema->_file;
+    struct protobuf_type *file = schema_alloc(&schema->names, 1, sizeof *file);
+    if (file != NULL)
+        file->next = schema->_file;
+    schema->_file = file;
+    return file;
 }
 
 struct protobuf_type *protobuf_add_type(struct protobuf_schema *schema, struct protobuf_type *parent, struct slice name,
@@ -111,22 +86,23 @@ static bool protobuf_is_enum(const struct protobuf_type *type)
     return type->form == PROTOBUF_FORM_ENUM || type->form == PROTOBUF_FORM_NULL;
 }
 
-/* Returns a name that is not defined, or null. */
-static struct slice protobuf_link_fields(struct protobuf_schema *schema)
+/* False: some types are not defined. */
+static bool protobuf_link_fields(struct protobuf_schema *schema)
 {
+    bool is_complete = true;
     for (struct protobuf_type *type = schema->_types; type != NULL; type = type->next) {
         for (int i = 0; i < type->field_count && !protobuf_is_enum(type); i++) {
             struct protobuf_field *field = &type->fields[i];
             if (field->kind != PROTOBUF_NAMED)
                 continue;
             field->type = protobuf_resolve(schema, type->full_name, field->type_name);
-            if (field->type == NULL)
-                return slice_is_null(field->type_name) ? SLICE_LITERAL("") : field->type_name;
-            field->kind = protobuf_is_enum(field->type) ? PROTOBUF_ENUM : PROTOBUF_MESSAGE;
+            is_complete &= field->type != NULL;
+            if (field->type != NULL)
+                field->kind = protobuf_is_enum(field->type) ? PROTOBUF_ENUM : PROTOBUF_MESSAGE;
             field->has_presence |= field->kind == PROTOBUF_MESSAGE;
         }
     }
-    return SLICE_NULL;
+    return is_complete;
 }
 
 static int protobuf_compare_fields(const void *left, const void *right)
@@ -140,12 +116,13 @@ static int protobuf_compare_fields(const void *left, const void *right)
 void protobuf_link(struct protobuf_schema *schema)
 {
     struct protobuf_type *file = schema->_file;
-    if (schema->names.why == NULL && !slice_is_null(protobuf_link_fields(schema))) {
-        for (size_t i = 0; i < COUNT_OF(protobuf_common_files); i++)
-            protobuf_add_text(schema, slice_from_string(protobuf_common_files[i]));
-        struct slice undefined = protobuf_link_fields(schema);
-        if (!slice_is_null(undefined))
-            schema_fail(&schema->names, "it uses the undefined type", undefined);
+    /* A file that only has "import public" stands for the imported one: ProtobufSchema.effectiveFile. */
+    if (file != NULL && file->nested_count == 0 && file->next != NULL)
+        file = file->next;
+    if (schema->names.why == NULL && !protobuf_link_fields(schema)) {
+        protobuf_add_common(schema);
+        bool is_complete = protobuf_link_fields(schema);
+        MAYBE(is_complete); /* otherwise those fields are written as they are on the wire */
     }
     schema->_file = file;
     for (struct protobuf_type *type = schema->_types; type != NULL; type = type->next) {

@@ -147,7 +147,7 @@ static struct protobuf_field proto_field_type(struct proto_parser *parser)
     return field;
 }
 
-/* As in protoc, a map is a repeated field of a nested message, which counts in the message indexes. */
+/* As in protoc, a map is a repeated field of a nested message. */
 static void proto_parse_map(struct proto_parser *parser, struct protobuf_type *message)
 {
     struct protobuf_field key = proto_field_type(parser);
@@ -161,6 +161,7 @@ static void proto_parse_map(struct proto_parser *parser, struct protobuf_type *m
         protobuf_add_type(parser->schema, message, SLICE_LITERAL("<map>"), PROTOBUF_FORM_MAP_ENTRY);
     if (entry == NULL)
         return;
+    parser->schema->_file->has_map_fields = true;
     key.number = 1;
     value.number = 2;
     field.type = entry;

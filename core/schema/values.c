@@ -103,11 +103,20 @@ static void schema_format_time(char *text, size_t size, int seconds, int64_t tic
              zone);
 }
 
+void schema_write_out_of_range(struct json_writer *out, int64_t number)
+{
+    char text[TIME_TEXT_SIZE];
+    if (number < 0)
+        json_write_int(out, number);
+    else
+        json_write_string(out, slice_of(text, (size_t)snprintf(text, sizeof text, ">%019" PRId64, number)));
+}
+
 void schema_write_date(struct json_writer *out, int64_t days)
 {
     char text[TIME_TEXT_SIZE];
     if (days < first_second / DAY_SECONDS || days > last_second / DAY_SECONDS)
-        json_write_int(out, days);
+        schema_write_out_of_range(out, days);
     else
         json_write_string(out, slice_of(text, (size_t)schema_format_date(text, days * DAY_SECONDS)));
 }
@@ -117,7 +126,7 @@ void schema_write_time(struct json_writer *out, int64_t ticks, int digits)
     char text[TIME_TEXT_SIZE];
     int64_t per_second = schema_ticks_per_second(digits);
     if (ticks < 0 || ticks / per_second >= DAY_SECONDS) {
-        json_write_int(out, ticks);
+        schema_write_out_of_range(out, ticks);
         return;
     }
     schema_format_time(text, sizeof text, (int)(ticks / per_second), ticks % per_second, digits, "");
@@ -129,7 +138,7 @@ void schema_write_timestamp(struct json_writer *out, int64_t ticks, int digits, 
     int64_t per_second = schema_ticks_per_second(digits), fraction = ticks % per_second;
     int64_t seconds = ticks / per_second - (fraction < 0);
     if (!schema_write_instant(out, seconds, fraction < 0 ? fraction + per_second : fraction, digits, zone))
-        json_write_int(out, ticks);
+        schema_write_out_of_range(out, ticks);
 }
 
 bool schema_write_instant(struct json_writer *out, int64_t seconds, int64_t ticks, int digits, const char *zone)

@@ -1,7 +1,7 @@
 /* core/schema/values.h -- the JSON form of values that Avro and Protobuf have and JSON has not.
  *
- * Dates and times are written as in RFC 3339, with a fixed number of fraction digits, so that they sort as text. One
- * that this format cannot express stays a number. Pure; any core.
+ * Dates and times are written as in RFC 3339, with a fixed number of fraction digits, so that they sort as text.
+ * Pure; any core.
  */
 #ifndef RINGMAIN_CORE_SCHEMA_VALUES_H
 #define RINGMAIN_CORE_SCHEMA_VALUES_H
@@ -18,6 +18,9 @@ const char *schema_write_decimal(struct json_writer *out, struct slice unscaled,
 void schema_write_bytes(struct json_writer *out, struct slice bytes); /* base64 */
 void schema_write_float(struct json_writer *out, uint32_t bits);
 void schema_write_double(struct json_writer *out, uint64_t bits);
+/* A time that RFC 3339 cannot express. SQL sorts numbers before text, so an early one stays a number, and a late one is
+ * text that follows all dates: ">" and the number with 19 digits. */
+void schema_write_out_of_range(struct json_writer *out, int64_t number);
 void schema_write_date(struct json_writer *out, int64_t days);
 /* ticks: units of 10^-digits seconds; digits is 3, 6 or 9. zone: "Z", or "" for a local time. */
 void schema_write_time(struct json_writer *out, int64_t ticks, int digits);

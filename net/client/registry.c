@@ -97,7 +97,7 @@ void registry_close(struct registry *registry)
 
 static bool registry_is_id(struct slice frame)
 {
-    return frame.length == FRAME_ID_BYTES && frame.data[0] == 0;
+    return frame.length >= FRAME_ID_BYTES && frame.data[0] == 0;
 }
 
 /* Null: there is none. A frame before the payload is removed from *bytes. */
@@ -116,7 +116,7 @@ static struct slice registry_take_frame(enum registry_part part, struct slice *b
     return frame;
 }
 
-/* indexes: what follows a GUID in a header, where Protobuf's message indexes are then. */
+/* indexes: what follows the id or GUID in a header, where Protobuf's message indexes are then. */
 static const char *registry_decode_payload(struct registry *registry, const struct registry_schema *schema,
                                            struct slice indexes, struct slice payload)
 {
@@ -133,7 +133,7 @@ enum registry_result registry_decode(struct registry *registry, enum registry_pa
     struct slice frame = slice_is_null(bytes) ? SLICE_NULL : registry_take_frame(part, &bytes, headers);
     if (slice_is_null(frame))
         return REGISTRY_UNFRAMED;
-    size_t length = size_min(frame.length, FRAME_GUID_BYTES);
+    size_t length = registry_is_id(frame) ? FRAME_ID_BYTES : FRAME_GUID_BYTES;
     if (registry_is_id(frame))
         value->schema_id = get_u32(frame.data + 1);
     const struct registry_schema *schema = registry_lookup(registry, slice_of(frame.data, length));

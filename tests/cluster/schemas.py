@@ -30,6 +30,12 @@ DOCUMENTS = {
     "/subjects/geo%2Fcity/versions/2": {"schema": '{"type":"enum","name":"City","symbols":["Lima","Oslo"]}'},
     "/schemas/ids/2": {"schemaType": "PROTOBUF", "schema": 'syntax = "proto3"; message Order { int32 n = 1; }'},
     "/schemas/ids/3": {"schemaType": "JSON", "schema": "{}"},
+    "/schemas/ids/4": {
+        "schemaType": "PROTOBUF",
+        "schema": 'syntax = "proto3"; import public "order.proto";',
+        "references": [{"name": "order.proto", "subject": "order", "version": 1}],
+    },
+    "/subjects/order/versions/1": {"schema": 'syntax = "proto3"; message Other {} message Order { int32 n = 1; }'},
 }
 
 
@@ -77,13 +83,17 @@ def framed_values_are_decoded_and_bad_ones_are_rows(cluster: Cluster) -> list[st
     cluster.create("orders", replicas=1)
     good = [framed(1, b"\x02\x02"), framed(1, b"\x04\0"), framed(2, b"\0\x08\x03"), framed(3, b'{"n":4}'), b'{"n":5}']
     produce(cluster, [*good, framed(9, b"x"), framed(9, b"y"), framed(2, b"\0\x12\x80\x80\x80\x80\x04")])
+    produce(cluster, [framed(4, b"\x02\x02\x08\x06")])
+    header = "json_object('__value_schema_id', char(0, 0, 0, 0, 2, 0))"
+    assert cluster.run("sql", f"INSERT INTO orders (value, headers) VALUES (x'0807', {header})").returncode == 0
     requests: list[str] = []
     with mock_registry(requests) as url:
         done = select(cluster, url, "value->>'n' AS n, value->>'to' AS city, schema_id, error")
         rows = [json.loads(line) for line in done.stdout.splitlines()]
         seen = [(row["n"], row["city"], row["schema_id"], row["error"] is not None) for row in rows]
         expected = [(1, "Oslo", 1, False), (2, "Lima", 1, False), (3, None, 2, False), (4, None, 3, False),
-                    (5, None, None, False), (None, None, 9, True), (None, None, 9, True), (None, None, 2, True)]
+                    (5, None, None, False), (None, None, 9, True), (None, None, 9, True), (None, None, 2, True),
+                    (6, None, 4, False), (7, None, 2, False)]
         problems = [] if done.returncode == 0 and seen == expected else [f"unexpected rows: {done.stdout} {done.stderr}"]
         if sorted(requests) != sorted([*DOCUMENTS, "/schemas/ids/9"]):
             problems.append(f"each schema must be requested once: {requests}")

@@ -111,7 +111,10 @@ def fill(order: Any, depth: int) -> Any:
 
 
 def with_numbers(order: dict[str, Any]) -> dict[str, Any]:
-    """Protobuf's JSON mapping quotes 64-bit integers."""
+    """Protobuf's JSON mapping quotes 64-bit integers, and varies the number of a time's fraction digits."""
+    if "at" in order:
+        seconds, _, fraction = order["at"].removesuffix("Z").partition(".")
+        order["at"] = f"{seconds}.{fraction:0<9}Z"
     for place in order["stops"].values():
         place["path"] = [int(step) for step in place["path"]]
     order["parts"] = [with_numbers(part) for part in order["parts"]]

@@ -78,15 +78,14 @@ static void avro_values_become_json(void **state)
 
 static void avro_logical_types_are_readable(void **state)
 {
-    static const char decimal[] = "{'type':'bytes','logicalType':'decimal','precision':30,'scale':2}";
+    static const char decimal[] = "[{'type':'bytes','logicalType':'decimal','precision':30,'scale':2}]";
     static const struct example examples[] = {
-        {decimal, B("\x04\x30\x39"), "123.45"},
-        {decimal, B("\x02\xff"), "-0.01"},
-        {decimal, B("\x02\0"), "0.00"},
-        {decimal, B("\x12\xff\0\0\0\0\0\0\0\0"), "-184467440737095516.16"},
-        {"{'type':'bytes','logicalType':'big-decimal'}", B("\x06\x02\x07\x03"), "700"},
+        {decimal, B("\0\x04\x30\x39"), "123.45"},
+        {decimal, B("\0\x02\xff"), "-0.01"},
+        {decimal, B("\0\x02\0"), "0.00"},
+        {decimal, B("\0\x12\xff\0\0\0\0\0\0\0\0"), "-184467440737095516.16"},
+        {"[{'type':'bytes','logicalType':'big-decimal'}]", B("\0\x06\x02\x07\x03"), "700"},
         {"{'type':'int','logicalType':'date'}", B("\x01"), "'1969-12-31'"},
-        {"{'type':'int','logicalType':'date'}", B("\xfe\xff\xff\xff\x0f"), "2147483647"},
         {"{'type':'int','logicalType':'time-millis'}", B("\xd2\x0f"), "'00:00:01.001'"},
         {"{'type':'long','logicalType':'timestamp-micros'}", B("\x01"), "'1969-12-31T23:59:59.999999Z'"},
         {"{'type':'long','logicalType':'local-timestamp-millis'}", B("\x02"), "'1970-01-01T00:00:00.001'"},
@@ -138,9 +137,74 @@ static void protobuf_messages_become_json(void **state)
          "{'n':0,'list':[],'lines':{},'kind':7,'first':{'a':true,'b':'eA=='}}"},
         {order, B("\x04\0\x02\x08\x01"), "{'a':true}"},
         {order, B("\x02\x02\x0a\x05\x08\x01\x10\xe8\x07\x12\x09\x0a\x07\x0a\x01k\x12\x02\x08\0"),
-         "{'at':'1970-01-01T00:00:01.000001Z','any':{'k':null}}"},
-        {order, B("\x02\x02\x1a\x02\x08\x03\x22\x06\x0a\x02\x30\x39\x18\x02"), "{'took':'3.000s','price':123.45}"},
+         "{'at':'1970-01-01T00:00:01.000001000Z','any':{'k':null}}"},
+        {order, B("\x02\x02\x1a\x02\x08\x03\x22\x06\x0a\x02\x30\x39\x18\x02"), "{'took':3.0,'price':123.45}"},
         {"message Old { optional int32 a = 1; required string b = 2; }", B("\0\x12\0"), "{'b':''}"},
+    };
+    check(PROTOBUF, examples, COUNT_OF(examples));
+}
+
+static void a_schema_that_is_only_bytes_has_no_length(void **state)
+{
+    static const struct example examples[] = {
+        {"'bytes'", B("hello"), "'aGVsbG8='"},
+        {"{'type':'bytes'}", B("\10abcd"), "'CGFiY2Q='"},
+        {"'bytes'", B(""), "''"},
+        {"{'type':'bytes','logicalType':'decimal','precision':9,'scale':2}", B("\x30\x39"), "123.45"},
+    };
+    check(AVRO, examples, COUNT_OF(examples));
+}
+
+static void times_sort_like_their_values(void **state)
+{
+    static const char date[] = "{'type':'int','logicalType':'date'}";
+    static const struct example avro[] = {
+        {date, B("\xff\xff\xff\xff\x0f"), "-2147483648"},
+        {date, B("\xfe\xff\xff\xff\x0f"), "'>0000000002147483647'"},
+        {"{'type':'long','logicalType':'timestamp-millis'}", B("\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01"),
+         "'>9223372036854775807'"},
+        {"{'type':'int','logicalType':'time-millis'}", B("\x80\xf0\xb2\x52"), "'>0000000000086400000'"},
+    };
+    static const struct example protobuf[] = {
+        {order, B("\x02\x02\x0a\x02\x08\x01"), "{'at':'1970-01-01T00:00:01.000000000Z'}"},
+        {order, B("\x02\x02\x0a\x07\x08\x80\x80\x80\x80\x80\x20"), "{'at':'>0000001099511627776'}"},
+        {order, B("\x02\x02\x1a\x05\x08\x0a\x10\xe8\x07"), "{'took':10.000001}"},
+        {order, B("\x02\x02\x1a\x06\x10\xff\xff\xff\xff\x0f"), "{'took':-0.000000001}"},
+    };
+    check(AVRO, avro, COUNT_OF(avro));
+    check(PROTOBUF, protobuf, COUNT_OF(protobuf));
+}
+
+static void an_import_that_is_not_registered_costs_at_most_its_fields(void **state)
+{
+    static const char undefined[] = "syntax = 'proto3'; message A { string id = 1; x.B b = 2; repeated x.B all = 3;"
+                                    "  map<string, x.B> by = 4; }";
+    static const struct example examples[] = {
+        {"message A { optional google.type.DayOfWeek day = 1; optional google.type.PhoneNumber phone = 2;"
+         "  optional google.protobuf.SourceContext from = 3; }",
+         B("\0\x08\x02\x12\x03\x0a\x01+\x1a\0"),
+         "{'day':'TUESDAY','phone':{'e164_number':'+','extension':''},'from':{'file_name':''}}"},
+        {undefined, B("\0\x0a\x01x"), "{'id':'x','all':[],'by':{}}"},
+        {undefined, B("\0\x10\x07\x1a\x02\x08\x01\x22\x03\x0a\x01k"), "{'id':'','b':7,'all':['CAE='],'by':{'k':null}}"},
+    };
+    check(PROTOBUF, examples, COUNT_OF(examples));
+}
+
+static void message_indexes_may_count_map_entries_or_not(void **state)
+{
+    static const char text[] = "syntax = 'proto3'; message Outer { map<string, string> labels = 1;"
+                               "  message A { string a = 1; int32 n = 3; } message B { string b = 1; } }";
+    static const char declared[] = "syntax = 'proto3'; message Outer { repeated E labels = 1;"
+                                   "  message E { option map_entry = true; string key = 1; string value = 2; }"
+                                   "  message A { string a = 1; } message B { string b = 1; } }";
+    static const struct example examples[] = {
+        {text, B("\x04\0\0\x0a\x01x\x18\x07"), "{'a':'x','n':7}"},
+        {text, B("\x04\0\x02\x0a\x01x"), "{'b':'x'}"},
+        {text, B("\x04\0\x02\x0a\x01x\x18\x07"), "{'a':'x','n':7}"},
+        {text, B("\x04\0\x02\x0a\x01x\x20\x07"), "{'b':'x'}"},
+        {text, B("\x04\0\x04\x0a\x01x"), "{'b':'x'}"},
+        {declared, B("\x04\0\0\x0a\x01x"), "{'a':'x'}"},
+        {declared, B("\x04\0\x02\x0a\x01x"), "{'a':'x'}"},
     };
     check(PROTOBUF, examples, COUNT_OF(examples));
 }
@@ -153,7 +217,6 @@ static void bad_protobuf_is_refused_without_a_large_allocation(void **state)
         {order, B("\0\x0a\0"), "!a field has another wire type than the schema says"},
         {order, B("\0\0\0"), "!a field has an invalid tag"},
         {order, B("\0\x7b"), "!groups are not supported"},
-        {"message A { B b = 1; }", B("\0"), "!it uses the undefined type 'B'"},
         {"message A { int32 b 1; }", B("\0"), "!its text has a syntax error at '1'"},
         {"message A {", B("\0"), "!its text ends too early"},
     };
@@ -167,6 +230,10 @@ int main(void)
         cmocka_unit_test(avro_logical_types_are_readable),
         cmocka_unit_test(bad_avro_is_refused_without_a_large_allocation),
         cmocka_unit_test(protobuf_messages_become_json),
+        cmocka_unit_test(a_schema_that_is_only_bytes_has_no_length),
+        cmocka_unit_test(times_sort_like_their_values),
+        cmocka_unit_test(an_import_that_is_not_registered_costs_at_most_its_fields),
+        cmocka_unit_test(message_indexes_may_count_map_entries_or_not),
         cmocka_unit_test(bad_protobuf_is_refused_without_a_large_allocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
