@@ -4,9 +4,9 @@
  *
  * Fields have their names from the schema, and 64-bit integers are numbers, so that SQL can compare them. A field that
  * tracks presence is left out when it is absent; any other has its default value. Enums are names, bytes are base64.
- * Struct and the wrappers are written as in Protobuf's JSON mapping. A Timestamp has nine fraction digits and a Duration
- * is a number of seconds, so that they sort by value. A field whose type is not defined is a number or base64, as its
- * wire type says. Unknown fields and extensions are left out. Groups are not supported.
+ * Struct and the wrappers are written as in Protobuf's JSON mapping. A Timestamp has nine fraction digits and a
+ * Duration is a number of seconds, so that they sort by value. A field whose type is not defined is a number or base64,
+ * as its wire type says. Unknown fields and extensions are left out. Groups are not supported.
  *
  * Pure; any core. Memory: a schema is in its arena; decoding takes about 24 bytes of the writer's mem for each field in
  * the open messages, up to the writer's limit. Errors: phrases for the user. Source: protobuf.dev, descriptor.proto.

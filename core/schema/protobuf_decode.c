@@ -354,7 +354,8 @@ static void protobuf_write_field(struct protobuf_decoder *decoder, const struct 
     for (size_t i = range.from; i < range.to && protobuf_goes_on(decoder); i++) {
         if (is_map)
             protobuf_write_map_entry(decoder, field->type, (struct protobuf_range){i, i + 1});
-        else if (decoder->stack[i].data != NULL && field->kind != PROTOBUF_NAMED && protobuf_wire_of(field->kind) != PROTOBUF_LEN)
+        else if (decoder->stack[i].data != NULL && field->kind != PROTOBUF_NAMED &&
+                 protobuf_wire_of(field->kind) != PROTOBUF_LEN)
             protobuf_write_packed(decoder, field, protobuf_bytes_of(decoder->stack[i]));
         else
             protobuf_write_single(decoder, field, (struct protobuf_range){i, i + 1});
@@ -406,8 +407,8 @@ static bool protobuf_write_time(struct protobuf_decoder *decoder, const struct p
         (seconds != 0 && nanos != 0 && (seconds < 0) != (nanos < 0)))
         return false;
     char text[64];
-    int length = snprintf(text, sizeof text, "%s%lld.%09lld", seconds < 0 || nanos < 0 ? "-" : "", llabs(seconds),
-                          llabs(nanos));
+    int length =
+        snprintf(text, sizeof text, "%s%lld.%09lld", seconds < 0 || nanos < 0 ? "-" : "", llabs(seconds), llabs(nanos));
     while (text[length - 1] == '0' && text[length - 2] != '.')
         length--;
     json_write_json(decoder->out, slice_of(text, (size_t)length));

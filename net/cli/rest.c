@@ -58,7 +58,8 @@ static bool rest_choose(const struct rest_arguments *arguments, struct rest_opti
 }
 
 /* Unlike other commands, this one needs no credentials of its own: requests bring theirs. */
-static bool rest_use_config(struct cli *cli, const char *path, struct config_settings *properties, struct rest_options *options)
+static bool rest_use_config(struct cli *cli, const char *path, struct config_settings *properties,
+                            struct rest_options *options)
 {
     struct client *client = &cli->client;
     if (!command_config_parse(cli, path, &cli->arena, properties))
@@ -104,7 +105,8 @@ static enum err rest_load_tls(struct io *io, const struct rest_arguments *argume
     struct arena arena;
     arena_init(&arena, io_mem(io), REST_TLS_ARENA_BYTES);
     snprintf(why, TLS_WHY_SIZE, "%s", err_text(ERR_NO_MEMORY));
-    enum err err = role == TLS_SERVER ? rest_read_pem(&arena, io, arguments->certificate, &items[1].value, why) : ERR_OK;
+    enum err err =
+        role == TLS_SERVER ? rest_read_pem(&arena, io, arguments->certificate, &items[1].value, why) : ERR_OK;
     if (err == ERR_OK && role == TLS_SERVER)
         err = rest_read_pem(&arena, io, arguments->key, &items[2].value, why);
     if (err == ERR_OK)
@@ -178,7 +180,8 @@ static void rest_announce(const struct cli *cli, const struct rest_options *opti
     }
 }
 
-static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, const char *listen, struct rest_options *options)
+static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, const char *listen,
+                      struct rest_options *options)
 {
     struct client *client = &cli->client;
     struct rest_gateway *gateway;

@@ -66,7 +66,8 @@ bool rest_read_members(struct rest_request *request, const char *names, struct j
         return false;
     struct slice name = rest_take_members(body, names, values, count).text;
     return name.length == 0 ||
-           rest_fail(request, REST_BAD_PAYLOAD, "The body has the unknown or repeated member %.*s. This route takes %s.",
+           rest_fail(request, REST_BAD_PAYLOAD,
+                     "The body has the unknown or repeated member %.*s. This route takes %s.",
                      (int)size_min(name.length, REST_NAME_MAX), (const char *)name.data, count == 0 ? "none" : names);
 }
 

@@ -532,7 +532,8 @@ static bool rest_read_settings(struct rest_request *request, struct rest_instanc
             continue;
         }
         const char *problem = rest_take_setting(settings, key, rest_setting_text(member.value, request->arena));
-        if (problem == NULL || (problem == rest_unknown_setting && !rest_is_strimzi(request) && rest_may_ignore_setting(key, member.value)))
+        if (problem == NULL || (problem == rest_unknown_setting && !rest_is_strimzi(request) &&
+                                rest_may_ignore_setting(key, member.value)))
             continue;
         return rest_fail(request, problem == rest_unknown_setting ? REST_BAD_PAYLOAD : REST_BAD_SETTING, "%.*s %s.",
                          (int)size_min(key.length, REST_NAME_MAX), (const char *)key.data, problem);

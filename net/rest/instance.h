@@ -19,7 +19,7 @@ struct rest_instance_settings {
     enum reader_reset reset;
     bool commits_automatically, reads_committed;
     bool has_auto_commit; /* the request has set it */
-    int64_t poll_ms; /* of a poll without a timeout */
+    int64_t poll_ms;      /* of a poll without a timeout */
 };
 
 struct rest_instance {
@@ -60,7 +60,7 @@ void rest_instance_enqueue(struct rest_request *request);
 void rest_instance_end_request(struct rest_instance *instance);
 bool rest_instance_is_wanted(const struct rest_instance *instance); /* a request other than a poll is waiting */
 /* Closes the idle ones and those of rejected users, or all when the gateway stops. */
-void rest_instances_sweep(struct rest_gateway *gateway); 
+void rest_instances_sweep(struct rest_gateway *gateway);
 /* Replaces the partitions. Those that it has keep their positions unless `progress` says that they are new. */
 bool rest_instance_set_partitions(struct rest_instance *instance, const struct group_position *partitions,
                                   const struct member_progress *progress, int32_t count) MUST_CHECK;

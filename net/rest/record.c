@@ -213,7 +213,8 @@ struct rest_problem rest_parse_v3_record(struct json_span object, struct arena *
     record->id = json_member_named(object, SLICE_LITERAL("id"));
     for (struct json_member member; problem.message == NULL && json_next_member(&items, &member);) {
         if (rest_member_is(&member, "value"))
-            problem = rest_parse_v3_data(member.value, rest_parse_data, arena, &record->value_format, &record->data.value);
+            problem =
+                rest_parse_v3_data(member.value, rest_parse_data, arena, &record->value_format, &record->data.value);
         else if (rest_member_is(&member, "key"))
             problem = rest_parse_v3_data(member.value, rest_parse_key, arena, &record->key_format, &record->data.key);
         else if (rest_member_is(&member, "partition_id"))

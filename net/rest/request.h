@@ -88,7 +88,7 @@ struct rest_route {
 struct rest_request {
     struct list user_link;             /* among its user's admitted requests */
     const struct rest_problem *denial; /* not NULL: it has lost its access and must end with this error */
-    struct list link; /* while it waits for a login or an instance */
+    struct list link;                  /* while it waits for a login or an instance */
     struct rest_gateway *gateway;
     struct http1_exchange *exchange;
     struct arena *arena;

@@ -26,14 +26,15 @@ static bool rest_parse_offset(struct json_span span, int64_t *offset)
     return rest_integer(span, 0, INT64_MAX - 1, offset);
 }
 
-/* A record that a poll has returned is a valid entry of `offsets`, and such an entry can name a partition to describe. */
+/* A client may send back the records that it has polled. */
 #define REST_OFFSET_MEMBERS "topic, partition, offset, metadata, key, value, timestamp, headers"
 
 static const struct rest_list_form rest_offset_list = {"offsets", "topic, partition and offset", REST_OFFSET_MEMBERS,
                                                        rest_parse_offset};
 static const struct rest_list_form rest_time_list = {"timestamps", "topic, partition and timestamp",
                                                      "topic, partition, timestamp, metadata", rest_time};
-static const struct rest_list_form rest_partition_list = {"partitions", "topic and partition", "topic, partition", NULL};
+static const struct rest_list_form rest_partition_list = {"partitions", "topic and partition", "topic, partition",
+                                                          NULL};
 static const struct rest_list_form rest_described_list = {"partitions", "topic and partition", REST_OFFSET_MEMBERS,
                                                           NULL};
 
@@ -91,8 +92,8 @@ static struct rest_positions *rest_parse_positions(struct rest_request *request,
     struct json_items elements = json_items_of(array);
     for (struct json_span element; is_valid && json_next_element(&elements, &element);) {
         struct group_position position = {0};
-        is_valid = rest_parse_position(element, form, request->arena, &position) &&
-                   rest_put_position(positions, &position);
+        is_valid =
+            rest_parse_position(element, form, request->arena, &position) && rest_put_position(positions, &position);
     }
     if (is_valid)
         return positions;

@@ -2,7 +2,7 @@
  * so that the brokers apply that user's ACLs and quotas. The gateway verifies nothing itself: it logs in.
  *
  * An open connection to a broker stays authenticated after its user is deleted. So the login is repeated for as long as
- * the user has requests or instances, and the requests are interrupted if it is rejected or has not succeeded in time. */
+ * the user has requests or instances. The requests are interrupted if it is rejected or has not succeeded in time. */
 #include "core/login/login.h"
 #include "core/sasl/base64.h"
 #include "core/wire/error.h"

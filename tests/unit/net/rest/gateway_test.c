@@ -3,6 +3,7 @@
 #include "net/rest/gateway.h"
 
 #include "core/credential/scram_keys.h"
+#include "core/login/login.h"
 #include "net/rest/request.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
@@ -381,8 +382,10 @@ static void all_spellings_of_a_json_key_are_one_key_on_every_route(void **state)
     bool is_first = strstr(response, "\"partition\":0") != NULL;
     assert_int_equal(call("POST /topics/t", "{\"records\":[{\"key\":{\"id\": \"\\u00e9\"},\"value\":1}]}"), 200);
     assert_int_equal(call(v3_path(""), "{\"key\":{\"type\":\"JSON\",\"data\":{ \"id\":\"\\u00E9\"}}}"), 200);
-    assert_int_equal(call(v3_path(":batch"), "{\"entries\":[{\"id\":\"1\",\"key\":{\"data\":{\"\\u0069d\":\"é\"}}}]}"), 207);
-    assert_int_equal(call(is_first ? "GET /topics/t/partitions/0/records" : "GET /topics/t/partitions/1/records", ""), 200);
+    assert_int_equal(call(v3_path(":batch"), "{\"entries\":[{\"id\":\"1\",\"key\":{\"data\":{\"\\u0069d\":\"é\"}}}]}"),
+                     207);
+    assert_int_equal(call(is_first ? "GET /topics/t/partitions/0/records" : "GET /topics/t/partitions/1/records", ""),
+                     200);
     for (const char *at = response; (at = strstr(at, stored)) != NULL; at++)
         count++;
     assert_int_equal(count, 4);
@@ -476,12 +479,11 @@ static void the_last_entry_of_a_partition_counts(void **state)
 static void set_password(const char *password)
 {
     uint8_t salted[SCRAM_DIGEST_MAX] = {0};
-    struct alter_user_scram_credentials_request_upsertion user = {
-        .name = SLICE_LITERAL("alice"),
-        .mechanism = SCRAM_SHA_256,
-        .iterations = 4096,
-        .salt = SLICE_LITERAL("sixteen bytes..."),
-        .salted_password = slice_of(salted, 32)};
+    struct alter_user_scram_credentials_request_upsertion user = {.name = SLICE_LITERAL("alice"),
+                                                                  .mechanism = SCRAM_SHA_256,
+                                                                  .iterations = 4096,
+                                                                  .salt = SLICE_LITERAL("sixteen bytes..."),
+                                                                  .salted_password = slice_of(salted, 32)};
     struct alter_user_scram_credentials_request request = {.upsertions = {&user, 1}};
     struct alter_user_scram_credentials_response altered;
     struct arena arena;
@@ -536,6 +538,20 @@ static void an_old_password_loses_all_that_is_open_within_a_minute(void **state)
     client_pause(&client, 3000);
     assert_int_equal(gateway->instance_count + gateway->user_count, 0);
     assert_true(sim_now_ns(host.sim) - changed_ns < 60000000000);
+}
+
+static void anonymous_streams_end_when_the_gateways_own_password_changes(void **state)
+{
+    client.security.login = login_options_of_password(SASL_SCRAM_SHA_256, SLICE_LITERAL("alice"), SLICE_LITERAL("old"),
+                                                      &client._security_arena);
+    gateway->options.allows_anonymous = true;
+    authorization = "";
+    io_socket events = send_request("GET /topics/t/events", "");
+    client_pause(&client, 1000);
+    set_password("new");
+    client_pause(&client, 59000);
+    assert_int_equal(receive(events, 1000), 200);
+    assert_non_null(strstr(response, "event: error\ndata: {\"error_code\":40101"));
 }
 
 static void a_body_that_arrives_after_the_password_has_changed_is_not_stored(void **state)
@@ -628,7 +644,7 @@ static void any_allocation_may_fail_without_a_crash_a_hang_or_a_leak(void **stat
     open_gateway();
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define CASE(name)      cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 #define SASL_CASE(name) cmocka_unit_test_setup_teardown(name, set_up_with_sasl, tear_down)
 
 int main(void)
@@ -651,6 +667,7 @@ int main(void)
         CASE(unknown_input_changes_nothing_in_strimzis_dialect),
         CASE(the_last_entry_of_a_partition_counts),
         SASL_CASE(an_old_password_loses_all_that_is_open_within_a_minute),
+        SASL_CASE(anonymous_streams_end_when_the_gateways_own_password_changes),
         SASL_CASE(a_body_that_arrives_after_the_password_has_changed_is_not_stored),
         SASL_CASE(credentials_that_cannot_be_checked_end_streams_but_keep_instances),
         CASE(any_allocation_may_fail_without_a_crash_a_hang_or_a_leak),
