@@ -176,6 +176,7 @@ static struct txn_settings txns_settings(const struct image *image)
 {
     const struct broker_config *config = image->config;
     struct txn_settings settings = {
+        .has_rivals = image->broker_count > 1,
         .max_timeout_ms = config->transaction_max_timeout_ms,
         .id_expiration_ms = config->transactional_id_expiration_ms,
         .abort_interval_ms = config->transaction_abort_timed_out_transaction_cleanup_interval_ms,

@@ -325,12 +325,6 @@ const char *group_state_name(enum group_state state)
 
 /* ---- answers ----------------------------------------------------------------------------------------------------- */
 
-void group_answer(struct group_machine *machine, struct group_call *call, int16_t error)
-{
-    call->error = error;
-    list_push_back(&machine->answers, &call->link);
-}
-
 void group_answer_join(struct group_machine *machine, struct group_call *call, int16_t error, struct slice member_id)
 {
     WIRE_DEFAULTS(join_group_response_schema, &call->join);

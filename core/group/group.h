@@ -185,6 +185,9 @@ void group_fini(struct group_machine *machine); /* no append is out */
 void group_configure(struct group_machine *machine, const struct group_settings *settings);
 void group_clock(struct group_machine *machine, int64_t now_ms, int64_t wall_ms);
 
+/* Completes the call, after a leadership check if a client would give up its partitions or stop at the error. */
+void group_answer(struct group_machine *machine, struct group_call *call, int16_t error);
+
 /* ---- the log ----------------------------------------------------------------------------------------------------- */
 
 /* ERR_CORRUPT: a record of a known kind that does not decode. Other kinds are ignored. */

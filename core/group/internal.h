@@ -123,7 +123,7 @@ enum group_append_kind {
     APPEND_APPLY,      /* what the records say is done when they are there: commits, tombstones */
     APPEND_DELETE,     /* a step on the way of a group out of the log */
     APPEND_MARKER,     /* the end of a transaction */
-    APPEND_UNKNOWN,    /* a fence: a commit is told that there is no such group */
+    APPEND_CHECK,      /* a fence: the error of a call waits for a leadership check */
     APPEND_FETCH,      /* a fence: a fetch that waits for what was before it */
     APPEND_TOPIC,      /* a fence: then a deleted topic's offsets go */
     APPEND_MODERN,     /* changes of a modern group, which are applied already */
@@ -178,10 +178,11 @@ void group_reset_classic(struct group *group);
 /* Room for deadlines that may be started later without memory. */
 bool group_slots_take(struct group_machine *machine, uint32_t count) MUST_CHECK;
 void group_slots_give(struct group_machine *machine, uint32_t count);
-void group_answer(struct group_machine *machine, struct group_call *call, int16_t error);
-/* GROUP_ID_NOT_FOUND only after the replicas have confirmed this coordinator (offsets.c). */
-void group_refuse(struct group_machine *machine, struct group_call *call, int16_t error);
-void group_answer_late_commits(struct group_machine *machine); /* offsets.c */
+/* responses.c, as is group_answer: */
+void group_answer_now(struct group_machine *machine, struct group_call *call, int16_t error);
+void group_limit_wait(struct group_append *append); /* its call waits at most offsets.commit.timeout.ms */
+void group_answer_late_commits(struct group_machine *machine);
+/* group.c: */
 void group_answer_join(struct group_machine *machine, struct group_call *call, int16_t error, struct slice member_id);
 void group_answer_sync(struct group_machine *machine, struct group_call *call, int16_t error);
 /* Its join and its sync, if they wait; a join is told the member id. */

@@ -303,8 +303,10 @@ static void modern_log_advance(struct modern_log *log, int32_t count)
     log->written_count += count;
     log->is_irreversible &= !list_empty(&log->unwritten);
     while (!list_empty(&log->calls) &&
-           CONTAINER_OF(log->calls.next, struct group_call, link)->_sequence <= log->written_count)
-        list_push_back(&machine->answers, list_pop_front(&log->calls));
+           CONTAINER_OF(log->calls.next, struct group_call, link)->_sequence <= log->written_count) {
+        struct group_call *call = CONTAINER_OF(list_pop_front(&log->calls), struct group_call, link);
+        group_answer(machine, call, call->error);
+    }
     while (!list_empty(&log->held) &&
            CONTAINER_OF(log->held.next, struct group_append, base.link)->sequence <= log->written_count)
         list_push_back(&machine->appends, list_pop_front(&log->held));
@@ -529,7 +531,7 @@ bool modern_replace_empty(struct group *group)
 static void modern_answer(struct group_machine *machine, struct modern_log *log, struct group_call *call, int16_t error)
 {
     if (log == NULL || list_empty(&log->unwritten)) {
-        group_refuse(machine, call, error);
+        group_answer(machine, call, error);
         return;
     }
     call->error = error;

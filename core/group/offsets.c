@@ -82,15 +82,6 @@ static bool store_items(struct group_append *append, const struct group_commit *
     return true;
 }
 
-static void limit_wait(struct group_append *append)
-{
-    struct group_machine *machine = append->machine;
-    if (machine->settings.commit_timeout_ms > 0) {
-        append->answer_at_ms = machine->now_ms + machine->settings.commit_timeout_ms;
-        list_push_back(&machine->commits, &append->waits);
-    }
-}
-
 static int16_t store_commit(struct group *group, const struct group_commit *commit, struct group_call *call)
 {
     struct group_append *append = group_append_new(group->machine, APPEND_APPLY, group);
@@ -102,7 +93,7 @@ static int16_t store_commit(struct group *group, const struct group_commit *comm
         return stored ? KAFKA_ERROR_NONE : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     }
     append->call = call;
-    limit_wait(append);
+    group_limit_wait(append);
     if (commit->transactional) {
         append->base.kind = MACHINE_APPEND_TRANSACTIONAL;
         append->base.producer_id = commit->producer_id;
@@ -110,35 +101,6 @@ static int16_t store_commit(struct group *group, const struct group_commit *comm
     }
     group_append_send(append);
     return KAFKA_ERROR_NONE;
-}
-
-/* The log has not answered, as with too few replicas. What was sent stays sent, and may count later. */
-void group_answer_late_commits(struct group_machine *machine)
-{
-    while (!list_empty(&machine->commits)) {
-        struct group_append *append = CONTAINER_OF(machine->commits.next, struct group_append, waits);
-        if (append->answer_at_ms > machine->now_ms)
-            break;
-        list_remove(&append->waits);
-        group_answer(machine, append->call,
-                     append->kind == APPEND_FETCH ? GROUP_HANG_UP : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
-        append->call = NULL;
-    }
-}
-
-/* Consumers give up at GROUP_ID_NOT_FOUND, so a coordinator that may have been replaced asks its replicas first. */
-void group_refuse(struct group_machine *machine, struct group_call *call, int16_t error)
-{
-    bool asks = error == KAFKA_ERROR_GROUP_ID_NOT_FOUND && machine->settings.has_rivals;
-    struct group_append *fence = asks ? group_append_new(machine, APPEND_UNKNOWN, NULL) : NULL;
-    if (fence == NULL) {
-        group_answer(machine, call, asks ? KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE : error);
-        return;
-    }
-    fence->call = call;
-    fence->base.asks_replicas = true;
-    limit_wait(fence);
-    group_append_send(fence);
 }
 
 void group_commit(struct group_machine *machine, const struct group_commit *commit, struct group_call *call)
@@ -152,7 +114,7 @@ void group_commit(struct group_machine *machine, const struct group_commit *comm
     if (error == KAFKA_ERROR_NONE && group == NULL)
         error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     if (error != KAFKA_ERROR_NONE) {
-        group_refuse(machine, call, error);
+        group_answer(machine, call, error);
         return;
     }
     if (member != NULL && !commit->transactional)
@@ -292,7 +254,7 @@ void group_fetch(struct group_machine *machine, struct slice group_id, bool requ
     fence->item_count = now.item_count;
     fence->base.asks_replicas = machine->settings.has_rivals;
     if (machine->settings.has_rivals)
-        limit_wait(fence);
+        group_limit_wait(fence);
     group_append_send(fence);
 }
 

@@ -295,8 +295,9 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
         apply(append, &error);
         group_delete_step(group, error);
         break;
-    case APPEND_UNKNOWN:
-        error = error == KAFKA_ERROR_NONE ? KAFKA_ERROR_GROUP_ID_NOT_FOUND : error;
+    case APPEND_CHECK:
+        if (append->call != NULL && error == KAFKA_ERROR_NONE)
+            error = append->call->error;
         break;
     case APPEND_FETCH:
         if (append->call != NULL) /* else its time was over */
@@ -310,7 +311,7 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
         break;
     }
     if (append->call != NULL)
-        group_answer(machine, append->call, error);
+        group_answer_now(machine, append->call, error);
     if (append->kind == APPEND_MODERN)
         modern_release(group);
     else if (group != NULL)

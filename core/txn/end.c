@@ -63,6 +63,16 @@ void txn_fence(struct txn_machine *machine, struct txn *txn, struct txn_call *ca
 
 /* ---- EndTxn ------------------------------------------------------------------------------------------------------ */
 
+/* Success without a record means that the request is a repetition. A replaced coordinator may take the end of the next
+ * transaction for one, since before version 2 both have the same epoch. */
+static void end_answer(struct txn_machine *machine, struct txn_call *call, int16_t error)
+{
+    if (error == KAFKA_ERROR_NONE)
+        txn_answer_confirmed(machine, call, error);
+    else
+        txn_answer(machine, call, error);
+}
+
 /* Clients before version 2: the same epoch for one transaction after the other. */
 static void end_old(struct txn_machine *machine, struct txn *txn, const struct txn_producer *producer, bool commit,
                     struct txn_call *call)
@@ -82,7 +92,7 @@ static void end_old(struct txn_machine *machine, struct txn *txn, const struct t
         decide(machine, txn, commit, 0, false, call);
         return;
     }
-    txn_answer(machine, call, error);
+    end_answer(machine, call, error);
 }
 
 /* The state and whether the request is a repetition decide (Kafka's table in TransactionCoordinator). */
@@ -151,7 +161,7 @@ void txn_end(struct txn_machine *machine, const struct txn_producer *producer, b
         call->producer_id = txn->now.producer_id;
         call->epoch = txn->now.epoch;
     }
-    txn_answer(machine, call, error);
+    end_answer(machine, call, error);
 }
 
 /* ---- markers ----------------------------------------------------------------------------------------------------- */

@@ -48,7 +48,6 @@ enum err txn_decode_value(struct slice bytes, struct mem *mem, struct arena *are
 struct txn *txn_lookup(const struct txn_machine *machine, struct slice id);
 struct txn *txn_make(struct txn_machine *machine, struct slice id); /* NULL: no memory */
 void txn_remove(struct txn_machine *machine, struct txn *txn);
-void txn_answer(struct txn_machine *machine, struct txn_call *call, int16_t error);
 
 /* requests.c */
 /* A new value to begin with: everything as it is. False: no memory. */

@@ -84,10 +84,44 @@ void txn_remove(struct txn_machine *machine, struct txn *txn)
     MEM_DELETE(machine->mem, txn);
 }
 
-void txn_answer(struct txn_machine *machine, struct txn_call *call, int16_t error)
+/* ---- responses --------------------------------------------------------------------------------------------------- */
+
+static void txn_answer_now(struct txn_machine *machine, struct txn_call *call, int16_t error)
 {
     call->error = error;
     list_push_back(&machine->answers, &call->link);
+}
+
+void txn_answer(struct txn_machine *machine, struct txn_call *call, int16_t error)
+{
+    if (error == KAFKA_ERROR_PRODUCER_FENCED || error == KAFKA_ERROR_INVALID_PRODUCER_ID_MAPPING ||
+        error == KAFKA_ERROR_INVALID_TXN_STATE)
+        txn_answer_confirmed(machine, call, error);
+    else
+        txn_answer_now(machine, call, error);
+}
+
+void txn_answer_confirmed(struct txn_machine *machine, struct txn_call *call, int16_t error)
+{
+    if (!machine->settings.has_rivals) {
+        txn_answer_now(machine, call, error);
+        return;
+    }
+    call->error = error;
+    call->_check = (struct machine_append){.asks_replicas = true};
+    machine->append_count++;
+    list_push_back(&machine->appends, &call->_check.link);
+}
+
+static void txn_answer_confirmed_done(struct txn_machine *machine, struct txn_call *call)
+{
+    machine->append_count--;
+    if (call->_check.error != KAFKA_ERROR_NONE) {
+        call->error = machine_append_error(call->_check.error);
+        call->producer_id = TXN_NO_ID;
+        call->epoch = TXN_NO_EPOCH;
+    }
+    txn_answer_now(machine, call, call->error);
 }
 
 void txn_answer_all(struct txn_machine *machine, struct list *calls, int16_t error)
@@ -215,6 +249,10 @@ static void step_failed(struct txn_machine *machine, struct txn *txn, enum txn_s
 
 void txn_appended(struct txn_machine *machine, struct machine_append *base)
 {
+    if (base->asks_replicas) {
+        txn_answer_confirmed_done(machine, CONTAINER_OF(base, struct txn_call, _check));
+        return;
+    }
     struct txn_append *append = CONTAINER_OF(base, struct txn_append, base);
     struct txn *txn = append->txn;
     struct txn_call *call = append->call;

@@ -172,8 +172,13 @@ static bool add_all(struct txn_machine *machine, struct txn_topics *topics, cons
 static bool take_partitions(struct txn_machine *machine, struct txn *txn, struct txn_call *call, bool *is_begun)
 {
     int16_t error = check_producer(txn, &call->_producer);
-    if (error != KAFKA_ERROR_NONE ||
-        (txn->now.state == TXN_ONGOING && has_all(&txn->now.topics, call->_topics, call->_topic_count))) {
+    bool is_repeated = error == KAFKA_ERROR_NONE && txn->now.state == TXN_ONGOING &&
+                       has_all(&txn->now.topics, call->_topics, call->_topic_count);
+    if (is_repeated && call->_client_version < 2) { /* with the same epoch it may be of the next transaction */
+        txn_answer_confirmed(machine, call, error);
+        return false;
+    }
+    if (is_repeated || error != KAFKA_ERROR_NONE) {
         txn_answer(machine, call, error);
         return false;
     }

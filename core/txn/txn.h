@@ -26,6 +26,8 @@
  * written.
  *   4. A producer's epoch is bumped with every transaction of a version 2 client, so that nothing of one transaction
  * can be taken for part of the next.
+ *   5. A response that comes from memory and that a producer cannot recover from, such as PRODUCER_FENCED or the
+ *      success of a repeated EndTxn, waits for a leadership check: this coordinator may have been replaced.
  *
  * Core: control shard. Memory: the mem given to txn_init. Errors: Kafka's codes.
  * Rules: Kafka 4.3's TransactionCoordinator, TransactionMetadata, TransactionStateManager,
@@ -56,6 +58,7 @@ struct txn_settings {
     int64_t id_expiration_ms;
     int64_t abort_interval_ms, expire_interval_ms;
     int16_t version; /* finalized transaction.version */
+    bool has_rivals; /* there are other brokers, one of which may be the coordinator by now */
 };
 
 /* Producer ids to give out, shared by the machines of a node. The caller provides two before txn_init_producer_id and
@@ -162,6 +165,7 @@ struct txn_call {
     const txn_asked_topic *_topics;
     int32_t _topic_count;
     int16_t _client_version;
+    struct machine_append _check; /* while the response waits for a leadership check */
 };
 
 void txn_init(struct txn_machine *machine, struct mem *mem, struct txn_ids *ids, uint64_t seed);
@@ -192,9 +196,14 @@ void txn_init_producer_id(struct txn_machine *machine, const struct txn_producer
  * transaction.version 2. */
 void txn_add_partitions(struct txn_machine *machine, const struct txn_producer *producer, const txn_asked_topic *topics,
                         int32_t topic_count, int16_t client_version, struct txn_call *call);
-/* Answers at once, nothing changes. NONE: txn_has_partition says of each whether it belongs to the transaction. */
+/* Returns at once, and nothing changes. NONE: txn_has_partition says of each whether it belongs to the transaction. A
+ * refusal goes to the producer through txn_answer or txn_answer_confirmed. */
 int16_t txn_verify(const struct txn_machine *machine, const struct txn_producer *producer, const struct txn **txn);
 bool txn_has_partition(const struct txn *txn, struct slice topic, int32_t partition);
+/* Completes the call, after a leadership check if the error is fatal for a producer. */
+void txn_answer(struct txn_machine *machine, struct txn_call *call, int16_t error);
+/* Completes the call after a leadership check: with `error` if that succeeds, and otherwise with a retriable one. */
+void txn_answer_confirmed(struct txn_machine *machine, struct txn_call *call, int16_t error);
 /* call: with version 2 the producer id and epoch to go on with. */
 void txn_end(struct txn_machine *machine, const struct txn_producer *producer, bool commit, int16_t client_version,
              struct txn_call *call);

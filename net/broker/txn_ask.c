@@ -35,26 +35,32 @@ static void ask_finish(struct txn_ask *ask, int16_t error)
 
 /* ---- here -------------------------------------------------------------------------------------------------------- */
 
-static void ask_added(struct txn_call *call)
+static void ask_answered(struct txn_call *call)
 {
     ask_finish(CONTAINER_OF(call, struct txn_ask, _call), call->error);
 }
 
-static void ask_here(struct txn_ask *ask, struct txn_machine *machine)
+static void ask_verify(struct txn_ask *ask, struct txn_machine *machine)
 {
     const struct txn *txn;
-    if (ask->adds) {
-        ask->_call = (struct txn_call){.answered = ask_added};
-        txn_add_partitions(machine, &ask->producer, ask->topics, ask->count, 2, &ask->_call);
-        txns_leave(machine);
-        return;
-    }
     int16_t error = txn_verify(machine, &ask->producer, &txn);
     for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < ask->count; i++)
         if (!txn_has_partition(txn, ask->topics[i].name, ask->topics[i].partitions.items[0]))
             ask_refuse(ask, i, KAFKA_ERROR_TRANSACTION_ABORTABLE);
+    if (ask->_refused != 0)
+        txn_answer_confirmed(machine, &ask->_call, KAFKA_ERROR_NONE);
+    else
+        txn_answer(machine, &ask->_call, error);
+}
+
+static void ask_here(struct txn_ask *ask, struct txn_machine *machine)
+{
+    ask->_call = (struct txn_call){.answered = ask_answered};
+    if (ask->adds)
+        txn_add_partitions(machine, &ask->producer, ask->topics, ask->count, 2, &ask->_call);
+    else
+        ask_verify(ask, machine);
     txns_leave(machine);
-    ask_finish(ask, error);
 }
 
 bool txn_ask_start(struct txn_asks *asks, struct txn_ask *ask)

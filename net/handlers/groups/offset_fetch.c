@@ -6,7 +6,7 @@ enum { FIRST_WITH_GROUP_ERROR = 2, FIRST_WITH_MANY_GROUPS = 8, FIRST_WITH_TOPIC_
 
 typedef struct offset_fetch_request_offset_fetch_request_group asked_group;
 typedef struct offset_fetch_request_offset_fetch_request_topics asked_topic;
-typedef struct offset_fetch_response_offset_fetch_response_group group_answer;
+typedef struct offset_fetch_response_offset_fetch_response_group group_result;
 typedef struct offset_fetch_response_offset_fetch_response_topics topic_answer;
 typedef struct offset_fetch_response_offset_fetch_response_partitions partition_answer;
 
@@ -16,7 +16,7 @@ struct one_group {
     struct group_request base;
     struct offset_fetch *all;
     const asked_group *asked;
-    group_answer *answer;
+    group_result *answer;
     struct group_offset *items;
     int32_t count;
 };
@@ -27,7 +27,8 @@ struct offset_fetch {
     struct offset_fetch_response response;
     struct one_group *groups;
     int32_t waiting_count;
-    bool failed; /* nothing can be said: no memory, or GROUP_HANG_UP */
+    bool failed;         /* no memory */
+    bool is_unconfirmed; /* a group got GROUP_HANG_UP */
 };
 
 /* ---- the answer -------------------------------------------------------------------------------------------------- */
@@ -36,7 +37,7 @@ struct offset_fetch {
 static bool flatten(struct offset_fetch *state)
 {
     struct arena *arena = &state->request->arena;
-    const group_answer *from = &state->response.groups.items[0];
+    const group_result *from = &state->response.groups.items[0];
     struct offset_fetch_response *to = &state->response;
     to->error_code = from->error_code;
     to->topics.items =
@@ -72,7 +73,11 @@ static void one_is_done(struct offset_fetch *state, bool good)
         return;
     if (!state->failed && state->request->header.version < FIRST_WITH_MANY_GROUPS)
         state->failed = !flatten(state);
-    if (state->failed)
+    if (state->is_unconfirmed)
+        request_refuse(state->request, GROUP_HANG_UP,
+                       "the coordinator could not confirm its leadership; closing the connection so that the client "
+                       "looks it up again");
+    else if (state->failed)
         request_close(state->request);
     else
         request_answer(state->request, &state->response);
@@ -186,7 +191,8 @@ static bool answer_group(struct one_group *group, int16_t error)
 static void answered(struct group_call *call)
 {
     struct one_group *group = CONTAINER_OF(call, struct one_group, base.call);
-    one_is_done(group->all, call->error != GROUP_HANG_UP && answer_group(group, call->error));
+    group->all->is_unconfirmed |= call->error == GROUP_HANG_UP;
+    one_is_done(group->all, answer_group(group, call->error));
 }
 
 /* ---- the question ------------------------------------------------------------------------------------------------ */
@@ -244,16 +250,16 @@ static void ask(struct one_group *group)
         return;
     }
     int16_t error = groups_enter(request_groups(request), group->asked->group_id, &machine);
-    if (error == KAFKA_ERROR_NONE)
-        error = group_check_fetch(machine, group->asked->group_id, group->asked->member_id, group->asked->member_epoch);
     if (error != KAFKA_ERROR_NONE) {
-        if (machine != NULL)
-            groups_leave(machine);
         one_is_done(group->all, answer_group(group, error));
         return;
     }
-    group_fetch(machine, group->asked->group_id, group->all->asked.require_stable, all ? NULL : group->items,
-                group->count, &group->base.call);
+    error = group_check_fetch(machine, group->asked->group_id, group->asked->member_id, group->asked->member_epoch);
+    if (error != KAFKA_ERROR_NONE)
+        group_answer(machine, &group->base.call, error);
+    else
+        group_fetch(machine, group->asked->group_id, group->all->asked.require_stable, all ? NULL : group->items,
+                    group->count, &group->base.call);
     groups_leave(machine);
 }
 
@@ -294,7 +300,7 @@ void handle_offset_fetch(struct request *request)
     bool made = request->header.version >= FIRST_WITH_MANY_GROUPS || make_one_group(state);
     size_t count = made ? (size_t)state->asked.groups.count : 0;
     state->groups = ARENA_ARRAY(arena, struct one_group, count + 1);
-    state->response.groups.items = ARENA_ARRAY(arena, group_answer, count + 1);
+    state->response.groups.items = ARENA_ARRAY(arena, group_result, count + 1);
     if (!made || state->groups == NULL || state->response.groups.items == NULL) {
         request_close(request);
         return;

@@ -113,7 +113,8 @@ static void set_all(struct add_one *one, int16_t error)
 static void one_answered(struct txn_call *call)
 {
     struct add_one *one = CONTAINER_OF(call, struct add_one, call);
-    set_all(one, call->error);
+    if (call->error != KAFKA_ERROR_NONE)
+        set_all(one, call->error);
     leave_add(one->add);
 }
 
@@ -164,18 +165,23 @@ static void not_attempted(struct add_one *one)
         }
 }
 
-static void verify(struct add_one *one, const struct txn_machine *machine, const struct txn_producer *producer)
+static void verify(struct add_one *one, struct txn_machine *machine, const struct txn_producer *producer)
 {
     const struct txn *txn;
     int16_t error = txn_verify(machine, producer, &txn);
-    set_all(one, error);
+    bool lacks_some = false;
     for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < one->asked->topics.count; i++)
         for (int32_t k = 0; k < one->topics[i].results_by_partition.count; k++) {
             partition_result *result = &one->topics[i].results_by_partition.items[k];
-            if (!txn_has_partition(txn, one->topics[i].name, result->partition_index))
-                result->partition_error_code = KAFKA_ERROR_TRANSACTION_ABORTABLE;
+            if (txn_has_partition(txn, one->topics[i].name, result->partition_index))
+                continue;
+            result->partition_error_code = KAFKA_ERROR_TRANSACTION_ABORTABLE;
+            lacks_some = true;
         }
-    leave_add(one->add);
+    if (lacks_some)
+        txn_answer_confirmed(machine, &one->call, KAFKA_ERROR_NONE);
+    else
+        txn_answer(machine, &one->call, error);
 }
 
 static void run_one(struct add_one *one, bool all_good)

@@ -530,10 +530,25 @@ static void only_the_true_coordinator_says_that_a_group_is_unknown(void **state)
     release(world);
 }
 
+static void only_the_true_coordinator_says_that_a_member_is_unknown(void **state)
+{
+    struct world *world = *state;
+    struct consumer simple = consumer("s"), stranger = consumer("s");
+    assert_int_equal(commit(world, &simple, 0, 1), KAFKA_ERROR_NONE);
+    stranger.generation = 4;
+    world->machine.settings.has_rivals = true;
+    assert_int_equal(commit(world, &stranger, 0, 1), KAFKA_ERROR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(heartbeat(world, &stranger), KAFKA_ERROR_UNKNOWN_MEMBER_ID);
+    world->refuse = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    assert_int_equal(commit(world, &stranger, 0, 1), KAFKA_ERROR_NOT_COORDINATOR);
+    assert_int_equal(heartbeat(world, &stranger), KAFKA_ERROR_NOT_COORDINATOR);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(a_commit_counts_when_the_log_has_it),
+        CASE(only_the_true_coordinator_says_that_a_member_is_unknown),
         CASE(a_commit_is_as_good_as_a_heartbeat),
         CASE(a_simple_consumer_needs_no_membership),
         CASE(another_topic_of_the_same_name_has_no_offsets),

@@ -282,6 +282,51 @@ static void without_room_no_id_is_new(void **state)
     end(true, 2);
 }
 
+/* The call waits for the followers. It gets `error` if they confirm the coordinator, and else NOT_COORDINATOR. */
+static void assert_confirmed(int16_t error)
+{
+    assert_int_equal(asked.answers, 0);
+    run();
+    assert_int_equal(asked.answers, 1);
+    assert_int_equal(asked.call.error, world.fail == N ? error : KAFKA_ERROR_NOT_COORDINATOR);
+}
+
+static void only_a_confirmed_coordinator_returns_what_a_producer_cannot_recover_from(void **state)
+{
+    int64_t id = init();
+    int16_t epoch = the()->now.epoch;
+    world.machine.settings.has_rivals = true;
+    for (int is_replaced = 0; is_replaced < 2; is_replaced++) {
+        world.fail = is_replaced ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : N;
+        ask_end(&asked, id, epoch, true, 2);
+        assert_confirmed(STATE);
+        ask_end(&asked, id, (int16_t)(epoch + 1), true, 2);
+        assert_confirmed(FENCED);
+        ask_add(&asked, id + 1, epoch, "a", 0, 2);
+        assert_confirmed(MAPPING);
+        ask_init(&asked, id, (int16_t)(epoch + 1));
+        assert_confirmed(FENCED);
+    }
+}
+
+/* Before version 2, the requests of a transaction that began at the successor look like repetitions. */
+static void only_a_confirmed_coordinator_acknowledges_a_repetition(void **state)
+{
+    int64_t id = init();
+    world.machine.settings.has_rivals = true;
+    add("a", 0, 0);
+    world.fail = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    ask_add(&asked, id, the()->now.epoch, "a", 0, 0);
+    assert_confirmed(N);
+    world.fail = N;
+    end(true, 0);
+    ask_end(&asked, id, the()->now.epoch, true, 0);
+    assert_confirmed(N);
+    world.fail = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    ask_end(&asked, id, the()->now.epoch, true, 0);
+    assert_confirmed(N);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -299,6 +344,8 @@ int main(void)
         CLEAN(partitions_that_come_while_others_are_written_go_together),
         CLEAN(who_waits_with_partitions_is_told_how_it_ends),
         CLEAN(without_room_no_id_is_new),
+        CLEAN(only_a_confirmed_coordinator_returns_what_a_producer_cannot_recover_from),
+        CLEAN(only_a_confirmed_coordinator_acknowledges_a_repetition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
