@@ -120,7 +120,12 @@ static void forward_done(struct channel_call *call)
         forward->failed(forward, call->err == ERR_EXISTS ? KAFKA_ERROR_NONE : KAFKA_ERROR_REQUEST_TIMED_OUT);
         return;
     }
-    if (call->err == ERR_CANCELED || call->err == ERR_NO_MEMORY) { /* a client that is cut off asks another broker */
+    if (call->err == ERR_CANCELED) {
+        request_refuse(request, KAFKA_ERROR_BROKER_NOT_AVAILABLE,
+                       "this broker is stopping; closing the connection so that the client uses another broker");
+        return;
+    }
+    if (call->err == ERR_NO_MEMORY) {
         request_close(request);
         return;
     }
@@ -131,7 +136,8 @@ static void forward_done(struct channel_call *call)
     channel_call_decode(call, &response);
     struct slice body = forward_body(request, response.response_data);
     if (response.error_code == KAFKA_ERROR_UNSUPPORTED_VERSION) {
-        request_close(request);
+        request_refuse(request, KAFKA_ERROR_UNSUPPORTED_VERSION,
+                       "the active controller does not support this version of the request; closing the connection");
     } else if (response.error_code != KAFKA_ERROR_NONE || slice_is_null(body)) {
         forward->failed(forward, KAFKA_ERROR_UNKNOWN_SERVER_ERROR);
     } else {

@@ -170,8 +170,11 @@ void request_answer(struct request *request, const void *message)
         request->_answers(request, message);
     if (err == ERR_OK)
         request_done(request);
-    else
+    else if (err == ERR_NO_MEMORY || request->out.failed)
         request_close(request);
+    else
+        request_refuse(request, KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
+                       "the response cannot be encoded in this API version; closing the connection");
 }
 
 void request_answer_encoded(struct request *request, struct slice body, int16_t error)
