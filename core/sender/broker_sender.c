@@ -11,7 +11,8 @@ enum {
 struct broker_connection {
     struct list in_sender;
     struct node_link link;
-    bool is_closed;
+    bool has_departed; /* the broker is not registered any more */
+    bool is_closing, is_closed;
     struct broker_queue first; /* has the waiting items */
     struct list queues;        /* `first`, and one for each further request that was in flight at the same time */
     int queue_count;
@@ -21,6 +22,9 @@ struct broker_connection {
 #define BROKER_QUEUE_OF(it)      CONTAINER_OF(it, struct broker_queue, _in_connection)
 
 static void broker_connection_run(struct broker_connection *connection);
+static bool broker_connection_has_items(const struct broker_connection *connection);
+static void broker_connection_close(struct broker_connection *connection);
+static void broker_connection_free(struct broker_connection *connection, struct mem *mem);
 static void broker_queue_run(struct broker_queue *queue);
 static void broker_queue_responded(struct node_call *call);
 
@@ -28,7 +32,16 @@ static void broker_sender_run(struct io_hook *hook)
 {
     struct broker_sender *sender = CONTAINER_OF(hook, struct broker_sender, _hook);
     LIST_EACH(it, &sender->_list)
-    broker_connection_run(BROKER_CONNECTION_OF(it));
+    {
+        struct broker_connection *connection = BROKER_CONNECTION_OF(it);
+        broker_connection_run(connection);
+        if (!connection->has_departed || broker_connection_has_items(connection))
+            continue;
+        if (connection->is_closed)
+            broker_connection_free(connection, io_mem(sender->_io));
+        else
+            broker_connection_close(connection);
+    }
 }
 
 static void broker_queue_init(struct broker_queue *queue, struct broker_connection *connection,
@@ -85,6 +98,8 @@ static void broker_queue_run(struct broker_queue *queue)
         return;
     if (request == NULL) {
         sender->responded(queue, ERR_NO_MEMORY);
+        if (!list_empty(&queue->waiting)) /* no response will come that sends them */
+            io_at_turn_end(sender->_io, &sender->_hook);
         return;
     }
     queue->_is_in_flight = true;
@@ -103,7 +118,7 @@ static void broker_queue_responded(struct node_call *call)
     queue->_is_in_flight = false;
     queue->sender->responded(queue, call->err);
     ASSERT(list_empty(&queue->sent));
-    if (!list_empty(&queue->_connection->first.waiting))
+    if (!list_empty(&queue->_connection->first.waiting) || queue->_connection->has_departed)
         io_at_turn_end(queue->sender->_io, &queue->sender->_hook);
 }
 
@@ -155,7 +170,7 @@ int64_t broker_queue_round_trip_ms(const struct broker_queue *queue)
 static struct broker_connection *broker_connection_find(struct broker_sender *sender, int32_t node_id)
 {
     LIST_EACH(it, &sender->_list)
-    if (BROKER_CONNECTION_OF(it)->first.node_id == node_id)
+    if (BROKER_CONNECTION_OF(it)->first.node_id == node_id && !BROKER_CONNECTION_OF(it)->is_closing)
         return BROKER_CONNECTION_OF(it);
     return NULL;
 }
@@ -194,7 +209,15 @@ void broker_sender_apply(struct broker_sender *sender, const struct image *image
     if (sender->_is_stopping)
         return;
     LIST_EACH(it, &sender->_list)
-    broker_queue_set_target(&BROKER_CONNECTION_OF(it)->first, image);
+    {
+        struct broker_connection *connection = BROKER_CONNECTION_OF(it);
+        if (connection->is_closing)
+            continue;
+        broker_queue_set_target(&connection->first, image);
+        connection->has_departed = image_broker_by_id(image, connection->first.node_id) == NULL;
+        if (connection->has_departed)
+            io_at_turn_end(sender->_io, &sender->_hook);
+    }
 }
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
@@ -212,7 +235,26 @@ void broker_sender_init(struct broker_sender *sender, struct io *io, int32_t own
 
 static void broker_connection_closed(struct node_link *link)
 {
-    CONTAINER_OF(link, struct broker_connection, link)->is_closed = true;
+    struct broker_connection *connection = CONTAINER_OF(link, struct broker_connection, link);
+    connection->is_closed = true;
+    if (connection->has_departed)
+        io_at_turn_end(connection->first.sender->_io, &connection->first.sender->_hook);
+}
+
+static void broker_connection_close(struct broker_connection *connection)
+{
+    if (connection->is_closing)
+        return;
+    connection->is_closing = true;
+    node_link_close(&connection->link, broker_connection_closed);
+}
+
+static bool broker_connection_has_items(const struct broker_connection *connection)
+{
+    LIST_EACH(link, &connection->queues)
+    if (BROKER_QUEUE_OF(link)->_is_in_flight)
+        return true;
+    return !list_empty(&connection->first.waiting);
 }
 
 void broker_sender_stop(struct broker_sender *sender)
@@ -221,7 +263,7 @@ void broker_sender_stop(struct broker_sender *sender)
         return;
     sender->_is_stopping = true;
     LIST_EACH(it, &sender->_list)
-    node_link_close(&BROKER_CONNECTION_OF(it)->link, broker_connection_closed);
+    broker_connection_close(BROKER_CONNECTION_OF(it));
     if (!list_empty(&sender->_list))
         io_at_turn_end(sender->_io, &sender->_hook);
 }
@@ -230,10 +272,7 @@ bool broker_sender_is_idle(const struct broker_sender *sender)
 {
     for (const struct list *it = sender->_list.next; it != &sender->_list; it = it->next) {
         const struct broker_connection *connection = CONTAINER_OF(it, const struct broker_connection, in_sender);
-        if (!connection->is_closed || !list_empty(&connection->first.waiting))
-            return false;
-        LIST_EACH(link, &connection->queues)
-        if (BROKER_QUEUE_OF(link)->_is_in_flight)
+        if (!connection->is_closed || broker_connection_has_items(connection))
             return false;
     }
     return true;
@@ -241,6 +280,7 @@ bool broker_sender_is_idle(const struct broker_sender *sender)
 
 static void broker_connection_free(struct broker_connection *connection, struct mem *mem)
 {
+    list_remove(&connection->in_sender);
     node_link_fini(&connection->link);
     LIST_EACH(it, &connection->queues)
     {

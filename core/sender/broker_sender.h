@@ -11,8 +11,8 @@
  *
  * Invariants: an item is in `waiting` or `sent` of one queue until responded() takes it; responded() takes all of
  * `sent`. A node that sends nothing has no connection and no timer.
- * Core: one shard. Memory: io_mem of that shard, a few KiB for each broker that was ever addressed; items belong to
- * the user. Errors: those of core/peer/node_link.h; ERR_CANCELED when this node stops.
+ * Core: one shard. Memory: io_mem of that shard, a few KiB for each registered broker that was addressed; items
+ * belong to the user. Errors: those of core/peer/node_link.h; ERR_CANCELED when this node stops.
  */
 #ifndef RINGMAIN_CORE_SENDER_BROKER_SENDER_H
 #define RINGMAIN_CORE_SENDER_BROKER_SENDER_H

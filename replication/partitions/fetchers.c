@@ -65,11 +65,41 @@ static void leader_backoff_done(struct io_timer *timer)
 
 static void leader_send_fetch(struct io_hook *hook);
 
+static void leader_free(struct leader *leader)
+{
+    struct fetchers *fetchers = leader->fetchers;
+    list_remove(&leader->link);
+    io_hook_stop(&leader->hook);
+    io_timer_stop(fetchers->io, &leader->timer);
+    list_splice(&leader->due, &leader->settled);
+    LIST_EACH(at, &leader->due)
+    free_following(CONTAINER_OF(at, struct following, link));
+    node_link_fini(&leader->node);
+    arena_fini(&leader->asked);
+    arena_fini(&leader->answer);
+    arena_fini(&leader->nudged);
+    MEM_DELETE(fetchers->mem, leader);
+}
+
+/* Before each new leader is added, so that memory does not grow with the number of broker ids that were ever used. */
+static void fetchers_free_departed(struct fetchers *fetchers)
+{
+    const struct image *image = fetchers_image(fetchers);
+    LIST_EACH(link, &fetchers->leaders)
+    {
+        struct leader *leader = CONTAINER_OF(link, struct leader, link);
+        if (image != NULL && image_broker_by_id(image, leader->id) == NULL && list_empty(&leader->due) &&
+            list_empty(&leader->settled) && leader_is_idle(leader))
+            leader_free(leader);
+    }
+}
+
 static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
 {
     LIST_EACH(link, &fetchers->leaders)
     if (CONTAINER_OF(link, struct leader, link)->id == id)
         return CONTAINER_OF(link, struct leader, link);
+    fetchers_free_departed(fetchers);
     struct leader *leader = MEM_NEW(fetchers->mem, struct leader);
     if (leader == NULL)
         return NULL;
@@ -510,19 +540,7 @@ void fetchers_close(struct fetchers *fetchers)
     io_hook_stop(&fetchers->hook);
     io_check_stop(&fetchers->check);
     LIST_EACH(link, &fetchers->leaders)
-    {
-        struct leader *leader = CONTAINER_OF(link, struct leader, link);
-        io_hook_stop(&leader->hook);
-        io_timer_stop(fetchers->io, &leader->timer);
-        list_splice(&leader->due, &leader->settled);
-        LIST_EACH(at, &leader->due)
-        free_following(CONTAINER_OF(at, struct following, link));
-        node_link_fini(&leader->node);
-        arena_fini(&leader->asked);
-        arena_fini(&leader->answer);
-        arena_fini(&leader->nudged);
-        MEM_DELETE(fetchers->mem, leader);
-    }
+    leader_free(CONTAINER_OF(link, struct leader, link));
     map_fini(&fetchers->followings);
     MEM_DELETE(fetchers->mem, fetchers);
 }

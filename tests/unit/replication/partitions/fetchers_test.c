@@ -2,6 +2,7 @@
  * Method: a whole simulated broker, 1, that follows three partitions; their leader, 2, is a script. */
 #include "core/shard/shard_data.h"
 #include "net/broker/control.h"
+#include "replication/partitions/internal.h"
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_far.h"
 
@@ -364,6 +365,26 @@ static void what_retention_has_taken_is_told(void **state)
     assert_int_equal(partition_log_start(follower(0)), 1); /* fetchers_check has the rest: the next fetch names it */
 }
 
+static void the_fetcher_of_an_unregistered_broker_is_freed(void **state)
+{
+    struct broker *broker = handler.host.broker;
+    const struct fetchers *fetchers = broker->shards[partition_shard(topic.id, 0, broker->data_shards)].fetchers;
+    struct meta_record record;
+    lead(0, FAR);
+    pass(200);
+    lead(0, 1);
+    meta_record_init(&record, META_UNREGISTER_BROKER);
+    record.unregister_broker.broker_id = FAR;
+    record.unregister_broker.broker_epoch =
+        image_broker_by_id(metadata_latest(broker_control(broker)->control->metadata), FAR)->epoch;
+    handler_commit(&record);
+    sim_far_cut(&far);
+    pass(2000);
+    lead(0, NOBODY);
+    assert_int_equal(CONTAINER_OF(fetchers->leaders.next, struct leader, link)->id, NOBODY);
+    assert_ptr_equal(fetchers->leaders.next, fetchers->leaders.prev);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -379,6 +400,7 @@ int main(void)
         TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
         TEST(a_new_leader_is_asked_while_the_old_one_owes_its_end),
         TEST(what_retention_has_taken_is_told),
+        TEST(the_fetcher_of_an_unregistered_broker_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
