@@ -2,9 +2,19 @@
 
 #include "io/reactor/diag.h"
 
-enum { REGISTRATION_ARENA_BYTES = 1 << 20, REGISTRATION_SINCE = 15 /* metadata.version: 3.7-IV0 */ };
+enum {
+    REGISTRATION_ARENA_BYTES = 1 << 20,
+    REGISTRATION_SINCE = 15, /* metadata.version: 3.7-IV0 */
+    REGISTRATION_RETRY_MS = 1000,
+};
 
-/* The result shows in the next image. After an error the request is sent again with that image. */
+static void controller_registrar_retry(struct io_timer *timer)
+{
+    struct controller_registrar *registrar = CONTAINER_OF(timer, struct controller_registrar, _retry);
+    controller_registrar_apply(registrar, metadata_current(registrar->channel->node->metadata));
+}
+
+/* Success shows in the next image. */
 static void controller_registrar_responded(struct channel_call *call)
 {
     struct controller_registrar *registrar = CONTAINER_OF(call, struct controller_registrar, _call);
@@ -16,6 +26,17 @@ static void controller_registrar_responded(struct channel_call *call)
              "error=%s", kafka_error_name(response.error_code));
     arena_fini(&registrar->_arena);
     registrar->_is_in_flight = false;
+    if (registrar->channel->is_stopping || (call->err == ERR_OK && response.error_code == KAFKA_ERROR_NONE))
+        return;
+    struct io *io = registrar->channel->node->io;
+    registrar->_retry.fire = controller_registrar_retry;
+    if (io_timer_start(io, &registrar->_retry, io_now_ns(io) + REGISTRATION_RETRY_MS * INT64_C(1000000)) != ERR_OK)
+        MAYBE(false); /* the next image retries */
+}
+
+void controller_registrar_stop(struct controller_registrar *registrar)
+{
+    io_timer_stop(registrar->channel->node->io, &registrar->_retry);
 }
 
 void controller_registrar_apply(struct controller_registrar *registrar, const struct image *image)

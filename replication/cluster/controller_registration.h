@@ -14,10 +14,12 @@ struct controller_registrar {
     const struct controller_registration_request *request; /* NULL: this node has no controller listener */
     struct channel_call _call;
     struct arena _arena;
+    struct io_timer _retry;
     bool _is_in_flight;
 };
 
 /* There is a new image, or `request` was set. */
 void controller_registrar_apply(struct controller_registrar *registrar, const struct image *image);
+void controller_registrar_stop(struct controller_registrar *registrar); /* together with the channel */
 
 #endif

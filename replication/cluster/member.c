@@ -42,6 +42,8 @@ void cluster_member_stop(struct cluster_member *member)
     active_controller_stop(&member->active);
     acl_loader_stop(&member->acl_loader);
     token_expiry_stop(&member->token_expiry);
+    controller_registrar_stop(&member->registrar);
+    replica_dirs_stop(&member->replica_dirs);
     controller_channel_stop(&member->channel);
 }
 
@@ -56,6 +58,8 @@ void cluster_member_fini(struct cluster_member *member)
 {
     acl_loader_stop(&member->acl_loader);
     token_expiry_stop(&member->token_expiry);
+    controller_registrar_stop(&member->registrar);
+    replica_dirs_stop(&member->replica_dirs);
     controller_channel_fini(&member->channel);
     liveness_fini(&member->liveness);
     active_controller_fini(&member->active);

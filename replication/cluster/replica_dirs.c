@@ -6,7 +6,7 @@
 #include "core/shard/shard_data.h"
 #include "replication/cluster/lifecycle.h"
 
-enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 16 << 20 };
+enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 16 << 20, REPLICA_RETRY_MS = 1000 };
 
 struct replica_place {
     struct uuid topic_id;
@@ -20,6 +20,7 @@ struct replica_list {
     struct replica_dirs *dirs;
     struct replica_place *items; /* REPLICAS_MAX of them; NULL: nothing */
     int32_t count;
+    bool lacks_memory;
 };
 
 static void replica_dirs_listed(struct io_scatter *scatter);
@@ -67,7 +68,8 @@ static void replica_list_make(struct io_call *call)
             continue;
         if (list->items == NULL)
             list->items = mem_alloc(io_mem(call->io), REPLICAS_MAX * sizeof *list->items);
-        if (list->items == NULL)
+        list->lacks_memory = list->items == NULL;
+        if (list->lacks_memory)
             break;
         int dir = partition->log == NULL ? log_dirs_count(node->dirs) : partition->_dir;
         list->items[list->count++] =
@@ -98,6 +100,25 @@ static void replica_dirs_call_all(struct replica_dirs *dirs, void (*run)(struct 
     io_scatter_end(&dirs->_scatter, io);
 }
 
+static void replica_dirs_retry(struct io_timer *timer)
+{
+    replica_dirs_check(CONTAINER_OF(timer, struct replica_dirs, _retry));
+}
+
+static void replica_dirs_retry_later(struct replica_dirs *dirs)
+{
+    struct io *io = dirs->channel->node->io;
+    dirs->_retry.fire = replica_dirs_retry;
+    if (!dirs->channel->is_stopping &&
+        io_timer_start(io, &dirs->_retry, io_now_ns(io) + REPLICA_RETRY_MS * INT64_C(1000000)) != ERR_OK)
+        MAYBE(false); /* the next image retries */
+}
+
+void replica_dirs_stop(struct replica_dirs *dirs)
+{
+    io_timer_stop(dirs->channel->node->io, &dirs->_retry);
+}
+
 void replica_dirs_check(struct replica_dirs *dirs)
 {
     const struct cluster_node *node = dirs->channel->node;
@@ -108,8 +129,10 @@ void replica_dirs_check(struct replica_dirs *dirs)
     if (dirs->_is_wanted)
         return;
     dirs->_lists = mem_alloc_zero(io_mem(node->io), (size_t)node->shard_count * sizeof *dirs->_lists);
-    if (dirs->_lists == NULL)
+    if (dirs->_lists == NULL) {
+        replica_dirs_retry_later(dirs);
         return;
+    }
     for (int i = 0; i < node->shard_count; i++)
         dirs->_lists[i].dirs = dirs;
     arena_init(&dirs->_arena, io_mem(node->io), REPLICA_ARENA_BYTES);
@@ -131,10 +154,29 @@ static void replica_dirs_end(struct replica_dirs *dirs)
         replica_dirs_check(dirs);
 }
 
-/* The result shows in the next image, which is checked like any other. */
+static bool replica_dirs_were_accepted(const struct channel_call *call)
+{
+    struct assign_replicas_to_dirs_response response;
+    if (call->err != ERR_OK)
+        return false;
+    channel_call_decode(call, &response);
+    for (int32_t d = 0; d < response.directories.count; d++) {
+        const struct assign_replicas_to_dirs_response_directory_data *directory = &response.directories.items[d];
+        for (int32_t t = 0; t < directory->topics.count; t++)
+            for (int32_t p = 0; p < directory->topics.items[t].partitions.count; p++)
+                if (directory->topics.items[t].partitions.items[p].error_code != KAFKA_ERROR_NONE)
+                    return false;
+    }
+    return response.error_code == KAFKA_ERROR_NONE;
+}
+
+/* Success shows in the next image, which is checked like any other. */
 static void replica_dirs_responded(struct channel_call *call)
 {
-    replica_dirs_end(CONTAINER_OF(call, struct replica_dirs, _call));
+    struct replica_dirs *dirs = CONTAINER_OF(call, struct replica_dirs, _call);
+    if (!replica_dirs_were_accepted(call))
+        replica_dirs_retry_later(dirs);
+    replica_dirs_end(dirs);
 }
 
 static bool replica_dirs_add_place(struct replica_dirs *dirs, const struct replica_place *place)
@@ -196,6 +238,11 @@ static void replica_dirs_listed(struct io_scatter *scatter)
     struct replica_dirs *dirs = CONTAINER_OF(scatter, struct replica_dirs, _scatter);
     if (replica_dirs_make_request(dirs) == 0)
         dirs->_request.directories.count = 0;
+    bool lacks_memory = dirs->_arena.failed;
+    for (int i = 0; i < dirs->channel->node->shard_count; i++)
+        lacks_memory |= dirs->_lists[i].lacks_memory;
+    if (lacks_memory)
+        replica_dirs_retry_later(dirs);
     replica_dirs_call_all(dirs, replica_list_free, replica_dirs_freed);
 }
 

@@ -4,8 +4,8 @@
  *   an image is applied, or a replica has moved to another directory
  *      -> each data shard lists the replicas whose directory differs from the image's -> one request -> the next image
  *
- * Core: control shard; the lists are built on the data shards, in their memory. Memory: without it the check is
- * repeated with the next image. Rules: Kafka's AssignmentsManager.
+ * Core: control shard; the lists are built on the data shards, in their memory. Errors: after a refusal, and
+ * without memory, the check is repeated a second later. Rules: Kafka's AssignmentsManager.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_REPLICA_DIRS_H
 #define RINGMAIN_REPLICATION_CLUSTER_REPLICA_DIRS_H
@@ -25,11 +25,13 @@ struct replica_dirs {
     struct arena _arena;
     struct assign_replicas_to_dirs_request _request;
     struct channel_call _call;
+    struct io_timer _retry;
     bool _is_wanted; /* another image was applied during the check */
 };
 
 /* Every shard has applied another image. */
 void replica_dirs_check(struct replica_dirs *dirs);
+void replica_dirs_stop(struct replica_dirs *dirs); /* together with the channel */
 bool replica_dirs_is_idle(const struct replica_dirs *dirs);
 
 /* A data shard's message to the control shard; set `dirs` and zero the rest. */
