@@ -3,6 +3,8 @@
  *
  *   partition_call_roll -> the followers' waiting fetches are completed -> each sends its next fetch -> done()
  */
+#include "core/partition/leadership_check.h"
+
 #include "core/partition/lead.h"
 #include "core/partition/internal.h"
 #include "core/partition/stalled_followers.h"
@@ -56,4 +58,37 @@ void partition_fail_leadership_checks(struct partition *partition, int16_t error
 {
     while (!list_empty(&partition->_waiting.leadership_checks))
         roll_call_end(ROLL_CALL_OF(partition->_waiting.leadership_checks.next), error);
+}
+
+/* ---- with a time limit ------------------------------------------------------------------------------------------- */
+
+static void leadership_check_finish(struct io_timer *timer)
+{
+    struct leadership_check *check = CONTAINER_OF(timer, struct leadership_check, _timer);
+    list_remove(&check->_call._link);
+    check->done(check);
+}
+
+/* Called in the middle of a follower's fetch or a change of role, where the caller's continuation must not run. */
+static void leadership_check_ended(struct partition_roll_call *call)
+{
+    struct leadership_check *check = CONTAINER_OF(call, struct leadership_check, _call);
+    check->error = call->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS ? KAFKA_ERROR_NONE : call->error;
+    enum err err = io_timer_start(check->io, &check->_timer, io_now_ns(check->io));
+    ASSERT(err == ERR_OK); /* it is running, so moving it takes no memory */
+}
+
+bool leadership_check_start(struct partition *partition, struct leadership_check *check)
+{
+    struct io *io = partition_io(partition);
+    int64_t limit_ns = (int64_t)partition->_context->config->ringmain_session_timeout_ms * 1000000 / 2;
+    *check = (struct leadership_check){.done = check->done,
+                                       .error = KAFKA_ERROR_REQUEST_TIMED_OUT,
+                                       .io = io,
+                                       ._call.done = leadership_check_ended,
+                                       ._timer.fire = leadership_check_finish};
+    if (partition->replicas == NULL || io_timer_start(io, &check->_timer, io_now_ns(io) + limit_ns) != ERR_OK)
+        return false;
+    partition_call_roll(partition, &check->_call);
+    return true;
 }

@@ -31,12 +31,29 @@ static void liveness_wait(struct liveness *liveness, int64_t from_ns)
         liveness_conclude(liveness, false);
 }
 
+/* Heartbeats are T/10 apart, and a controller fences no broker that it has heard from within T/5. */
+static void liveness_extend(struct liveness *liveness, int64_t now_ns, int64_t heard_ns)
+{
+    int64_t session_ms = metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms;
+    int64_t until_ns = atomic_load(&liveness->_current_until_ns);
+    if (until_ns != 0 && now_ns > until_ns)
+        atomic_store(&liveness->_current_from_ns, now_ns + session_ms * 1000000);
+    atomic_store(&liveness->_current_until_ns, heard_ns + session_ms * 1000000 / 5);
+}
+
+bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns)
+{
+    int64_t until_ns = atomic_load(&liveness->_current_until_ns); /* first, because it is stored last */
+    return until_ns != 0 && (now_ns > until_ns || now_ns < atomic_load(&liveness->_current_from_ns));
+}
+
 /* A response from the controller in this process counts only while the other voters fetch from it. */
 void liveness_note_heartbeat(struct liveness *liveness)
 {
     int64_t followed_ms = quorum_majority_heard_ms(metadata_quorum(liveness->node->metadata));
     int64_t now_ns = io_now_ns(liveness_io(liveness)), heard_ns = followed_ms < 0 ? now_ns : followed_ms * 1000000;
     bool is_late = now_ns - heard_ns >= liveness_round_ns(liveness);
+    liveness_extend(liveness, now_ns, heard_ns);
     if (liveness->_is_stopped || (is_late && io_timer_running(&liveness->_timer)))
         return;
     liveness->_queried_count = 0;

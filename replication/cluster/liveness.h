@@ -4,8 +4,10 @@
  * the responses are late, this broker sends Metadata requests to other brokers, which answer them from memory. It is
  * isolated while it and the brokers that list it as alive are no majority.
  *
- * Core: control shard, except for liveness_is_isolated. Memory: that of broker_sender.h. Errors: a broker that cannot
- * be reached does not list this one.
+ * It also knows when the heartbeats had a gap in which this broker may have been fenced, as after a pause.
+ *
+ * Core: control shard, except for liveness_is_isolated and liveness_may_be_replaced. Memory: that of broker_sender.h.
+ * Errors: a broker that cannot be reached does not list this one.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_LIVENESS_H
 #define RINGMAIN_REPLICATION_CLUSTER_LIVENESS_H
@@ -28,12 +30,15 @@ struct liveness {
     int64_t _round_trip_ms;                 /* of the network, to the more distant brokers */
     bool _is_stopped;
     _Atomic(bool) _is_isolated;
+    _Atomic(int64_t) _current_from_ns, _current_until_ns; /* between them no gap is in doubt; 0: no heartbeat yet */
 };
 
 void liveness_init(struct liveness *liveness, const struct cluster_node *node);
 void liveness_apply(struct liveness *liveness, const struct image *image);
 void liveness_note_heartbeat(struct liveness *liveness);    /* a controller has responded to a heartbeat */
 bool liveness_is_isolated(const struct liveness *liveness); /* on any shard */
+/* On any shard: heartbeats are overdue, or were so recently that the image may not show the new leaders yet. */
+bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns);
 void liveness_stop(struct liveness *liveness);
 bool liveness_is_idle(const struct liveness *liveness);
 void liveness_fini(struct liveness *liveness);

@@ -1,6 +1,7 @@
 #include "net/broker/share/acquire.h"
 
 #include "core/wire/error.h"
+#include "net/broker/control.h"
 
 enum {
     NS_PER_MS = 1000000,
@@ -40,6 +41,30 @@ static bool acquire_end(struct share_acquire *acquire, int16_t error)
     return true;
 }
 
+static bool acquire_first_read(struct share_acquire *acquire, struct partition *log)
+{
+    return acquire_read(acquire, log, acquire->_read.isolation == PARTITION_READ_COMMITTED ? ABORTED_AT_FIRST : 0);
+}
+
+static void acquire_check_done(struct leadership_check *check)
+{
+    struct share_acquire *acquire = CONTAINER_OF(check, struct share_acquire, _check);
+    struct partition *log =
+        shard_data_find(acquire->_shard->shard->data, acquire->key.topic_id, acquire->key.partition);
+    if (check->error == KAFKA_ERROR_NONE ? acquire_first_read(acquire, log)
+                                         : acquire_end(acquire, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER))
+        acquire->done(acquire);
+}
+
+/* A replaced leader would deliver records that were accepted at its successor. False: there is no check. */
+static bool acquire_check(struct share_acquire *acquire, struct partition *log)
+{
+    const struct liveness *liveness = &broker_control(acquire->_shard->shard->broker)->control->member.liveness;
+    acquire->_check.done = acquire_check_done;
+    return !acquire->only_measures && liveness_may_be_replaced(liveness, io_now_ns(acquire_io(acquire))) &&
+           leadership_check_start(log, &acquire->_check);
+}
+
 bool share_acquire_start(struct share_shard *shard, struct share_acquire *acquire, struct share_acquired *result)
 {
     struct share_partition *partition = share_partition_get(shard, &acquire->key, result->_serial, &result->error);
@@ -67,7 +92,7 @@ bool share_acquire_start(struct share_shard *shard, struct share_acquire *acquir
         .last_fetched_epoch = -1,
         .replica_id = -1,
         .isolation = is_committed ? PARTITION_READ_COMMITTED : PARTITION_READ_UNCOMMITTED};
-    return acquire_read(acquire, log, is_committed ? ABORTED_AT_FIRST : 0);
+    return !acquire_check(acquire, log) && acquire_first_read(acquire, log);
 }
 
 /* ---- finding the bytes ------------------------------------------------------------------------------------------- */

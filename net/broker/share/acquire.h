@@ -12,6 +12,7 @@
 #ifndef RINGMAIN_NET_BROKER_SHARE_ACQUIRE_H
 #define RINGMAIN_NET_BROKER_SHARE_ACQUIRE_H
 
+#include "core/partition/leadership_check.h"
 #include "net/broker/share/partition.h"
 
 /* What one request knows of one share partition. Zero-initialise. */
@@ -40,6 +41,7 @@ struct share_acquire {
 
     struct share_shard *_shard;
     struct share_acquired *_result;
+    struct leadership_check _check;
     struct partition_read _read;
     int64_t _last_offset;
     struct share_log_batch *_batches;

@@ -6,6 +6,8 @@
 #include "net/handlers/data/fetch.h"
 
 #include "core/partition/lead.h"
+#include "core/partition/leadership_check.h"
+#include "core/wire/error.h"
 
 static bool fetch_slice_is_local(const struct fetch_slice *slice)
 {
@@ -150,6 +152,45 @@ static bool fetch_may_go_elsewhere(const struct fetch *fetch, const struct shard
            strcmp(selector, rack_aware) == 0;
 }
 
+struct fetch_range_check {
+    struct leadership_check base;
+    struct fetch_part *part;
+};
+
+static void fetch_check_range_done(struct leadership_check *base)
+{
+    struct fetch_range_check *check = CONTAINER_OF(base, struct fetch_range_check, base);
+    struct partition_read *read = &check->part->read;
+    if (base->error != KAFKA_ERROR_NONE)
+        read->error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    MEM_DELETE(io_mem(base->io), check);
+    fetch_part_read(read);
+}
+
+/* A consumer resets its position at OFFSET_OUT_OF_RANGE. But an offset beyond this log may have come from a newer
+ * leader, so only a confirmed leader returns that error, or a follower that the consumer knows to be one.
+ * False: fetch_part_read follows. */
+static bool fetch_check_range(struct fetch_part *part, struct partition *partition, bool may_be_redirected)
+{
+    struct partition_read *read = &part->read;
+    if (read->replica_id >= 0 || read->fetch_offset < partition_log_start(partition))
+        return true;
+    if (!partition->leads && !may_be_redirected && read->current_leader_epoch < 0)
+        read->error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    if (!partition->leads || partition->replicas == NULL)
+        return true;
+    struct mem *mem = io_mem(partition_io(partition));
+    struct fetch_range_check *check = MEM_NEW(mem, struct fetch_range_check);
+    if (check != NULL) {
+        *check = (struct fetch_range_check){.base.done = fetch_check_range_done, .part = part};
+        if (leadership_check_start(partition, &check->base))
+            return false;
+        MEM_DELETE(mem, check);
+    }
+    read->error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    return true;
+}
+
 static void fetch_slice_read(struct io_call *call)
 {
     struct fetch_slice *slice = CONTAINER_OF(call, struct fetch_slice, call);
@@ -166,6 +207,8 @@ static void fetch_slice_read(struct io_call *call)
                 partition_near_replica(partition, slice->fetch->message.rack_id, part->position.fetch_offset);
         part->read.done = fetch_part_read;
         bool is_answered = partition_read(partition, &part->read);
+        if (UNLIKELY(is_answered && part->read.error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE))
+            is_answered = fetch_check_range(part, partition, may_go);
         if (!is_answered)
             io_call_hold(call);
         part->rests = part->may_rest && is_answered && rest_lay(partition, &slice->fetch->rest_owner, &part->read);

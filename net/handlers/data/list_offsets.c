@@ -2,11 +2,13 @@
  */
 #include "core/partition/lead.h"
 #include "core/log/log_tiered.h"
+#include "core/partition/leadership_check.h"
 #include "core/partition/remote_log.h"
 #include "core/remote_read/remote_find.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
+#include "net/broker/control.h"
 #include "net/broker/on_partitions.h"
 
 #include <stdlib.h>
@@ -30,7 +32,10 @@ struct list_offsets_part {
     struct partition_append wait; /* for the device: who has just had an answer with acks=1 finds its record */
     struct io_timer patience;
     struct partition *partition; /* while it waits */
+    struct leadership_check check;
+    struct broker *broker;
     int16_t version;
+    bool was_checked;
     bool is_unsure; /* a new leader does not know yet how far its log is committed */
 };
 
@@ -108,6 +113,7 @@ static int16_t list_offsets_admit(struct request *request, struct asked_partitio
     const struct list_offsets_request *message = part->message;
     const partition_asked *asked = part->asked;
     list_offsets_part_of(&part->on)->version = request->header.version;
+    list_offsets_part_of(&part->on)->broker = request->shard->broker;
     if (message->isolation_level != PARTITION_READ_UNCOMMITTED && message->isolation_level != PARTITION_READ_COMMITTED)
         return KAFKA_ERROR_UNKNOWN_SERVER_ERROR; /* Kafka fails inside where the isolation level does not exist */
     if (asked->timestamp == AT_NAMED_TWICE)
@@ -247,6 +253,32 @@ static bool list_offsets_wait(struct list_offsets_part *part, struct partition *
     return false;
 }
 
+static void list_offsets_run(struct on_partition *on, struct partition *partition);
+
+/* After a time-out the local end offset is returned, because this broker may as well be the last one alive. */
+static void list_offsets_check_done(struct leadership_check *check)
+{
+    struct list_offsets_part *part = CONTAINER_OF(check, struct list_offsets_part, check);
+    struct on_partition *on = &part->base.on;
+    if (check->error == KAFKA_ERROR_NONE || check->error == KAFKA_ERROR_REQUEST_TIMED_OUT) {
+        list_offsets_run(on, shard_data_find(broker_shard(part->broker, check->io)->data, on->topic_id, on->index));
+        return;
+    }
+    ((partition_answer *)part->base.answer)->error_code = check->error;
+    on_partition_done(on);
+}
+
+/* A replaced leader's end offset is below records that its successor has acknowledged. False: there is no check. */
+static bool list_offsets_check(struct list_offsets_part *part, struct partition *partition)
+{
+    const struct liveness *liveness = &broker_control(part->broker)->control->member.liveness;
+    if (part->was_checked || !liveness_may_be_replaced(liveness, io_now_ns(partition_io(partition))))
+        return false;
+    part->was_checked = true;
+    part->check.done = list_offsets_check_done;
+    return leadership_check_start(partition, &part->check);
+}
+
 static void list_offsets_run(struct on_partition *on, struct partition *partition)
 {
     struct list_offsets_part *part = list_offsets_part_of(on);
@@ -261,6 +293,8 @@ static void list_offsets_run(struct on_partition *on, struct partition *partitio
     }
     bool is_replica = message->replica_id >= 0 && partition->replicas != NULL;
     bool asks_for_end = asked->timestamp >= AT_LATEST || asked->timestamp == AT_MAX_TIMESTAMP;
+    if (asks_for_end && !is_replica && list_offsets_check(part, partition))
+        return;
     part->is_unsure = !is_replica && !partition_knows_its_end(partition);
     if (!asks_for_end || !list_offsets_wait(part, partition))
         list_offsets_look(part, partition);
