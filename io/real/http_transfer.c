@@ -311,8 +311,11 @@ int64_t http_transfer_poll(struct http_transfer *transfer, int64_t now_ns)
         return now_ns;
     }
     int64_t deadline_ns = transfer->progress_ns + transfer->request.stall_ms * 1000000;
+    /* libcurl 7.88 sets no timer when it gives an address up, and tries the next one only when it is called again. */
+    int64_t connect_poll_ns = now_ns + HTTP_SECOND_NS / 10;
+    bool may_be_connecting = transfer->sent_bytes == 0 && transfer->response.status == 0;
     if (now_ns < deadline_ns)
-        return deadline_ns;
+        return may_be_connecting && connect_poll_ns < deadline_ns ? connect_poll_ns : deadline_ns;
     char why[IO_HTTP_WHY_SIZE];
     snprintf(why, sizeof why, "no response for %lld ms", (long long)transfer->request.stall_ms);
     http_transfer_fail(transfer, ERR_TIMEOUT, why);
