@@ -108,7 +108,7 @@ void bucket_end_round(struct bucket *bucket, enum err err, const char *why)
         bucket_begin_round_in(bucket, retries && bucket->retry_ms < interval_ms ? bucket->retry_ms : interval_ms);
 }
 
-static void bucket_accept(struct bucket *bucket)
+void bucket_accept(struct bucket *bucket)
 {
     bucket->claim.waiting_since_ns = 0;
     bucket_set_owner(bucket, TIERING_UNBLOCKED);
@@ -181,7 +181,7 @@ static void bucket_owner_done(struct s3_request *request)
     else if (!uuid_equal(owner.id, bucket->id))
         bucket_refuse(bucket, owner.cluster_id);
     else
-        bucket_accept(bucket);
+        bucket_claim_confirm(bucket);
 }
 
 static void bucket_begin_round(struct io_timer *timer)

@@ -2,7 +2,9 @@
  *
  *   each data shard: take samples of the listed segments --> some: GET their manifests until one exists
  *                                                        '-> none: compare the settings with the other brokers'
- */
+ *
+ * A broker whose settings are not those of the majority may find the owner object in an old copy of the bucket, so it
+ * also has to find the newest segment. */
 #include "core/partition/context.h"
 #include "core/partition/remote_log.h"
 #include "core/shard/shard_data.h"
@@ -18,11 +20,26 @@ enum {
 static void claim_sample(struct io_timer *timer);
 static void claim_probe(struct bucket *bucket);
 
-void bucket_claim_start(struct bucket *bucket)
+static void claim_begin(struct bucket *bucket)
 {
     bucket->claim.poll_count = 0;
     bucket->claim.timer.fire = claim_sample;
     claim_sample(&bucket->claim.timer);
+}
+
+void bucket_claim_start(struct bucket *bucket)
+{
+    bucket->claim.has_owner = false;
+    claim_begin(bucket);
+}
+
+void bucket_claim_confirm(struct bucket *bucket)
+{
+    bucket->claim.has_owner = true;
+    if (bucket_location_may_claim(bucket->image, bucket->location))
+        bucket_accept(bucket);
+    else
+        claim_begin(bucket);
 }
 
 /* ---- on a data shard ---- */
@@ -44,9 +61,14 @@ static void claim_add_newest_and_oldest(struct bucket *bucket, const struct cata
         last--;
     while (first < last && log->segments[first]->state != CATALOG_COPY_FINISHED)
         first++;
-    if (last >= 0)
-        claim_add_sample(bucket, log, log->segments[last]);
-    if (first < last)
+    if (last < 0 || (bucket->claim.has_owner && log->segments[last]->started_ms < bucket->claim.newest_ms))
+        return;
+    if (bucket->claim.has_owner) { /* only the newest of all counts */
+        bucket->claim.newest_ms = log->segments[last]->started_ms;
+        bucket->claim.key_count = 0;
+    }
+    claim_add_sample(bucket, log, log->segments[last]);
+    if (first < last && !bucket->claim.has_owner)
         claim_add_sample(bucket, log, log->segments[first]);
 }
 
@@ -99,6 +121,8 @@ static void claim_sample_done(struct io_call *call)
         bucket_call_start(bucket, claim->shard, call);
     else if (claim->key_count > 0)
         claim_probe(bucket);
+    else if (claim->has_owner && (claim->is_complete || bucket->is_owner))
+        bucket_accept(bucket);
     else if (claim->is_complete)
         claim_without_segments(bucket);
     else if (bucket->is_due || ++claim->poll_count > CLAIM_POLLS_MAX ||
@@ -112,6 +136,7 @@ static void claim_sample(struct io_timer *timer)
     struct bucket_claim *claim = &bucket->claim;
     claim->shard = claim->key_count = 0;
     claim->is_complete = true;
+    claim->newest_ms = INT64_MIN;
     claim->call = (struct io_call){.run = claim_sample_here, .back = claim_sample_done};
     bucket_call_start(bucket, claim->shard, &claim->call);
 }
@@ -119,12 +144,16 @@ static void claim_sample(struct io_timer *timer)
 static void claim_probe_done(struct s3_request *request)
 {
     struct bucket *bucket = CONTAINER_OF(request, struct bucket, request);
-    if (request->err == ERR_OK)
+    if (request->err == ERR_OK && bucket->claim.has_owner)
+        bucket_accept(bucket);
+    else if (request->err == ERR_OK)
         bucket_put_owner(bucket);
     else if (request->err != ERR_NOT_FOUND)
         bucket_end_round(bucket, request->err, request->why);
     else if (bucket->claim.key_count > 0)
         claim_probe(bucket);
+    else if (bucket->claim.has_owner)
+        bucket_refuse_location(bucket, "lacks the newest remote segment, and other brokers have other settings");
     else
         bucket_refuse_location(bucket, "has neither the owner object nor this cluster's remote segments");
 }

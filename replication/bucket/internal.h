@@ -31,6 +31,8 @@ struct bucket_claim {
     struct io_call call;
     int shard, poll_count;
     bool is_complete; /* the shards have read all of __remote_log_metadata */
+    bool has_owner;
+    int64_t newest_ms; /* of the sample, if it has an owner */
     int key_count;
     char keys[BUCKET_SAMPLES_MAX][OBJECT_KEY_SIZE]; /* manifests of listed segments */
     int64_t waiting_since_ns;                       /* for another broker's claim; 0: it is not waiting */
@@ -96,8 +98,10 @@ enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64
 void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call);
 bool bucket_call_end(struct bucket *bucket) MUST_CHECK;
 void bucket_end_round(struct bucket *bucket, enum err err, const char *why);
-/* These three end the round. The finding continues a sentence about this broker's prefix. */
-void bucket_claim_start(struct bucket *bucket);
+/* These five end the round. The finding continues a sentence about this broker's prefix. */
+void bucket_claim_start(struct bucket *bucket);   /* there is no owner object */
+void bucket_claim_confirm(struct bucket *bucket); /* it names this cluster */
+void bucket_accept(struct bucket *bucket);
 void bucket_put_owner(struct bucket *bucket);
 void bucket_refuse_location(struct bucket *bucket, const char *finding);
 /* `own` is this broker's location. */
