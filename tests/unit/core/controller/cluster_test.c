@@ -109,6 +109,18 @@ static void whoever_comes_back_leads_where_the_cluster_allows_it(void **state)
     }
 }
 
+static void the_list_of_remote_segments_gets_no_unclean_leader(void **state)
+{
+    struct cluster *cluster = *state;
+    create(cluster, "__remote_log_metadata", (int32_t[]){1, 2}, 2);
+    fence(cluster, 2);
+    restart_uncleanly(cluster, 2, 2);
+    fence(cluster, 1);
+    set_for_all(cluster, "unclean.leader.election.enable", "true");
+    unfence(cluster, 2);
+    assert_int_equal(first_partition(cluster, "__remote_log_metadata")->leader, -1);
+}
+
 /* Kafka elects the last leader here. Ringmain compares the logs first (recovery_test.c). */
 static void after_unclean_restarts_nobody_leads_before_the_logs_are_compared(void **state)
 {
@@ -597,6 +609,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(who_left_last_may_lead_again),
         CLUSTER_TEST(whoever_comes_back_leads_where_the_cluster_allows_it),
+        CLUSTER_TEST(the_list_of_remote_segments_gets_no_unclean_leader),
         CLUSTER_TEST(after_unclean_restarts_nobody_leads_before_the_logs_are_compared),
         CLUSTER_TEST(a_clean_restart_keeps_a_replica_eligible),
         CLUSTER_TEST(a_second_process_with_the_same_id_is_refused),

@@ -1,0 +1,122 @@
+"""Tiered records survive a broker with a wrong prefix or endpoint, full disks, and a store address that does not respond."""
+
+from __future__ import annotations
+
+import http.server
+import os
+import socket
+import subprocess
+import threading
+
+from tests.cluster.tier_bucket import PATIENCE, SETTINGS, TIERED, differences, fill, numbers_of, require, status_of, wait_for_upload
+from tests.cluster.tiered_reads import first_segment
+from tests.harness.minio import Minio
+from tests.harness.nodes import Cluster, Node
+from tests.harness.scenario import Need, Tier, scenario
+
+ALL_REMOTE = (*TIERED, "--config", "local.retention.bytes=1")
+FAST = SETTINGS | {"log.segment.delete.delay.ms": "0"}
+
+
+def wait_for_refusal(cluster: Cluster, node: Node, finding: str) -> int:
+    """The exit code of `tier status`."""
+    require(lambda: finding in cluster.run("tier", "status").stdout and finding in node.log(), f"node {node.id} reports that it {finding}")
+    return cluster.run("tier", "status").returncode
+
+
+def restart_with(node: Node, settings: dict[str, str]) -> None:
+    node.stop()
+    node.settings = settings
+    node.start()
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rb,Rb,Rbc", settings=FAST, start=False)
+def the_first_uploader_writes_nothing_under_a_mistyped_prefix(cluster: Cluster) -> list[str]:
+    wrong = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        wrong.settings = {"ringmain.tier.url": "s3://bucket/kafka/mistyped"}
+        cluster.start()
+        cluster.assign("orders", [1, 2, 3], *ALL_REMOTE)
+        fill(cluster, "orders", range(4))
+        require(lambda: store.keys("ringmain/owner"), "another broker has claimed the right prefix")
+        code, starts = wait_for_refusal(cluster, wrong, "is not that of most brokers"), [first_segment(node, "orders") for node in cluster.nodes]
+        restart_with(wrong, {})
+        require(lambda: all(first_segment(node, "orders") == 3 for node in cluster.nodes), "all replicas have deleted the uploaded segments")
+        return differences({
+            "the exit code": (1, code),
+            "the local starts before the correction": ([0, 0, 0], starts),
+            "objects under the mistyped prefix": ([], store.keys("mistyped")),
+            "records": ([0, 1, 2, 3], numbers_of(cluster, "orders")),
+        })  # fmt: skip
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rb,Rb,Rbc", settings=FAST, start=False)
+def a_broker_writes_nothing_to_an_empty_store_or_an_old_copy(cluster: Cluster) -> list[str]:
+    wrong = cluster.node(1)
+    (cluster.folder / "other").mkdir()
+    with Minio(cluster.folder) as store, Minio(cluster.folder / "other") as other:
+        store.configure(cluster)
+        wrong.settings = {"ringmain.tier.endpoint": other.endpoint}
+        cluster.start()
+        cluster.assign("orders", [1], *ALL_REMOTE)
+        fill(cluster, "orders", range(3))
+        codes, objects = [wait_for_refusal(cluster, wrong, "has no owner object")], other.keys()
+        wrong.stop()
+        cluster.assign("payments", [2], *ALL_REMOTE)
+        fill(cluster, "payments", range(2))
+        require(lambda: len(store.keys("payments")) == 3, "the other brokers upload")
+        other.put(store.prefix + "ringmain/owner", store.get(store.prefix + "ringmain/owner"))
+        wrong.start()
+        codes.append(wait_for_refusal(cluster, wrong, "lacks the newest remote segment"))
+        restart_with(wrong, {"ringmain.tier.endpoint": f"http://localhost:{store.port}"})  # the same store
+        wait_for_upload(cluster, "orders", 2)
+        return differences({"exit codes": ([1, 1], codes), "objects in the other store": ((0, 1), (len(objects), len(other.keys())))})
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rb,Rb,Rc", settings=FAST, start=False)
+def uploads_continue_while_a_followers_disk_is_full(cluster: Cluster) -> list[str]:
+    """The follower's disk is full from the start, and __remote_log_metadata needs both replicas."""
+    leader, follower, _ = cluster.nodes
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        follower.settings = {"ringmain.disk.reserve.bytes": str(1 << 60)}
+        cluster.start()
+        cluster.assign("__remote_log_metadata", [leader.id, follower.id], "--config", "min.insync.replicas=2")
+        cluster.assign("orders", [leader.id], *ALL_REMOTE)
+        fill(cluster, "orders", range(4))
+        require(lambda: status_of(cluster, "orders").get("local_start_offset") == 3, "the local segments are deleted")
+        return differences({"the follower's disk is full": (True, "a log directory is full" in follower.log())})
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rb,Rb,Ac", settings=FAST, start=False)
+def kafkas_controller_stores_the_brokers_prefixes(cluster: Cluster) -> list[str]:
+    with Minio(cluster.folder) as store:
+        for node, name in zip(cluster.nodes, ("one", "two"), strict=False):
+            node.settings = store.settings() | {"ringmain.tier.url": f"s3://bucket/kafka/{name}"}
+        cluster.start()
+        cluster.assign("__remote_log_metadata", [1])
+        code = wait_for_refusal(cluster, cluster.node(1), "has no owner object")
+        return differences({"the exit code": (1, code), "objects": ([], store.keys())})
+
+
+@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="")
+def the_second_address_of_a_store_is_tried_if_the_first_is_silent(cluster: Cluster) -> list[str]:
+    hosts, options = cluster.folder / "hosts", cluster.folder / "host.conf"
+    hosts.write_text("127.0.0.2 store.test\n127.0.0.3 store.test\n")
+    options.write_text("multi on\n")
+    script = 'mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/host.conf && shift && exec "$@"'
+    environment = {"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key", "AWS_EC2_METADATA_DISABLED": "true"}
+
+    def run(*words: str) -> str:
+        command = ["unshare", "-m", "sh", "-c", script, str(hosts), str(options), *words]
+        return subprocess.run(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE).stdout
+
+    silent, live = (line.split()[0] for line in run("getent", "ahosts", "store.test").splitlines() if "STREAM" in line)
+    server = http.server.ThreadingHTTPServer((live, 0), http.server.BaseHTTPRequestHandler)  # it responds with status 501
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    address = (silent, server.server_port)
+    with socket.create_server(address, backlog=0), socket.create_connection(address):  # Linux drops further SYNs
+        output = run(cluster.binary, "tier", "test", "--override", "ringmain.tier.url=s3://bucket", "--override", f"ringmain.tier.endpoint=http://store.test:{address[1]}")
+    server.shutdown()
+    return [] if "HTTP status 501" in output else [output]
