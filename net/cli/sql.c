@@ -155,6 +155,7 @@ static int sql_run(struct cli *cli, struct sql_arguments *given, struct sql_cons
 
 static const char sql_examples[] =
     "  ringmain sql                            # a shell; without a terminal, statements are read from the input\n"
+    "  ringmain sql 'DESCRIBE orders'          # the fields and types of recent records\n"
     "  ringmain sql 'SELECT * FROM orders ORDER BY timestamp DESC LIMIT 10'\n"
     "  ringmain sql \"SELECT value->>'city' AS city, count(*) FROM orders WHERE timestamp > ago('1h') GROUP BY city\"\n"
     "  ringmain sql \"SELECT * FROM orders WHERE value->>'amount' > 100 EMIT CHANGES\"\n"

@@ -11,6 +11,7 @@ static const char sql_shell_help[] =
     "End a statement with a semicolon. Tab completes, Ctrl-R searches the history, Ctrl-C cancels and Ctrl-D exits.\n"
     "\n"
     "  SHOW TOPICS;\n"
+    "  DESCRIBE orders;\n"
     "  SELECT * FROM orders ORDER BY timestamp DESC LIMIT 10;\n"
     "  SELECT value->>'city' AS city, count(*) FROM orders WHERE timestamp > ago('1h') GROUP BY city;\n"
     "  SELECT * FROM latest('customers') WHERE key = '42';\n"
@@ -20,7 +21,8 @@ static const char sql_shell_help[] =
     "Columns:    partition, offset, timestamp, key, value, headers\n"
     "By name:    topic, raw_key, raw_value, size, producer_id, aborted, schema_id, error\n"
     "Tables:     every topic, topic('Name'), latest('name'), kafka.topics, kafka.partitions, kafka.lag\n"
-    "Functions:  SQLite's, and ts('2026-09-21 10:00'), ago('15m'), iso(timestamp), header(headers, 'name'), REGEXP\n"
+    "Functions:  SQLite's, and ts('2026-09-21 10:00'), ago('15m'), iso(timestamp), header(headers, 'name'), REGEXP,\n"
+    "            as_integer(raw_key), as_real(raw_key)\n"
     "Commands:   .help, .format table|json|csv, .quit\n";
 
 struct sql_shell {

@@ -1,6 +1,7 @@
 #include "net/sql/bounds.h"
 
 #include "io/base/hash.h"
+#include "net/sql/source.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -8,6 +9,8 @@
 
 /* Offsets of an IN list that are closer than this share a range. The distance grows until the ranges are few enough. */
 enum { SQL_SPAN_GAP = 256, SQL_SPANS_MAX = 256 };
+/* The first offsets after a time may be transaction markers. */
+enum { SQL_PROBE_OFFSETS = 16 };
 
 static int64_t sql_min(int64_t a, int64_t b)
 {
@@ -228,6 +231,40 @@ bool sql_ranges_find_time(struct sql_query *query, const struct sql_topic *topic
     return is_found;
 }
 
+/* The topic has LogAppendTime now, but older batches keep their producers' timestamps, which may be in any order. So a
+ * range ends near offsets[i] only if a record there is beyond the bound and has the time of its append. */
+static bool sql_ranges_end_at_append_time(struct sql_query *query, struct sql_topic *topic, int64_t high_ms,
+                                          const int64_t *offsets, struct arena *arena, struct sql_ranges *ranges)
+{
+    struct sql_totals *totals = &query->session->totals;
+    struct sql_ranges probes = {.items = ARENA_ARRAY(arena, struct sql_range, (size_t)ranges->count)};
+    int64_t *ends = ARENA_ARRAY(arena, int64_t, (size_t)topic->partition_count), record_count = totals->record_count;
+    struct sql_source source;
+    struct sql_record record;
+    enum sql_step step;
+    if (arena->failed)
+        return sql_fail_memory(query);
+    for (int i = 0; i < ranges->count; i++) {
+        const struct sql_range *range = &ranges->items[i];
+        ends[range->partition] = range->end_offset;
+        probes.items[probes.count++] = (struct sql_range){range->partition, offsets[i],
+                                                          sql_min(offsets[i] + SQL_PROBE_OFFSETS, range->end_offset)};
+    }
+    sql_ranges_drop_empty(&probes);
+    sql_source_init(&source, query);
+    source.skips_bad_batches = true;
+    sql_source_begin(&source, topic, probes);
+    while ((step = sql_source_next(&source, &record)) == SQL_STEP_ROW)
+        if (record.data.has_append_time && record.data.timestamp > high_ms)
+            ends[record.partition] = sql_min(ends[record.partition], record.data.offset);
+    sql_source_fini(&source);
+    totals->record_count = record_count;
+    for (int i = 0; i < ranges->count; i++)
+        ranges->items[i].end_offset = ends[ranges->items[i].partition];
+    sql_ranges_drop_empty(ranges);
+    return step == SQL_STEP_END;
+}
+
 static bool sql_ranges_limit_time(struct sql_query *query, struct sql_topic *topic, const struct sql_set *time,
                                   struct arena *arena, struct sql_ranges *ranges)
 {
@@ -250,6 +287,8 @@ static bool sql_ranges_limit_time(struct sql_query *query, struct sql_topic *top
         return true;
     if (!sql_ranges_find_time(query, topic, ranges, time->high + 1 + sql_max(disorder_ms, 0), offsets))
         return false;
+    if (disorder_ms < 0)
+        return sql_ranges_end_at_append_time(query, topic, time->high, offsets, arena, ranges);
     for (int i = 0; i < ranges->count; i++)
         ranges->items[i].end_offset = offsets[i];
     sql_ranges_drop_empty(ranges);

@@ -2,7 +2,7 @@
  *
  * Invariant: the ranges contain every record that satisfies the predicates. They may contain more, because SQLite
  * checks each predicate again. A lower time bound is exact through ListOffsets. An upper one ends a range only if the
- * timestamps are known to be ordered: with LogAppendTime, or within --max-disorder.
+ * timestamps are known to be ordered: from a batch with LogAppendTime on, or within --max-disorder.
  * Memory: the arena given.
  */
 #ifndef RINGMAIN_NET_SQL_BOUNDS_H

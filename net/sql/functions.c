@@ -178,8 +178,12 @@ static void sql_function_ago(sqlite3_context *context, int count, sqlite3_value 
 static void sql_function_iso(sqlite3_context *context, int count, sqlite3_value **arguments)
 {
     char text[SQL_TIME_TEXT_SIZE];
+    struct slice given;
     int type = sqlite.value_numeric_type(arguments[0]);
-    if ((type == SQLITE_INTEGER || type == SQLITE_FLOAT) && sql_format_time(sqlite.value_int64(arguments[0]), text))
+    int64_t time_ms = sqlite.value_int64(arguments[0]);
+    bool is_time = type == SQLITE_INTEGER || type == SQLITE_FLOAT ||
+                   (sql_function_text(context, arguments[0], &given) && sql_parse_time(given, &time_ms));
+    if (is_time && sql_format_time(time_ms, text))
         sql_value_return(context, &(struct sql_value){.type = SQL_TEXT, .bytes = slice_from_string(text)});
 }
 

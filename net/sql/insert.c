@@ -1,5 +1,6 @@
 #include "net/sql/insert.h"
 
+#include "core/wire/batch.h"
 #include "core/wire/error.h"
 #include "net/client/sender.h"
 #include "net/sql/format.h"
@@ -209,9 +210,18 @@ static struct slice sql_insert_object(struct sql_insert *insert, const struct sq
     const struct sql_query *query = insert->query;
     json_writer_reset(&insert->value);
     json_write_open(&insert->value, '{');
-    for (int i = 0; i < query->column_count; i++)
-        if (sql_insert_is_member(insert, i))
-            sql_write_member(&insert->value, &query->columns[i], &values[i]);
+    for (int i = 0; i < query->column_count; i++) {
+        struct sql_column column = query->columns[i];
+        struct sql_value value = values[i];
+        if (!sql_insert_is_member(insert, i))
+            continue;
+        column.is_json |= query->json_columns[i] >= 0;
+        if (query->json_columns[i] > i &&
+            !sql_value_from(sqlite.column_value(query->prepared, query->json_columns[i]), &value))
+            insert->value.failed = true;
+        else
+            sql_write_member(&insert->value, &column, &value);
+    }
     json_write_close(&insert->value, '}');
     return json_writer_text(&insert->value);
 }
@@ -235,6 +245,38 @@ static bool sql_insert_partition(struct sql_insert *insert, const struct sql_val
                         (long long)query->session->totals.row_count, count - 1);
     *partition = (int32_t)wanted.integer;
     return true;
+}
+
+/* Encoded bytes are a blob in a statement with a schema registry. Without one, `key` and `value` are those bytes. */
+static bool sql_insert_is_converted(const struct sql_insert *insert, const struct sql_value *values, enum sql_role role)
+{
+    const struct sql_query *query = insert->query;
+    enum sql_type type = sql_insert_column(insert, values, role).type;
+    if (query->topic_count == 0)
+        return false;
+    return insert->columns[role] < 0 || (query->options->registry != NULL && type != SQL_BLOB && type != SQL_NULL);
+}
+
+/* A header that names the schema of a key or value no longer applies once that has been decoded or replaced. */
+static void sql_insert_drop_schema_headers(struct sql_insert *insert, const struct sql_value *values, int32_t *count)
+{
+    bool drops_key = sql_insert_is_converted(insert, values, SQL_ROLE_KEY);
+    bool drops_value = sql_insert_is_converted(insert, values, SQL_ROLE_VALUE);
+    struct slice rest = json_writer_text(&insert->headers), name, value;
+    size_t length = 0;
+    if (!drops_key && !drops_value)
+        return;
+    for (const uint8_t *start = rest.data; rest.length > 0 && batch_next_header(&rest, &name, &value);
+         start = rest.data) {
+        if ((drops_key && slice_equal_string(name, "__key_schema_id")) ||
+            (drops_value && slice_equal_string(name, "__value_schema_id"))) {
+            (*count)--;
+            continue;
+        }
+        memmove(insert->headers.data + length, start, (size_t)(rest.data - start));
+        length += (size_t)(rest.data - start);
+    }
+    insert->headers.length = length;
 }
 
 bool sql_insert_row(struct sql_insert *insert, const struct sql_value *values)
@@ -261,6 +303,7 @@ bool sql_insert_row(struct sql_insert *insert, const struct sql_value *values)
                         (long long)record.number);
     if (insert->headers.failed || insert->value.failed)
         return sql_fail_memory(query);
+    sql_insert_drop_schema_headers(insert, values, &record.header_count);
     record.headers = json_writer_text(&insert->headers);
     insert->has_uncommitted = true;
     return sql_insert_partition(insert, values, record.key, &partition) &&

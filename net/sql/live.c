@@ -3,11 +3,68 @@
 #include "core/wire/error.h"
 #include "net/client/group_client.h"
 #include "net/sql/insert.h"
+#include "net/sql/keys.h"
 #include "net/sql/prepare.h"
 
 #include <stdlib.h>
 
 enum { SQL_METADATA_INTERVAL_MS = 250, SQL_COMMIT_INTERVAL_MS = 100, SQL_COMMIT_MAX_AGE_MS = 600000 };
+
+#define SQL_POSITION_NAMES "offset rowoffset timestamp rowtime"
+
+static bool sql_is_constant(const struct sql_syntax *syntax, const struct sql_node *node)
+{
+    for (int at = node->first; at < node->end; at++)
+        if (sql_token_is_name(&syntax->tokens, at) && !sql_token_is(&syntax->tokens, at + 1, "(") &&
+            !sql_token_is(&syntax->tokens, at, "CASE WHEN THEN ELSE END partition rowpartition"))
+            return false;
+    return true;
+}
+
+static bool sql_is_lower_bound(const struct sql_syntax *syntax, const struct sql_node *position)
+{
+    const struct sql_node *side = position;
+    while (side->parent != NULL && side->parent->kind == SQL_NODE_GROUP)
+        side = side->parent;
+    const struct sql_node *whole = side->parent;
+    if (whole == NULL || whole->child->sibling == NULL || sql_token_is(&syntax->tokens, whole->word - 1, "NOT"))
+        return false;
+    bool is_left = whole->child == side;
+    return sql_token_is(&syntax->tokens, whole->word, is_left ? "> >= = == IN BETWEEN" : "< <= = ==") &&
+           sql_is_constant(syntax, is_left ? side->sibling : whole->child);
+}
+
+enum sql_start_clause sql_start_clause_of(const struct sql_syntax *syntax)
+{
+    enum sql_start_clause clause = SQL_START_UNMENTIONED;
+    bool has_where = sql_token_find(&syntax->tokens, "WHERE") >= 0;
+    for (const struct sql_node *node = syntax->nodes; node != NULL; node = node->next) {
+        if (!sql_node_is(syntax, node, SQL_NODE_NAME, SQL_POSITION_NAMES))
+            continue;
+        bool is_in_where = sql_token_is(&syntax->tokens, node->clause, "WHERE");
+        if (is_in_where && sql_is_lower_bound(syntax, node))
+            return SQL_START_BOUNDED;
+        if (is_in_where || (has_where && sql_token_is(&syntax->tokens, node->end, "AS")))
+            clause = SQL_START_MENTIONED;
+    }
+    return clause;
+}
+
+static bool sql_bounds_have_start(const struct sql_bounds *bounds)
+{
+    return bounds->offset.low > INT64_MIN || bounds->time.low > INT64_MIN;
+}
+
+static void sql_live_report_start(struct sql_live *live)
+{
+    struct sql_query *query = live->query;
+    if (sql_bounds_have_start(live->bounds) || query->start_clause == SQL_START_UNMENTIONED)
+        return;
+    sql_notice(query,
+               "The query starts at the %s of the topic, because no term of WHERE is a plain lower bound. To choose "
+               "the start, add one such as AND offset >= 100.",
+               query->start_clause == SQL_START_BOUNDED ? "beginning" : "end");
+}
 
 bool sql_live_find_starts(struct sql_query *query, struct sql_topic *topic, const struct sql_bounds *bounds,
                           struct sql_ranges *starts)
@@ -25,7 +82,7 @@ bool sql_live_find_starts(struct sql_query *query, struct sql_topic *topic, cons
         }
     if (!sql_topic_find_ends(query, topic, items, (size_t)starts->count))
         return false;
-    bool has_start = bounds->offset.low > INT64_MIN || bounds->time.low > INT64_MIN;
+    bool has_start = sql_bounds_have_start(bounds) || query->start_clause == SQL_START_BOUNDED;
     for (int i = 0; i < starts->count; i++) {
         const struct sql_partition *log = &topic->partitions[starts->items[i].partition];
         int64_t start = bounds->offset.low > log->start_offset ? bounds->offset.low : log->start_offset;
@@ -130,6 +187,8 @@ static bool sql_live_resume(struct sql_live *live, const struct sql_ranges *star
         has_run |= committed[i].offset >= 0;
     for (int i = 0; has_run && i < starts->count; i++)
         sql_live_resume_partition(live, &committed[i]);
+    if (!has_run)
+        sql_live_report_start(live);
     /* The first start is committed at once: after a crash, "the end" would be another offset. */
     if (!has_run && !sql_live_commit(live))
         return false;
@@ -167,6 +226,8 @@ bool sql_live_open(struct sql_query *query, struct sql_source *source, struct sq
     for (int i = 0; i < starts.count; i++)
         if (!sql_live_add(live, starts.items[i].partition, starts.items[i].start_offset))
             return false;
+    if (query->insert == NULL)
+        sql_live_report_start(live);
     return query->insert == NULL || starts.count == 0 || sql_live_resume(live, &starts);
 }
 
@@ -208,7 +269,7 @@ enum sql_step sql_live_step(struct sql_live *live, struct sql_record *record)
     for (int i = 0; live->bounds->offset.high < INT64_MAX && i < live->position_count; i++)
         if (live->positions[i].range != NULL && live->positions[i].range->next_offset > live->bounds->offset.high)
             reader_set_paused(&live->source->reader, live->positions[i].range, true);
-    return sql_live_watch_partitions(live) ? SQL_STEP_PAUSE : SQL_STEP_FAILED;
+    return sql_keys_check(live->query) && sql_live_watch_partitions(live) ? SQL_STEP_PAUSE : SQL_STEP_FAILED;
 }
 
 /* Positions only grow, so their sum tells whether one has moved. */

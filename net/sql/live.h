@@ -1,6 +1,7 @@
 /* net/sql/live.h -- follows a topic for EMIT CHANGES, including the partitions that are added meanwhile.
  *
- * It starts at the end, or at the lower bound on offset or time if there is one. An INSERT that has run before starts
+ * It starts at the end, or at the lower bound on offset or time if there is one. If that bound is under an OR or in a
+ * row value, it starts at the beginning and leaves the bound to SQLite. An INSERT that has run before starts
  * at its committed positions instead. Positions are committed only between two records, when every row of the earlier
  * ones has been written.
  */
@@ -8,6 +9,7 @@
 #define RINGMAIN_NET_SQL_LIVE_H
 
 #include "net/sql/source.h"
+#include "net/sql/syntax.h"
 
 struct sql_position {
     struct reader_range *range; /* NULL: the partition is not read */
@@ -27,6 +29,7 @@ struct sql_live {
     int64_t _requested_ms, _committed_ms, _committed_sum;
 };
 
+enum sql_start_clause sql_start_clause_of(const struct sql_syntax *syntax);
 /* For a continuous INSERT that has run before: makes ago() count from its first start, so that it keeps its backlog. */
 bool sql_live_restore_start(struct sql_query *query) MUST_CHECK;
 /* Sets query->live. The source and the bounds must stay until sql_live_close. */

@@ -60,7 +60,7 @@ static bool sql_plan_wants(const struct sql_plan *plan, const struct sql_term *t
         return (term->column == SQL_COLUMN_TOPIC ? plan->table->is_function : plan->table->is_latest) &&
                sql_plan_equality(plan, term->column) == NULL;
     /* SQLite would start the scan once for each value of an IN list. */
-    return !term->is_in && strcasecmp(collation, "BINARY") == 0 &&
+    return !term->is_in && (strcasecmp(collation, "BINARY") == 0 || strcmp(collation, SQL_KEY_COLLATION) == 0) &&
            (!term->is_literal || term->column == SQL_COLUMN_KEY);
 }
 
@@ -180,6 +180,12 @@ int sql_plan_choose(const struct sql_table *table, sqlite3_index_info *info)
     int code = sql_plan_take_terms(plan, info);
     if (code != SQLITE_OK)
         return code;
+    plan->lacks_argument = table->is_function && sql_plan_equality(plan, SQL_COLUMN_TOPIC) == NULL;
+    if (plan->lacks_argument) /* it is the ordinary table of a topic with the function's name */
+        plan->table =
+            arena_copy(&query->arena, &(struct sql_table){.query = query, .topic = table->topic}, sizeof *table);
+    if (plan->table == NULL)
+        return SQLITE_NOMEM;
     bool is_fixed = sql_plan_is_fixed(query);
     info->estimatedCost = is_fixed ? 1 : sql_plan_cost(plan);
     info->estimatedRows = (sqlite3_int64)info->estimatedCost;

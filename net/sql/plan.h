@@ -40,9 +40,10 @@ struct sql_plan {
     struct sql_bounds literal; /* from the literal terms */
     uint64_t used_columns;     /* SQLite's colUsed */
     enum sql_access access;
-    int order_column; /* with SQL_ACCESS_NEWEST, the offset or the timestamp */
-    char order[96];   /* the ORDER BY clause that the scan has promised, or empty */
-    bool is_inner;    /* it is started again for each row of another table */
+    int order_column;    /* with SQL_ACCESS_NEWEST, the offset or the timestamp */
+    char order[96];      /* the ORDER BY clause that the scan has promised, or empty */
+    bool lacks_argument; /* of topic() or latest() */
+    bool is_inner;       /* it is started again for each row of another table */
     struct sql_scan *scan;
 };
 

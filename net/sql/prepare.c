@@ -2,7 +2,13 @@
 
 #include "io/base/hash.h"
 #include "net/sql/catalog.h"
+#include "net/sql/describe.h"
 #include "net/sql/functions.h"
+#include "net/sql/guards.h"
+#include "net/sql/keys.h"
+#include "net/sql/live.h"
+#include "net/sql/mistakes.h"
+#include "net/sql/operands.h"
 #include "net/sql/plan.h"
 #include "net/sql/rewrite.h"
 
@@ -13,6 +19,8 @@
 enum { SQL_SORT_SHARE = 128 };
 
 #define SQL_QUOTE_HINT "Put a topic name with a dot or a hyphen in double quotes."
+#define SQL_RIGHT_JOIN_HINT                                                                                            \
+    "This RIGHT JOIN with a function as a table is not supported. Swap the tables and write LEFT JOIN."
 
 static bool sql_starts(const char *text, const char *prefix)
 {
@@ -70,14 +78,15 @@ static bool sql_open_engine(struct sql_query *query)
         sqlite.set_authorizer(query->db, sql_authorize, query) != SQLITE_OK)
         return sql_fail_sqlite(query, query->db);
     sqlite.limit(query->db, SQLITE_LIMIT_ATTACHED, 0);
-    return sql_functions_register(query) && sql_catalog_register(query) &&
+    return sql_functions_register(query) && sql_operands_register(query) && sql_keys_register(query) &&
+           sql_catalog_register(query) &&
            sql_table_register(query, "topic", (struct sql_table){.topic = "topic", .is_function = true}) &&
            sql_table_register(query, "latest",
                               (struct sql_table){.topic = "latest", .is_function = true, .is_latest = true});
 }
 
-/* Replaces query->prepared. The planner numbers its plans in the same way for the same query. */
-static bool sql_compile(struct sql_query *query, const char *text)
+/* The planner numbers its plans in the same way for the same query. */
+bool sql_compile(struct sql_query *query, const char *text)
 {
     sqlite.finalize(query->prepared);
     query->prepared = NULL;
@@ -111,7 +120,7 @@ static bool sql_check_spellings(struct sql_query *query, const char *name, const
 
 static bool sql_add_missing_table(struct sql_query *query, struct names *added)
 {
-    static const char missing[] = "no such table: ";
+    static const char missing[] = "no such table: ", missing_column[] = "no such column: ";
     const char *message = sqlite.errmsg(query->db);
     if (query->outcome != SQL_DONE)
         return false;
@@ -119,6 +128,10 @@ static bool sql_add_missing_table(struct sql_query *query, struct names *added)
         return sql_fail(query, "SQL error: %s. " SQL_QUOTE_HINT, message);
     if (sqlite.errcode(query->db) == SQLITE_AUTH)
         return sql_fail(query, "SQL error: %s. A query can only read.", message);
+    if (sql_starts(message, missing_column)) {
+        const char *column = arena_printf(&query->arena, "%s", message + strlen(missing_column));
+        return column == NULL ? sql_fail_memory(query) : sql_fail_missing_column(query, column);
+    }
     if (!sql_starts(message, missing))
         return sql_fail_sqlite(query, query->db);
     const char *name = arena_printf(&query->arena, "%s", message + strlen(missing));
@@ -155,6 +168,45 @@ static bool sql_take_columns(struct sql_query *query)
 }
 
 /* ---- the edited query -------------------------------------------------------------------------------------------- */
+
+static bool sql_use_text(struct sql_query *query, const char *text, struct sql_edits *edits)
+{
+    query->statement.query = text;
+    query->statement.tokens = sql_tokens_of(slice_from_string(text), &query->arena);
+    return sql_rewrite_propose(query, edits);
+}
+
+static bool sql_take_json_columns(struct sql_query *query, const struct sql_guarded *guarded)
+{
+    query->json_columns = ARENA_ARRAY(&query->arena, int, (size_t)query->column_count);
+    if (query->json_columns == NULL)
+        return sql_fail_memory(query);
+    for (int i = 0; i < query->column_count; i++) {
+        struct sql_member member = {names_contain(&guarded->json_aliases, query->columns[i].name), -1};
+        member = guarded->member_count == query->column_count ? guarded->members[i] : member;
+        query->json_columns[i] = member.shadow >= 0 && guarded->shadow_count > 0 ? query->column_count + member.shadow
+                                 : member.is_json                                ? i
+                                                                                 : -1;
+    }
+    return true;
+}
+
+/* The added text may not compile: ORDER BY after a UNION must repeat a result column exactly, for example. */
+static bool sql_choose_text(struct sql_query *query, const char *written, struct sql_guarded *guarded,
+                            struct sql_edits *edits)
+{
+    if (sql_compile(query, guarded->text) &&
+        sqlite.column_count(query->prepared) == query->column_count + guarded->shadow_count)
+        return true;
+    if (sqlite.errcode(query->db) == SQLITE_NOMEM || query->outcome != SQL_DONE)
+        return sql_fail_memory(query);
+    if (guarded->is_required)
+        return sql_fail(query, SQL_RIGHT_JOIN_HINT);
+    sql_notice(query, "This statement runs with SQLite's rules alone: its comparisons are not checked, and "
+                      "value->>'name' needs parentheses after ||.");
+    guarded->shadow_count = 0;
+    return sql_use_text(query, written, edits) && (sql_compile(query, written) || sql_fail_sqlite(query, query->db));
+}
 
 static bool sql_compile_edited(struct sql_query *query, const struct sql_edits *edits, const char *prefix)
 {
@@ -222,6 +274,19 @@ static bool sql_read_outline(struct sql_query *query, const struct sql_edits *ed
     if (query->arena.failed)
         return sql_fail_memory(query);
     return code == SQLITE_DONE || sql_fail_sqlite(query, query->db);
+}
+
+/* For a form of RIGHT JOIN that guards.c has not recognized. */
+static bool sql_check_arguments(struct sql_query *query)
+{
+    const struct sql_tokens *tokens = &query->statement.tokens;
+    for (int i = 0; i < query->outline_count && sql_token_find(tokens, "RIGHT FULL") >= 0; i++) {
+        const struct sql_plan *plan = query->outline[i].plan < 0 ? NULL : query->plans[query->outline[i].plan];
+        for (int at = 0; plan != NULL && plan->lacks_argument && at < tokens->count; at++)
+            if (sql_token_names(tokens, at, plan->topic) && sql_token_is(tokens, at + 1, "("))
+                return sql_fail(query, SQL_RIGHT_JOIN_HINT);
+    }
+    return true;
 }
 
 /* ---- what can run forever --------------------------------------------------------------------------------------- */
@@ -297,12 +362,22 @@ bool sql_prepare(struct sql_query *query)
     const struct sql_statement *statement = &query->statement;
     struct sql_edits edits;
     struct names added = {0};
-    if (!sql_rewrite_propose(query, &edits) || !sql_open_engine(query))
+    struct sql_guarded guarded;
+    const char *written = statement->query;
+    const struct sql_syntax syntax = sql_syntax_of(statement->tokens, &query->arena);
+    /* A table's hidden columns are fixed when SQLite first sees it, so the edits are proposed before that. */
+    if (!sql_guards_add(query, &syntax, &guarded) || !sql_use_text(query, guarded.text, &edits) ||
+        !sql_open_engine(query))
         return false;
-    while (!sql_compile(query, statement->query))
+    while (!sql_compile(query, written))
         if (!sql_add_missing_table(query, &added))
             return false;
-    if (!sql_take_columns(query) || !sql_choose_edits(query, &edits) || !sql_read_outline(query, &edits))
+    if (!sql_take_columns(query) || !sql_check_mistakes(query, &syntax, written) ||
+        !sql_choose_text(query, written, &guarded, &edits) || !sql_take_json_columns(query, &guarded))
+        return false;
+    if (statement->is_continuous)
+        query->start_clause = sql_start_clause_of(&syntax);
+    if (!sql_choose_edits(query, &edits) || !sql_read_outline(query, &edits) || !sql_check_arguments(query))
         return false;
     if ((statement->is_continuous || statement->window_ms > 0) && !sql_check_one_topic(query))
         return false;

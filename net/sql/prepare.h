@@ -17,6 +17,8 @@ struct sql_outline_line {
 };
 
 bool sql_prepare(struct sql_query *query) MUST_CHECK;
-const char *sql_prepared_topic(const struct sql_query *query); /* of a continuous query */
+/* Replaces query->prepared and query->read_hash. False: SQLite has the error. */
+bool sql_compile(struct sql_query *query, const char *text) MUST_CHECK;
+const char *sql_prepared_topic(const struct sql_query *query); /* of a query with one scan */
 
 #endif

@@ -17,12 +17,18 @@ enum { SQL_PAUSE_MS = 100 };
 
 enum sql_step { SQL_STEP_ROW, SQL_STEP_END, SQL_STEP_FAILED, SQL_STEP_PAUSE };
 
+/* What the WHERE clause of a continuous query says about offsets and timestamps. */
+enum sql_start_clause { SQL_START_UNMENTIONED, SQL_START_MENTIONED, SQL_START_BOUNDED };
+
+struct sql_encodings;
 struct sql_field;
 struct sql_insert;
+struct sql_key_match;
 struct sql_listing;
 struct sql_live;
 struct sql_outline_line;
 struct sql_plan;
+struct sql_site;
 struct sql_topic;
 struct sql_windows;
 
@@ -42,6 +48,7 @@ struct sql_query {
     struct sql_column *columns;
     struct sql_value *values; /* of the current row */
     int column_count;
+    int *json_columns;                /* of an INSERT: the result column with each one's JSON, or -1 */
     struct sql_outline_line *outline; /* SQLite's query plan */
     int outline_count;
     struct sql_field *fields; /* the hidden columns that rewrite.c has added */
@@ -55,7 +62,14 @@ struct sql_query {
     int listing_count;
     uint64_t read_hash; /* of the columns that the statement being prepared refers to */
 
+    struct sql_site **sites; /* the checks that guards.c has added */
+    int site_count;
+    struct sql_key_match *key_matches;
+    struct sql_encodings *scanned_keys; /* of the scans that count them nowhere else; NULL: they are not needed */
+    bool has_numeric_keys;              /* the schema registry has decoded a key to a number */
+
     bool is_dry_run; /* scans record their bounds and return no rows */
+    enum sql_start_clause start_clause;
     struct sql_live *live;
     struct sql_windows *windows;
     struct sql_insert *insert;

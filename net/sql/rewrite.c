@@ -185,7 +185,10 @@ static int sql_rewrite_reference(struct sql_rewriter *rewriter, const struct sql
             const char *a = sql_reference_column(rewriter, left, left->kind == SQL_FIELD_VALUE ? kind : SQL_FIELD_SAME);
             const char *b =
                 sql_reference_column(rewriter, &right, right.kind == SQL_FIELD_VALUE ? kind : SQL_FIELD_SAME);
-            return sql_edit_add(rewriter, left->first, right.end, arena_printf(arena, "%s = %s", a, b));
+            /* SQLite 3.40 loses the declared collation of a hidden column. */
+            const char *collation =
+                has_key && rewriter->query->options->registry != NULL ? " COLLATE " SQL_KEY_COLLATION : "";
+            return sql_edit_add(rewriter, left->first, right.end, arena_printf(arena, "%s = %s%s", a, b, collation));
         }
     }
     if (left->kind == SQL_FIELD_SAME)
@@ -251,7 +254,7 @@ bool sql_rewrite_propose(struct sql_query *query, struct sql_edits *edits)
     bool has_windows = query->statement.window_ms > 0;
     *edits = (struct sql_edits){0};
     rewriter.has_text_operands = sql_has_text_operands(&rewriter);
-    if (has_windows)
+    if (has_windows && query->field_count == 0)
         sql_add_window_fields(query);
     for (int at = 0; at >= 0 && at < tokens->count;) {
         bool is_free = has_windows && !sql_is(&rewriter, at - 1, ". AS");

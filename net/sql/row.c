@@ -69,6 +69,7 @@ static bool sql_part_ask_registry(struct sql_row *row, struct sql_part *part)
     json_writer_reset(&part->decoded);
     json_write_bytes(&part->decoded, decoded.json);
     part->bytes = json_writer_text(&part->decoded);
+    part->is_decoded = true;
     return !part->decoded.failed || sql_fail_memory(row->query);
 }
 
@@ -78,10 +79,14 @@ static bool sql_part_decode(struct sql_row *row, struct sql_part *part)
         return true;
     part->state = SQL_PART_DECODED;
     part->bytes = part == &row->key ? row->record.data.key : row->record.data.value;
-    part->is_undecodable = part->is_json = false;
+    part->is_decoded = part->is_undecodable = part->is_json = false;
     part->schema_id = -1;
     part->error[0] = '\0';
     if (slice_is_null(part->bytes))
+        return true;
+    /* A small number from LongSerializer looks like a frame with schema id 0, which no registry assigns. */
+    if (part->bytes.length == sizeof(int64_t) && part->bytes.data[0] == 0 && get_u32(part->bytes.data + 1) == 0 &&
+        row->record.data.header_count == 0)
         return true;
     if (row->query->options->registry != NULL)
         return sql_part_ask_registry(row, part);
@@ -90,7 +95,7 @@ static bool sql_part_decode(struct sql_row *row, struct sql_part *part)
     return true;
 }
 
-static bool sql_part_scan(struct sql_row *row, struct sql_part *part)
+bool sql_part_scan(struct sql_row *row, struct sql_part *part)
 {
     struct json_fault fault;
     if (part->state == SQL_PART_SCANNED)
@@ -120,7 +125,23 @@ static bool sql_looks_like_json(struct slice bytes)
     return at < bytes.length && (bytes.data[at] == '{' || bytes.data[at] == '[');
 }
 
-/* INSERT passes undecodable bytes on as they are, because NULL would write a tombstone. */
+/* A decoded string is its content. A number stays text, as the column's affinity requires. */
+static bool sql_row_decoded(struct sql_row *row, struct sql_part *part, struct sql_value *value)
+{
+    struct sql_query *query = row->query;
+    struct json_span span;
+    struct json_fault fault;
+    *value = sql_text_or_blob(part->bytes);
+    if (sql_looks_like_json(part->bytes) || !json_scan(part->bytes, &span, &fault))
+        return true;
+    query->has_numeric_keys |= part == &row->key && (span.kind == JSON_KIND_INTEGER || span.kind == JSON_KIND_REAL);
+    if (span.kind == JSON_KIND_STRING)
+        *value = sql_value_of_json(span, &query->scratch);
+    return !query->scratch.failed || span.kind != JSON_KIND_STRING || sql_fail_memory(query);
+}
+
+/* INSERT passes undecodable bytes on as a blob, because NULL would write a tombstone. An undecodable key of 8 bytes is
+ * shown too, since it may be a large number from LongSerializer. */
 static bool sql_row_content(struct sql_row *row, struct sql_part *part, struct sql_value *value)
 {
     if (!sql_part_decode(row, part))
@@ -128,8 +149,15 @@ static bool sql_row_content(struct sql_row *row, struct sql_part *part, struct s
     if (row->query->options->is_strict && part == &row->value && sql_looks_like_json(part->bytes) &&
         !sql_part_scan(row, part))
         return false;
-    bool is_withheld = part->is_undecodable && row->query->insert == NULL;
-    *value = sql_text_or_blob(is_withheld ? SLICE_NULL : part->bytes);
+    bool is_shown = row->query->insert != NULL || (part == &row->key && part->bytes.length == sizeof(int64_t));
+    if (part->is_undecodable)
+        *value = sql_blob(is_shown ? part->bytes : SLICE_NULL);
+    else if (!part->is_decoded)
+        *value = sql_text_or_blob(part->bytes);
+    else if (!sql_row_decoded(row, part, value))
+        return false;
+    if (part == &row->key && row->keys != NULL)
+        sql_encodings_add(row->keys, *value);
     return true;
 }
 

@@ -9,7 +9,7 @@
 
 #include "core/codec/json_scan.h"
 #include "net/client/fetched.h"
-#include "net/sql/query.h"
+#include "net/sql/keys.h"
 
 /* The first two hidden columns are the arguments of topic() and latest(). */
 #define SQL_COLUMN_TABLE(C)                                                                                            \
@@ -68,6 +68,7 @@ struct sql_record {
 struct sql_part {
     enum { SQL_PART_RAW, SQL_PART_DECODED, SQL_PART_SCANNED } state;
     struct slice bytes; /* from SQL_PART_DECODED on */
+    bool is_decoded;    /* by the schema registry */
     bool is_undecodable, is_json;
     int64_t schema_id;
     char error[320]; /* empty: there is none so far */
@@ -82,11 +83,14 @@ struct sql_row {
     struct sql_record record;
     bool is_counted; /* as a bad record */
     struct sql_part key, value;
+    struct sql_encodings *keys; /* NULL, or where the encodings of the decoded keys are counted */
 };
 
 void sql_row_init(struct sql_row *row, struct sql_query *query);
 void sql_row_fini(struct sql_row *row);
 bool sql_row_column(struct sql_row *row, int column, struct sql_value *value) MUST_CHECK;
+/* Brings row->key or row->value to SQL_PART_SCANNED. */
+bool sql_part_scan(struct sql_row *row, struct sql_part *part) MUST_CHECK;
 /* The column that an alias such as ROWTIME stands for. */
 int sql_column_meant(const struct sql_query *query, int column);
 

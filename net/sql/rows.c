@@ -1,6 +1,7 @@
 #include "net/sql/rows.h"
 
 #include "net/sql/insert.h"
+#include "net/sql/keys.h"
 
 bool sql_rows_are_enough(const struct sql_query *query)
 {
@@ -33,7 +34,7 @@ bool sql_rows_emit(struct sql_query *query)
     while (!sql_rows_are_enough(query) && (code = sqlite.step(query->prepared)) == SQLITE_ROW)
         if (!sql_rows_pass_on(query))
             break;
-    return sql_rows_finish(query, code);
+    return sql_rows_finish(query, code) && sql_keys_check(query);
 }
 
 bool sql_rows_dry_run(struct sql_query *query)

@@ -7,6 +7,15 @@
 
 enum { SQL_FETCHES_BEFORE_COPY = 8, SQL_SLOW_JOIN_ROWS = 100000000, SQL_RANGE_PARAMETER = SQL_STORE_KEYS + 1 };
 
+/* Without a registry, records are left out by their raw keys before they become rows. */
+static void sql_scan_count_keys_in(struct sql_scan *scan, struct sql_encodings *keys)
+{
+    if (scan->query->options->registry == NULL)
+        scan->source.keys = keys;
+    else
+        scan->row.keys = keys;
+}
+
 static struct sql_scan *sql_scan_new(struct sql_plan *plan)
 {
     struct sql_query *query = plan->table->query;
@@ -22,6 +31,8 @@ static struct sql_scan *sql_scan_new(struct sql_plan *plan)
     sql_source_init(&scan->source, query);
     scan->source.keeps_partition_order = plan->access == SQL_ACCESS_BY_PARTITION;
     scan->source.tells_aborted = query->options->reads_uncommitted && sql_plan_uses(plan, SQL_COLUMN_ABORTED);
+    if (sql_plan_uses(plan, SQL_COLUMN_KEY))
+        sql_scan_count_keys_in(scan, query->scanned_keys);
     list_push_back(&query->scans, &scan->link);
     return scan;
 }
@@ -52,6 +63,29 @@ static bool sql_scan_take_as_of(struct sql_scan *scan, sqlite3_value *argument)
     return true;
 }
 
+/* SQLite never sees the records that a lookup leaves out, so the encodings are counted here. */
+static bool sql_scan_count_argument(struct sql_scan *scan, int index, sqlite3_value *argument)
+{
+    struct sql_query *query = scan->query;
+    const struct sql_term *term = &scan->plan->terms[index];
+    struct sql_value value;
+    bool is_key = term->column == SQL_COLUMN_KEY;
+    if (!is_key && term->column < SQL_COLUMN_FIRST_FIELD)
+        return true;
+    if (!sql_value_from(argument, &value))
+        return sql_fail_memory(query);
+    if (term->is_literal && value.type == SQL_BLOB) /* the statement asks for these bytes */
+        return true;
+    if (scan->matches[index] == NULL)
+        scan->matches[index] = sql_key_match_new(query, is_key ? &scan->keys : NULL);
+    if (scan->matches[index] == NULL)
+        return false;
+    if (is_key)
+        sql_scan_count_keys_in(scan, &scan->keys);
+    sql_encodings_add(&scan->matches[index]->others, value);
+    return true;
+}
+
 static bool sql_scan_take_arguments(struct sql_scan *scan, sqlite3_value **arguments)
 {
     const struct sql_plan *plan = scan->plan;
@@ -71,7 +105,7 @@ static bool sql_scan_take_arguments(struct sql_scan *scan, sqlite3_value **argum
         else if (!term->is_in && sql_term_is_bound(term))
             is_taken = sql_bounds_restrict(scan->query, &scan->bounds, term->column, term->operation, arguments[i],
                                            &scan->arena);
-        if (!is_taken)
+        if (!is_taken || !sql_scan_count_argument(scan, i, arguments[i]))
             return false;
     }
     if (name == NULL)
@@ -161,7 +195,7 @@ bool sql_scan_next(struct sql_scan *scan)
     scan->row.is_counted |= scan->from == SQL_FROM_COPY;
     if (UNLIKELY(scan->is_at_end) && !scan->plan->is_inner && scan->from == SQL_FROM_LATEST)
         sql_store_close(&scan->latest);
-    return step != SQL_STEP_FAILED;
+    return step == SQL_STEP_END && !scan->plan->is_inner ? sql_keys_check(scan->query) : step != SQL_STEP_FAILED;
 }
 
 /* ---- the copy for joins ------------------------------------------------------------------------------------------ */
@@ -175,10 +209,15 @@ static bool sql_scan_copy_row(struct sql_scan *scan)
     for (int column = SQL_COLUMN_KEY; column < SQL_COLUMN_FIRST_FIELD + scan->query->field_count; column++)
         if (sql_plan_uses(plan, column) && !sql_row_column(&scan->row, column, &value))
             return false;
-    for (int i = 0; i < plan->term_count && key_count < SQL_STORE_KEYS; i++)
-        if (sql_term_is_lookup(&plan->terms[i]) && (!sql_row_column(&scan->row, plan->terms[i].column, &value) ||
-                                                    !sql_store_set_key(&scan->copy, key_count++, &value)))
+    for (int i = 0; i < plan->term_count && key_count < SQL_STORE_KEYS; i++) {
+        if (!sql_term_is_lookup(&plan->terms[i]))
+            continue;
+        if (!sql_row_column(&scan->row, plan->terms[i].column, &value) ||
+            !sql_store_set_key(&scan->copy, key_count++, &value))
             return false;
+        if (scan->matches[i] != NULL)
+            sql_encodings_add(&scan->matches[i]->own, value);
+    }
     return sql_store_add(&scan->copy, &scan->row.record);
 }
 

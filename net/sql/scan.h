@@ -38,6 +38,8 @@ struct sql_scan {
     struct sql_store latest, copy;
     sqlite3_stmt *latest_select, *lookup;
     bool has_warned;
+    struct sql_encodings keys;
+    struct sql_key_match *matches[SQL_TERMS_MAX]; /* by term; NULL: it is not counted */
 };
 
 /* arguments: the right sides of the plan's terms. NULL: it failed. */

@@ -1,5 +1,6 @@
 #include "net/sql/session.h"
 
+#include "net/sql/describe.h"
 #include "net/sql/explain.h"
 #include "net/sql/insert.h"
 #include "net/sql/live.h"
@@ -98,6 +99,8 @@ static bool sql_query_run(struct sql_query *query, struct slice text)
         return true;
     if (!sql_prepare(query))
         return false;
+    if (query->statement.is_describe)
+        return sql_describe(query);
     if (query->statement.is_explain)
         return sql_explain(query);
     if (query->statement.target != NULL)
@@ -125,7 +128,7 @@ struct names sql_session_words(struct sql_session *session, struct arena *arena)
     struct names words = names_split(
         arena,
         "SELECT FROM WHERE GROUP ORDER BY HAVING LIMIT JOIN LEFT ON AS AND OR NOT IN IS NULL LIKE REGEXP BETWEEN "
-        "EXISTS "
+        "EXISTS DESCRIBE as_integer( as_real( "
         "DISTINCT DESC ASC CASE WHEN THEN ELSE END CAST UNION ALL WITH MATERIALIZED EXPLAIN INSERT INTO VALUES SHOW "
         "TOPICS EMIT CHANGES WINDOW TUMBLING SIZE GRACE PERIOD SECONDS MINUTES HOURS WINDOWSTART WINDOWEND count( sum( "
         "avg( min( max( ts( ago( iso( header( latest( topic( json_each( json_object( kafka.topics kafka.partitions "

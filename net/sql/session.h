@@ -2,6 +2,7 @@
  *
  *   statement.c   takes off what SQLite does not parse: EXPLAIN, INSERT INTO, WINDOW TUMBLING, EMIT CHANGES
  *   prepare.c     makes a virtual table of each topic that is named; rewrite.c turns JSON fields into columns
+ *   mistakes.c    refuses what is almost surely a mistake; guards.c and keys.c find those that depend on the records
  *   table.c       gives SQLite's planner a plan for each scan; bounds.c turns its predicates into ranges of offsets
  *   scan.c        returns the rows of a plan, from source.c (the reader) or from store.c (a copy that spills to disk)
  *   live.c        follows a topic for EMIT CHANGES; window.c closes its windows; insert.c writes and commits

@@ -106,6 +106,8 @@ static bool sql_source_take_bad_batch(struct sql_source *source, struct sql_reco
                                   .data = {.offset = range->next_offset, .timestamp = -1, .producer_id = -1},
                                   .batch_error = source->_batch_error};
     reader_seek(&source->reader, range, failure->resume_offset, range->end_offset);
+    if (source->skips_bad_batches)
+        return true;
     if (source->query->insert != NULL)
         return sql_fail(source->query, "Cannot copy offset %lld of partition %d of topic %s: %s.",
                         (long long)record->data.offset, record->partition, source->topic->name, source->_batch_error);
@@ -155,6 +157,8 @@ static enum sql_step sql_source_step(struct sql_source *source, struct sql_recor
         *record = (struct sql_record){.partition = fetched.range->partition,
                                       .data = fetched.data,
                                       .knows_aborted = source->reader.options.reads_committed};
+        if (source->keys != NULL)
+            sql_encodings_add(source->keys, sql_text_or_blob(fetched.data.key));
         source->_unpolled_count++;
         source->_pass_read++;
         source->_has_paused = false;

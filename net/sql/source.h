@@ -14,7 +14,9 @@ struct sql_source {
     struct sql_topic *topic;
     bool keeps_partition_order; /* one range after the other, instead of all partitions at once */
     bool tells_aborted;         /* read_uncommitted: read up to the last stable offset with the list of aborts */
+    bool skips_bad_batches;     /* they are neither counted nor a failure */
     bool is_live;               /* its user adds the ranges to the reader, and gets SQL_STEP_PAUSE regularly */
+    struct sql_encodings *keys; /* NULL, or where the encodings of the keys are counted */
     struct reader reader;
     struct sql_ranges _ranges;
     int _first, _end; /* the ranges in the reader */

@@ -135,7 +135,7 @@ static const char *sql_check_verb(const struct sql_parser *parser)
     if (sql_token_is(tokens, parser->first, "UPDATE DELETE REPLACE"))
         return "Records cannot be updated or deleted with SQL. To change a key of a compacted topic, INSERT a new "
                "value or NULL.";
-    return "Only SELECT, WITH, VALUES, INSERT INTO, EXPLAIN and SHOW TOPICS are supported.";
+    return "Only SELECT, WITH, VALUES, INSERT INTO, EXPLAIN, DESCRIBE and SHOW TOPICS are supported.";
 }
 
 /* Keeps the layout, since SQLite names a column after the text of its expression. A table such as kafka.lag is
@@ -186,6 +186,21 @@ static const char *sql_parse_clauses(struct sql_parser *parser, struct slice tex
     return wrong;
 }
 
+static const char *sql_parse_describe(struct sql_parser *parser, struct slice text)
+{
+    const struct sql_tokens *tokens = &parser->tokens;
+    int at = parser->first = 1 + (tokens->count > 2 && sql_token_is(tokens, 1, "TABLE"));
+    parser->end = tokens->count;
+    bool is_call = sql_token_is(tokens, at + 1, "(") && sql_token_at(tokens, at + 2).kind == SQL_TOKEN_STRING;
+    int count = is_call ? 4 : sql_token_is(tokens, at, "kafka") && sql_token_is(tokens, at + 1, ".") ? 3 : 1;
+    if (!sql_token_is_name(tokens, at) || at + count != tokens->count)
+        return "Write DESCRIBE topic; put a topic name with a dot or a hyphen in double quotes.";
+    const char *query = arena_printf(parser->arena, "SELECT * FROM %s", sql_write_query(parser, text));
+    parser->statement->query = query == NULL ? "" : query;
+    parser->statement->is_describe = true;
+    return NULL;
+}
+
 const char *sql_statement_parse(struct slice text, struct arena *arena, struct sql_statement *statement)
 {
     *statement = (struct sql_statement){.query = "", .limit = -1};
@@ -196,6 +211,8 @@ const char *sql_statement_parse(struct slice text, struct arena *arena, struct s
     if (parser.tokens.count == 2 && sql_token_is(&parser.tokens, 0, "SHOW LIST") &&
         sql_token_is(&parser.tokens, 1, "TOPICS TABLES STREAMS"))
         statement->query = "SELECT * FROM \"kafka.topics\"";
+    else if (sql_token_is(&parser.tokens, 0, "DESCRIBE DESC"))
+        wrong = sql_parse_describe(&parser, text);
     else if (parser.tokens.count > 0)
         wrong = sql_parse_clauses(&parser, text);
     statement->tokens = sql_tokens_of(slice_from_string(statement->query), arena);

@@ -1,7 +1,8 @@
 /* net/sql/statement.h -- separates the clauses that SQLite does not know from the query that it runs.
  *
  *   [EXPLAIN] [INSERT INTO topic [(column, ...)]] query [EMIT CHANGES | EMIT FINAL [LIMIT n]]
- *   ... FROM topic WINDOW TUMBLING (SIZE n unit [, GRACE PERIOD n unit]) ...            SHOW TOPICS
+ *   ... FROM topic WINDOW TUMBLING (SIZE n unit [, GRACE PERIOD n unit]) ...
+ *   SHOW TOPICS            DESCRIBE table
  *
  * Pure. Memory: the arena's. Source: the syntax of ksqlDB's push queries.
  */
@@ -17,7 +18,7 @@
 struct sql_statement {
     const char *query;        /* for SQLite; empty if the statement is */
     struct sql_tokens tokens; /* of `query` */
-    bool is_explain, is_continuous;
+    bool is_explain, is_describe, is_continuous;
     const char *target;          /* of INSERT, or NULL */
     struct names target_columns; /* empty: the query's column names */
     int64_t limit;               /* after EMIT CHANGES; -1: none */

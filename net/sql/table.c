@@ -39,8 +39,10 @@ static const char *sql_table_schema(struct sql_query *query)
     };
     struct arena *arena = &query->arena;
     struct names columns = {0};
+    bool is_collated = query->options->registry != NULL;
     for (size_t i = 0; i < COUNT_OF(fixed); i++)
-        names_add(&columns, arena, fixed[i]);
+        names_add(&columns, arena,
+                  i == SQL_COLUMN_KEY && is_collated ? "\"key\" TEXT COLLATE " SQL_KEY_COLLATION : fixed[i]);
     /* A type with BLOB in its name converts nothing; HIDDEN alone would mean NUMERIC. */
     for (int i = 0; i < query->field_count; i++) {
         const char *type = types[query->fields[i].kind];

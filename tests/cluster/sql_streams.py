@@ -178,6 +178,7 @@ def check_shell(checks: Checks) -> None:
         ("sele\t value->>'city' AS city\n", "...> "),
         ("FROM shell-t\t;\n", "city\r\n-------------\r\nZürich\\x1b[2J\r\n", "1 row in", "sql> "),
         ("\x1b[A\n", "Zürich\\x1b[2J\r\n", "1 row in", "sql> "),
+        ('DESCRIBE "shell-topic";\n', "value->>'city'  text", "7 rows in", "sql> "),
         ("SELECT nothing_here;\n", "no such column", "sql> "),
         ('SELECT 6 * 7 FROM "shell-topic" WHERE offset >= 0 EMIT CHANGES;\n', "42\r\n"),
         ("\x03", "1 row in", "sql> "),

@@ -1,10 +1,11 @@
-/* What `ringmain sql` parses without SQLite: a statement's own clauses, times, JSON paths, headers, and the text of a
- * cell. The first line is the path, and the rest is everything else. */
+/* What `ringmain sql` parses without SQLite: a statement's own clauses and expressions, times, JSON paths, headers,
+ * and the text of a cell. The first line is the path, and the rest is everything else. */
 #include "core/codec/utf8.h"
 #include "net/sql/format.h"
 #include "net/sql/headers.h"
 #include "net/sql/path.h"
 #include "net/sql/statement.h"
+#include "net/sql/syntax.h"
 #include "net/sql/times.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -31,6 +32,14 @@ static void check_headers(struct slice text, struct json_writer *encoded, struct
     ASSERT(sql_headers_from_json(&again, json_writer_text(json), &count_again) && count_again == count);
     ASSERT(slice_equal(json_writer_text(&again), json_writer_text(encoded)));
     json_writer_fini(&again);
+}
+
+static void check_syntax(struct sql_tokens tokens, struct arena *arena)
+{
+    const struct sql_syntax syntax = sql_syntax_of(tokens, arena);
+    for (const struct sql_node *node = syntax.nodes; node != NULL; node = node->next)
+        ASSERT(node->first < node->end && node->end <= tokens.count &&
+               (node->parent == NULL || (node->parent->first <= node->first && node->end <= node->parent->end)));
 }
 
 static void check_printing(struct mem *mem, enum sql_format format, struct slice text)
@@ -67,6 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(sql_statement_length(text) <= text.length);
     if (sql_statement_parse(text, &arena, &statement) == NULL)
         ASSERT(statement.window_ms >= 0 && statement.grace_ms >= 0 && statement.limit >= -1);
+    check_syntax(statement.tokens, &arena);
     ASSERT(!sql_parse_duration(first, &ms) || (ms >= 0 && ms <= SQL_DURATION_MAX_MS));
     ASSERT(!sql_parse_time(first, &ms) || ms < SQL_DURATION_MAX_MS);
     check_path(first, text, &a, &b);

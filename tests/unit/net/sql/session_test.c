@@ -32,6 +32,10 @@ static const struct {
      "300,0\n"},
     {"EXPLAIN SELECT * FROM t WHERE partition = 0 AND timestamp > 2990",
      "READ topic t\n  partition 0: offsets 149 to 149\n"},
+    {"SELECT 'n' || value->>'n' AS size FROM t WHERE key IN (1, 2) AND value->>'n' + 1 < 3 AND t.size > 0", "n1\n"},
+    {"DESCRIBE t", "partition,integer,200\noffset,integer,200\ntimestamp,integer,200\nkey,text,200\nvalue,object,200\n"
+                   "value->>'n',integer,200\nheaders,array,200\n\"header(headers, 'h')\",text,200\n"},
+    {"INSERT INTO objects SELECT value->>'n' AS n, headers FROM t WHERE offset = 0", "2\n"},
     {"INSERT INTO copy SELECT * FROM t WHERE offset < 2", "4\n"},
 };
 
