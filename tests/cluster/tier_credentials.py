@@ -100,6 +100,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif key in objects:
             first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
             return 206, objects[key][first : last + 1].decode(), {"Content-Range": f"bytes {first}-{last}/{len(objects[key])}"}
+        elif not key.startswith("?"):
+            return 404, "<Error><Code>NoSuchKey</Code></Error>", {}
         else:
             entry = "<Contents><Key>{}</Key><Size>1</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>"
             return 200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{''.join(map(entry.format, objects))}</ListBucketResult>", {}
