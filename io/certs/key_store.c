@@ -168,17 +168,34 @@ static bool key_store_has(STACK_OF(X509) * certificates, const X509 *wanted)
     return false;
 }
 
+bool key_store_has_issued(X509 *issuer, X509 *certificate)
+{
+    ERR_set_mark();
+    bool has_issued =
+        X509_check_issued(issuer, certificate) == X509_V_OK && X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
+    ERR_pop_to_mark();
+    return has_issued;
+}
+
+static bool key_store_is_current(const X509 *certificate)
+{
+    return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+           X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+}
+
+/* A store may have a renewed issuer beside the expired one. */
 static X509 *key_store_next_issuer(const struct key_store *store, STACK_OF(X509) * chain)
 {
-    X509 *last = sk_X509_value(chain, sk_X509_num(chain) - 1);
-    if (X509_self_signed(last, 0) == 1)
+    X509 *last = sk_X509_value(chain, sk_X509_num(chain) - 1), *issuer = NULL;
+    if (X509_self_signed(last, 1) == 1)
         return NULL;
     for (int i = 0; i < sk_X509_num(store->certificates); i++) {
         X509 *candidate = sk_X509_value(store->certificates, i);
-        if (X509_check_issued(candidate, last) == X509_V_OK && !key_store_has(chain, candidate))
-            return candidate;
+        if (key_store_has_issued(candidate, last) && !key_store_has(chain, candidate) &&
+            (issuer == NULL || (!key_store_is_current(issuer) && key_store_is_current(candidate))))
+            issuer = candidate;
     }
-    return NULL;
+    return issuer;
 }
 
 STACK_OF(X509) * key_store_chain(const struct key_store *store, EVP_PKEY *key)

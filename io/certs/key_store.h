@@ -36,6 +36,9 @@ bool key_store_parse(struct key_store *store, struct slice bytes, const struct k
                      char why[TLS_WHY_SIZE]) MUST_CHECK;
 void key_store_fini(struct key_store *store);
 
+/* By its name, its key usage and the signature. Leaves OpenSSL's error queue as it is. */
+bool key_store_has_issued(X509 *issuer, X509 *certificate);
+
 /* The certificate of a key, followed by those of its issuers that the store has. The caller frees the stack with
  * sk_X509_free; the certificates stay the store's. NULL: no certificate belongs to the key, or out of memory. */
 STACK_OF(X509) * key_store_chain(const struct key_store *store, EVP_PKEY *key);

@@ -65,6 +65,14 @@ void tls_context_replace(struct tls_context *context, struct tls_context *next)
     tls_profile_release(previous);
 }
 
+void tls_context_refuse_clients(struct tls_context *context)
+{
+    struct tls_profile *profile = tls_context_acquire(context);
+    ASSERT(profile->role == TLS_SERVER);
+    atomic_store(&profile->is_closed, true);
+    tls_profile_release(profile);
+}
+
 SSL *tls_context_new_ssl(struct tls_context *context, const char *host)
 {
     struct tls_profile *profile = tls_context_acquire(context);

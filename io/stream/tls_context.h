@@ -43,5 +43,7 @@ enum err tls_context_check_successor(struct tls_context *current, struct tls_con
                                      const struct tls_settings *settings, char why[TLS_WHY_SIZE]) MUST_CHECK;
 /* New connections of `context` use the content of `next`, which the caller still has to close. */
 void tls_context_replace(struct tls_context *context, struct tls_context *next);
+/* Every new handshake with this server fails until its content is replaced. */
+void tls_context_refuse_clients(struct tls_context *context);
 
 #endif

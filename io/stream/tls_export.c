@@ -27,6 +27,8 @@ bool tls_export_open(struct tls_export *export, struct tls_context *context)
 {
     struct tls_profile *profile = tls_context_acquire(context);
     int mode = SSL_CTX_get_verify_mode(profile->ssl_ctx);
+    if (atomic_load(&profile->is_closed)) /* tls_export_check_client then rejects every certificate */
+        mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     *export = (struct tls_export){.requests_certificate = (mode & SSL_VERIFY_PEER) != 0,
                                   .requires_certificate = (mode & SSL_VERIFY_FAIL_IF_NO_PEER_CERT) != 0,
                                   .allows_tls_1_2 = tls_export_allows(profile->ssl_ctx, TLS1_2_VERSION),
@@ -86,8 +88,10 @@ char *tls_export_check_client(struct tls_context *context, const struct slice *c
     STACK_OF(X509) *certificates = sk_X509_new_null();
     char *name = NULL;
     ERR_clear_error();
-    if (certificates != NULL && tls_export_decode(chain, count, certificates) &&
-        tls_export_verify(profile->ssl_ctx, certificates)) {
+    if (atomic_load(&profile->is_closed)) {
+        tls_explain(why, TLS_WHY_SIZE, TLS_CLOSED_REASON);
+    } else if (certificates != NULL && tls_export_decode(chain, count, certificates) &&
+               tls_export_verify(profile->ssl_ctx, certificates)) {
         char *subject = subject_name_text(X509_get_subject_name(sk_X509_value(certificates, 0)));
         name = subject == NULL ? NULL : principal_rules_apply(profile->rules, subject);
         if (name == NULL)

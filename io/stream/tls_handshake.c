@@ -76,6 +76,8 @@ void tls_handshake_cancel(struct tls_stream *tls)
 static const char *tls_handshake_check_first(const struct tls_stream *tls, struct slice bytes)
 {
     enum { HELLO_LENGTH_END = SSL3_RT_HEADER_LENGTH + SSL3_HM_HEADER_LENGTH, LENGTH_MASK = 0xffffff };
+    if (atomic_load(&tls->profile->is_closed))
+        return TLS_CLOSED_REASON;
     if (bytes.data[0] == SSL3_RT_HANDSHAKE)
         return bytes.length >= HELLO_LENGTH_END && get_u16(bytes.data + 3) >= SSL3_HM_HEADER_LENGTH &&
                        (get_u32(bytes.data + SSL3_RT_HEADER_LENGTH) & LENGTH_MASK) > TLS_HANDSHAKE_MESSAGE_MAX

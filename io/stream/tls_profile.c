@@ -49,7 +49,11 @@ static enum err tls_profile_use_chain(struct tls_builder *builder, EVP_PKEY *key
 {
     struct tls_profile *profile = builder->profile;
     char cause[TLS_WHY_SIZE / 2], text[TLS_WHY_SIZE];
+    int needed_count = tls_trust_count_needed(&builder->trusted, chain) - 1; /* of the issuers */
     X509 *own = sk_X509_shift(chain);
+    for (int i = sk_X509_num(chain) - 1; i >= needed_count && SSL_CTX_get_security_level(profile->ssl_ctx) > 0; i--)
+        if (tls_trust_is_weak(sk_X509_value(chain, i))) /* OpenSSL would refuse the whole chain */
+            (void)sk_X509_delete(chain, i);
     if (SSL_CTX_use_cert_and_key(profile->ssl_ctx, own, key, chain, 1) != 1 || X509_up_ref(own) != 1) {
         tls_take_error(cause, sizeof cause);
         bool is_weak = strstr(cause, "too small") != NULL || strstr(cause, "too weak") != NULL;
@@ -58,7 +62,7 @@ static enum err tls_profile_use_chain(struct tls_builder *builder, EVP_PKEY *key
         return tls_stores_blame_keys(builder->settings, text, builder->why);
     }
     profile->certificates[profile->certificate_count++] = own;
-    for (int i = 0; i < sk_X509_num(chain); i++)
+    for (int i = 0; i < needed_count; i++)
         if (X509_self_signed(sk_X509_value(chain, i), 0) != 1) /* peers use their own copy of the root */
             tls_profile_note_dates(builder, sk_X509_value(chain, i));
     tls_profile_note_dates(builder, own);

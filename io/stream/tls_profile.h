@@ -1,6 +1,6 @@
 /* io/stream/tls_profile.h -- the content of a tls_context: an SSL_CTX and what belongs to it. Inside of io/stream.
  *
- * Core: immutable and reference-counted, so any thread may use it. Memory: OpenSSL's.
+ * Core: reference-counted and immutable but for is_closed, so any thread may use it. Memory: OpenSSL's.
  */
 #ifndef RINGMAIN_IO_STREAM_TLS_PROFILE_H
 #define RINGMAIN_IO_STREAM_TLS_PROFILE_H
@@ -12,10 +12,13 @@
 #include <openssl/ssl.h>
 #include <stdatomic.h>
 
+#define TLS_CLOSED_REASON "the listener admits nobody, because its dynamic TLS settings do not work"
+
 enum { TLS_HANDSHAKE_MESSAGE_MAX = 32768 }; /* as Java's jdk.tls.maxHandshakeMessageSize */
 
 struct tls_profile {
     atomic_int references;
+    atomic_bool is_closed; /* a server that admits nobody */
     enum tls_role role;
     SSL_CTX *ssl_ctx;
     struct principal_rules *rules;          /* of a server */
@@ -39,6 +42,9 @@ enum err tls_algorithms_set(SSL_CTX *ssl_ctx, const struct tls_settings *setting
 /* tls_trust.c: which peers are accepted. An empty store stands for the authorities of the operating system. */
 enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_settings *settings,
                        const struct key_store *store, char why[TLS_WHY_SIZE]) MUST_CHECK;
+/* How many certificates of its own chain a peer with that trust store uses: those below a root, or else all. */
+int tls_trust_count_needed(const struct key_store *store, STACK_OF(X509) * chain);
+bool tls_trust_is_weak(X509 *certificate); /* its key or its signature */
 /* Why the last OpenSSL call of this thread has failed. Empties OpenSSL's error queue. */
 void tls_take_error(char *text, size_t size);
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-enum { TLS_STORE_MAX_BYTES = 8 << 20 };
+enum { TLS_STORE_MAX_BYTES = 8 << 20, TLS_PASSWORD_SIZE = 1024 };
 
 enum err tls_explain(char *why, size_t size, const char *format, ...)
 {
@@ -48,6 +48,40 @@ static enum err tls_stores_check(const struct tls_setting *type, const struct tl
     return ERR_OK;
 }
 
+/* What Java makes of a password in a UTF-8 properties file, which it reads as ISO 8859-1. False: that is the same. */
+static bool tls_stores_reread_password(struct tls_setting *password, char text[TLS_PASSWORD_SIZE])
+{
+    size_t length = 0;
+    if (password->value == NULL || strlen(password->value) >= TLS_PASSWORD_SIZE / 2)
+        return false;
+    for (const uint8_t *c = (const uint8_t *)password->value; *c != 0; c++) {
+        if (*c >= 0x80)
+            text[length++] = (char)(0xc0 | *c >> 6);
+        text[length++] = (char)(*c >= 0x80 ? *c & 0xbf : *c);
+    }
+    text[length] = '\0';
+    bool differs = strcmp(text, password->value) != 0;
+    password->value = text;
+    return differs;
+}
+
+/* The store is still empty. */
+static bool tls_stores_parse_file(struct key_store *store, struct slice bytes,
+                                  const struct key_store_passwords *passwords, char why[TLS_WHY_SIZE])
+{
+    char store_text[TLS_PASSWORD_SIZE], key_text[TLS_PASSWORD_SIZE], ignored[TLS_WHY_SIZE];
+    struct key_store_passwords reread = *passwords;
+    if (key_store_parse(store, bytes, passwords, why))
+        return true;
+    bool differs = tls_stores_reread_password(&reread.store, store_text);
+    differs |= tls_stores_reread_password(&reread.key, key_text);
+    key_store_fini(store);
+    bool is_read = differs && key_store_parse(store, bytes, &reread, ignored);
+    OPENSSL_cleanse(store_text, sizeof store_text);
+    OPENSSL_cleanse(key_text, sizeof key_text);
+    return is_read;
+}
+
 static enum err tls_stores_read_file(const struct tls_setting *location, const struct key_store_passwords *passwords,
                                      struct fs *fs, struct mem *mem, struct key_store *store, char why[TLS_WHY_SIZE])
 {
@@ -60,7 +94,7 @@ static enum err tls_stores_read_file(const struct tls_setting *location, const s
                  err == ERR_LIMIT ? "it is larger than 8 MiB" : err_text(err));
         return tls_stores_blame(location, NULL, cause, why);
     }
-    bool is_read = key_store_parse(store, slice_of(bytes, length), passwords, cause);
+    bool is_read = tls_stores_parse_file(store, slice_of(bytes, length), passwords, cause);
     OPENSSL_cleanse(bytes, length);
     mem_free(mem, bytes, length + 1);
     return is_read ? ERR_OK : tls_stores_blame(location, NULL, cause, why);

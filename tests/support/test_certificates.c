@@ -3,6 +3,7 @@
 #include "core/config/listener_keys.h"
 #include "io/certs/key_store.h"
 
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 enum { DAY_SECONDS = 24 * 60 * 60 };
@@ -24,13 +25,23 @@ static void test_identity_sign(X509 *certificate, const char *issuer_pem)
     key_store_fini(&issuer);
 }
 
+static EVP_PKEY *test_identity_key(const char *pem)
+{
+    if (pem == NULL)
+        return EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    BIO *text = BIO_new_mem_buf(pem, -1);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(text, NULL, NULL, NULL);
+    BIO_free(text);
+    return key;
+}
+
 struct test_identity test_identity_new(struct arena *arena, struct test_identity_options options)
 {
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    EVP_PKEY *key = test_identity_key(options.key);
     X509 *certificate = X509_new();
     STACK_OF(X509) *chain = sk_X509_new_null();
     ASSERT(key != NULL && certificate != NULL && sk_X509_push(chain, certificate) > 0);
-    X509_set_version(certificate, X509_VERSION_3);
+    X509_set_version(certificate, options.is_version_1 ? X509_VERSION_1 : X509_VERSION_3);
     ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1);
     X509_gmtime_adj(X509_getm_notBefore(certificate), -2 * DAY_SECONDS);
     X509_gmtime_adj(X509_getm_notAfter(certificate), options.has_expired ? -DAY_SECONDS : DAY_SECONDS);
@@ -39,8 +50,10 @@ struct test_identity test_identity_new(struct arena *arena, struct test_identity
     X509_set_pubkey(certificate, key);
     if (options.alternative_names != NULL)
         test_identity_extend(certificate, NID_subject_alt_name, options.alternative_names);
-    else
+    else if (!options.is_version_1)
         test_identity_extend(certificate, NID_basic_constraints, "CA:TRUE");
+    if (options.usage != NULL)
+        test_identity_extend(certificate, NID_ext_key_usage, options.usage);
     if (options.issuer != NULL) {
         test_identity_sign(certificate, arena_printf(arena, "%s%s", options.issuer->key, options.issuer->certificate));
     } else {

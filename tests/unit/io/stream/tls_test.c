@@ -400,7 +400,7 @@ static void both_sides_learn_why_a_certificate_is_rejected(void **state)
 {
     struct test_identity other = test_identity_new(&arena, (struct test_identity_options){.name = "other"});
     struct test_identity old =
-        test_identity_new(&arena, (struct test_identity_options){"old", &authority, "DNS:a", true});
+        test_identity_new(&arena, (struct test_identity_options){.name = "old", &authority, "DNS:a", true});
     use_contexts("", NULL, &authority);
     expect_rejection("peer did not return a certificate", "certificate required");
     use_contexts("", &old, &authority);
@@ -429,8 +429,9 @@ int main(void)
     for (uint32_t i = 0; i < CONTENT_BYTES; i++)
         content[i] = (uint8_t)((i * 2654435761u) >> 24);
     authority = test_identity_new(&arena, (struct test_identity_options){.name = "authority"});
-    broker = test_identity_new(&arena, (struct test_identity_options){"broker", &authority, "IP:10.0.0.1", false});
-    alice = test_identity_new(&arena, (struct test_identity_options){"alice", &authority, "DNS:alice", false});
+    broker =
+        test_identity_new(&arena, (struct test_identity_options){.name = "broker", &authority, "IP:10.0.0.1", false});
+    alice = test_identity_new(&arena, (struct test_identity_options){.name = "alice", &authority, "DNS:alice", false});
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     tls_context_close(server_context);
     tls_context_close(client_context);

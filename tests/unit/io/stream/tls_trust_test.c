@@ -1,0 +1,161 @@
+/* Certificates that Java accepts are accepted, and those next to them that it rejects are not. */
+#include "io/stream/tls_context.h"
+#include "tests/support/test.h"
+#include "tests/support/test_certificates.h"
+
+#include <openssl/ssl.h>
+
+#define ISSUE(...) test_identity_new(&arena, (struct test_identity_options){.name = __VA_ARGS__})
+
+static struct arena arena;
+static struct test_identity root, broker;
+
+static struct test_identity followed_by(struct test_identity first, struct test_identity second)
+{
+    return (struct test_identity){first.key, arena_printf(&arena, "%s%s", first.certificate, second.certificate)};
+}
+
+static struct tls_context *open_context(enum tls_role role, struct test_identity own, struct test_identity trusted)
+{
+    char why[TLS_WHY_SIZE];
+    const char *text =
+        arena_printf(&arena, "ssl.client.auth=required\n%s", test_tls_properties(&arena, &own, &trusted));
+    struct tls_context *context = test_tls_context(&arena, role, text, NULL, why);
+    if (context == NULL)
+        fail_msg("%s", why);
+    return context;
+}
+
+static bool admits(struct test_identity trusted, struct test_identity client)
+{
+    char why[TLS_WHY_SIZE];
+    struct tls_context *accepting = open_context(TLS_SERVER, broker, trusted);
+    struct tls_context *connecting = open_context(TLS_CLIENT, client, root);
+    bool is_admitted = tls_context_check_handshake(accepting, connecting, why) == ERR_OK;
+    tls_context_close(accepting);
+    tls_context_close(connecting);
+    return is_admitted;
+}
+
+static void authorities_with_one_subject_are_told_apart_by_their_signatures(void **state)
+{
+    struct test_identity first = ISSUE("ca"), second = ISSUE("ca"), other = ISSUE("ca");
+    struct test_identity both = followed_by(first, second);
+    assert_true(admits(both, ISSUE("alice", &first, "DNS:a")));
+    assert_true(admits(both, ISSUE("alice", &second, "DNS:a")));
+    assert_false(admits(both, ISSUE("alice", &other, "DNS:a")));
+    struct test_identity old = ISSUE("middle", &root), new = ISSUE("middle", &root);
+    assert_true(admits(root, followed_by(ISSUE("alice", &new, "DNS:a"), followed_by(old, new))));
+}
+
+static void a_certificate_may_have_the_subject_of_its_issuer(void **state)
+{
+    struct test_identity other = ISSUE("root"), successor = ISSUE("root", &root), leaf = ISSUE("leaf", &root, "DNS:a");
+    assert_true(admits(root, ISSUE("root", &root, "DNS:a")));
+    assert_true(admits(root, followed_by(ISSUE("alice", &successor, "DNS:a"), successor)));
+    assert_false(admits(root, ISSUE("root", &root, "DNS:a", .has_expired = true)));
+    assert_false(admits(root, ISSUE("root", &other, "DNS:a")));
+    assert_false(admits(root, other));
+    struct test_identity plain = ISSUE("root", &root, .is_version_1 = true);
+    assert_true(admits(root, plain));
+    assert_false(admits(root, followed_by(ISSUE("admin", &plain, "DNS:a"), plain)));
+    assert_false(admits(leaf, ISSUE("leaf", &leaf, "DNS:a")));
+}
+
+static void a_renewed_issuer_is_sent_in_place_of_the_expired_one(void **state)
+{
+    struct test_identity expired = ISSUE("middle", &root, .has_expired = true);
+    struct test_identity renewed = ISSUE("middle", &root, .key = expired.key),
+                         alice = ISSUE("alice", &renewed, "DNS:a");
+    assert_true(admits(root, followed_by(alice, followed_by(root, followed_by(expired, renewed)))));
+    assert_false(admits(root, followed_by(alice, expired)));
+}
+
+static void only_the_usage_of_the_clients_own_certificate_counts(void **state)
+{
+    struct test_identity middle = ISSUE("middle", &root, .usage = "serverAuth"), leaf = ISSUE("leaf", &root, "DNS:a");
+    struct test_identity server = ISSUE("alice", &root, "DNS:a", .usage = "serverAuth");
+    assert_true(admits(root, ISSUE("alice", &root, "DNS:a", .usage = "anyExtendedKeyUsage")));
+    assert_true(admits(root, followed_by(ISSUE("alice", &middle, "DNS:a"), middle)));
+    assert_true(admits(server, server));
+    assert_false(admits(root, server));
+    assert_false(admits(root, followed_by(server, root)));
+    assert_false(admits(root, followed_by(ISSUE("alice", &leaf, "DNS:a"), leaf)));
+}
+
+static bool has_valid_dates(struct test_identity own)
+{
+    char why[TLS_WHY_SIZE];
+    struct tls_context *context = open_context(TLS_SERVER, own, root);
+    bool is_valid = tls_context_check_dates(context, why) == ERR_OK;
+    assert_int_equal(tls_context_expiry_ms(context) / 1000 > time(NULL), is_valid);
+    tls_context_close(context);
+    return is_valid;
+}
+
+static void an_expired_certificate_beyond_the_trusted_root_is_no_problem(void **state)
+{
+    struct test_identity retired = ISSUE("retired"), middle = ISSUE("middle", &root, .has_expired = true);
+    assert_true(has_valid_dates(followed_by(broker, ISSUE("root", &retired, .has_expired = true, .key = root.key))));
+    assert_false(has_valid_dates(followed_by(ISSUE("broker", &middle, "DNS:a"), middle)));
+}
+
+static bool connects(const char *host, struct test_identity own)
+{
+    struct tls_context *server = open_context(TLS_SERVER, own, root), *client = open_context(TLS_CLIENT, broker, root);
+    SSL *accepting = tls_context_new_ssl(server, NULL), *connecting = tls_context_new_ssl(client, host);
+    BIO *near, *far;
+    assert_int_equal(BIO_new_bio_pair(&near, 0, &far, 0), 1);
+    SSL_set_bio(accepting, near, near);
+    SSL_set_bio(connecting, far, far);
+    for (int step = 0; step < 8; step++)
+        SSL_do_handshake(step % 2 == 0 ? connecting : accepting);
+    bool is_connected = SSL_is_init_finished(connecting);
+    SSL_free(accepting);
+    SSL_free(connecting);
+    tls_context_close(server);
+    tls_context_close(client);
+    return is_connected;
+}
+
+static void host_names_match_as_in_java(void **state)
+{
+    static const struct {
+        const char *host, *common_name, *names;
+        bool matches;
+    } cases[] = {
+        {"KAFKA.Example.com.", "x", "DNS:kafka.EXAMPLE.com", true},
+        {"kafka_1.example.com", "x", "DNS:*.example.com", true},
+        {"kafka.internal", "x", "DNS:*.internal", true},
+        {"kafka-1-a.example.com", "x", "DNS:kafka-*-a.example.com", true},
+        {"kafka.internal", "*.internal", "IP:10.0.0.1", true},
+        {"kafka", "kafka", "IP:10.0.0.1", true},
+        {"::1", "x", "IP:0:0:0:0:0:0:0:1", true},
+        {"kafka.internal", "*.internal", "DNS:other", false},
+        {"a.kafka.internal", "x", "DNS:*.internal", false},
+        {"a.b.internal", "x", "DNS:a.*.internal", false},
+        {"kafka", "x", "DNS:*", false},
+        {"10.0.0.1", "10.0.0.1", "DNS:10.0.0.1", false},
+    };
+    for (size_t i = 0; i < COUNT_OF(cases); i++)
+        if (connects(cases[i].host, ISSUE(cases[i].common_name, &root, cases[i].names)) != cases[i].matches)
+            fail_msg("%s with %s", cases[i].host, cases[i].names);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(authorities_with_one_subject_are_told_apart_by_their_signatures),
+        cmocka_unit_test(a_certificate_may_have_the_subject_of_its_issuer),
+        cmocka_unit_test(a_renewed_issuer_is_sent_in_place_of_the_expired_one),
+        cmocka_unit_test(only_the_usage_of_the_clients_own_certificate_counts),
+        cmocka_unit_test(an_expired_certificate_beyond_the_trusted_root_is_no_problem),
+        cmocka_unit_test(host_names_match_as_in_java),
+    };
+    arena_init(&arena, test_mem(), 64 << 20);
+    root = ISSUE("root");
+    broker = ISSUE("broker", &root, "DNS:broker");
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    arena_fini(&arena);
+    return failed;
+}
