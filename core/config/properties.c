@@ -142,6 +142,24 @@ static bool read_hex(struct reader *reader, uint32_t *c)
     return *c != 0;
 }
 
+/* Java writes a character beyond U+FFFF as two escapes. False: no low surrogate follows this high one. */
+static bool read_surrogate_pair(struct reader *reader, uint32_t high, char *out)
+{
+    struct reader ahead = *reader;
+    uint32_t low;
+    if ((high & 0xfc00) != 0xd800 || ahead.end - ahead.at < 2 || memcmp(ahead.at, "\\u", 2) != 0)
+        return false;
+    ahead.at += 2;
+    if (!read_hex(&ahead, &low) || (low & 0xfc00) != 0xdc00)
+        return false;
+    uint32_t c = 0x10000 + ((high & 0x3ff) << 10 | (low & 0x3ff));
+    out[0] = (char)(0xf0 | c >> 18);
+    for (int i = 1; i < 4; i++)
+        out[i] = (char)(0x80 | (c >> (18 - 6 * i) & 0x3f));
+    *reader = ahead;
+    return true;
+}
+
 /* What follows a backslash. */
 static bool read_escape(struct reader *reader, char *out, size_t *length)
 {
@@ -149,6 +167,10 @@ static bool read_escape(struct reader *reader, char *out, size_t *length)
     if (c == 'u') {
         if (!read_hex(reader, &c))
             return false;
+        if (read_surrogate_pair(reader, c, out + *length)) {
+            *length += 4;
+            return true;
+        }
     } else {
         c = c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : c == 'f' ? '\f' : c;
         if (c == 0)

@@ -10,16 +10,45 @@ static enum sasl_status plain_fail(struct sasl_result *result, const char *reaso
     return sasl_fail(result, reason);
 }
 
-/* Looks at all options, wherever the user is among them. */
-static const char *plain_password_of(const struct jaas_module *users, struct slice user)
+/* Java reads a properties file as ISO 8859-1, so for each byte of a UTF-8 file it sends the character with that code.
+ * True: `sent` is `text` read in that way. The time does not depend on `text`. */
+static bool plain_is_java_reading(struct slice sent, struct slice text)
 {
-    const char *password = NULL;
+    size_t count = 0;
+    unsigned difference = 0;
+    for (size_t i = 0; i < sent.length; i++, count++) {
+        uint8_t c = sent.data[i];
+        if (c >= 0x80) {
+            if ((c & 0xfe) != 0xc2 || i + 1 == sent.length || (sent.data[i + 1] & 0xc0) != 0x80)
+                return false;
+            c = (uint8_t)(c << 6 | (sent.data[++i] & 0x3f));
+        }
+        difference |= c ^ text.data[count < text.length ? count : 0];
+    }
+    return difference == 0 && count == text.length;
+}
+
+/* Looks at all options, wherever the user is among them. */
+static const struct jaas_option *plain_find(const struct jaas_module *users, struct slice user)
+{
+    const struct jaas_option *exact = NULL, *reread = NULL;
     for (const struct jaas_option *option = users->options; option != NULL; option = option->next) {
         struct slice name = slice_from_string(option->name);
-        if (sasl_skip(&name, "user_") && slice_equal(name, user) && password == NULL)
-            password = option->value;
+        if (!sasl_skip(&name, "user_"))
+            continue;
+        if (slice_equal(name, user) && exact == NULL)
+            exact = option;
+        if (plain_is_java_reading(user, name) && reread == NULL)
+            reread = option;
     }
-    return password;
+    return exact != NULL ? exact : reread;
+}
+
+/* The name as it is configured, so that a user has one principal with every client. */
+struct slice plain_user_name(const struct jaas_module *users, struct slice user)
+{
+    const struct jaas_option *option = plain_find(users, user);
+    return option != NULL ? slice_from_string(option->name + strlen("user_")) : user;
 }
 
 enum sasl_status plain_server_step(const struct jaas_module *users, struct slice message, struct sasl_result *result)
@@ -37,7 +66,7 @@ enum sasl_status plain_server_step(const struct jaas_module *users, struct slice
     struct slice authzid = tokens[0], user = tokens[1], password = tokens[2];
     if (user.length == 0)
         return plain_fail(result, "the user name is empty", "Authentication failed: username not specified");
-    result->is_user_known = sasl_set_user(result, user) && plain_password_of(users, user) != NULL;
+    result->is_user_known = sasl_set_user(result, plain_user_name(users, user)) && plain_find(users, user) != NULL;
     if (password.length == 0)
         return plain_fail(result, "the password is empty", "Authentication failed: password not specified");
     if (!plain_password_matches(users, user, password) || !result->is_user_known)
@@ -53,12 +82,13 @@ enum sasl_status plain_server_step(const struct jaas_module *users, struct slice
 /* Hashes are compared, so that the length of the password does not show either. */
 bool plain_password_matches(const struct jaas_module *users, struct slice user, struct slice password)
 {
-    const char *expected = plain_password_of(users, user);
+    const struct jaas_option *option = plain_find(users, user);
+    struct slice expected = slice_from_string(option != NULL ? option->value : "");
     uint8_t given[SCRAM_DIGEST_MAX], wanted[SCRAM_DIGEST_MAX];
-    return scram_hash(SCRAM_SHA_256, password, given) &&
-           scram_hash(SCRAM_SHA_256, slice_from_string(expected != NULL ? expected : ""), wanted) &&
-           CRYPTO_memcmp(given, wanted, scram_digest_bytes(SCRAM_SHA_256)) == 0 && password.length > 0 &&
-           expected != NULL;
+    bool is_match = scram_hash(SCRAM_SHA_256, password, given) && scram_hash(SCRAM_SHA_256, expected, wanted) &&
+                    CRYPTO_memcmp(given, wanted, scram_digest_bytes(SCRAM_SHA_256)) == 0;
+    is_match |= plain_is_java_reading(password, expected);
+    return is_match && password.length > 0 && option != NULL;
 }
 
 bool plain_has_users(const struct jaas_module *users)

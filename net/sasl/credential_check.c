@@ -103,7 +103,7 @@ void credential_check_password(struct credential_check *check, const struct imag
     if (!sasl_set_user(&check->result, user) || password.length == 0) {
         credential_check_finish(check, "the user name or the password is empty or malformed");
     } else if (listener->plain_users != NULL && plain_password_matches(listener->plain_users, user, password)) {
-        check->result.is_user_known = true;
+        check->result.is_user_known = sasl_set_user(&check->result, plain_user_name(listener->plain_users, user));
         credential_check_finish(check, NULL);
     } else if (!credential_check_find_user(check, listener, image)) {
         credential_check_finish(check, "unknown user or wrong password");
