@@ -245,6 +245,8 @@ enum err controller_describe_acls(const struct image *image, struct arena *arena
     struct verdict verdict = {KAFKA_ERROR_SECURITY_DISABLED, "No Authorizer is configured on the broker"};
     if (image->config->has_authorizer)
         verdict = acls_check_filter(&filter);
+    else if (image_acls(image, NULL).count > 0) /* `ringmain cluster describe` looks for these words */
+        verdict.message = "No Authorizer is configured on the broker, so the stored ACLs are not enforced";
     WIRE_DEFAULTS(describe_acls_response_schema, response);
     if (!is_bad(verdict))
         return acls_list(image, arena, &filter, response);

@@ -2,6 +2,7 @@
 
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
+#include "core/meta/acl_index.h"
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
@@ -70,6 +71,16 @@ static bool say_topic(struct image_differ *differ, const struct image_topic *bef
     return true;
 }
 
+static void control_warn_of_unenforced_acls(struct control *control, const struct image *image)
+{
+    bool has_unenforced = !image->config->has_authorizer && image_acls(image, NULL).count > 0;
+    if (has_unenforced && !control->has_unenforced_acls)
+        DIAG(control->shard->io, DIAG_WARN, "this node does not enforce the ACLs in the metadata", "reason=\"%s\"",
+             image->config->ringmain_without_authorizer ? "ringmain.without.authorizer is true"
+                                                        : "authorizer.class.name is not set");
+    control->has_unenforced_acls = has_unenforced;
+}
+
 static void say_changes(struct control *control, const struct image *image)
 {
     struct say_changes say = {.differ.topic = say_topic, .io = control->shard->io};
@@ -129,6 +140,7 @@ static void control_published(struct io_scatter *scatter)
     const struct image *image = control->publishing;
     control->publishing = NULL;
     say_changes(control, image);
+    control_warn_of_unenforced_acls(control, image);
     share_service_apply(control->share_service, image);
     groups_apply(control->groups, image);
     txns_apply(control->txns, image);

@@ -47,6 +47,7 @@ struct control {
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
     struct bucket *bucket;           /* NULL: no tiered storage; replication/bucket/bucket.h */
     struct control_monitor *monitor; /* NULL: there is none */
+    bool has_unenforced_acls;        /* and has logged that */
 };
 
 enum err control_init(struct control *control, struct shard *shard) MUST_CHECK;

@@ -129,6 +129,20 @@ static void health_check_reachable(struct cluster_health *health)
                    "The active controller did not list the reassignments in progress.");
 }
 
+static void health_check_authorizers(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    bool has_any = false;
+    for (int32_t i = 0; i < view->broker_count; i++)
+        has_any |= view->brokers[i].has_authorizer;
+    for (int32_t i = 0; i < view->broker_count; i++)
+        if (view->brokers[i].ignores_stored_acls || (has_any && view->brokers[i].lacks_authorizer))
+            health_add(health, HEALTH_WARNING, "acls_not_enforced",
+                       "Broker %d does not enforce the ACLs of the cluster, because it has no authorizer. Set "
+                       "authorizer.class.name on every node, and do not set ringmain.without.authorizer.",
+                       view->brokers[i].id);
+}
+
 static void health_check_brokers(struct cluster_health *health)
 {
     const struct cluster_view *view = health->view;
@@ -214,6 +228,7 @@ bool cluster_health_check(struct cluster_health *health, const struct cluster_vi
     health_begin(health, view);
     health_check_brokers(health);
     health_check_partitions(health);
+    health_check_authorizers(health);
     return !health->_is_out_of_memory || cli_out_of_memory();
 }
 

@@ -1,6 +1,7 @@
 #include "net/cli/cluster_survey.h"
 
 #include "core/config/config.h"
+#include "core/meta/acl.h"
 #include "core/wire/error.h"
 #include "net/client/probe.h"
 
@@ -18,7 +19,7 @@ enum {
 struct survey_broker {
     struct describe_configs_request_describe_configs_resource resource;
     struct describe_configs_request request;
-    struct client_probe *log_dirs, *configs;
+    struct client_probe *log_dirs, *configs, *acls;
     bool has_taken_configs;
 };
 
@@ -91,6 +92,29 @@ static void survey_query_broker(struct survey *survey, const struct cluster_brok
     if (survey->scope != SURVEY_QUORUM)
         query->log_dirs =
             survey_send(survey, broker->host, broker->port, API_DESCRIBE_LOG_DIRS, &survey->log_dirs_request);
+}
+
+/* The filter matches no ACL: only the error of a broker without an authorizer is of interest. */
+static void survey_query_authorizer(struct survey *survey, const struct cluster_broker *broker,
+                                    struct survey_broker *query)
+{
+    static const struct describe_acls_request request = {.resource_type_filter = ACL_CLUSTER,
+                                                         .resource_name_filter = SLICE_LITERAL("none"),
+                                                         .pattern_type_filter = ACL_LITERAL,
+                                                         .operation = ACL_ANY_OPERATION,
+                                                         .permission_type = ACL_ANY_PERMISSION};
+    query->acls = survey_send(survey, broker->host, broker->port, API_DESCRIBE_ACLS, &request);
+}
+
+static void survey_take_authorizer(struct cluster_broker *broker, const struct describe_acls_response *response)
+{
+    static const char words[] = "ACLs are not enforced";
+    struct slice message = response->error_message;
+    broker->has_authorizer =
+        response->error_code == KAFKA_ERROR_NONE || response->error_code == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    broker->lacks_authorizer = response->error_code == KAFKA_ERROR_SECURITY_DISABLED;
+    broker->ignores_stored_acls =
+        message.length > 0 && memmem(message.data, message.length, words, strlen(words)) != NULL;
 }
 
 static int32_t survey_small_number(struct slice text)
@@ -173,6 +197,8 @@ static void survey_finish_broker(struct cluster_view *view, struct cluster_broke
 {
     if (query->log_dirs == NULL)
         return;
+    if (survey_has_response(query->acls))
+        survey_take_authorizer(broker, query->acls->response);
     if (broker->failure == NULL && query->configs->err != ERR_OK && query->configs->err != ERR_UNSUPPORTED)
         broker->failure = client_probe_failure(query->configs);
     if (broker->failure == NULL && query->log_dirs->err != ERR_OK)
@@ -396,7 +422,10 @@ static bool survey_poll_brokers(struct survey *survey)
         if (survey_has_response(query->configs) && !query->has_taken_configs) {
             survey_take_configs(&survey->view->brokers[i], query->configs->response);
             query->has_taken_configs = true;
+            if (survey->scope != SURVEY_QUORUM)
+                survey_query_authorizer(survey, &survey->view->brokers[i], query);
         }
+        are_done &= query->acls == NULL || query->acls->is_done;
         are_done &= query->configs == NULL || query->configs->is_done;
         are_done &= query->log_dirs == NULL || query->log_dirs->is_done;
     }

@@ -25,6 +25,8 @@ static enum diag_level refusal_level(const struct request *request, const struct
     switch (refusal->error) {
     case KAFKA_ERROR_UNSUPPORTED_VERSION: /* how a newer client learns which ApiVersions to ask with */
         return request->header.api_key == API_VERSIONS ? DIAG_DEBUG : DIAG_WARN;
+    case KAFKA_ERROR_SECURITY_DISABLED: /* how `ringmain cluster describe` learns that there is no authorizer */
+        return request->header.api_key == API_DESCRIBE_ACLS ? DIAG_DEBUG : DIAG_INFO;
     case KAFKA_ERROR_MEMBER_ID_REQUIRED:
     case KAFKA_ERROR_REBALANCE_IN_PROGRESS:
     case KAFKA_ERROR_CONCURRENT_TRANSACTIONS:
@@ -45,7 +47,6 @@ static enum diag_level refusal_level(const struct request *request, const struct
     case KAFKA_ERROR_TRANSACTIONAL_ID_NOT_FOUND:
     case KAFKA_ERROR_RESOURCE_NOT_FOUND:
     case KAFKA_ERROR_NO_REASSIGNMENT_IN_PROGRESS:
-    case KAFKA_ERROR_SECURITY_DISABLED:
     /* Clients and nodes recover from these by themselves after a restart, a rebalance or a leader change. */
     case KAFKA_ERROR_UNKNOWN_MEMBER_ID:
     case KAFKA_ERROR_ILLEGAL_GENERATION:
