@@ -34,6 +34,9 @@ bool config_next_item(const char **rest, struct slice *item);
 enum err config_name_idle_keys(const struct config_settings *node, struct arena *arena,
                                struct config_problems *problems) MUST_CHECK;
 
+/* config_meant_key for listener.name.<listener>[.<mechanism>].<key>: the name with the key corrected. */
+const char *config_meant_listener_key(const char *name, struct arena *arena);
+
 bool config_are_ip_limits(const char *text);
 
 /* Encodings of a file. Java reads Latin-1; people save UTF-8 as well, and each line is taken as what it is. */

@@ -1,6 +1,7 @@
 #include "core/config/listener_keys.h"
 
 #include "core/config/internal.h"
+#include "io/base/hash.h"
 
 #include <strings.h>
 
@@ -193,4 +194,92 @@ bool config_is_listener_key(const struct config_key *key)
 {
     return key->is_per_listener || strcmp(key->name, "max.connections") == 0 ||
            strcmp(key->name, "max.connection.creation.rate") == 0;
+}
+
+/* ---- dynamic settings -------------------------------------------------------------------------------------------- */
+
+bool config_key_begins(const char *name, const char *start)
+{
+    const struct config_key *key = config_broker_key(slice_from_string(name));
+    return key != NULL && strncmp(key->name, start, strlen(start)) == 0;
+}
+
+static bool listener_key_concerns(const char *name, const char *listener)
+{
+    return listener_key_after(name, "listener.name") == NULL || listener_key_unprefixed(name, listener) != NULL;
+}
+
+bool config_concerns_listener(const struct config_settings *settings, const char *listener)
+{
+    for (int i = 0; i < settings->count; i++)
+        if (listener_key_concerns(settings->items[i].name, listener))
+            return true;
+    return false;
+}
+
+uint64_t config_listener_hash(const struct config_settings *settings, const char *listener, const char *start)
+{
+    uint64_t sum = 0;
+    for (int i = 0; settings != NULL && i < settings->count; i++) {
+        const char *name = settings->items[i].name, *value = settings->items[i].value;
+        if (config_key_begins(name, start) && listener_key_concerns(name, listener))
+            sum += hash_bytes(value, strlen(value), hash_bytes(name, strlen(name), 0));
+    }
+    return sum;
+}
+
+/* Whether a listener reads the setting under this name. */
+static bool listener_key_is_read(const struct broker_config *config, const struct config_setting *setting,
+                                 const struct config_key *key)
+{
+    static const char *const mechanisms[] = {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"};
+    const char *rest = listener_key_after(setting->name, "listener.name");
+    bool is_jaas = strcmp(key->name, "sasl.jaas.config") == 0;
+    if (rest == NULL)
+        return !is_jaas;
+    if (!listener_check_is_known(config, setting->name))
+        return false;
+    rest = strchr(rest, '.') + 1;
+    for (size_t i = 0; i < COUNT_OF(mechanisms); i++)
+        if (listener_key_after(rest, mechanisms[i]) != NULL)
+            return strncmp(key->name, "sasl.", strlen("sasl.")) == 0;
+    return !is_jaas;
+}
+
+const char *config_security_setting_problem(const struct broker_config *config, const struct config_setting *setting,
+                                            struct arena *arena)
+{
+    const struct config_key *key = config_broker_key(slice_from_string(setting->name));
+    if (key == NULL) {
+        const char *meant = config_meant_listener_key(setting->name, arena);
+        meant = meant != NULL ? meant : config_meant_key(setting->name);
+        if (meant == NULL || (!config_key_begins(meant, "ssl.") && !config_key_begins(meant, "sasl.")))
+            return NULL;
+        return arena_printf(arena, "%s: unknown broker key, did you mean %s?", setting->name, meant);
+    }
+    if (key->is_per_listener && !listener_key_is_read(config, setting, key))
+        return arena_printf(arena, "%s: the key has no effect, because its prefix does not name a listener%s",
+                            setting->name, strcmp(key->name, "sasl.jaas.config") == 0 ? " and a mechanism" : "");
+    struct config_settings alone = {(struct config_setting *)setting, 1, 1};
+    struct config_problems problems = {0};
+    struct listener_check check = {config, &(struct config_layers){.broker = &alone}, arena, &problems, ERR_OK};
+    for (int i = 0; i < config->listener_count; i++)
+        if (config->listeners_parsed[i].security != CONFIG_PLAINTEXT)
+            listener_check_plugins(&check, config->listeners_parsed[i].name, config->listeners_parsed[i].security);
+    return problems.count > 0 ? problems.items[0].text : NULL;
+}
+
+enum err config_settings_copy(const struct config_settings *from, struct arena *arena, struct config_settings *to)
+{
+    int count = from == NULL ? 0 : from->count;
+    struct config_setting *items = ARENA_ARRAY(arena, struct config_setting, (size_t)count + 1);
+    for (int i = 0; items != NULL && i < count; i++) {
+        const struct config_setting *setting = &from->items[i];
+        items[i] = (struct config_setting){arena_string(arena, setting->name, strlen(setting->name)),
+                                           arena_string(arena, setting->value, strlen(setting->value)), setting->line};
+    }
+    if (arena->failed)
+        return ERR_NO_MEMORY;
+    *to = (struct config_settings){items, count, count + 1};
+    return ERR_OK;
 }

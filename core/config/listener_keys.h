@@ -43,4 +43,18 @@ static inline bool config_security_uses_sasl(enum config_security security)
 enum err config_tls_settings(const struct config_layers *layers, const char *listener, struct arena *arena,
                              struct tls_settings *settings) MUST_CHECK;
 
+/* ---- dynamic settings ---- */
+
+bool config_key_begins(const char *name, const char *start); /* the key, after any prefix of a listener */
+/* Whether one of the settings is that listener's, or has no listener prefix. */
+bool config_concerns_listener(const struct config_settings *settings, const char *listener);
+/* Of that listener's settings whose keys begin with `start`. 0: it has none, or `settings` is NULL. */
+uint64_t config_listener_hash(const struct config_settings *settings, const char *listener, const char *start);
+/* Why a dynamic setting that is meant to protect a listener would have no effect; NULL: it has one, or is not such. */
+const char *config_security_setting_problem(const struct broker_config *config, const struct config_setting *setting,
+                                            struct arena *arena);
+/* With the texts, so that the copy outlives its image. `from` may be NULL. */
+enum err config_settings_copy(const struct config_settings *from, struct arena *arena,
+                              struct config_settings *to) MUST_CHECK;
+
 #endif

@@ -1,6 +1,7 @@
 #include "core/config/cordons.h"
 #include "core/config/group_bounds.h"
 #include "core/config/internal.h"
+#include "core/config/listener_keys.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -113,16 +114,16 @@ static enum err load_directories(struct broker_config *config, struct arena *are
     return ERR_OK;
 }
 
-/* Variables are replaced when the file is read (net/start/config_providers.h); Kafka does it in dynamic settings too.
- * */
+/* Among dynamic settings, only those of TLS and SASL are resolved (core/login/config_providers.h). */
 static enum err check_variables(const struct broker_config *config, struct arena *arena,
                                 struct config_problems *problems, const struct config_settings *dynamic)
 {
     enum err err = ERR_OK;
     for (int i = 0; err == ERR_OK && dynamic != NULL && i < dynamic->count && config->config_providers[0] != '\0'; i++)
-        if (strstr(dynamic->items[i].value, "${") != NULL)
+        if (strstr(dynamic->items[i].value, "${") != NULL && !config_key_begins(dynamic->items[i].name, "ssl.") &&
+            !config_key_begins(dynamic->items[i].name, "sasl."))
             err = config_problem_add(problems, arena, false, CONFIG_LINE_DYNAMIC,
-                                     "%s: config.providers do not apply to dynamic settings; set the value itself",
+                                     "%s: config.providers do not apply to this dynamic setting; set the value itself",
                                      dynamic->items[i].name);
     return err;
 }

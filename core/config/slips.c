@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <strings.h>
 
 /* Keys that nobody knows or that do nothing here. A slip of a known key gets its own line, the others share one. */
 
@@ -20,8 +21,24 @@ static const char *const vital[] = {"log.dirs",
                                     "ssl.client.auth",
                                     "ssl.truststore.location",
                                     "ssl.truststore.certificates",
+                                    "sasl.oauthbearer.expected.audience",
+                                    "sasl.oauthbearer.expected.issuer",
+                                    "ringmain.http.listener.name",
                                     "controller.quorum.voters",
                                     "controller.quorum.bootstrap.servers"};
+
+/* Names of those keys that are too far from them to count as slips. */
+static const struct {
+    const char *name, *meant;
+} shortened[] = {{"authorizer", "authorizer.class.name"},
+                 {"authorizer.class", "authorizer.class.name"},
+                 {"authorizer.name", "authorizer.class.name"},
+                 {"authorization.class.name", "authorizer.class.name"},
+                 {"client.auth", "ssl.client.auth"},
+                 {"ssl.client.authentication", "ssl.client.auth"},
+                 {"ssl.truststore", "ssl.truststore.location"},
+                 {"ssl.truststore.file", "ssl.truststore.location"},
+                 {"ssl.truststore.path", "ssl.truststore.location"}};
 
 /* Keys that Kafka has given up, and what does their work. */
 static const struct {
@@ -87,6 +104,9 @@ const char *config_meant_key(const char *name)
     const struct config_key *topic = config_topic_key(slice_from_string(name));
     if (topic != NULL)
         return topic->twin;
+    for (size_t i = 0; i < COUNT_OF(shortened); i++)
+        if (strcasecmp(shortened[i].name, name) == 0)
+            return shortened[i].meant;
     if (!letters_of(name, letters))
         return NULL;
     const char *found = nearest_key(config_broker_keys, config_broker_key_count, letters);
@@ -96,12 +116,13 @@ const char *config_meant_key(const char *name)
     return found;
 }
 
-/* The same for listener.name.<listener>.<key>: the name with the key corrected. */
-static const char *meant_listener_key(const char *name, struct arena *arena)
+const char *config_meant_listener_key(const char *name, struct arena *arena)
 {
     static const char prefix[] = "listener.name.";
     const char *dot = strncmp(name, prefix, sizeof prefix - 1) == 0 ? strchr(name + sizeof prefix - 1, '.') : NULL;
     const char *meant = dot == NULL ? NULL : config_meant_key(dot + 1);
+    if (meant == NULL && dot != NULL && (dot = strchr(dot + 1, '.')) != NULL && strncasecmp(dot, ".sasl", 5) == 0)
+        meant = config_meant_key(dot + 1); /* after a mechanism */
     return meant == NULL ? NULL : arena_printf(arena, "%.*s.%s", (int)(dot - name), name, meant);
 }
 
@@ -207,7 +228,7 @@ enum err config_name_idle_keys(const struct config_settings *node, struct arena 
         const char *successor = key != NULL ? NULL : successor_of(node, setting->name);
         const char *meant = key != NULL || successor != NULL ? NULL : config_meant_key(setting->name);
         if (key == NULL && successor == NULL && meant == NULL)
-            meant = meant_listener_key(setting->name, arena);
+            meant = config_meant_listener_key(setting->name, arena);
         if (successor != NULL || meant != NULL) {
             enum err err = successor != NULL ? name_successor(setting, successor, arena, problems)
                                              : name_slip(node, setting, meant, arena, problems);

@@ -1,7 +1,7 @@
 #include "net/cli/command_config.h"
 
 #include "net/client/security.h"
-#include "net/start/config_providers.h"
+#include "core/login/config_providers.h"
 
 enum { COMMAND_CONFIG_BYTES = 1 << 20, COMMAND_CONFIG_ARENA_BYTES = 64 << 20 };
 

@@ -1,6 +1,7 @@
 /* `ringmain user list|set|delete`: SCRAM credentials. The password is hashed here and never sent. Each mechanism gets a
  * request of its own, because Apache Kafka refuses two changes of one user in a request. */
 #include "core/credential/scram_keys.h"
+#include "core/login/config_providers.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "net/cli/access.h"
@@ -77,6 +78,8 @@ static struct slice user_read_password(struct cli *cli, const char *path)
         why = "it is not UTF-8 text";
     else if (why == NULL && (line_length == 0 || line_length > USER_PASSWORD_BYTES_MAX))
         why = "its first line must have 1 to 4096 bytes";
+    else if (why == NULL && config_has_placeholder(slice_of(text, line_length)))
+        why = "it has a ${...} placeholder, which is not expanded";
     else if (why == NULL && line_length > 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) /* a byte-order mark */
         return slice_of(text + 3, line_length - 3);
     if (why == NULL)

@@ -2,6 +2,7 @@
 
 #include "core/controller/security.h"
 #include "core/credential/scram_keys.h"
+#include "core/login/config_providers.h"
 #include "core/wire/text.h"
 
 #include <ctype.h>
@@ -85,7 +86,7 @@ static const char *scram_argument_split(struct slice text, struct scram_argument
         return "name is missing, too long or not UTF-8";
     if (argument->password.length == 0 && (argument->salted_password.length == 0 || argument->salt.length == 0))
         return "give either password, or salt and saltedpassword";
-    return NULL;
+    return config_has_placeholder(argument->password) ? "the password has a ${...} placeholder" : NULL;
 }
 
 /* The padding is optional, as in Java. Null: it is not base64, or there is no memory. */

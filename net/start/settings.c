@@ -1,7 +1,8 @@
 #include "net/start/settings.h"
 
+#include "core/config/listener_keys.h"
+#include "core/login/config_providers.h"
 #include "io/reactor/fs.h"
-#include "net/start/config_providers.h"
 #include "net/start/directory_check.h"
 #include "net/start/environment.h"
 #include "net/start/quorum_check.h"
@@ -117,18 +118,9 @@ enum err settings_read(struct fs *fs, const struct settings_source *source, stru
         err = environment_read(source->environment, fs, arena, settings, problems);
     for (int i = 0; i < source->override_count && (err == ERR_OK || err == ERR_INVALID); i++)
         err = config_add_override(source->overrides[i], arena, settings, problems);
+    if (err == ERR_OK && source->unresolved != NULL)
+        err = config_settings_copy(settings, arena, source->unresolved);
     return err == ERR_OK ? config_providers_resolve(fs, arena, settings, problems) : err;
-}
-
-static enum err settings_copy(const struct config_settings *from, struct arena *arena, struct config_settings *to)
-{
-    if (from->count == 0)
-        return ERR_OK;
-    to->items = arena_copy(arena, from->items, (size_t)from->count * sizeof *from->items);
-    if (to->items == NULL)
-        return ERR_NO_MEMORY;
-    to->count = to->capacity = from->count;
-    return ERR_OK;
 }
 
 static enum err read_settings(struct io *io, const struct settings_source *source, struct arena *arena,
@@ -136,7 +128,7 @@ static enum err read_settings(struct io *io, const struct settings_source *sourc
 {
     enum err err = settings_read(io_fs(io), source, arena, settings, problems);
     if (source->as_written != NULL && err == ERR_OK)
-        err = settings_copy(settings, arena, source->as_written);
+        err = config_settings_copy(settings, arena, source->as_written);
     if (source->bootstrap != NULL && (err == ERR_OK || err == ERR_INVALID))
         err = bootstrap_settle(source->bootstrap, io, arena, settings, problems);
     if (source->environment != NULL && (err == ERR_OK || err == ERR_INVALID))

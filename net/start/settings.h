@@ -15,6 +15,7 @@ struct settings_source {
     int override_count;
     char *const *environment;           /* --env: the variables; NULL: they are not read */
     struct config_settings *as_written; /* gets a copy of what settings_read has found; may be NULL */
+    struct config_settings *unresolved; /* likewise, before the config providers are applied */
     struct bootstrap *bootstrap;        /* --cluster, --join; NULL: neither */
     bool is_for_files;                  /* no broker will start: what could keep one from starting is not looked at */
 };

@@ -225,6 +225,9 @@ static void a_slip_stops_the_start_only_where_data_would_lie_elsewhere(void **st
         {"Broker.Id=4\nnode.id=4", true},
         {"controller.quorum.voter=1@a:1,2@b:1", false},
         {"authorizer.classname=org.example.Authorizer", false},
+        {"authorizer.class=org.example.Authorizer", false},
+        {"listener.name.a.ssl.client.authentication=required", false},
+        {"listener.name.a.oauthbearer.sasl.oauthbearer.expected.isuer=x", false},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
         struct fixture f = begin();

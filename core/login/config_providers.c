@@ -1,20 +1,24 @@
-#include "net/start/config_providers.h"
+#include "core/login/config_providers.h"
 
+#include "core/config/listener_keys.h"
 #include "io/base/pattern.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
-#define PROVIDERS_KEY     "config.providers"
-#define PROVIDERS_PACKAGE "org.apache.kafka.common.config.provider."
+#define PROVIDERS_KEY      "config.providers"
+#define PROVIDERS_PACKAGE  "org.apache.kafka.common.config.provider."
+#define PROVIDERS_NO_VALUE "(no value)" /* neither JAAS nor PEM text, and not empty, which would select a default */
 
 enum { PROVIDERS_FILE_LIMIT = 1 << 20 };
 
 struct variable {
     struct fs *fs;
     struct arena *arena;
-    const struct config_settings *settings;
-    const char *provider, *path, *key; /* path "": none */
-    const char *problem;               /* when it has no value; NULL: out of memory */
+    const struct config_settings *file, *dynamic; /* where providers are declared; either may be NULL */
+    const struct config_settings *settings;       /* the one that declares this provider */
+    const char *provider, *path, *key;            /* path "": none */
+    const char *problem;                          /* when it has no value; NULL: out of memory */
 };
 
 static bool providers_next_item(const char **rest, struct slice *item)
@@ -31,7 +35,7 @@ static bool providers_next_item(const char **rest, struct slice *item)
 static bool providers_include(const struct config_settings *settings, struct slice name)
 {
     struct slice item;
-    for (const char *rest = config_setting(settings, PROVIDERS_KEY); providers_next_item(&rest, &item);)
+    for (const char *rest = config_setting(settings, PROVIDERS_KEY); rest != NULL && providers_next_item(&rest, &item);)
         if (slice_equal(item, name))
             return true;
     return false;
@@ -154,7 +158,11 @@ static const char *variable_value(struct variable *variable)
 static size_t variable_parse(struct variable *variable, const char *text)
 {
     size_t length = strcspn(text, "}"), colon = strcspn(text, ":");
-    if (text[length] == '\0' || colon > length || !providers_include(variable->settings, slice_of(text + 2, colon - 2)))
+    if (text[length] == '\0' || colon > length)
+        return 0;
+    struct slice name = slice_of(text + 2, colon - 2);
+    variable->settings = providers_include(variable->file, name) ? variable->file : variable->dynamic;
+    if (!providers_include(variable->settings, name))
         return 0;
     char *copy = arena_string(variable->arena, text, length);
     if (copy == NULL)
@@ -170,6 +178,31 @@ static size_t variable_parse(struct variable *variable, const char *text)
     return length + 1;
 }
 
+static bool providers_is_placeholder(struct slice text)
+{
+    size_t at = strlen("${");
+    while (at < text.length && (isalnum(text.data[at]) || memchr("._-", text.data[at], 3) != NULL))
+        at++;
+    return at > strlen("${") && at < text.length && (text.data[at] == '}' || text.data[at] == ':') &&
+           memchr(text.data + at, '}', text.length - at) != NULL;
+}
+
+bool config_has_placeholder(struct slice text)
+{
+    for (size_t at = 0; at + 1 < text.length; at++)
+        if (memcmp(text.data + at, "${", 2) == 0 &&
+            providers_is_placeholder(slice_of(text.data + at, text.length - at)))
+            return true;
+    return false;
+}
+
+/* The keys of tiered storage may have any prefix. */
+static bool providers_is_secret(const char *name)
+{
+    const struct config_key *key = config_broker_key(slice_from_string(name));
+    return key != NULL ? config_key_sensitive(key) : strstr(name, ".storage.aws.") != NULL;
+}
+
 static bool providers_mention_security(const char *text)
 {
     return text != NULL && (strcasestr(text, "ssl") != NULL || strcasestr(text, "sasl") != NULL);
@@ -180,40 +213,62 @@ static bool providers_setting_matters(const struct config_settings *settings, co
 {
     const struct config_key *key = config_broker_key(slice_from_string(name));
     if (!providers_mention_security(name))
-        return (key != NULL && key->doc != NULL) || strcmp(name, "bootstrap.servers") == 0 ||
-               strcmp(name, "security.protocol") == 0;
+        return (key != NULL && key->doc != NULL) || providers_is_secret(name) ||
+               strcmp(name, "bootstrap.servers") == 0 || strcmp(name, "security.protocol") == 0;
     return config_setting(settings, "security.protocol") != NULL ||
            providers_mention_security(config_setting(settings, "listeners")) ||
            providers_mention_security(config_setting(settings, "controller.listener.names")) ||
            providers_mention_security(config_setting(settings, "listener.security.protocol.map"));
 }
 
-static enum err providers_resolve_setting(struct variable *variable, struct config_setting *setting,
-                                          struct config_problems *problems)
+/* NULL: see *problem, which is NULL if memory is short. */
+static const char *providers_replace(struct variable *variable, const struct config_setting *setting,
+                                     const char **problem)
 {
     const char *resolved = "", *rest = setting->value;
+    *problem = NULL;
     for (const char *start = rest; resolved != NULL && (start = strstr(start, "${")) != NULL;) {
         size_t length = variable_parse(variable, start);
+        if (length == 0 && providers_is_secret(setting->name) && providers_is_placeholder(slice_from_string(start))) {
+            *problem = "the value has a ${...} placeholder whose provider is not in " PROVIDERS_KEY;
+            return NULL;
+        }
         if (length == 0) {
             start += 2;
             continue;
         }
         const char *value = variable_value(variable);
-        if (value == NULL && variable->problem == NULL)
-            return ERR_NO_MEMORY;
+        if (value != NULL && config_key_begins(setting->name, "ssl.truststore.certificates") &&
+            slice_trim(slice_from_string(value)).length == 0) { /* the system's authorities would be trusted */
+            variable->problem = "it is empty";
+            value = NULL;
+        }
+        if (value == NULL && variable->problem != NULL)
+            *problem = arena_printf(variable->arena, "%.*s has no value: %s", (int)length, start, variable->problem);
         if (value == NULL)
-            return config_problem_add(
-                problems, variable->arena, providers_setting_matters(variable->settings, setting->name), setting->line,
-                "%s: %.*s has no value: %s", setting->name, (int)length, start, variable->problem);
+            return NULL;
         resolved = arena_printf(variable->arena, "%s%.*s%s", resolved, (int)(start - rest), rest, value);
         rest = start += length;
     }
-    if (resolved != NULL && rest != setting->value)
-        resolved = arena_printf(variable->arena, "%s%s", resolved, rest);
     if (resolved == NULL || variable->arena->failed)
+        return NULL;
+    return rest == setting->value ? rest : arena_printf(variable->arena, "%s%s", resolved, rest);
+}
+
+static enum err providers_resolve_setting(struct variable *variable, struct config_setting *setting,
+                                          struct config_problems *problems)
+{
+    const char *problem, *value = providers_replace(variable, setting, &problem);
+    if (value != NULL) {
+        setting->value = value;
+        return ERR_OK;
+    }
+    if (providers_is_secret(setting->name))
+        setting->value = PROVIDERS_NO_VALUE;
+    if (problem == NULL)
         return ERR_NO_MEMORY;
-    setting->value = rest != setting->value ? resolved : setting->value;
-    return ERR_OK;
+    return config_problem_add(problems, variable->arena, providers_setting_matters(variable->file, setting->name),
+                              setting->line, "%s: %s", setting->name, problem);
 }
 
 static bool providers_is_option(const struct config_setting *setting)
@@ -224,20 +279,77 @@ static bool providers_is_option(const struct config_setting *setting)
 enum err config_providers_resolve(struct fs *fs, struct arena *arena, struct config_settings *settings,
                                   struct config_problems *problems)
 {
-    struct variable variable = {.fs = fs, .arena = arena, .settings = settings};
-    if (config_setting(settings, PROVIDERS_KEY) == NULL)
-        return ERR_OK;
-    for (int i = 0; i < settings->count; i++) {
-        enum err err = providers_is_option(&settings->items[i])
-                           ? ERR_OK
-                           : providers_resolve_setting(&variable, &settings->items[i], problems);
-        if (err != ERR_OK)
-            return err;
-    }
+    struct variable variable = {.fs = fs, .arena = arena, .file = settings};
+    enum err err = ERR_OK;
+    for (int pass = 0; pass < 2; pass++) /* the listeners decide whether the keys of TLS and SASL matter */
+        for (int i = 0; err == ERR_OK && i < settings->count; i++)
+            if (!providers_is_option(&settings->items[i]) &&
+                providers_mention_security(settings->items[i].name) == pass)
+                err = providers_resolve_setting(&variable, &settings->items[i], problems);
+    if (err != ERR_OK || config_setting(settings, PROVIDERS_KEY) == NULL)
+        return err;
     int kept = 0;
     for (int i = 0; i < settings->count; i++)
         if (!providers_is_option(&settings->items[i]))
             settings->items[kept++] = settings->items[i];
     settings->count = kept;
     return ERR_OK;
+}
+
+/* ---- a running node ---------------------------------------------------------------------------------------------- */
+
+static bool providers_are_restricted(const struct config_settings *file)
+{
+    for (int i = 0; file != NULL && i < file->count; i++)
+        if (providers_is_option(&file->items[i]) && strstr(file->items[i].name, ".param.allow") != NULL)
+            return true;
+    return false;
+}
+
+/* A password whose file has been removed since the start keeps its value. */
+static enum err providers_resolve_again(struct variable *variable, struct config_setting *setting,
+                                        struct config_problems *problems)
+{
+    struct config_setting again = {setting->name, config_setting(variable->file, setting->name), setting->line};
+    struct config_problems ignored = {0};
+    if (again.value == NULL || strstr(again.value, "${") == NULL || !config_key_begins(setting->name, "ssl."))
+        return ERR_OK;
+    bool is_password = strstr(setting->name, ".password") != NULL;
+    enum err err = providers_resolve_setting(variable, &again, is_password ? &ignored : problems);
+    if (ignored.count == 0)
+        *setting = again;
+    return err;
+}
+
+enum err config_providers_resolve_layers(struct fs *fs, struct arena *arena, const struct config_settings *unresolved,
+                                         const struct config_layers *layers, struct config_resolved *resolved)
+{
+    struct variable variable = {.fs = fs, .arena = arena, .file = unresolved};
+    *resolved = (struct config_resolved){.layers = {.node = &resolved->_node, .broker = &resolved->_broker}};
+    enum err err = config_settings_copy(layers->node, arena, &resolved->_node);
+    if (err == ERR_OK)
+        err = config_settings_copy(layers->broker, arena, &resolved->_broker);
+    for (int i = 0; err == ERR_OK && i < resolved->_node.count; i++)
+        err = providers_resolve_again(&variable, &resolved->_node.items[i], &resolved->problems);
+    variable.dynamic = providers_are_restricted(unresolved) ? NULL : layers->broker;
+    for (int i = 0; err == ERR_OK && i < resolved->_broker.count; i++) {
+        struct config_setting *setting = &resolved->_broker.items[i];
+        if (!config_key_begins(setting->name, "ssl.") && !config_key_begins(setting->name, "sasl."))
+            continue;
+        setting->line = CONFIG_LINE_DYNAMIC;
+        err = providers_resolve_setting(&variable, setting, &resolved->problems);
+    }
+    return err;
+}
+
+const char *config_resolved_problem(const struct config_resolved *resolved, const char *name)
+{
+    bool is_dynamic = config_setting(&resolved->_broker, name) != NULL;
+    for (int i = 0; i < resolved->problems.count; i++) {
+        const struct config_problem *problem = &resolved->problems.items[i];
+        if (strncmp(problem->text, name, strlen(name)) == 0 && problem->text[strlen(name)] == ':' &&
+            (problem->line == CONFIG_LINE_DYNAMIC) == is_dynamic)
+            return problem->text;
+    }
+    return NULL;
 }

@@ -1,6 +1,6 @@
 /* Goal: variables get their values as under Kafka, and one without a value never becomes a password.
  * Method: settings and files on a simulated disk. */
-#include "net/start/config_providers.h"
+#include "core/login/config_providers.h"
 
 #include "io/sim/sim.h"
 #include "tests/support/test.h"
@@ -67,7 +67,7 @@ static void variables_are_replaced_once(void **state)
         {"$${env:TEST_SECRET}}", "$hunter2}"},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
-        assert_string_equal(resolve_with(providers, "ssl.key.password", cases[i][0]), cases[i][1]);
+        assert_string_equal(resolve_with(providers, "broker.rack", cases[i][0]), cases[i][1]);
         assert_int_equal(problems.count, 0);
         assert_null(config_setting(&settings, "config.providers.env.class"));
     }
@@ -104,12 +104,70 @@ static void a_leftover_in_a_node_without_security_is_only_a_warning(void **state
     assert_int_equal(problems.error_count, 1);
 }
 
+static void a_placeholder_is_never_a_secret(void **state)
+{
+    static const char *const values[] = {"${file:/secrets/all.properties:user}", "x=\"${PASSWORD}\";", "${A:-b}"};
+    for (int i = 0; i < config_broker_key_count; i++)
+        for (size_t k = 0; k < COUNT_OF(values) && config_key_sensitive(&config_broker_keys[i]); k++) {
+            assert_null(strstr(resolve_with("listeners=SASL_SSL://:1\n", config_broker_keys[i].name, values[k]), "${"));
+            assert_int_equal(problems.error_count, 1);
+        }
+    resolve_with("", "other.prefix.storage.aws.secret.access.key", "${env:SECRET}");
+    assert_int_equal(problems.error_count, 1);
+    assert_string_equal(resolve_with("", "delegation.token.secret.key", "a${%}b${c"), "a${%}b${c");
+    assert_string_equal(resolve_with(providers, "ssl.key.password", "${file:/secrets/all.properties:nested}"),
+                        "${env:TEST_SECRET}");
+}
+
+static void listeners_from_a_variable_count_as_security(void **state)
+{
+    put_file("/secrets/protocol", "SASL_PLAINTEXT");
+    const char *others = strstr(providers, "config.providers=");
+    resolve_with(arena_printf(&arena, "listeners=${dir:/secrets:protocol}://:1\n%s", others), "sasl.jaas.config",
+                 "${env:TEST_MISSING}");
+    assert_int_equal(problems.error_count, 1);
+}
+
+static void an_empty_variable_does_not_select_the_authorities_of_the_system(void **state)
+{
+    put_file("/secrets/empty", "\n");
+    assert_string_not_equal(resolve_with(providers, "ssl.truststore.certificates", "${dir:/secrets:empty}"), "\n");
+    assert_int_equal(problems.error_count, 1);
+}
+
+static void a_dynamic_provider_does_not_get_around_the_allowed_paths_of_the_file(void **state)
+{
+    static const char text[] = "config.providers=own\nconfig.providers.own.class=" PACKAGE "DirectoryConfigProvider\n"
+                               "ssl.key.password=${own:/:secrets2}\n";
+    struct config_settings file = {0}, dynamic = {0};
+    struct config_layers layers = {.node = &file, .broker = &dynamic};
+    struct config_resolved resolved;
+    assert_int_equal(config_parse_properties(slice_from_string(text), &arena, &dynamic, &problems), ERR_OK);
+    assert_int_equal(config_providers_resolve_layers(fs, &arena, &file, &layers, &resolved), ERR_OK);
+    assert_string_equal(config_setting(resolved.layers.broker, "ssl.key.password"), "outside");
+    assert_int_equal(config_parse_properties(slice_from_string(providers), &arena, &file, &problems), ERR_OK);
+    assert_int_equal(config_providers_resolve_layers(fs, &arena, &file, &layers, &resolved), ERR_OK);
+    assert_string_not_equal(config_setting(resolved.layers.broker, "ssl.key.password"), "outside");
+    assert_non_null(config_resolved_problem(&resolved, "ssl.key.password"));
+}
+
+static void a_password_may_have_an_escaped_surrogate_pair(void **state)
+{
+    assert_string_equal(resolve_with("", "ssl.key.password", "a\\ud83d\\uDE00b"), "a\xf0\x9f\x98\x80"
+                                                                                  "b");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(variables_are_replaced_once),
         cmocka_unit_test(a_variable_without_a_value_is_an_error_that_names_the_key_and_no_secret),
         cmocka_unit_test(a_leftover_in_a_node_without_security_is_only_a_warning),
+        cmocka_unit_test(a_placeholder_is_never_a_secret),
+        cmocka_unit_test(listeners_from_a_variable_count_as_security),
+        cmocka_unit_test(an_empty_variable_does_not_select_the_authorities_of_the_system),
+        cmocka_unit_test(a_dynamic_provider_does_not_get_around_the_allowed_paths_of_the_file),
+        cmocka_unit_test(a_password_may_have_an_escaped_surrogate_pair),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
