@@ -8,6 +8,7 @@
  * Apache Kafka has new directories formatted by hand (MetaPropertiesEnsemble, StorageTool), which works here as well.
  * The metadata log is looked after likewise: where a node has been at work, an absent one never begins anew. */
 #include "core/dirs/log_dirs_internal.h"
+#include "core/dirs/log_dirs_missing.h"
 
 #include <stdio.h>
 
@@ -366,6 +367,14 @@ enum err log_dirs_admit(struct log_dirs *dirs, struct fs *fs, const struct uuid 
             return err;
     }
     return ERR_OK;
+}
+
+void log_dirs_clear_missing(struct log_dirs *dirs)
+{
+    dirs->missing = UUID_ZERO;
+    dirs->incomplete = false;
+    for (int i = 0; i < dirs->count; i++)
+        dirs->incomplete |= log_dirs_is_offline(dirs, i);
 }
 
 struct uuid log_dirs_missing(const struct log_dirs *dirs)

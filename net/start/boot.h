@@ -44,6 +44,7 @@ struct join {
     struct broker_registration_request registration;
     struct controller_registration_request enrolment;
     struct metadata_watcher watcher;
+    bool has_new_disk; /* missing_dirs_were_replaced, of the image at the start */
 };
 enum { BOOT_LEVELS_MAX = 32 };
 

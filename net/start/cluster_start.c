@@ -7,6 +7,7 @@
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 #include "net/broker/features.h"
+#include "net/start/missing_dirs.h"
 
 enum { JOIN_ARENA_BYTES = 1 << 20 };
 
@@ -61,6 +62,7 @@ const struct quorum_options *join_options(struct boot *boot)
 
 void join_begin(struct boot *boot)
 {
+    boot->join.has_new_disk = missing_dirs_were_replaced(boot->broker.dirs, metadata_latest(boot->control.metadata));
     boot_listen(boot);
 }
 
@@ -256,6 +258,8 @@ static void join_moved(struct lifecycle *lifecycle)
              (int)quorum_leader(metadata_quorum(boot->control.metadata)), (long long)lifecycle->epoch);
         break;
     case LIFECYCLE_LOADING:
+        missing_dirs_review(boot->broker.dirs, metadata_latest(boot->control.metadata), boot->join.has_new_disk);
+        missing_dirs_warn(boot->broker.dirs, io);
         boot_apply(boot);
         break;
     case LIFECYCLE_SERVING:

@@ -1,0 +1,70 @@
+#include "net/start/missing_dirs.h"
+
+#include "core/controller/controller.h"
+#include "core/dirs/log_dirs_missing.h"
+#include "io/reactor/diag.h"
+
+static bool missing_dirs_is_present(const struct log_dirs *dirs, struct uuid id)
+{
+    for (int i = 0; i < log_dirs_count(dirs); i++)
+        if (uuid_equal(log_dirs_id(dirs, i), id))
+            return true;
+    return false;
+}
+
+bool missing_dirs_were_replaced(const struct log_dirs *dirs, const struct image *local)
+{
+    const struct image_broker *broker = image_broker_by_id(local, local->node_id);
+    struct uuid id = log_dirs_metadata_id(dirs);
+    for (int i = 0; broker != NULL && i < broker->log_dir_count; i++)
+        if (uuid_equal(broker->log_dirs[i], id))
+            return false;
+    return broker != NULL && missing_dirs_is_present(dirs, id);
+}
+
+static bool missing_dirs_may_be_elected(const struct image_partition *partition, int32_t node_id)
+{
+    bool may = partition->leader < 0;
+    for (int32_t i = 0; i < partition->isr_count; i++)
+        may |= partition->isr[i] == node_id;
+    for (int32_t i = 0; i < partition->elr_count; i++)
+        may |= partition->elr[i] == node_id;
+    return may;
+}
+
+/* Of a replica without a log here. One that may be elected counts wherever the image has it, because a move between
+ * directories is reported only afterwards. */
+static bool missing_dirs_may_hold(const struct log_dirs *dirs, const struct image_partition *partition, int32_t node_id,
+                                  bool were_replaced)
+{
+    struct uuid id = controller_directory_of(partition, node_id);
+    if (uuid_equal(id, CONTROLLER_DIRECTORY_LOST))
+        return false;
+    bool is_assigned = !uuid_is_zero(id) && !uuid_equal(id, CONTROLLER_DIRECTORY_UNASSIGNED);
+    return missing_dirs_may_be_elected(partition, node_id) ||
+           (is_assigned && !were_replaced && !missing_dirs_is_present(dirs, id));
+}
+
+void missing_dirs_review(struct log_dirs *dirs, const struct image *current, bool were_replaced)
+{
+    if (uuid_is_zero(log_dirs_missing(dirs)))
+        return;
+    for (int32_t t = 0; t < current->topic_count; t++) {
+        const struct image_topic *topic = current->topics[t];
+        for (int32_t p = 0; p < topic->partition_count; p++)
+            if (image_partition_has_replica(&topic->partitions[p], current->node_id) &&
+                !log_dirs_has(dirs, slice_of(topic->name, topic->name_length), p, topic->id) &&
+                missing_dirs_may_hold(dirs, &topic->partitions[p], current->node_id, were_replaced))
+                return;
+    }
+    log_dirs_clear_missing(dirs);
+}
+
+void missing_dirs_warn(const struct log_dirs *dirs, struct io *io)
+{
+    char id[UUID_TEXT_SIZE];
+    uuid_format(log_dirs_missing(dirs), id);
+    if (!uuid_is_zero(log_dirs_missing(dirs)))
+        DIAG(io, DIAG_WARN, "a log directory of this node is not in log.dirs: its partitions are offline",
+             "directory_id=%s", id);
+}
