@@ -5,6 +5,7 @@
 #include "tests/sim/cluster_compaction.h"
 #include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_power.h"
+#include "tests/sim/cluster_replaced.h"
 #include "tests/sim/cluster_stale.h"
 #include "tests/sim/cluster_switch.h"
 #include "tests/sim/cluster_tiered.h"
@@ -373,7 +374,10 @@ static void try_rare_failures(struct cluster *cluster)
         cluster_await_recovery(cluster);
     }
     if (cluster->replaces_disk) {
-        cluster_replace_disk(cluster, cluster_between(cluster, 0, cluster->count - 1));
+        int i = cluster_between(cluster, 0, cluster->count - 1);
+        cluster_replace_disk(cluster, i);
+        cluster_await_recovery(cluster);
+        cluster_crash_after_replacement(cluster, i);
         cluster_await_recovery(cluster);
     }
     if (cluster_one_in(cluster, 8)) {
@@ -394,6 +398,10 @@ static void try_rare_failures(struct cluster *cluster)
         delete_everywhere(cluster);
     if (!cluster->is_short && cluster_one_in(cluster, 4))
         cluster_abandon_request(cluster);
+    if (!cluster->is_short && cluster_one_in(cluster, 4)) {
+        cluster_pause_until_replaced(cluster);
+        cluster_await_recovery(cluster);
+    }
 }
 
 static void run_faults(struct cluster *cluster)

@@ -5,6 +5,7 @@
  *   cluster_nodes.c    settings; nodes that come and go
  *   cluster_faults.c   what goes wrong
  *   cluster_gray.c     one link or disk fails, and the time that this costs is limited
+ *   cluster_replaced.c paused coordinators and leaders; a crash after a disk replacement
  *   cluster_network.c  names, addresses that move, firewalls
  *   cluster_tiered.c   the object store of a tiered topic, and crashes during uploads and deletions
  *   cluster_stored.c   which offsets that store has
