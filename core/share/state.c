@@ -57,14 +57,18 @@ static struct share_batches request_batches(const struct share_request *request)
     return (struct share_batches){request->batches, request->batch_count};
 }
 
+/* A replaced coordinator may have missed the initialization, so this error waits for a leadership check. */
+static bool state_is_uninitialized(const struct share_entry *entry, const struct share_request *request)
+{
+    return (request->action == SHARE_READ || request->action == SHARE_WRITE) && !entry->is_stored;
+}
+
 static int16_t state_check(const struct share_entry *entry, const struct share_request *request, const char **message)
 {
     bool is_leaders = request->action == SHARE_READ || request->action == SHARE_WRITE;
     bool has_state_epoch = request->action == SHARE_INITIALIZE || request->action == SHARE_WRITE;
-    if (is_leaders && !entry->is_stored) {
-        *message = "The share partition is not initialized.";
-        return KAFKA_ERROR_INVALID_REQUEST;
-    }
+    if (state_is_uninitialized(entry, request))
+        return KAFKA_ERROR_NONE;
     if (request->action == SHARE_WRITE && !share_batches_are_valid(request_batches(request))) {
         *message = "A state batch is not valid.";
         return KAFKA_ERROR_INVALID_REQUEST;
@@ -155,6 +159,8 @@ static struct share_append *state_write(struct share_state *state, struct share_
 static struct share_append *state_append_for(struct share_state *state, struct share_entry *entry,
                                              const struct share_request *request)
 {
+    if (state_is_uninitialized(entry, request))
+        return share_append_fence(state, entry);
     switch (request->action) {
     case SHARE_INITIALIZE:
         return state_initialize(state, entry, request);
@@ -208,10 +214,15 @@ void share_state_appended(struct share_state *state, struct machine_append *base
         }
     }
     share_append_free(state, append);
+    const char *message = NULL;
+    if (request != NULL && error == KAFKA_ERROR_NONE && state_is_uninitialized(entry, request)) {
+        error = KAFKA_ERROR_INVALID_REQUEST;
+        message = "The share partition is not initialized.";
+    }
     if (request != NULL && request->action == SHARE_READ && error == KAFKA_ERROR_NONE)
         state_finish_read(entry, request);
     if (request != NULL)
-        state_answer(state, request, error, NULL);
+        state_answer(state, request, error, message);
     entry->is_busy = false;
     while (!entry->is_busy && !list_empty(&entry->waiting))
         state_run(state, entry, CONTAINER_OF(list_pop_front(&entry->waiting), struct share_request, _link));

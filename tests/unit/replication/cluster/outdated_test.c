@@ -2,6 +2,7 @@
  * reports that the controller has refused.
  * Method: a whole simulated broker, 1, that is its own controller. Broker 2 is registered, and never fetches. */
 #include "core/controller/controller.h"
+#include "core/coordinator/shares.h"
 #include "net/broker/control.h"
 #include "tests/support/share_test.h"
 #include "tests/support/sim_far.h"
@@ -171,6 +172,29 @@ static void after_a_pause_a_leader_acquires_no_records_until_it_is_confirmed(voi
     assert_string_equal(share_test_fetch(&member), "0-1/1");
 }
 
+static int share_reads_done;
+
+static void share_read_done(struct share_request *request)
+{
+    share_reads_done++;
+}
+
+static void only_a_confirmed_share_coordinator_says_that_a_partition_is_not_initialized(void **state)
+{
+    static struct share_request read;
+    read = (struct share_request){.done = share_read_done, .action = SHARE_READ, .key = {SLICE_LITERAL("h"), topic.id}};
+    share_test_initialize(&topic, 0, 1, 0); /* of another group */
+    register_far();
+    replicate(CONTROLLER_SHARE_TOPIC, OWN);
+    shares_submit(control()->shares, &read);
+    sim_node_wake(handler.host.node);
+    client_pause(&handler.client, 500);
+    assert_int_equal(share_reads_done, 0);
+    client_pause(&handler.client, 60000); /* broker 2 leaves the ISR */
+    assert_int_equal(share_reads_done, 1);
+    assert_int_equal(read.error, KAFKA_ERROR_INVALID_REQUEST);
+}
+
 /* ---- reports to the controller ----------------------------------------------------------------------------------- */
 
 static bool directory_is_recorded(void)
@@ -220,6 +244,7 @@ int main(void)
         TEST(a_follower_says_so_only_to_a_consumer_that_knows_the_leader_epoch),
         TEST(the_end_offset_waits_for_the_followers_only_after_a_pause),
         TEST(after_a_pause_a_leader_acquires_no_records_until_it_is_confirmed),
+        TEST(only_a_confirmed_share_coordinator_says_that_a_partition_is_not_initialized),
         TEST(a_refused_directory_assignment_is_repeated_without_a_metadata_change),
         TEST(a_failed_controller_registration_is_repeated_without_a_metadata_change),
     };
