@@ -56,7 +56,7 @@ static void flush_finish(struct log *log)
         log_journal_join(log);
     }
     log_journal_flush_ended(log, flush->err == ERR_OK && flush->whole);
-    if (flush->err == ERR_OK && flush->directory)
+    if (flush->has_synced_directory)
         names_are_durable(log, flush->named_to);
     if (flush->wanted && !is_put_off)
         io_at_turn_end(log->io, &flush->hook);
@@ -83,7 +83,11 @@ static void flush_work(struct io_job *job, struct fs *fs)
     if (flush->err == ERR_OK && flush->epochs != NULL) { /* which flushes the directory */
         snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", log->directory);
         flush->err = fs_write_file(fs, path, flush->epochs, flush->epochs_length);
+        /* Deleting segments waits for the directory, and must not need the space that it is going to free. */
+        if (flush->err == ERR_NO_SPACE && flush->directory)
+            flush->has_synced_directory = fs_sync_directory(fs, log->directory) == ERR_OK;
     }
+    flush->has_synced_directory |= flush->err == ERR_OK && flush->directory;
 }
 
 static void flush_work_done(struct io_job *job)
@@ -145,6 +149,7 @@ static void flush_start(struct io_hook *hook)
         flush->segments[i]->dirty = false;
     }
     flush->running = true;
+    flush->has_synced_directory = false;
     flush->err = err;
     log->directory_dirty = false;
     bool has_names = flush->directory || flush->epochs != NULL;

@@ -229,6 +229,8 @@ void log_save_indexes(struct log *log)
         struct segment *segment = SEGMENT_OF(link);
         if (log->index_jobs > 0 || log->sealed || log->retired || log->cut != NULL)
             return;
+        if (segment->end_offset <= log->local_start_offset) /* it is about to be deleted, perhaps from a full disk */
+            return;
         if (segment->index_loaded && segment->index_dirty && !segment->swapping && save_index(log, segment))
             return;
     }

@@ -47,6 +47,7 @@ struct log_flush_job {
     int count;
     bool directory;   /* new files: their names have to be durable too */
     int64_t named_to; /* base offset of the last of them */
+    bool has_synced_directory; /* they are, even if the leader epochs could not be written */
     uint8_t *epochs;  /* the text of leader-epoch-checkpoint to write; NULL: as it is */
     size_t epochs_size, epochs_length;
     enum err err;

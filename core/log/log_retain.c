@@ -115,13 +115,16 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
         struct segment *segment = SEGMENT_OF(link);
         bool last = segment == log_active(log);
         if ((last && (segment->size == 0 || log->writing != NULL)) || segment->end_offset > below ||
-            !may_go(log, segment, now_ms, excess_bytes) || (last && log_roll(log) != ERR_OK))
+            !may_go(log, segment, now_ms, excess_bytes))
             break;
         passed += segment->end_offset > log->start_offset;
         start = segment->end_offset;
         excess_bytes -= segment->size;
     }
     enum err err = log_advance_start(log, start);
+    /* Retention or DeleteRecords has passed all of the active segment. It can be deleted once another one follows. */
+    if (start == log->end_offset && log_active(log)->size > 0 && log->writing == NULL && log_roll(log) == ERR_OK)
+        err = drop_below_start(log);
     MAYBE(err != ERR_OK); /* tried again the next time */
     return passed;
 }

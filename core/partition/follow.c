@@ -363,9 +363,15 @@ static bool may_append(struct partition_follow *follow)
     struct partition *partition = follow->_partition;
     int16_t error = look(follow);
     const struct log_dirs *dirs = partition->_context->dirs;
-    if (error == KAFKA_ERROR_NONE &&
-        (partition->internal ? log_dirs_is_exhausted(dirs, partition->_dir) : log_dirs_is_full(dirs, partition->_dir)))
+    if (error == KAFKA_ERROR_NONE && (partition->internal ? log_dirs_is_exhausted(dirs, partition->_dir)
+                                                          : log_dirs_is_full(dirs, partition->_dir))) {
         error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+        /* Space is freed below the log start offset and the high watermark, so these must still advance. In a
+         * compacted topic that has to wait for refetch_is_needed. */
+        if (partition->_write == NULL && follow->offset == log_end_offset(partition->log) &&
+            !(partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT))
+            take_watermarks(follow);
+    }
     if (error == KAFKA_ERROR_NONE && partition->_write != NULL) { /* of when it was led here */
         run_again(follow, SOON_NS);
         return false;

@@ -331,6 +331,14 @@ static void hurry_timer(struct shard_data *data, struct io_timer *timer, int64_t
         start_timer(data, timer, interval_ms);
 }
 
+static void shard_data_retain(struct partition *partition, int64_t now_ms)
+{
+    if (log_retain(partition->log, now_ms, partition->high_watermark) > 0) {
+        partition_moved(partition);
+        partition_take_role(partition); /* a follower tells its leader where it begins */
+    }
+}
+
 static void retention_fire(struct io_timer *timer)
 {
     enum { AGAIN_MS = 1000 };
@@ -342,10 +350,7 @@ static void retention_fire(struct io_timer *timer)
         struct partition *partition = PARTITION_OF(link);
         if (partition->state != PARTITION_ONLINE)
             continue;
-        if (log_retain(partition->log, now_ms, partition->high_watermark) > 0) {
-            partition_moved(partition);
-            partition_take_role(partition); /* a follower tells its leader where it begins */
-        }
+        shard_data_retain(partition, now_ms);
         waits |= log_retain_waits(partition->log);
     }
     int64_t interval_ms = data->context.config->log_retention_check_interval_ms;
@@ -416,17 +421,31 @@ static void producer_fire(struct io_timer *timer)
     start_timer(data, timer, data->context.config->producer_id_expiration_check_interval_ms);
 }
 
+/* This stays true for a minute, so that the first segment whose deletion restores the reserve is not also the last. */
+static bool shard_data_is_short_of_space(struct shard_data *data)
+{
+    enum { AFTERWARDS_MS = 60000 };
+    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
+        if (log_dirs_is_full(data->context.dirs, dir) && !log_dirs_is_offline(data->context.dirs, dir))
+            data->short_of_space_until_ns = io_now_ns(data->io) + (int64_t)AFTERWARDS_MS * 1000000;
+    return io_now_ns(data->io) < data->short_of_space_until_ns;
+}
+
+/* With a full log directory, neither log.retention.check.interval.ms nor file.delete.delay.ms is waited for. */
 static void tick_fire(struct io_timer *timer)
 {
-    enum { INTERVAL_MS = 5000 };
+    enum { INTERVAL_MS = 5000, SHORT_OF_SPACE_INTERVAL_MS = 1000 };
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, tick_timer);
     int64_t now_ms = io_wall_ms(data->io);
+    bool is_short_of_space = shard_data_is_short_of_space(data);
     LIST_EACH(link, &data->in_order)
     {
         struct partition *partition = PARTITION_OF(link);
         if (partition->log == NULL)
             continue;
-        log_tick(partition->log, now_ms);
+        if (is_short_of_space && partition->state == PARTITION_ONLINE && data->stop == NULL)
+            shard_data_retain(partition, now_ms);
+        log_tick(partition->log, is_short_of_space ? INT64_MAX : now_ms);
         if (partition->state == PARTITION_ONLINE && log_dirs_is_offline(data->context.dirs, partition->_dir))
             partition_offline(partition);
     }
@@ -434,7 +453,7 @@ static void tick_fire(struct io_timer *timer)
     idle_followers_expire(&data->context);
     spare_descriptors(data);
     repair(data);
-    start_timer(data, timer, INTERVAL_MS);
+    start_timer(data, timer, is_short_of_space ? SHORT_OF_SPACE_INTERVAL_MS : INTERVAL_MS);
 }
 
 static void deleting_fire(struct io_timer *timer)
