@@ -164,10 +164,11 @@ static void elect_leader(struct choosing *choosing)
         return;
     choosing->is_unclean = true;
     /* Kafka elects the last known leader whatever its log holds. Here only if there is no other log to compare. */
-    if (choosing->has_elr && choosing->isr.count == 0 && choosing->elr.count == 0 && now->last_known_elr_count == 1 &&
-        choosing->replicas.count == 1 && is_acceptable(choosing, now->last_known_elr[0])) {
-        choosing->leader = now->last_known_elr[0];
-        return;
+    if (choosing->has_elr && choosing->isr.count == 0 && choosing->elr.count == 0 && choosing->replicas.count == 1 &&
+        now->last_known_elr_count <= 1) {
+        choosing->leader = now->last_known_elr_count == 1 ? now->last_known_elr[0] : now->replicas[0];
+        if (is_acceptable(choosing, choosing->leader))
+            return;
     }
     if (choose_unclean(choosing))
         return;
@@ -260,7 +261,7 @@ static bool write_last_known_elr(const struct choosing *choosing, struct arena *
             known.items[known.count++] = now->leader;
         struct id_list elr = {(int32_t *)(uintptr_t)now->elr, now->elr_count};
         bool has_restarted = change->gone == change->unclean_stop; /* and was not unregistered */
-        if (change->has_lost_log && choosing->replicas.count > 1)
+        if (change->has_lost_log)
             id_list_remove(&known, change->unclean_stop);
         else if (has_restarted && id_list_has(&elr, change->unclean_stop) && !id_list_has(&known, change->unclean_stop))
             known.items[known.count++] = change->unclean_stop;
@@ -376,4 +377,15 @@ enum err partition_change_write(const struct partition_change *change, struct co
     says->partition_id = change->index;
     *result = says;
     return ERR_OK;
+}
+
+bool partition_change_may_lose_records(const struct image *before, const struct partition_change_record *record)
+{
+    enum { RECOVERING = 1 };
+    if (record->leader_recovery_state != RECOVERING)
+        return false;
+    const struct image_topic *topic = image_topic_by_id(before, record->topic_id);
+    const struct image_partition *now = &topic->partitions[record->partition_id];
+    return now->replica_count > 1 || now->last_known_elr_count != 1 || now->last_known_elr[0] != record->leader ||
+           topic->config.durability != CONFIG_DURABILITY_FLUSHED;
 }

@@ -54,4 +54,8 @@ bool id_list_has(const struct id_list *list, int32_t id);
 void id_list_remove(struct id_list *list, int32_t id);
 void id_list_insert(struct id_list *list, int32_t id); /* in rising order; the caller has made room */
 
+/* Whether the record is an unclean election. As in Kafka, it also marks the leader as recovering when the only replica
+ * returns after a crash. That loses nothing if the replica fsyncs and is not known to have lost its log. */
+bool partition_change_may_lose_records(const struct image *before, const struct partition_change_record *record);
+
 #endif

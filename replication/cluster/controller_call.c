@@ -1,5 +1,7 @@
 #include "replication/cluster/controller_call.h"
 
+#include "core/controller/partition_change.h"
+#include "io/reactor/diag.h"
 #include "core/dirs/log_dirs.h"
 #include "core/metrics/metrics.h"
 #include "core/wire/codes.h"
@@ -34,10 +36,16 @@ static enum err controller_call_decide(struct controller_call *call, const struc
 
 void controller_count_elections(const struct cluster_node *node, const struct meta_record *records, int count)
 {
-    enum { RECOVERING = 1 };
-    for (int i = 0; i < count; i++)
-        if (records[i].type == META_PARTITION_CHANGE && records[i].partition_change.leader_recovery_state == RECOVERING)
-            metrics_add(node->metrics, METRIC_UNCLEAN_ELECTIONS, 1);
+    const struct image *image = metadata_latest(node->metadata);
+    for (int i = 0; i < count; i++) {
+        const struct partition_change_record *change = &records[i].partition_change;
+        if (records[i].type != META_PARTITION_CHANGE || !partition_change_may_lose_records(image, change))
+            continue;
+        metrics_add(node->metrics, METRIC_UNCLEAN_ELECTIONS, 1);
+        DIAG(node->io, DIAG_WARN, "unclean leader election; the new leader may lack acknowledged records",
+             "topic=%s partition=%d leader=%d", image_topic_by_id(image, change->topic_id)->name,
+             (int)change->partition_id, (int)change->leader);
+    }
 }
 
 void controller_call_start(struct controller_call *call)

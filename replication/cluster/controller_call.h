@@ -61,7 +61,7 @@ bool controller_call_refuse_all(struct controller_call *call, int16_t code, stru
 /* The same, but items that are invalid keep their own error. */
 bool controller_call_refuse_valid(struct controller_call *call, int16_t code, struct slice message) MUST_CHECK;
 
-/* Counts the unclean elections among records that are about to be proposed. */
+/* Counts and logs the unclean elections among records that are about to be proposed. */
 void controller_count_elections(const struct cluster_node *node, const struct meta_record *records, int count);
 
 /* For refuse(): the items of a list that have an error code and a message. */

@@ -1,4 +1,6 @@
 /* Elections by log comparison: which reports are enough, and that brokers which fail together are fenced together. */
+#include "core/controller/internal.h"
+#include "core/controller/partition_change.h"
 #include "core/controller/recovery.h"
 #include "core/wire/error.h"
 #include "tests/unit/core/controller/cluster.h"
@@ -264,6 +266,50 @@ static void a_marker_of_an_earlier_shutdown_removes_a_member(void **state)
     assert_string_equal(recover(cluster, WAIT_MS), "2 2 - -");
 }
 
+/* Broker 4 has the only replica of t, and returns without a clean shutdown of its last process. */
+static bool only_replica_may_lose_records(struct cluster *cluster, int64_t marker)
+{
+    assert_int_equal(cluster_register(cluster, 4, ++lives, marker), 0);
+    struct controller controller = cluster_controller(cluster);
+    assert_int_equal(controller_unfence(&controller, image_broker_by_id(cluster->image, 4)), ERR_OK);
+    bool may_lose = false;
+    for (int i = 0; i < controller.records.count; i++)
+        if (controller.records.items[i].type == META_PARTITION_CHANGE)
+            may_lose |=
+                partition_change_may_lose_records(cluster->image, &controller.records.items[i].partition_change);
+    cluster_commit(cluster, &controller.records);
+    assert_int_equal(topic_of(cluster)->partitions[0].leader, 4);
+    struct meta_record recovered;
+    meta_record_init(&recovered, META_PARTITION_CHANGE);
+    recovered.partition_change.topic_id = topic_of(cluster)->id;
+    recovered.partition_change.partition_id = 0;
+    recovered.partition_change.leader_recovery_state = 0;
+    cluster_commit(cluster, &(struct meta_records){&recovered, 1, 1});
+    cluster_heartbeat(cluster, 4, false, false);
+    cut_power(cluster);
+    return may_lose;
+}
+
+static void the_only_replica_is_elected_uncleanly_only_if_it_may_have_lost_records(void **state)
+{
+    struct cluster *cluster = *state;
+    struct meta_record record;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic_of(cluster)->id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.leader = 4;
+    record.partition_change.replicas.items = record.partition_change.isr.items = (int32_t[]){4};
+    record.partition_change.directories.items = (struct uuid[]){controller_new_directory(cluster->image, 4)};
+    record.partition_change.replicas.count = record.partition_change.isr.count =
+        record.partition_change.directories.count = 1;
+    cluster_commit(cluster, &(struct meta_records){&record, 1, 1});
+    cut_power(cluster);
+    assert_false(only_replica_may_lose_records(cluster, NO_MARKER));
+    assert_true(only_replica_may_lose_records(cluster, image_broker_by_id(cluster->image, 4)->epoch - 1));
+    set_config(cluster, "ringmain.durability", "os");
+    assert_true(only_replica_may_lose_records(cluster, NO_MARKER));
+}
+
 static void without_fsync_two_of_three_are_not_enough(void **state)
 {
     struct cluster *cluster = *state;
@@ -345,6 +391,7 @@ int main(void)
         RECOVERY_TEST(replicas_outside_the_last_known_isr_never_lead_without_it),
         RECOVERY_TEST(an_unclean_election_on_request_takes_the_most_complete_log),
         RECOVERY_TEST(a_marker_of_an_earlier_shutdown_removes_a_member),
+        RECOVERY_TEST(the_only_replica_is_elected_uncleanly_only_if_it_may_have_lost_records),
         RECOVERY_TEST(without_fsync_two_of_three_are_not_enough),
         RECOVERY_TEST(two_apache_brokers_are_not_enough),
         RECOVERY_TEST(a_report_ends_with_its_process),
