@@ -77,7 +77,8 @@ static enum err explain(int error, const char *kernel, char why[512])
     case EACCES:
         snprintf(
             why, 512,
-            "io_uring is not permitted (kernel %s): set sysctl kernel.io_uring_disabled=0, and in a container use "
+            "io_uring is not permitted (kernel %s): set sysctl kernel.io_uring_disabled=1 and "
+            "kernel.io_uring_group to the broker's group id, and in a container use "
             "a seccomp profile that allows io_uring_setup, io_uring_enter and io_uring_register. Ringmain's is "
             "/usr/share/ringmain/seccomp.json: copy it to the host and add --security-opt seccomp=seccomp.json to "
             "docker run, or security_opt: [seccomp=seccomp.json] to the Compose service",

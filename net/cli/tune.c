@@ -25,9 +25,9 @@ static const char tune_usage[] =
     "  print    Print a profile for sysctl.d, udev, TuneD or the shell.\n"
     "  measure  Run a benchmark with and without the setting KEY, and keep the result.\n"
     "\n"
-    "check exits with 0 if nothing needs to change, 1 if performance suffers, 2 if the broker cannot run\n"
-    "safely, and 64 for wrong usage. drift exits with 1 if it finds any. apply exits with 3 if the kernel\n"
-    "refused some settings.";
+    "check exits with 0 if nothing needs to change, 1 if performance suffers or something could not be\n"
+    "checked, 2 if the broker cannot run safely, and 64 for wrong usage. drift exits with 1 if it finds any.\n"
+    "apply exits with 3 if the kernel refused some settings.";
 
 static const char tune_examples[] = "  ringmain tune check --data /nvme0 --data /nvme1\n"
                                     "  sudo ringmain tune apply --profile latency\n"
@@ -181,8 +181,11 @@ static bool tune_find_broker(struct tune_call *call, struct tune_arguments *argu
     if (arguments->config != NULL && !tune_read_config(call, &here, arguments->config))
         return cli_error("%s", call->why);
     if (arguments->config == NULL && sysfs_exists(&tuned, TUNE_DEFAULT_CONFIG) &&
-        !tune_read_config(call, &tuned, TUNE_DEFAULT_CONFIG))
+        !tune_read_config(call, &tuned, TUNE_DEFAULT_CONFIG)) {
         cli_error("%s It is not used.", call->why);
+        if (call->options.directory_count == 0)
+            call->options.config_error = sysfs_format(&here, "%s", call->why);
+    }
     if (call->options.directory_count == 0)
         arguments->directories[call->options.directory_count++] =
             sysfs_exists(&tuned, TUNE_DEFAULT_DIRECTORY) ? TUNE_DEFAULT_DIRECTORY : sysfs_resolve(&here, ".");

@@ -40,7 +40,8 @@ static void advice_check(struct io_job *job, struct fs *fs)
     const struct tune_options options = {.directories = config->log_dirs_parsed,
                                          .directory_count = config->log_dir_count,
                                          .data_shards = advice->_shard->broker->data_shards,
-                                         .is_unpinned = !config->ringmain_pin_threads};
+                                         .is_unpinned = !config->ringmain_pin_threads,
+                                         .is_broker = true};
     struct advice_result *result = advice->_checking;
     struct tune_report report;
     struct arena arena;

@@ -108,8 +108,10 @@ void tune_find_drift(const struct tune_record *record, struct tune_results *resu
         const char *applied = entry->applied == NULL ? entry->wanted : entry->applied;
         if (current == NULL && record->sysfs->error == ENOENT)
             apply_report(record->sysfs, results, (struct tune_result){TUNE_GONE, entry->path, applied, "", 0});
-        else if (current != NULL && strcmp(current, applied) != 0)
-            apply_report(record->sysfs, results, (struct tune_result){TUNE_DRIFTED, entry->path, applied, current, 0});
+        else if (current == NULL || strcmp(current, applied) != 0)
+            apply_report(
+                record->sysfs, results,
+                (struct tune_result){TUNE_DRIFTED, entry->path, applied, current == NULL ? "unreadable" : current, 0});
     }
 }
 

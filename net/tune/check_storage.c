@@ -5,7 +5,7 @@ static void check_file_system(struct checker *checker, const struct storage *sto
 {
     const char *path = storage->path, *type = storage->type, *device = storage->device;
     if (type[0] == '\0')
-        check_say(checker, TUNE_NOTE, path, NULL, "The file system of %s is not visible.", path);
+        check_say(checker, TUNE_CHANGE, path, CHECK_UNKNOWN_FIX, "The file system of %s is not visible.", path);
     else if (strcmp(type, "ext4") == 0 || strcmp(type, "xfs") == 0)
         check_say(checker, TUNE_OK, path, NULL, "%s is on %s (%s).", path, type, device);
     else if (strcmp(type, "tmpfs") == 0 || strcmp(type, "ramfs") == 0)
@@ -52,11 +52,26 @@ static void check_mount_options(struct checker *checker, const struct storage *s
 
 static void check_volume(struct checker *checker, const struct storage *storage)
 {
-    if (storage->volume == NULL)
+    if (storage->volume == NULL && (strcmp(storage->type, "ext4") == 0 || strcmp(storage->type, "xfs") == 0))
+        check_say(checker, TUNE_CHANGE, storage->path, CHECK_UNKNOWN_FIX, "The drive of %s is not visible.",
+                  storage->path);
+    else if (storage->volume == NULL)
         check_say(checker, TUNE_NOTE, storage->path, NULL, "No block device is visible for %s.", storage->path);
     else if (!names_contain(&storage->drives, storage->volume))
         check_say(checker, TUNE_NOTE, storage->path, NULL, "%s is on %s, which is stored on %s.", storage->path,
                   storage->volume, names_join(&storage->drives, checker->sysfs->arena, ", "));
+}
+
+/* The broker creates a log directory. One that would be on the root file system is probably not mounted. */
+static void check_exists(struct checker *checker, const struct storage *storage)
+{
+    struct storage root;
+    if (storage->type[0] == '\0' || sysfs_exists(checker->sysfs, "%s", storage->path))
+        return;
+    topology_find_storage(checker->sysfs, "/", &root);
+    if (strcmp(root.device, storage->device) == 0)
+        check_say(checker, TUNE_CHANGE, storage->path, "Mount its drive, or create the directory.",
+                  "%s does not exist or is not accessible, so the root file system was checked.", storage->path);
 }
 
 static void check_drive(struct checker *checker, const char *drive)
@@ -77,6 +92,7 @@ void check_storage(struct checker *checker)
 {
     const struct tune_host *host = checker->host;
     for (int i = 0; i < host->directory_count; i++) {
+        check_exists(checker, &host->directories[i]);
         check_file_system(checker, &host->directories[i]);
         check_mount_options(checker, &host->directories[i]);
         check_volume(checker, &host->directories[i]);

@@ -1,18 +1,21 @@
 /* The checks of the kernel, the process's limits and the CPUs' idle states. */
 #include "net/tune/check_internal.h"
 
+#include <errno.h>
 #include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_RING_KIB = 112 };
+#define CHECK_SERVICE_USER "ringmain"
+
+enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_RING_KIB = 112, CHECK_GROUPS_BYTES = 4 << 20 };
 
 static void check_kernel(struct checker *checker)
 {
     const char *release = sysfs_value(checker->sysfs, "/proc/sys/kernel/osrelease");
     unsigned major, minor;
     if (release == NULL || sscanf(release, "%u.%u", &major, &minor) != 2)
-        check_say(checker, TUNE_NOTE, "kernel", NULL, "The kernel version '%s' cannot be parsed.",
+        check_say(checker, TUNE_CHANGE, "kernel", CHECK_UNKNOWN_FIX, "The kernel version '%s' cannot be parsed.",
                   release == NULL ? "" : release);
     else if (major < 6 || (major == 6 && minor < 1))
         check_say(checker, TUNE_BROKEN, "kernel", "Ringmain needs Linux 6.1 or newer.", "The kernel is %s.", release);
@@ -20,19 +23,67 @@ static void check_kernel(struct checker *checker)
         check_say(checker, TUNE_OK, "kernel", NULL, "The kernel is %s.", release);
 }
 
+static bool check_has_capability(struct checker *checker, int capability)
+{
+    const char *capabilities = sysfs_field(checker->sysfs, "/proc/self/status", "CapEff:");
+    return capabilities != NULL && (strtoull(capabilities, NULL, 16) >> capability & 1) != 0;
+}
+
+/* `account` is the rest of the user's line in /etc/passwd: PASSWORD:UID:GID:... */
+static bool check_service_is_in_group(struct checker *checker, const char *account, long long group)
+{
+    struct arena *arena = checker->sysfs->arena;
+    const char *ids = strchr(account, ':');
+    long long found;
+    if (ids != NULL && sscanf(ids, ":%*d:%lld", &found) == 1 && found == group)
+        return true;
+    struct names lines =
+        names_split(arena, (const char *)sysfs_read(checker->sysfs, "/etc/group", CHECK_GROUPS_BYTES).data, "\n");
+    for (int i = 0; i < lines.count; i++) { /* NAME:PASSWORD:GID:MEMBER,MEMBER */
+        if (strstr(lines.items[i], sysfs_format(checker->sysfs, ":%lld:", group)) == NULL)
+            continue;
+        struct names members = names_split(arena, strrchr(lines.items[i], ':') + 1, ",");
+        if (names_contain(&members, CHECK_SERVICE_USER))
+            return true;
+    }
+    return false;
+}
+
+/* With kernel.io_uring_disabled=1 the kernel admits the members of one group, and CAP_SYS_ADMIN. The check is often run
+ * by root, so the service's user counts where there is one. */
+static bool check_is_in_io_uring_group(struct checker *checker, long long group)
+{
+    struct sysfs *sysfs = checker->sysfs;
+    const char *account = sysfs_field(sysfs, "/etc/passwd", CHECK_SERVICE_USER ":");
+    if (account != NULL && !checker->options->is_broker)
+        return check_service_is_in_group(checker, account, group);
+    const char *id = sysfs_format(sysfs, "%lld", group);
+    struct names own = names_split(sysfs->arena, sysfs_field(sysfs, "/proc/self/status", "Gid:"), " ");
+    struct names others = names_split(sysfs->arena, sysfs_field(sysfs, "/proc/self/status", "Groups:"), " ");
+    return names_contain(&own, id) || names_contain(&others, id) || check_has_capability(checker, CAP_SYS_ADMIN);
+}
+
 static void check_io_uring(struct checker *checker)
 {
     static const char key[] = "kernel.io_uring_disabled";
-    int64_t disabled = sysfs_number(checker->sysfs, 0, "/proc/sys/kernel/io_uring_disabled");
-    if (disabled == 0)
+    static const char for_group[] =
+        "sysctl -w kernel.io_uring_disabled=1 kernel.io_uring_group=$(id -g " CHECK_SERVICE_USER ")";
+    const char *disabled = sysfs_value(checker->sysfs, "/proc/sys/kernel/io_uring_disabled");
+    bool is_absent = disabled == NULL && checker->sysfs->error == ENOENT; /* before Linux 6.6 */
+    long long group = sysfs_number(checker->sysfs, -1, "/proc/sys/kernel/io_uring_group");
+    if (disabled == NULL && !is_absent)
+        check_say(checker, TUNE_CHANGE, key, CHECK_UNKNOWN_FIX, "%s cannot be read.", key);
+    else if (is_absent || strcmp(disabled, "0") == 0)
         check_say(checker, TUNE_OK, key, NULL, "io_uring is allowed.");
-    else if (disabled == 1)
-        check_say(checker, TUNE_BROKEN, key,
-                  "sysctl -w kernel.io_uring_disabled=0   (or add the broker's user to that group)",
-                  "io_uring is allowed only for the group in kernel.io_uring_group.");
+    else if (strcmp(disabled, "1") != 0)
+        check_say(checker, TUNE_BROKEN, key, for_group, "io_uring is forbidden by kernel.io_uring_disabled.");
+    else if (check_is_in_io_uring_group(checker, group))
+        check_say(checker, TUNE_OK, key, NULL, "io_uring is restricted, and allowed for the broker's user.");
     else
-        check_say(checker, TUNE_BROKEN, key, "sysctl -w kernel.io_uring_disabled=0",
-                  "io_uring is forbidden by kernel.io_uring_disabled.");
+        check_say(
+            checker, TUNE_BROKEN, key,
+            group < 0 ? for_group : sysfs_format(checker->sysfs, "usermod -a -G %lld " CHECK_SERVICE_USER, group),
+            "io_uring is allowed only for the group in kernel.io_uring_group, and the broker's user is not in it.");
     if (sysfs_exists(checker->sysfs, "/.dockerenv") || sysfs_exists(checker->sysfs, "/run/.containerenv"))
         check_say(checker, TUNE_NOTE, "seccomp", NULL,
                   "This is a container. Its seccomp profile must allow io_uring_setup, io_uring_enter and "
@@ -54,7 +105,7 @@ static void check_open_files(struct checker *checker)
 {
     int64_t files = check_read_limit(checker, checker->options->open_files, "Max open files", 1);
     if (files < 0)
-        check_say(checker, TUNE_NOTE, "nofile", NULL, "The limit of open files is not visible.");
+        check_say(checker, TUNE_CHANGE, "nofile", CHECK_UNKNOWN_FIX, "The limit of open files is not visible.");
     else if (files == INT64_MAX)
         check_say(checker, TUNE_OK, "nofile", NULL, "The limit of open files is unlimited.");
     else if (files >= CHECK_OPEN_FILES_MIN)
@@ -70,12 +121,10 @@ static void check_open_files(struct checker *checker)
 static void check_locked_memory(struct checker *checker)
 {
     int64_t kib = check_read_limit(checker, checker->options->locked_kib, "Max locked memory", 1024);
-    const char *capabilities = sysfs_field(checker->sysfs, "/proc/self/status", "CapEff:");
-    bool is_exempt = checker->options->locked_kib == NULL && capabilities != NULL &&
-                     (strtoull(capabilities, NULL, 16) >> CAP_IPC_LOCK & 1) != 0;
+    bool is_exempt = checker->options->locked_kib == NULL && check_has_capability(checker, CAP_IPC_LOCK);
     int shards = checker->host->layout.data_shards;
     if (kib < 0)
-        check_say(checker, TUNE_NOTE, "memlock", NULL, "The locked memory limit is not visible.");
+        check_say(checker, TUNE_CHANGE, "memlock", CHECK_UNKNOWN_FIX, "The locked memory limit is not visible.");
     else if (is_exempt || kib >= shards * CHECK_RING_KIB)
         check_say(checker, TUNE_OK, "memlock", NULL, "The locked memory limit is enough for %d io_uring instances.",
                   shards);

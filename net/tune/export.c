@@ -49,17 +49,36 @@ static bool export_has_value(struct export_text *text, const struct tune_step *s
            export_is_active(text, step->rule);
 }
 
+/* NULL: the key is left out. */
+static const char *export_sysctl_value(struct export_text *text, const struct tune_step *step)
+{
+    const struct tune_rule *rule = step->rule;
+    if (export_has_value(text, step))
+        return step->wanted;
+    bool is_unknown = step->current[0] == '\0';
+    return is_unknown && rule->bound != TUNE_BOUND_OR_MORE && export_is_active(text, rule) ? rule->values.items[0]
+                                                                                           : NULL;
+}
+
 static void export_sysctl(struct export_text *text)
 {
-    export_add(text, "# Save it as /etc/sysctl.d/60-ringmain.conf and run `sysctl --system`.");
-    for (int i = 0; i < text->profile->rule_count; i++) {
-        const struct tune_rule *rule = &text->profile->rules[i];
+    export_add(
+        text,
+        "# Save it as /etc/sysctl.d/60-ringmain.conf and run `sysctl --system`. This format has no lower bounds,");
+    export_add(
+        text,
+        "# so limits are included only if that command could read them: run it on the machine that gets the file.");
+    for (int i = 0; i < text->plan->step_count; i++) {
+        const struct tune_step *step = &text->plan->steps[i];
+        const struct tune_rule *rule = step->rule;
+        const char *value = export_sysctl_value(text, step);
         if (!tune_starts_with(rule->path, TUNE_SYSCTL_ROOT) || rule->target != TUNE_TARGET_NONE ||
-            rule->formula != TUNE_FORMULA_NONE || !export_is_active(text, rule))
+            rule->formula != TUNE_FORMULA_NONE || value == NULL)
             continue;
         export_begin_rule(text, rule);
-        export_add(text, sysfs_format(text->sysfs, "%s%s = %s", rule->is_optional ? "-" : "",
-                                      tune_path_name(text->sysfs->arena, rule->path), rule->values.items[0]));
+        const char *line = sysfs_format(text->sysfs, "%s%s = %s", rule->is_optional ? "-" : "",
+                                        tune_path_name(text->sysfs->arena, step->path), value);
+        export_add(text, tune_printable(text->sysfs->arena, line));
     }
 }
 
@@ -71,12 +90,14 @@ static void export_udev(struct export_text *text)
         const struct tune_rule *rule = &text->profile->rules[i];
         if ((rule->target != TUNE_TARGET_DRIVE && rule->target != TUNE_TARGET_NVME) ||
             !tune_starts_with(rule->path, "/sys/block/{") || rule->formula != TUNE_FORMULA_NONE ||
-            strstr(rule->path, "}/") == NULL || !export_is_active(text, rule))
+            strstr(rule->path, "}/") == NULL || rule->bound == TUNE_BOUND_OR_MORE || !export_is_active(text, rule))
             continue;
+        bool needs_solid_state = tune_ends_with(rule->path, "/scheduler") && strcmp(rule->values.items[0], "none") == 0;
         export_begin_rule(text, rule);
         export_add(text, sysfs_format(text->sysfs,
                                       "ACTION==\"add|change\", KERNEL==\"nvme[0-9]*n[0-9]*\", ENV{DEVTYPE}==\"disk\", "
-                                      "ATTR{%s}=\"%s\"",
+                                      "%sATTR{%s}=\"%s\"",
+                                      needs_solid_state ? "ATTR{queue/rotational}==\"0\", " : "",
                                       strstr(rule->path, "}/") + 2, rule->values.items[0]));
     }
 }

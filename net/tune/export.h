@@ -1,6 +1,7 @@
 /* net/tune/export.h -- a profile in the formats of other tools, for machines that are configured with those.
  *
- * sysctl.d and udev files do not depend on the machine. A TuneD profile and a shell script name this machine's devices.
+ * A udev file does not depend on the machine. The others keep this machine's values where they satisfy the profile, and
+ * a TuneD profile and a shell script name its devices. "N or more" is written only if the current value is known.
  * Each format ends with a comment that lists the settings that it cannot express.
  *
  * Memory: the host's arena, whose `failed` tells whether the text is whole. */

@@ -115,6 +115,19 @@ static void plan_settle(struct tune_step *step, enum tune_state state, const cha
     step->why = why;
 }
 
+/* Raising the maximum of net.ipv4.tcp_rmem must not lower its minimum or its default. */
+static const char *plan_keep_higher(struct sysfs *sysfs, const char *wanted, const char *current)
+{
+    struct names ours = names_split(sysfs->arena, wanted, " "), theirs = names_split(sysfs->arena, current, " ");
+    int64_t our, their;
+    if (ours.count != theirs.count)
+        return wanted;
+    for (int i = 0; i < ours.count; i++)
+        if (tune_value_number(ours.items[i], &our) && tune_value_number(theirs.items[i], &their) && their > our)
+            ours.items[i] = theirs.items[i];
+    return names_join(&ours, sysfs->arena, " ");
+}
+
 /* Picks the first of the values that the kernel offers. */
 static void plan_choose(struct sysfs *sysfs, struct tune_step *step, const struct names *values)
 {
@@ -124,6 +137,8 @@ static void plan_choose(struct sysfs *sysfs, struct tune_step *step, const struc
     while (choices.count > 0 && first < values->count && !names_contain(&choices, values->items[first]))
         first++;
     step->wanted = values->items[first % values->count];
+    if (step->rule->bound == TUNE_BOUND_OR_MORE)
+        step->wanted = plan_keep_higher(sysfs, step->wanted, step->current);
     /* A sysctl may also be written in hexadecimal, or as a list of ranges. */
     bool needs_number = tune_starts_with(step->path, TUNE_SYSCTL_ROOT) && tune_value_number(step->current, &number);
     if (first == values->count)
@@ -140,6 +155,10 @@ static const char *plan_find_owner(struct tune_host *host, const struct tune_ste
     const char *twin = tune_ends_with(step->path, "_ratio") ? tune_value_twin(step->path) : NULL;
     if (twin != NULL && strcmp(step->current, "0") == 0)
         return "It is 0 because the corresponding _bytes setting is in use.";
+    if (tune_ends_with(step->path, "/queue/scheduler") && strcmp(step->wanted, "none") == 0 &&
+        sysfs_number(&host->sysfs, 0, "%.*srotational", (int)(sysfs_basename(step->path) - step->path), step->path) ==
+            1)
+        return "A rotational disk needs its I/O scheduler to keep seeks short.";
     if (step->rule->target == TUNE_TARGET_NIC_IRQ && host->has_irqbalance)
         return "irqbalance is running and would move the interrupts again. Stop it to have them placed.";
     if (step->rule->is_optional && tune_ends_with(step->path, "/rps_sock_flow_entries") &&
@@ -154,6 +173,9 @@ static void plan_judge(struct tune_host *host, const struct plan_file *file, str
     const struct tune_rule *rule = step->rule;
     const char *current = tune_value_read(sysfs, step->path);
     if (current == NULL) {
+        step->is_unreadable =
+            (sysfs->error == EACCES || sysfs->error == EPERM || sysfs->error == EISDIR || sysfs->error == EIO) &&
+            rule->values.count > 0;
         plan_settle(step, rule->is_optional || rule->values.count == 0 ? TUNE_STEP_ABSENT : TUNE_STEP_INVALID,
                     sysfs->error == ENOENT ? "This machine has no such setting."
                                            : sysfs_format(sysfs, "It cannot be read: %s.", strerror(sysfs->error)));

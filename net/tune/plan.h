@@ -24,7 +24,8 @@ struct tune_step {
     const char *device;           /* what the rule's {target} stands for; "" without one */
     const char *current, *wanted; /* "" if there is none */
     enum tune_state state;
-    const char *why; /* a sentence, in the states from TUNE_STEP_HELD on */
+    bool is_unreadable; /* unlike a setting that the driver does not support, whose file may fail to read too */
+    const char *why;    /* a sentence, in the states from TUNE_STEP_HELD on */
 };
 
 struct tune_plan {

@@ -24,6 +24,8 @@ struct tune_options {
     int directory_count;
     int data_shards, job_threads;        /* ringmain.shards, ringmain.slow.lane.threads */
     bool is_unpinned;                    /* ringmain.pin.threads is false */
+    bool is_broker;                      /* this process is the broker, whatever user the package has created */
+    const char *config_error;            /* why the broker's configuration file is not used; NULL: it is */
     const char *open_files, *locked_kib; /* limits to assume instead of this process's: a number or "unlimited" */
 };
 

@@ -65,7 +65,8 @@ good_machine() {
     while IFS='=' read -r key value; do
         key=${key// /} key=${key#-}
         put "/proc/sys/${key//.//}" "$(echo $value)"
-    done < <(grep -v '^ *\(#\|$\)' tuning/ringmain.sysctl)
+    done < <(grep -v '^ *\(#\|$\)' tuning/ringmain.sysctl
+        sed -n 's/^\([a-z].*\) or more$/\1/p' tuning/profiles/common.profile)
 }
 
 good_machine
@@ -74,9 +75,9 @@ is "it says where to pin the broker" says 'CPUAffinity=8-15 NUMAPolicy=bind NUMA
 is "quiet leaves out what is good" check 0 --quiet
 is "quiet says the total only" [ "$(wc -l <"$work/said")" -eq 1 ]
 
-wrong() { # NAME EXIT-CODE TEXT PATH CONTENT: one thing is changed on the good machine
+wrong() { # NAME EXIT-CODE TEXT PATH CONTENT: one thing is changed on the good machine. Without CONTENT it is unreadable
     good_machine
-    put "$4" "$5"
+    if [ $# -eq 5 ]; then put "$4" "$5"; else rm "$machine$4" && mkdir "$machine$4"; fi
     is "$1: exit code" check "$2"
     is "$1: is named" says "$3"
     [ "$2" -eq 1 ] && is "$1: alone" says ' 1 to change, 0 that keep'
@@ -100,6 +101,17 @@ wrong "reading writes" 1 'relatime' /proc/mounts "/dev/nvme0n1p1 /data xfs rw,re
 wrong "early throttling" 1 'vm.dirty_ratio = 20' /proc/sys/vm/dirty_ratio 20
 wrong "swapping" 1 'vm.swappiness = 60' /proc/sys/vm/swappiness 60
 wrong "small socket buffers" 1 'net.ipv4.tcp_wmem' /proc/sys/net/ipv4/tcp_wmem "4096 16384 4194304"
+wrong "an unknown kernel" 1 'cannot be parsed' /proc/sys/kernel/osrelease ""
+wrong "no mounts" 1 'file system of /data is not visible' /proc/mounts ""
+wrong "a drive that is not mounted" 1 '/data does not exist' /proc/mounts "/dev/nvme0n1p1 / xfs rw,noatime 0 0"
+wrong "an unknown drive" 1 'drive of /data is not visible' /proc/mounts "/dev/sdz /data xfs rw,noatime 0 0"
+wrong "a damaged record" 1 'cannot be read' /run/ringmain-tune/applied.jsonl $'nonsense\n{"complete":true}'
+wrong "an unreadable optional setting" 1 'numa_balancing: It cannot be read' /proc/sys/kernel/numa_balancing
+wrong "an unreadable io_uring setting" 1 'disabled cannot be read' /proc/sys/kernel/io_uring_disabled
+good_machine
+rm "$machine/proc/sys/vm/swappiness"
+is "a missing setting fails" check 1
+is "and is named" says 'vm.swappiness: This machine has no such setting'
 good_machine
 put /proc/sys/net/core/somaxconn 65535
 is "more than what is asked for is as good" check 0

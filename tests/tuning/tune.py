@@ -178,6 +178,48 @@ def what_others_control_is_left_alone(folder: Path) -> None:
     expect_values(machine, {SWAPPINESS: "30", "/proc/sys/vm/dirty_expire_centisecs": "3000"})
 
 
+def no_limit_is_lowered_and_rotational_disks_keep_their_scheduler(folder: Path) -> None:
+    machine = machines.small_guest(folder)
+    kept = {"/proc/sys/fs/nr_open": "1073741816", "/proc/sys/vm/dirty_ratio": "60", "/proc/sys/net/ipv4/tcp_rmem": "4096 131072 33554432"}
+    for name, value in (kept | {"/proc/sys/net/ipv4/tcp_wmem": "8192 262144 4194304", "/sys/block/sdb/queue/rotational": "1"}).items():
+        machine.put(name, value)
+    wanted = kept | {"/proc/sys/net/ipv4/tcp_wmem": "8192 262144 16777216"}
+    for kind in ("sysctl", "tuned", "sh"):
+        text = tune(machine, "print", "--as", kind).stdout.replace(" = ", "=").replace("'", "")
+        check(f"print --as {kind} keeps higher limits and the scheduler", "sdb/queue/scheduler" not in text and all(
+            f"{name.removeprefix('/proc/sys/').replace('/', '.')}={value}\n" in text for name, value in wanted.items()), text)
+    expect(machine, 0, 'ATTR{queue/rotational}=="0", ATTR{queue/scheduler}="none"', "print", "--as", "udev")
+    own = profile_file(machine, "/sys/block/{drive}/queue/nr_requests = 64 or more")
+    check("udev gets no lower bound", "ATTR" not in tune(machine, "print", "--as", "udev", "--profile", own).stdout)
+    shipped = (REPOSITORY / "tuning/ringmain.sysctl").read_text()
+    check("the shipped file sets no limit", not re.search(r"^-?(fs\.|net\..*(mem|max)|vm.dirty_ratio)", shipped, re.M))
+    expect(machine, 0, "A rotational disk needs its I/O scheduler", "apply")
+    expect_values(machine, wanted | {"/sys/block/sdb/queue/scheduler": "mq-deadline"})
+
+
+def io_uring_is_not_opened_to_more_users(folder: Path) -> None:
+    machine, setting = machines.small_guest(folder), "/proc/sys/kernel/io_uring_disabled"
+    for value in ("2", "1"):
+        machine.put(setting, value)
+        expect(machine, 0, "", "apply")
+        expect_values(machine, {setting: value})
+        expect(machine, 2, "kernel.io_uring_disabled=1 kernel.io_uring_group=", "check")
+    for kind in ("sysctl", "tuned", "sh"):
+        check(f"print --as {kind} leaves io_uring alone", "io_uring" not in tune(machine, "print", "--as", kind).stdout)
+    machine.put("/proc/sys/kernel/io_uring_group", "70")
+    machine.put("/proc/self/status", "Gid:\t1000\t1000\t1000\t1000\nGroups:\t27 70")
+    expect(machine, 0, "allowed for the broker's user", "check")
+    machine.put("/etc/passwd", "root:x:0:0::/root:/bin/sh\nringmain:x:70:990::/var/lib/ringmain:/usr/sbin/nologin")
+    machine.put("/etc/group", "ringmain:x:990:\nrings:x:70:ringmain-rest")
+    expect(machine, 2, "usermod -a -G 70 ringmain", "check")
+    machine.put("/etc/group", "ringmain:x:990:\nrings:x:70:other,ringmain")
+    expect(machine, 0, "allowed for the broker's user", "check")
+    machine.put("/proc/sys/kernel/io_uring_group", "990")
+    expect(machine, 0, "allowed for the broker's user", "check")
+    machine.put("/etc/ringmain/ringmain.properties", "num.partitions=x")
+    expect(machine, 1, "Its log directories were not checked", "check")
+
+
 def a_bad_profile_changes_nothing(folder: Path) -> None:
     machine = machines.small_guest(folder)
     before = machine.snapshot()
@@ -270,9 +312,10 @@ def printed_profiles_match_what_apply_does(folder: Path) -> None:
           tuned["sysctl"]["vm.swappiness"] == "1" and tuned["sysfs"]["/sys/block/nvme1n1/queue/scheduler"] == "none")
     expect(machine, 0, "Changed", "apply")
     expect_unchanged("the script, compared with apply,", other, machine.snapshot())
+    shutil.rmtree(other.path("/proc/sys"))
     for kind, profile in (("sysctl", "common"), ("udev", "server")):
-        check(f"tuning/ringmain.{kind} is `ringmain tune print --as {kind} --profile {profile}`",
-              query(machine, "print", "--as", kind, "--profile", profile)["text"] == (REPOSITORY / f"tuning/ringmain.{kind}").read_text())
+        check(f"tuning/ringmain.{kind} is `ringmain tune print --as {kind} --profile {profile} --root EMPTY-DIRECTORY`",
+              query(other, "print", "--as", kind, "--profile", profile)["text"] == (REPOSITORY / f"tuning/ringmain.{kind}").read_text())
     expect(machine, 2, "needs --as", "print", "--as", "yaml")
     check("every profile is built in", {profile["name"] for profile in query(machine, "list")["profiles"]}
           == {path.stem for path in (REPOSITORY / "tuning/profiles").glob("*.profile")})
@@ -335,6 +378,7 @@ def the_unit_is_valid(folder: Path) -> None:
 
 TESTS = [every_machine_is_tuned_and_restored, only_the_devices_in_use_are_tuned, interrupts_and_shards_stay_on_their_node,
          drives_are_found_behind_other_devices, cloud_instances_steer_packets, what_others_control_is_left_alone,
+         no_limit_is_lowered_and_rotational_disks_keep_their_scheduler, io_uring_is_not_opened_to_more_users,
          a_bad_profile_changes_nothing, an_interrupted_apply_is_undone, missing_privileges_are_explained,
          printed_profiles_match_what_apply_does, a_setting_is_measured_and_restored,
          a_broker_logs_its_layout_and_spreads_connections, the_unit_is_valid]

@@ -1,9 +1,6 @@
 # Each line is `KEY = VALUE`, and the comment above it gives the reason. docs/tuning.md describes the format.
 description Settings for every machine. The other profiles include it.
 
-# The broker cannot start without io_uring. Some distributions ship 1 or 2; kernels before 6.6 lack the setting.
--kernel.io_uring_disabled = 0
-
 # The event loop reads the clock often, and other clock sources need a system call for that.
 -/sys/devices/system/clocksource/clocksource0/current_clocksource = tsc or kvm-clock or arch_sys_counter or hyperv_clocksource_tsc_page
 
@@ -19,7 +16,7 @@ description Settings for every machine. The other profiles include it.
 # Background writeback should start early and dirty throttling late, because a throttled write blocks an event loop.
 # The broker starts writeback itself and stays below the throttling threshold (ringmain.dirty.bytes).
 vm.dirty_background_ratio = 5 or less
-vm.dirty_ratio = 40
+vm.dirty_ratio = 40 or more
 
 # Write back pages that have been dirty for 10 s, and check once a second.
 vm.dirty_expire_centisecs = 1000 or less
@@ -50,7 +47,7 @@ net.ipv4.tcp_slow_start_after_idle = 0
 # Each connection and each open log segment needs a file descriptor.
 fs.nr_open = 1048576 or more
 
-# A solid-state drive orders its own queue, so an I/O scheduler only costs CPU time.
+# A solid-state drive orders its own queue, so an I/O scheduler only costs CPU time. A rotational disk keeps its own.
 -/sys/block/{drive}/queue/scheduler = none
 
 # Fetches of cold data issue large reads themselves. More read-ahead evicts hot data from the page cache.
