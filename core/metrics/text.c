@@ -281,7 +281,7 @@ static void leader_lines(struct out *out, const struct metrics_view *view)
         {"kafka_topic_partition_leader", "Node id of the leader."},
         {"kafka_topic_partition_leader_is_preferred", "1 if the leader is the preferred replica."},
         {"kafka_topic_partition_under_replicated_partition", "1 if the ISR is smaller than the replica set."},
-        {"kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replica set."},
+        {"kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replication factor."},
         {"kafka_cluster_partition_underminisr", "1 if the ISR is smaller than min.insync.replicas."},
         {"kafka_cluster_partition_atminisr", "1 if the ISR has exactly min.insync.replicas members."},
     };
@@ -293,7 +293,7 @@ static void leader_lines(struct out *out, const struct metrics_view *view)
             bool lacks_replicas = of->isr_count < of->replica_count;
             const int64_t numbers[COUNT_OF(rows)] = {
                 of->high_watermark,      of->start_offset, of->replica_count, of->isr_count, view->node_id,
-                of->is_preferred_leader, lacks_replicas,   lacks_replicas,    of->isr_count < of->min_isr,
+                of->is_preferred_leader, lacks_replicas,   of->is_under_replicated,    of->isr_count < of->min_isr,
                 of->isr_count == of->min_isr};
             family(out, name_of(rows[row][0]), "gauge", rows[row][1]);
             say(out, "%s{topic=\"%s\",partition=\"%d\"} %" PRId64 "\n", rows[row][0], view->topics[of->topic].name,

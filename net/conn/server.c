@@ -116,7 +116,7 @@ static void refuse(struct conn_server *server, io_socket socket, const struct io
         DIAG(server->io, DIAG_DEBUG, "a connection was refused", "peer=%s reason=\"%s\"", text, reason);
     else
         DIAG(server->io, DIAG_WARN, "a connection was refused", "peer=%s reason=\"%s\"", text, reason);
-    server->refused_count++;
+    server->refused_count += !server->_stopping;
     io_close_socket(server->io, socket);
 }
 

@@ -5,6 +5,7 @@
 #include "net/broker/share/service.h"
 #include "net/broker/node_tls.h"
 #include "core/dirs/log_dirs.h"
+#include "core/partition/context.h"
 #include "core/wire/error.h"
 #include "net/http/health.h"
 
@@ -88,15 +89,38 @@ void gauges_begin_partitions(struct metrics *metrics)
                                           METRIC_PARTITIONS_DAMAGED,
                                           METRIC_PARTITIONS_UNCLEANABLE,
                                           METRIC_PRODUCER_IDS,
-                                          METRIC_OPEN_TRANSACTIONS};
+                                          METRIC_OPEN_TRANSACTIONS,
+                                          METRIC_HANGING_TRANSACTIONS,
+                                          METRIC_REMOTE_BLOCKED};
     for (size_t i = 0; i < COUNT_OF(counted); i++)
         metrics->values[counted[i]] = 0;
+}
+
+int32_t gauges_min_isr(const struct partition *partition)
+{
+    int32_t configured = partition->config->min_insync_replicas;
+    return configured < partition->replica_count ? configured : partition->replica_count;
+}
+
+bool gauges_is_under_replicated(const struct partition *partition)
+{
+    int32_t adding_count = partition->image == NULL ? 0 : partition->image->adding_count;
+    return partition->isr_count < partition->replica_count - adding_count;
+}
+
+/* No coordinator may know of it, so the coordinators' count of late transactions does not include it (KIP-664). */
+static bool gauges_has_hanging_transaction(const struct partition *partition)
+{
+    if (list_empty(&partition->producers.open))
+        return false;
+    const struct producer_entry *oldest = CONTAINER_OF(partition->producers.open.next, struct producer_entry, _open);
+    const struct partition_context *context = partition->_context;
+    return oldest->used_ms < io_wall_ms(context->io) - context->config->transaction_max_timeout_ms;
 }
 
 void gauges_of_partition(const struct partition *partition, struct metrics *metrics)
 {
     uint64_t *values = metrics->values;
-    int32_t least = partition->config->min_insync_replicas;
     values[METRIC_PARTITIONS]++;
     values[METRIC_PARTITIONS_OFFLINE] += partition->state == PARTITION_OFFLINE;
     values[METRIC_PARTITIONS_DAMAGED] += partition->log != NULL && log_damage_count(partition->log) > 0;
@@ -108,9 +132,10 @@ void gauges_of_partition(const struct partition *partition, struct metrics *metr
     if (!partition->leads || partition->state == PARTITION_OFFLINE)
         return;
     values[METRIC_LEADERS]++;
-    values[METRIC_PARTITIONS_UNDER_REPLICATED] += partition->isr_count < partition->replica_count;
-    values[METRIC_PARTITIONS_UNDER_MIN_ISR] += partition->isr_count < least;
-    values[METRIC_PARTITIONS_AT_MIN_ISR] += partition->isr_count == least;
+    values[METRIC_PARTITIONS_UNDER_REPLICATED] += gauges_is_under_replicated(partition);
+    values[METRIC_PARTITIONS_UNDER_MIN_ISR] += partition->isr_count < gauges_min_isr(partition);
+    values[METRIC_PARTITIONS_AT_MIN_ISR] += partition->isr_count == gauges_min_isr(partition);
+    values[METRIC_HANGING_TRANSACTIONS] += gauges_has_hanging_transaction(partition);
 }
 
 /* ---- the node ---------------------------------------------------------------------------------------------------- */
@@ -131,6 +156,17 @@ static void of_image(const struct image *image, uint64_t *values)
     values[METRIC_ACTIVE_BROKERS] = values[METRIC_FENCED_BROKERS] = 0;
     for (int32_t i = 0; i < image->broker_count; i++)
         values[image->brokers[i].fenced ? METRIC_FENCED_BROKERS : METRIC_ACTIVE_BROKERS]++;
+}
+
+static uint64_t gauges_offline_voters(const struct quorum *quorum, int64_t now_ms)
+{
+    enum { SILENT_MS = 10000 };
+    struct quorum_replica replicas[RAFT_VOTERS_MAX];
+    int count = quorum_role(quorum) == QUORUM_LEADER ? quorum_replicas(quorum, replicas, RAFT_VOTERS_MAX) : 0;
+    uint64_t offline_count = 0;
+    for (int i = 0; i < count; i++)
+        offline_count += replicas[i].is_voter && replicas[i].fetched_ms < now_ms - SILENT_MS;
+    return offline_count;
 }
 
 static void of_quorum(const struct quorum *quorum, uint64_t *values)
@@ -260,6 +296,9 @@ void gauges_of_node(struct control *control)
         values[METRIC_LOG_DIRS_OFFLINE] += log_dirs_is_offline(dirs, i);
     of_image(metadata_current(control->metadata), values);
     of_quorum(metadata_quorum(control->metadata), values);
+    values[METRIC_QUORUM_OFFLINE_VOTERS] =
+        gauges_offline_voters(metadata_quorum(control->metadata), io_wall_ms(shard->io));
+    values[METRIC_CONNECTIONS_WAITING] = (uint64_t)control->gate._waiting_count;
     values[METRIC_METADATA_LAG_TIME] = values[METRIC_CONTROLLER_LAG_TIME] =
         (uint64_t)metadata_lag_ms(control->metadata);
     shard->metrics.times[METRIC_TIME_METADATA] = *metadata_change_times(control->metadata);

@@ -5,7 +5,7 @@
 enum { MS = 1000000 };
 
 struct history_totals {
-    uint64_t counts[HISTORY_RATES];
+    uint64_t counts[HISTORY_RATES], refused_count;
     struct histogram latencies[HISTORY_LATENCIES];
 };
 
@@ -31,6 +31,7 @@ struct history {
     bool is_sampling;
     int64_t sampling_ns, totals_ns, trends_due_ns; /* totals_ns 0: there is no sample yet */
     struct history_totals totals;
+    int64_t refusing_until_ns;
     int64_t point_count; /* since the start */
     struct history_point points[HISTORY_POINTS];
     struct space_trend *trends; /* by log directory */
@@ -104,6 +105,7 @@ static void history_visit_run(struct io_call *call)
     struct histogram recent;
     history_read_totals(&visit->shard->metrics, &visit->totals);
     visit->totals.counts[HISTORY_REQUESTS] = visit->shard->server.request_count;
+    visit->totals.refused_count = visit->shard->server.refused_count;
     if (visit->visited_ns != 0 && now_ns > visit->visited_ns) {
         histogram_between(&visit->turn_times, &stats->turn_times, &recent);
         visit->measured.turn_p99_ns = histogram_quantile_ns(&recent, 0.99);
@@ -158,6 +160,7 @@ static void history_sample_done(struct io_scatter *scatter)
     struct history_totals totals = {0};
     int64_t now_ns = io_now_ns(history->io);
     for (int shard = 0; shard < history->shard_count; shard++) {
+        totals.refused_count += history->visits[shard].totals.refused_count;
         for (int i = 0; i < HISTORY_RATES; i++)
             totals.counts[i] += history->visits[shard].totals.counts[i];
         for (int i = 0; i < HISTORY_LATENCIES; i++)
@@ -165,6 +168,8 @@ static void history_sample_done(struct io_scatter *scatter)
     }
     if (history->totals_ns != 0 && now_ns > history->totals_ns)
         history_add_point(history, &totals, (double)(now_ns - history->totals_ns) / 1e9);
+    if (totals.refused_count > history->totals.refused_count)
+        history->refusing_until_ns = now_ns + (int64_t)HISTORY_REFUSING_MS * MS;
     history->totals = totals;
     history->totals_ns = now_ns;
     history->is_sampling = false;
@@ -219,6 +224,11 @@ struct history_shard history_shard(const struct history *history, int shard)
     return history->visits[shard].shown;
 }
 
+bool history_has_refused_connections(const struct history *history)
+{
+    return io_now_ns(history->io) < history->refusing_until_ns;
+}
+
 int history_stuck_shard(const struct history *history)
 {
     if (io_now_ns(history->io) - history->sampling_ns < (int64_t)HISTORY_STUCK_MS * MS)
@@ -238,7 +248,8 @@ bool history_directory(const struct history *history, int dir, struct metrics_di
     log_dirs_space(dirs, dir, &directory->total_bytes, &directory->free_bytes);
     if (directory->free_bytes < 0)
         directory->free_bytes = 0;
-    directory->full_seconds =
-        space_trend_full_seconds(&history->trends[dir], directory->free_bytes - directory->reserve_bytes);
+    /* Without inodes or quota a directory is full although bytes are free. */
+    int64_t usable_bytes = log_dirs_is_full(dirs, dir) ? 0 : directory->free_bytes - directory->reserve_bytes;
+    directory->full_seconds = space_trend_full_seconds(&history->trends[dir], usable_bytes);
     return directory->total_bytes >= 0 && !log_dirs_is_offline(dirs, dir);
 }

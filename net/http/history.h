@@ -12,7 +12,7 @@
 #include "core/metrics/text.h"
 #include "net/broker/control.h"
 
-enum { HISTORY_INTERVAL_MS = 5000, HISTORY_POINTS = 180, HISTORY_STUCK_MS = 10000 };
+enum { HISTORY_INTERVAL_MS = 5000, HISTORY_POINTS = 180, HISTORY_STUCK_MS = 10000, HISTORY_REFUSING_MS = 300000 };
 
 enum history_rate { HISTORY_BYTES_IN, HISTORY_BYTES_OUT, HISTORY_RECORDS_IN, HISTORY_REQUESTS, HISTORY_RATES };
 /* The time of a fetch is without its wait for data and without sending. */
@@ -38,6 +38,7 @@ bool history_is_sampling(const struct history *history); /* a message is on its 
 int history_count(const struct history *history);
 const struct history_point *history_point(const struct history *history, int index); /* 0 is the oldest */
 struct history_shard history_shard(const struct history *history, int shard);
+bool history_has_refused_connections(const struct history *history); /* during the last HISTORY_REFUSING_MS */
 int history_stuck_shard(const struct history *history); /* one that has not responded for HISTORY_STUCK_MS, or -1 */
 /* False: the log directory is offline, or has not been measured yet. */
 bool history_directory(const struct history *history, int dir, struct metrics_directory *directory) MUST_CHECK;

@@ -11,6 +11,7 @@ enum {
     PROBES_MAX = 16,
     PROBE_PAUSE_MS = 3000,
     PROBE_RETRY_MS = 60000,
+    MARKER_PROBE_MS = 60000,
     ARENA_BYTES = 64 << 20,
     LEADER_HERE = -2,
 };
@@ -26,6 +27,7 @@ struct lag_partition {
     int32_t leader; /* whom to ask; LEADER_HERE: this broker is in sync */
     uint64_t wanted_round, sampled_round;
     int64_t end_offset, probe_after_ms;
+    int64_t probed_end_offset, marker_end_offset; /* one above the last probed offset; and the last that had a marker */
     struct offset_times times;
 };
 
@@ -313,6 +315,9 @@ static void lag_probe_done(struct node_ask *ask)
         batch_read_stored(data->records.data.data, data->records.data.length, &header) == ERR_OK &&
         header.max_timestamp > 0) {
         offset_times_pin(&partition->times, probe->offset, header.max_timestamp);
+        partition->probed_end_offset = probe->offset + 1;
+        if ((header.attributes & BATCH_CONTROL) && header.base_offset == probe->offset)
+            partition->marker_end_offset = probe->offset + 1;
         partition->probe_after_ms = io_wall_ms(lag_io(probe->tracker)) + PROBE_PAUSE_MS;
     }
     probe->tracker->_probe_count--;
@@ -359,7 +364,15 @@ static void lag_measure(struct lag_tracker *tracker, struct lag *lag)
     }
     int64_t next_offset = lag->offset + lag->finished_count;
     struct offset_age age = offset_times_age(&partition->times, next_offset, io_wall_ms(lag_io(tracker)));
-    if (!age.is_certain)
+    /* A group that has read a whole transaction may commit the offset of its marker, which is no record. */
+    bool is_last = next_offset + 1 == partition->end_offset;
+    if (is_last && partition->marker_end_offset == partition->end_offset) {
+        lag->records = 1;
+        lag->ms = 0;
+        return;
+    }
+    if (!age.is_certain ||
+        (is_last && age.ms > MARKER_PROBE_MS && partition->probed_end_offset != partition->end_offset))
         lag_probe(tracker, lag->topic, partition, next_offset);
     bool is_known = age.is_certain || age.ms > LAG_WAIT_MS; /* the first sample alone says nothing */
     lag->records = partition->end_offset - next_offset;

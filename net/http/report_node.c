@@ -60,6 +60,9 @@ static void report_shards(struct emit *emit, const struct history *history, cons
     emit_array_end(emit);
     emit_int(emit, "damaged_partitions", (int64_t)metrics_reading_sum(reading, METRIC_PARTITIONS_DAMAGED));
     emit_int(emit, "late_transactions", (int64_t)metrics_reading_sum(reading, METRIC_TXNS_LATE));
+    emit_int(emit, "hanging_partitions", (int64_t)metrics_reading_sum(reading, METRIC_HANGING_TRANSACTIONS));
+    emit_bool(emit, "refuses_connections", history_has_refused_connections(history));
+    emit_int(emit, "waiting_connections", (int64_t)metrics_reading_sum(reading, METRIC_CONNECTIONS_WAITING));
     emit_int(emit, "metadata_offset", (int64_t)metrics_reading_sum(reading, METRIC_METADATA_OFFSET));
 }
 

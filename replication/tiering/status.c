@@ -37,7 +37,9 @@ bool tiering_status_of(const struct tiering *tiering, const struct partition *pa
             status->delete_lag_segments++;
             status->delete_lag_bytes += log->segments[i]->size_bytes;
         }
-    status->copy_state = status_copy_state(tiering->workers[io_shard(partition_io(partition))], partition, status);
+    const struct tier_worker *worker = tiering->workers[io_shard(partition_io(partition))];
+    status->copy_state = status_copy_state(worker, partition, status);
+    status->is_blocked = worker_block(worker) != TIERING_UNBLOCKED && worker_block(worker) != TIERING_READ_ONLY;
     return true;
 }
 
@@ -57,15 +59,17 @@ void tiering_clear_gauges(struct metrics *metrics)
 void tiering_read_metrics(const struct partition *partition, const struct tiering_status *status,
                           struct metrics *metrics, struct metrics_remote *own)
 {
+    bool copies = !partition->config->remote_log_copy_disable; /* otherwise no upload is late */
     const struct {
         enum metric metric;
         int64_t value;
-    } gauges[] = {{METRIC_REMOTE_COPY_LAG_BYTES, status->copy_lag_bytes},
-                  {METRIC_REMOTE_COPY_LAG_SEGMENTS, status->copy_lag_segments},
+    } gauges[] = {{METRIC_REMOTE_COPY_LAG_BYTES, copies ? status->copy_lag_bytes : 0},
+                  {METRIC_REMOTE_COPY_LAG_SEGMENTS, copies ? status->copy_lag_segments : 0},
                   {METRIC_REMOTE_DELETE_LAG_BYTES, status->delete_lag_bytes},
                   {METRIC_REMOTE_DELETE_LAG_SEGMENTS, status->delete_lag_segments},
                   {METRIC_REMOTE_LOG_BYTES, status->remote_bytes},
                   {METRIC_REMOTE_LOG_SEGMENTS, status->remote_segments}};
+    metrics->values[METRIC_REMOTE_BLOCKED] += partition->leads && status->is_blocked;
     *own = partition->remote_counts != NULL ? *partition->remote_counts : (struct metrics_remote){0};
     for (size_t i = 0; partition->leads && i < COUNT_OF(gauges); i++) {
         *metrics_remote_at(own, gauges[i].metric) = (uint64_t)gauges[i].value;

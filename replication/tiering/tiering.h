@@ -79,6 +79,7 @@ struct tiering_status {
     int64_t remote_bytes, copy_lag_bytes, delete_lag_bytes;
     int32_t remote_segments, copy_lag_segments, delete_lag_segments;
     const char *copy_state; /* constant text: what the upload is doing or waiting for */
+    bool is_blocked;        /* the bucket is not known to be the cluster's */
 };
 /* On the partition's shard. False: it is not a tiered partition with a log, or `tiering` is NULL. */
 bool tiering_status_of(const struct tiering *tiering, const struct partition *partition,

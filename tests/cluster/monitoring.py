@@ -177,9 +177,24 @@ def check_slow_request(cluster: Cluster) -> list[str]:
     return problems
 
 
+def check_reassignment(cluster: Cluster) -> list[str]:
+    """A replica that is being added does not make its partition under-replicated."""
+    alter_partition_reassignments = 45
+    leader, follower = cluster.nodes
+    follower.pause()
+    with socket.create_connection((leader.host, leader.port)) as connection:
+        partition = struct.pack(">iBii", 0, 3, leader.id, follower.id)
+        frames.call(connection, alter_partition_reassignments, 0, b"\0" + struct.pack(">i", 60000) + b"\2\7events\2" + partition + bytes(3))
+    problems = expect_sums(leader, {"ringmain_reassigning_partitions": 1, "ringmain_under_replicated_partitions": 0,
+                                    "kafka_cluster_partition_underreplicated": 0, "kafka_topic_partition_under_replicated_partition": 1})
+    follower.resume()
+    return problems
+
+
 def check_shipped_queries(cluster: Cluster) -> list[str]:
     exported = {name.split("{")[0] for node in cluster.nodes for name in metrics(node)}
     exported.add("ringmain_directory_full_seconds")  # needs five minutes of history
+    exported |= {"ringmain_partition_remote_copy_lag_bytes", "ringmain_partition_pending_upload_offset"}  # need a tiered topic
     used = {name for file in ("alerts.yml", "dashboard.json") for name in re.findall(r"ringmain_\w+", (TOP / "tuning/monitoring" / file).read_text())}
     return [f"the rules or the dashboard use {name}, which is not exported" for name in sorted(used - exported)]
 
@@ -208,14 +223,46 @@ def lag_and_slow_requests_are_reported(cluster: Cluster) -> list[str]:
     cluster.nodes[0].settings["ringmain.metrics.names"] = "confluent"
     cluster.start()
     problems = check_lag(cluster) + check_slow_request(cluster) + check_dashboard_names(cluster) + check_shipped_queries(cluster)
+    problems += check_reassignment(cluster)
     return problems + [f"node {node.id} did not stop cleanly" for node in reversed(cluster.nodes) if not node.stop()]
+
+
+def expect_sums(node: Node, wanted: dict[str, int]) -> list[str]:
+    def sums() -> dict[str, float]:
+        shown = metrics(node)
+        return {name: sum(value for series, value in shown.items() if series.partition("{")[0] == name) for name in wanted}
+
+    return [] if wait_for(lambda: sums() == wanted, PATIENCE_S, 0.1) else [f"node {node.id} reports {sums()}, not {wanted}"]
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rc", start=False, settings=SMALL | {
+    "min.insync.replicas": "2", "transaction.max.timeout.ms": "1", "transaction.partition.verification.enable": "false"})
+def the_gauges_of_the_alerts_follow_the_cluster(cluster: Cluster) -> list[str]:
+    """The third controller never starts. A partition has one replica, and a transaction that no coordinator knows."""
+    open_metrics_ports(cluster)
+    first, second, _ = cluster.nodes
+    for node in (first, second):
+        node.format()
+        node.launch()
+    for node in (first, second):
+        node.wait_until_ready()
+    active = first if metrics(first)["ringmain_active_controller"] else second
+    cluster.assign("alone", [1])
+    with socket.create_connection((first.host, first.port)) as connection:
+        batch = frames.batch(producer=(7, 0, 0), attributes=0x10)
+        body = frames.string("unknown") + struct.pack(">hii", -1, 60000, 1) + frames.string("alone") + struct.pack(">iii", 1, 0, len(batch))
+        wait_for(lambda: frames.produce(connection, "alone", [0], frames.batch(), -1) == [0], PATIENCE_S)
+        frames.call(connection, frames.PRODUCE, 7, body + batch)
+    return expect_sums(active, {"ringmain_quorum_offline_voters": 1}) + expect_sums(first, {
+        "ringmain_under_min_isr_partitions": 0, "kafka_cluster_partition_underminisr": 0, "ringmain_at_min_isr_partitions": 1,
+        "kafka_cluster_partition_atminisr": 1, "ringmain_partitions_with_hanging_transactions": 1})
 
 
 @scenario(Tier.CI, needs=[Need.PROMTOOL], nodes="")
 def every_alert_rule_is_tested_and_in_the_runbook(_cluster: Cluster) -> list[str]:
     folder = TOP / "tuning/monitoring"
     problems = []
-    for words in (["check", "rules", "alerts.yml"], ["test", "rules", "alerts_test.yml"]):
+    for words in (["check", "rules", "alerts.yml"], ["test", "rules", "alerts_test.yml", "alerts_days_test.yml"]):
         done = subprocess.run(["promtool", *words], cwd=folder, capture_output=True, text=True, timeout=300)
         problems += [done.stdout + done.stderr] if done.returncode != 0 else []
     alerts = set(re.findall(r"alert: (\w+)", (folder / "alerts.yml").read_text()))

@@ -3,8 +3,11 @@
 groups:
   - name: ringmain-availability
     rules:
+      # The metrics identify the job as Ringmain's. When all of its nodes are down, the alert itself does.
       - alert: RingmainNodeDown
-        expr: up == 0 and on (job, instance) max_over_time(ringmain_ready[1d])
+        expr: >-
+          up == 0 and on (job)
+          (max_over_time(ringmain_ready[1d]) or max_over_time(ALERTS{alertname="RingmainNodeDown", alertstate="firing"}[1d]))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -52,6 +55,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has {{ $value }} fenced brokers.'
           runbook: docs/monitoring.md#availability
+      - alert: RingmainVoterOffline
+        expr: max by (job) (ringmain_quorum_offline_voters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} controllers of {{ $labels.job }} do not fetch the metadata log.'
+          runbook: docs/monitoring.md#availability
       - alert: RingmainIsrFlapping
         expr: sum without (shard) (increase(ringmain_isr_shrinks_total[5m])) > 0
         for: 20m
@@ -61,8 +71,12 @@ groups:
           runbook: docs/monitoring.md#availability
   - name: ringmain-data
     rules:
+      # increase() misses an election before the first scrape of a new process.
       - alert: RingmainUncleanElection
-        expr: sum without (shard) (increase(ringmain_unclean_elections_total[1h])) > 0
+        expr: >-
+          sum without (shard) (increase(ringmain_unclean_elections_total[1h])) > 0
+          or sum without (shard) (last_over_time(ringmain_unclean_elections_total[1h])) > 0
+          and on (job, instance) last_over_time(ringmain_uptime_seconds[1h]) < 3600
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.job }} may have lost acknowledged records.'
@@ -93,7 +107,7 @@ groups:
           summary: '{{ $labels.directory }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}.'
           runbook: docs/monitoring.md#data
       - alert: RingmainDirectoryFullIn4Hours
-        expr: ringmain_directory_full_seconds < 4 * 3600
+        expr: min_over_time(ringmain_directory_full_seconds[2m]) < 4 * 3600
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -108,17 +122,21 @@ groups:
           runbook: docs/monitoring.md#data
   - name: ringmain-clients
     rules:
+      # On a quiet topic the lag of a stuck group does not grow. The series are absent while its coordinator moves.
       - alert: RingmainGroupFallingBehind
         expr: >-
-          max by (job, group, topic) (ringmain_group_lag_seconds) > 300
-          and sum by (job, group, topic) (deriv(ringmain_group_lag_records[10m])) > 0
+          max by (job, group, topic) (
+          max_over_time(ringmain_group_lag_seconds[5m]) > 300
+          unless on (job, group, topic, partition) deriv(ringmain_group_lag_records[10m]) < 0)
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: 'Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}.'
           runbook: docs/monitoring.md#clients
       - alert: RingmainHangingTransaction
-        expr: ringmain_late_transactions > 0
+        expr: >-
+          ringmain_late_transactions > 0
+          or sum without (shard) (ringmain_partitions_with_hanging_transactions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -133,12 +151,97 @@ groups:
         annotations:
           summary: 'More than 5% of the requests to {{ $labels.instance }} are slow.'
           runbook: docs/monitoring.md#clients
+      - alert: RingmainConnectionsRefused
+        expr: sum without (shard) (increase(ringmain_connections_refused_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses connections.'
+          runbook: docs/monitoring.md#clients
+      - alert: RingmainConnectionsWaiting
+        expr: ringmain_connections_waiting > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} connections to {{ $labels.instance }} wait because of a limit.'
+          runbook: docs/monitoring.md#clients
       - alert: RingmainCertificateExpiring
         expr: (ringmain_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: 'A certificate of {{ $labels.instance }} expires within 14 days.'
           runbook: docs/monitoring.md#clients
+  - name: ringmain-tiered-storage
+    rules:
+      - alert: RingmainTierBlocked
+        expr: sum without (shard) (ringmain_remote_blocked_partitions) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} may not use the bucket for {{ $value }} partitions.'
+          runbook: docs/monitoring.md#tiered-storage
+      # The whole broker uploads nothing, or one partition that it leads does not advance.
+      - alert: RingmainTierUploadsStalled
+        expr: >-
+          sum by (job, instance) (ringmain_remote_copy_lag_segments) > 0
+          unless sum by (job, instance) (increase(ringmain_remote_copy_bytes_total[10m])) > 0
+          or count by (job, instance) (
+          ringmain_partition_remote_copy_lag_bytes > 0 and changes(ringmain_partition_pending_upload_offset[10m]) == 0
+          and on (job, instance, topic, partition) kafka_topic_partition_leader
+          and on (job, instance, topic) kafka_server_brokertopicmetrics_remotecopylagsegments > 0)
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Segments on {{ $labels.instance }} are not being uploaded.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierUploadsFailing
+        expr: sum without (shard) (increase(ringmain_remote_copy_errors_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Uploads of {{ $labels.instance }} keep failing.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierDeletesFailing
+        expr: sum without (shard) (increase(ringmain_remote_delete_errors_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot delete remote segments.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierReadsFailing
+        expr: sum without (shard) (increase(ringmain_remote_fetch_errors_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot read remote segments.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierBackupFailing
+        expr: sum without (shard) (increase(ringmain_tier_backup_errors_total[10m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot save the backup in the bucket.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierDeletesStalled
+        expr: >-
+          sum without (shard) (ringmain_remote_delete_lag_segments) > 0
+          unless sum without (shard) (delta(ringmain_remote_delete_lag_segments[10m])) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} expired remote segments of {{ $labels.instance }} are not being deleted.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierObjectsMissing
+        expr: ringmain_tier_check_missing_objects > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The bucket of {{ $labels.job }} lacks {{ $value }} objects.'
+          runbook: docs/monitoring.md#tiered-storage
+      - alert: RingmainTierMetadataInvalid
+        expr: ringmain_remote_metadata_bad_records_total > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has read invalid records in __remote_log_metadata.'
+          runbook: docs/monitoring.md#tiered-storage
   - name: ringmain-resources
     rules:
       - alert: RingmainShardBusy
@@ -170,8 +273,9 @@ groups:
         annotations:
           summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory.'
           runbook: docs/monitoring.md#resources
+      # Connections are refused when they use three quarters of the descriptors.
       - alert: RingmainDescriptorsRunningOut
-        expr: ringmain_descriptors_open / ringmain_descriptors_limit > 0.8
+        expr: ringmain_descriptors_open / ringmain_descriptors_limit > 0.7
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -67,12 +67,40 @@ tests:
       - {series: 'ringmain_memory_used_bytes{job="bad",instance="n1",shard="0"}', values: '81+0x60'}
       - {series: 'ringmain_memory_limit_bytes{job="good",instance="n1",shard="0"}', values: '100+0x60'}
       - {series: 'ringmain_memory_limit_bytes{job="bad",instance="n1",shard="0"}', values: '100+0x60'}
-      - {series: 'ringmain_descriptors_open{job="good",instance="n1"}', values: '79+0x60'}
-      - {series: 'ringmain_descriptors_open{job="bad",instance="n1"}', values: '81+0x60'}
+      - {series: 'ringmain_descriptors_open{job="good",instance="n1"}', values: '69+0x60'}
+      - {series: 'ringmain_descriptors_open{job="bad",instance="n1"}', values: '73+0x60'}
       - {series: 'ringmain_descriptors_limit{job="good",instance="n1"}', values: '100+0x60'}
       - {series: 'ringmain_descriptors_limit{job="bad",instance="n1"}', values: '100+0x60'}
       - {series: 'ringmain_tuning_drift{job="good",instance="n1"}', values: '0+0x60'}
       - {series: 'ringmain_tuning_drift{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_uptime_seconds{job="good",instance="n1"}', values: '9000+60x60'}
+      - {series: 'ringmain_uptime_seconds{job="bad",instance="n1"}', values: '9000+60x60'}
+      - {series: 'ringmain_quorum_offline_voters{job="good",instance="n1"}', values: '0+0x41 1+0x3 0+0x14'}
+      - {series: 'ringmain_quorum_offline_voters{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_connections_refused_total{job="good",instance="n1",shard="0"}', values: '7+0x60'}
+      - {series: 'ringmain_connections_refused_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
+      - {series: 'ringmain_connections_waiting{job="good",instance="n1"}', values: '0+0x44 9 0+0x14'}
+      - {series: 'ringmain_connections_waiting{job="bad",instance="n1"}', values: '3+0x60'}
+      - {series: 'ringmain_remote_blocked_partitions{job="good",instance="n1",shard="0"}', values: '1 0+0x59'}
+      - {series: 'ringmain_remote_blocked_partitions{job="bad",instance="n1",shard="0"}', values: '1+0x60'}
+      - {series: 'ringmain_remote_copy_lag_segments{job="good",instance="n1",shard="0"}', values: '2+0x60'}
+      - {series: 'ringmain_remote_copy_lag_segments{job="bad",instance="n1",shard="0"}', values: '2+0x60'}
+      - {series: 'ringmain_remote_copy_bytes_total{job="good",instance="n1",shard="0"}', values: '0+1000x60'}
+      - {series: 'ringmain_remote_copy_bytes_total{job="bad",instance="n1",shard="0"}', values: '5000+0x60'}
+      - {series: 'ringmain_remote_copy_errors_total{job="good",instance="n1",shard="0"}', values: '0+0x38 1+0x21'}
+      - {series: 'ringmain_remote_copy_errors_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
+      - {series: 'ringmain_remote_delete_errors_total{job="good",instance="n1",shard="0"}', values: '0+0x38 1+0x21'}
+      - {series: 'ringmain_remote_delete_errors_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
+      - {series: 'ringmain_remote_fetch_errors_total{job="good",instance="n1",shard="0"}', values: '0+0x38 1+0x21'}
+      - {series: 'ringmain_remote_fetch_errors_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
+      - {series: 'ringmain_tier_backup_errors_total{job="good",instance="n1"}', values: '0+0x38 1+0x21'}
+      - {series: 'ringmain_tier_backup_errors_total{job="bad",instance="n1"}', values: '0+1x60'}
+      - {series: 'ringmain_remote_delete_lag_segments{job="good",instance="n1",shard="0"}', values: '900-10x60'}
+      - {series: 'ringmain_remote_delete_lag_segments{job="bad",instance="n1",shard="0"}', values: '4+0x60'}
+      - {series: 'ringmain_tier_check_missing_objects{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_tier_check_missing_objects{job="bad",instance="n1"}', values: '0 1+0x59'}
+      - {series: 'ringmain_remote_metadata_bad_records_total{job="good",instance="n1"}', values: '0+0x60'}
+      - {series: 'ringmain_remote_metadata_bad_records_total{job="bad",instance="n1"}', values: '0 1+0x59'}
       # Not a Ringmain node.
       - {series: 'up{job="other",instance="n1"}', values: '0+0x60'}
     promql_expr_test:
@@ -111,6 +139,18 @@ tests:
           - {labels: '{job="bad",alertname="RingmainMemoryRunningOut"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDescriptorsRunningOut"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainTuningDrift"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainVoterOffline"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainConnectionsRefused"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainConnectionsWaiting"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierBlocked"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierUploadsStalled"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierUploadsFailing"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierDeletesFailing"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierReadsFailing"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierBackupFailing"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierDeletesStalled"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierObjectsMissing"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTierMetadataInvalid"}', value: 1}
     alert_rule_test:
       - alertname: RingmainDirectoryFullIn4Hours
         eval_time: 6m
@@ -119,3 +159,83 @@ tests:
             exp_annotations:
               summary: /data on n1 will be full in 3h 53m 20s.
               runbook: docs/monitoring.md#data
+  - name: An unclean election before the first scrape of a process alerts for an hour.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_unclean_elections_total{job="c",instance="new",shard="0"}', values: '1+0x70'}
+      - {series: 'ringmain_uptime_seconds{job="c",instance="new"}', values: '10+60x70'}
+      - {series: 'ringmain_unclean_elections_total{job="c",instance="died",shard="0"}', values: '1 stale'}
+      - {series: 'ringmain_uptime_seconds{job="c",instance="died"}', values: '10 stale'}
+      - {series: 'ringmain_unclean_elections_total{job="c",instance="clean",shard="0"}', values: '0+0x70'}
+      - {series: 'ringmain_uptime_seconds{job="c",instance="clean"}', values: '10+60x70'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RingmainUncleanElection"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{instance="new"}', value: 1}
+          - {labels: '{instance="died"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RingmainUncleanElection"})
+        eval_time: 65m
+        exp_samples: []
+  - name: A stuck group alerts on a quiet topic, beside a partition that catches up, and while its coordinator moves.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n1",group="quiet",topic="t",partition="0"}', values: '400+60x40'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n1",group="quiet",topic="t",partition="0"}', values: '123456789+0x40'}
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n1",group="partly",topic="t",partition="0"}', values: '400+60x40'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n1",group="partly",topic="t",partition="0"}', values: '5+0x40'}
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n1",group="partly",topic="t",partition="1"}', values: '900+0x40'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n1",group="partly",topic="t",partition="1"}', values: '9000-100x40'}
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n1",group="moved",topic="t",partition="0"}', values: '400+60x26 stale'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n1",group="moved",topic="t",partition="0"}', values: '5+0x26 stale'}
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n2",group="moved",topic="t",partition="0"}', values: '_x30 2200+60x10'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n2",group="moved",topic="t",partition="0"}', values: '_x29 5+0x11'}
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n1",group="recovered",topic="t",partition="0"}', values: '400+60x28 0+0x11'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n1",group="recovered",topic="t",partition="0"}', values: '5+0x28 0+0x11'}
+      - {series: 'ringmain_group_lag_seconds{job="c",instance="n1",group="marker",topic="t",partition="0"}', values: '0+0x40'}
+      - {series: 'ringmain_group_lag_records{job="c",instance="n1",group="marker",topic="t",partition="0"}', values: '1+0x40'}
+    promql_expr_test:
+      - expr: count by (group) (ALERTS{alertstate="firing",alertname="RingmainGroupFallingBehind"})
+        eval_time: 31m
+        exp_samples:
+          - {labels: '{group="quiet"}', value: 1}
+          - {labels: '{group="partly"}', value: 1}
+          - {labels: '{group="moved"}', value: 1}
+  - name: One partition whose uploads have stalled alerts on its leader.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_partition_remote_copy_lag_bytes{job="c",instance="stalled",topic="t",partition="0"}', values: '100+0x40'}
+      - {series: 'ringmain_partition_pending_upload_offset{job="c",instance="stalled",topic="t",partition="0"}', values: '7+0x40'}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagsegments{job="c",instance="stalled",topic="t"}', values: '1+0x40'}
+      - {series: 'kafka_topic_partition_leader{job="c",instance="stalled",topic="t",partition="0"}', values: '1+0x40'}
+      - {series: 'ringmain_partition_remote_copy_lag_bytes{job="c",instance="busy",topic="t",partition="0"}', values: '100+0x40'}
+      - {series: 'ringmain_partition_pending_upload_offset{job="c",instance="busy",topic="t",partition="0"}', values: '0+9x40'}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagsegments{job="c",instance="busy",topic="t"}', values: '1+0x40'}
+      - {series: 'kafka_topic_partition_leader{job="c",instance="busy",topic="t",partition="0"}', values: '1+0x40'}
+      - {series: 'ringmain_partition_remote_copy_lag_bytes{job="c",instance="follower",topic="t",partition="0"}', values: '100+0x40'}
+      - {series: 'ringmain_partition_pending_upload_offset{job="c",instance="follower",topic="t",partition="0"}', values: '7+0x40'}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagsegments{job="c",instance="follower",topic="t"}', values: '1+0x40'}
+      - {series: 'ringmain_partition_remote_copy_lag_bytes{job="c",instance="disabled",topic="t",partition="0"}', values: '100+0x40'}
+      - {series: 'ringmain_partition_pending_upload_offset{job="c",instance="disabled",topic="t",partition="0"}', values: '7+0x40'}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagsegments{job="c",instance="disabled",topic="t"}', values: '0+0x40'}
+      - {series: 'kafka_topic_partition_leader{job="c",instance="disabled",topic="t",partition="0"}', values: '1+0x40'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RingmainTierUploadsStalled"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{instance="stalled"}', value: 1}
+  - name: A transaction that no coordinator knows alerts, and so does a directory that is full most of the time.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_late_transactions{job="c",instance="n1"}', values: '0+0x10'}
+      - {series: 'ringmain_partitions_with_hanging_transactions{job="c",instance="n1",shard="0"}', values: '1+0x10'}
+      - {series: 'ringmain_directory_full_seconds{job="c",instance="n1",directory="/data"}', values: '0 0 stale 0 0 stale 0 0 stale 0 0'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RingmainHangingTransaction"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{instance="n1"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RingmainDirectoryFullIn4Hours"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{instance="n1"}', value: 1}

@@ -86,6 +86,12 @@ function nodeProblems(node) {
     problems.push(["bad", `${name} has corrupt records in ${plural(report.damaged_partitions, "partition")}.`, "Its log names them."]);
   if (report.late_transactions)
     problems.push(["warn", `${name} has ${plural(report.late_transactions, "hanging transaction")}.`, "Run ringmain txn find-hanging."]);
+  else if (report.hanging_partitions)
+    problems.push(["warn", `${name} has a hanging transaction in ${plural(report.hanging_partitions, "partition")}.`, "Run ringmain txn find-hanging."]);
+  if (report.refuses_connections)
+    problems.push(["bad", `${name} has refused connections in the last 5 minutes.`, "Its log names the clients and the limit."]);
+  if (report.waiting_connections)
+    problems.push(["warn", `${name} delays ${plural(report.waiting_connections, "connection")}.`, "Its log names the limit."]);
   return problems;
 }
 

@@ -236,6 +236,19 @@ static void the_history_keeps_fifteen_minutes(void **state)
     assert_int_equal(history_stuck_shard(monitor->history), -1);
 }
 
+static void a_report_names_refused_connections_for_five_minutes(void **state)
+{
+    assert_int_equal(get("/api/node", ""), 200);
+    assert_true(json_is_false(json_object_get(document, "refuses_connections")));
+    host.broker->shards[0].server.refused_count++;
+    client_pause(&client, 2 * HISTORY_INTERVAL_MS);
+    assert_int_equal(get("/api/node", ""), 200);
+    assert_true(json_is_true(json_object_get(document, "refuses_connections")));
+    client_pause(&client, HISTORY_REFUSING_MS);
+    assert_int_equal(get("/api/node", ""), 200);
+    assert_true(json_is_false(json_object_get(document, "refuses_connections")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +258,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(any_bytes_make_a_valid_json_string, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failed_allocation_fails_one_query_and_leaks_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_query_ends_when_the_node_stops, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_report_names_refused_connections_for_five_minutes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_history_keeps_fifteen_minutes, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,7 +2,9 @@
  * want of memory meanwhile hurt nobody. */
 #include "net/http/scrape.h"
 
+#include "core/wire/batch.h"
 #include "net/client/client.h"
+#include "net/http/monitor.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 
@@ -177,6 +179,63 @@ static void what_groups_have_committed_is_compared_with_where_partitions_end(voi
     scrape_text_release(asked.request.text);
 }
 
+static void write_marker(const char *name, int32_t partition)
+{
+    struct write_txn_markers_request_writable_txn_marker_topic topic = {.name = slice_from_string(name), .partition_indexes = {&partition, 1}};
+    struct write_txn_markers_request_writable_txn_marker marker = {.producer_id = 7, .topics = {&topic, 1}};
+    struct write_txn_markers_request request = {.markers = {&marker, 1}};
+    struct write_txn_markers_response response;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_WRITE_TXN_MARKERS, &request, &response, &arena), ERR_OK);
+    assert_int_equal(response.markers.items[0].topics.items[0].partitions.items[0].error_code, 0);
+}
+
+static void write_record(struct uuid topic_id, int32_t index)
+{
+    uint8_t bytes[256];
+    struct batch_builder builder;
+    batch_builder_init(&builder, bytes, sizeof bytes);
+    assert_true(batch_builder_add(&builder, 1000, SLICE_NULL, SLICE_LITERAL("value"), SLICE_NULL, 0));
+    struct produce_request_partition_produce_data partition = {.index = index, .records.data = batch_builder_finish(&builder, NULL)};
+    struct produce_request_topic_produce_data data = {.topic_id = topic_id, .partition_data = {&partition, 1}};
+    struct produce_request request = {.acks = -1, .timeout_ms = 60 * SECOND_MS, .topic_data = {&data, 1}};
+    struct produce_response response;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_PRODUCE, &request, &response, &arena), ERR_OK);
+    assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code, 0);
+}
+
+static void an_unread_record_ages_but_a_last_transaction_marker_does_not(void **state)
+{
+    struct start start;
+    struct asked asked = {0};
+    struct monitor *monitor;
+    struct scrape *plain = scrape;
+    assert_int_equal(monitor_open(broker_control(host.broker)->control, &monitor), ERR_OK);
+    advice_stop(&monitor->advice); /* it would read the real machine */
+    scrape = monitor->scrape;
+    struct uuid few = create_topic("few", 2);
+    find_coordinator("readers");
+    commit("readers", few, 0, 0);
+    commit("readers", few, 1, 0);
+    for (int round = 0; round < 8; round++) {
+        scrape_text_release(asked.request.text);
+        ask(&start, &asked, 1);
+        wait_for(&asked);
+        if (round == 0) {
+            write_marker("few", 0);
+            write_record(few, 1);
+        }
+        client_pause(&client, 15 * SECOND_MS);
+    }
+    assert_true(says(&asked, "\nringmain_group_lag_seconds{group=\"readers\",topic=\"few\",partition=\"0\"} 0"));
+    assert_true(says(&asked, "\nringmain_group_lag_seconds{group=\"readers\",topic=\"few\",partition=\"1\"} 1"));
+    scrape_text_release(asked.request.text);
+    monitor->hooks.stop(&monitor->hooks);
+    while (!monitor->hooks.is_idle(&monitor->hooks) || history_is_sampling(monitor->history))
+        turn(NULL);
+    monitor_close(monitor);
+    scrape = plain;
+}
+
 static void who_asks_at_once_gets_one_text_and_who_asks_later_the_next(void **state)
 {
     struct start first, second;
@@ -248,6 +307,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_the_broker_did_is_in_the_text, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_groups_have_committed_is_compared_with_where_partitions_end, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(an_unread_record_ages_but_a_last_transaction_marker_does_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_asks_at_once_gets_one_text_and_who_asks_later_the_next, set_up, tear_down),
         cmocka_unit_test_setup_teardown(topics_may_go_while_they_are_looked_at, set_up, tear_down),
         cmocka_unit_test_setup_teardown(without_memory_the_answer_says_so_and_the_next_one_comes, set_up, tear_down),

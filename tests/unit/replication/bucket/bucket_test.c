@@ -94,10 +94,12 @@ static void the_prefix_of_another_cluster_is_left_alone(void **state)
     delete_records(&topic, 2);
     pass(SETTLE_MS);
     assert_non_null(strstr(problem(), "the cluster other"));
+    assert_true(status().is_blocked);
     assert_int_equal(sim_store_stats(handler.host.sim)->puts, before.puts);
     assert_int_equal(sim_store_stats(handler.host.sim)->deletes, before.deletes);
     sim_store_delete(handler.host.sim, BACKUP_OWNER);
     pass(MINUTE_MS);
+    assert_false(status().is_blocked);
     assert_null(problem());
     assert_int_equal(object_count(), 3 * 3);
 }
