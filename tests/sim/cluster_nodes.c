@@ -52,6 +52,7 @@ static void set_listeners(const struct cluster *cluster, struct settings *settin
 /* What takes minutes or days by default happens within a seed. */
 static void set_paces(struct cluster *cluster, struct settings *settings)
 {
+    set(settings, "log.retention.ms=-1"); /* some records have timestamps of 1970, and a full disk applies it at once */
     set(settings, "group.initial.rebalance.delay.ms=0");
     set(settings, "group.min.session.timeout.ms=%d", SESSION_MS);
     if (cluster->has_members) {
@@ -88,7 +89,6 @@ static void set_tiering(struct cluster *cluster, struct settings *settings)
     set(settings, "rsm.config.storage.aws.secret.access.key=secret");
     set(settings, "rlmm.config.remote.log.metadata.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
     set(settings, "remote.log.manager.task.interval.ms=%d", cluster_between(cluster, 50, 1000));
-    set(settings, "log.retention.ms=-1");
     set(settings, "log.retention.check.interval.ms=%d", cluster_between(cluster, 500, 10000));
     set(settings, "ringmain.tier.abandoned.upload.ms=%d", cluster_between(cluster, 4000, 20000));
     set(settings, "follower.fetch.last.tiered.offset.enable=%s", cluster_one_in(cluster, 2) ? "true" : "false");
