@@ -11,6 +11,7 @@
 #include "core/partition/follow.h"
 
 #include "core/partition/internal.h"
+#include "core/partition/remote_log.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
@@ -363,8 +364,9 @@ static bool may_append(struct partition_follow *follow)
     struct partition *partition = follow->_partition;
     int16_t error = look(follow);
     const struct log_dirs *dirs = partition->_context->dirs;
-    if (error == KAFKA_ERROR_NONE && (partition->internal ? log_dirs_is_exhausted(dirs, partition->_dir)
-                                                          : log_dirs_is_full(dirs, partition->_dir))) {
+    bool is_full =
+        partition->internal ? log_dirs_is_exhausted(dirs, partition->_dir) : log_dirs_is_full(dirs, partition->_dir);
+    if (error == KAFKA_ERROR_NONE && is_full && !remote_log_is_catalog(partition)) {
         error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
         /* Space is freed below the log start offset and the high watermark, so these must still advance. In a
          * compacted topic that has to wait for refetch_is_needed. */
