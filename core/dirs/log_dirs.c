@@ -19,6 +19,7 @@ enum err log_dirs_settle(struct log_dirs *dirs, int dir, enum err err, const cha
         return err;
     if (first[0] == '\0')
         snprintf(first, 512, "%s: %s", dirs->dirs[dir].path, err_text(err));
+    dirs->dirs[dir].start_err = err;
     log_dirs_fail(dirs, dir);
     dirs->incomplete = true;
     return ERR_OK;
@@ -262,6 +263,11 @@ void log_dirs_fail(struct log_dirs *dirs, int dir)
 {
     ASSERT(dir >= 0 && dir < dirs->count);
     atomic_store_explicit(&dirs->dirs[dir].offline, true, memory_order_relaxed);
+}
+
+enum err log_dirs_start_error(const struct log_dirs *dirs, int dir)
+{
+    return dirs->dirs[dir].start_err;
 }
 
 void log_dirs_flush(struct log_dirs *dirs, struct fs *fs)

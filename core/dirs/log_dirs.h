@@ -90,6 +90,8 @@ enum { LOG_DIRS_METADATA = -1 }; /* the one with the metadata log */
 void log_dirs_note_no_space(struct log_dirs *dirs, int dir);
 /* A write or flush in it has failed: offline from now on. */
 void log_dirs_fail(struct log_dirs *dirs, int dir);
+/* Why log_dirs_open or log_dirs_admit took it offline. ERR_OK: they did not. */
+enum err log_dirs_start_error(const struct log_dirs *dirs, int dir);
 
 /* ---- where a partition lies
  * ------------------------------------------------------------------------------------------ */

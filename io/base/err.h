@@ -36,7 +36,9 @@
     E(DNS_FAILED, "the name server does not respond")                                                                  \
     E(WRONG_NODE, "the address belongs to another node or cluster")                                                    \
     E(TLS, "TLS failed")                                                                                               \
-    E(AUTHENTICATION, "authentication failed")
+    E(AUTHENTICATION, "authentication failed")                                                                         \
+    E(READ_ONLY, "read-only file system (under systemd, see ReadWritePaths= and `ringmain setup`)")                    \
+    E(NO_ADDRESS, "cannot assign the requested address")
 
 enum err {
 #define E(name, text) ERR_##name,

@@ -135,7 +135,7 @@ enum err fs_sync_names(struct fs *fs, const char *path)
             return ERR_OK;
         parent_of(below, above);
         enum err err = fs_sync_directory(fs, above);
-        if (err != ERR_OK && err != ERR_ACCESS)
+        if (err != ERR_OK && err != ERR_ACCESS && err != ERR_READ_ONLY)
             return err;
         memcpy(below, above, sizeof(below));
     }

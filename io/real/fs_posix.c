@@ -32,8 +32,9 @@ enum err err_from_errno(int error)
         return ERR_EXISTS;
     case EACCES:
     case EPERM:
-    case EROFS:
         return ERR_ACCESS;
+    case EROFS:
+        return ERR_READ_ONLY;
     case EBUSY:
     case EADDRINUSE:
     case ETXTBSY:
@@ -48,8 +49,9 @@ enum err err_from_errno(int error)
     case ENAMETOOLONG:
     case ELOOP:
     case EBADF:
-    case EADDRNOTAVAIL:
         return ERR_INVALID;
+    case EADDRNOTAVAIL:
+        return ERR_NO_ADDRESS;
     case EOPNOTSUPP:
     case ENOSYS:
     case EAFNOSUPPORT:

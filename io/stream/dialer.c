@@ -144,7 +144,7 @@ static int dialer_weight(enum err err)
 {
     if (err == ERR_OK)
         return 0;
-    if (err == ERR_UNREACHABLE || err == ERR_UNSUPPORTED || err == ERR_INVALID)
+    if (err == ERR_UNREACHABLE || err == ERR_UNSUPPORTED || err == ERR_INVALID || err == ERR_NO_ADDRESS)
         return 1;
     return err == ERR_REFUSED ? 2 : 3;
 }

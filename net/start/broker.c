@@ -1,5 +1,6 @@
 #include "net/start/boot.h"
 
+#include "core/controller/initial_users.h"
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "core/dirs/places.h"
@@ -117,6 +118,8 @@ static enum err registration_records(struct boot *boot, struct controller *contr
         boot->places.missing = CONTROLLER_DIRECTORY_LOST;
     registration.places = &boot->places;
     enum err err = controller_register_broker(controller, &registration);
+    if (err == ERR_OK)
+        err = initial_users_after_registration(controller, &boot->initial_users);
     return err == ERR_OK ? meta_records_append(&controller->records, controller->arena, &boot->credentials) : err;
 }
 
@@ -149,10 +152,16 @@ static void listen_back(struct io_call *call)
     if (boot->stage != BOOT_LISTENING)
         return;
     if (errand->err != ERR_OK) {
-        const struct config_listener *first = &boot->config->listeners_parsed[0];
-        char what[300];
-        snprintf(what, sizeof what, "cannot listen on %s:%u (is another broker running? see `listeners`)",
-                 first->host[0] == '\0' ? "*" : first->host, (unsigned)first->port);
+        char what[400] = "cannot listen on";
+        for (int i = 0; i < boot->config->listener_count; i++) {
+            const struct config_listener *listener = &boot->config->listeners_parsed[i];
+            size_t used = strlen(what);
+            snprintf(what + used, sizeof what - used, "%s %s:%u", i == 0 ? "" : " or",
+                     listener->host[0] == '\0' ? "*" : listener->host, (unsigned)listener->port);
+        }
+        size_t used = strlen(what);
+        snprintf(what + used, sizeof what - used, " (%ssee `listeners`)",
+                 errand->err == ERR_BUSY ? "is another broker running? " : "");
         boot_fail(boot, what, errand->err);
         return;
     }
@@ -275,9 +284,10 @@ static void say_dirs(const struct log_dirs *dirs, struct io *io)
     struct uuid missing = log_dirs_missing(dirs);
     char id[UUID_TEXT_SIZE];
     for (int i = 0; i < log_dirs_count(dirs); i++) {
+        enum err err = log_dirs_start_error(dirs, i); /* a failed replay or fsync has logged its own error */
         if (log_dirs_is_offline(dirs, i))
-            DIAG(io, DIAG_ERROR, "a log directory cannot be used: its partitions are offline", "path=%s",
-                 log_dirs_path(dirs, i));
+            DIAG(io, DIAG_ERROR, "a log directory cannot be used: its partitions are offline", "path=%s error=\"%s\"",
+                 log_dirs_path(dirs, i), err_text(err != ERR_OK ? err : ERR_SEALED));
         else
             DIAG(io, DIAG_INFO, "log directory", "path=%s%s", log_dirs_path(dirs, i),
                  log_dirs_was_added(dirs, i) ? " new=true" : "");
@@ -392,11 +402,14 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
         return err;
     control_begin(&boot->control, boot->datas);
     boot->control.member.channel.find_api = handler_controller_api;
+    boot->control.member.active.initial_users = boot->initial_users;
     read_levels(boot, io);
     if (metadata_latest(boot->control.metadata)->feature_count == 0) { /* the users of formatting come last, and win */
-        if (meta_records_append(&boot->initial_users, &boot->secrets, &boot->credentials) != ERR_OK)
+        struct controller first = {.image = metadata_latest(boot->control.metadata), .arena = &boot->secrets};
+        if (initial_users_apply(&first, &boot->initial_users, INITIAL_USERS_CREATE) != ERR_OK ||
+            meta_records_append(&first.records, first.arena, &boot->credentials) != ERR_OK)
             return ERR_NO_MEMORY;
-        boot->credentials = boot->initial_users;
+        boot->credentials = first.records;
     }
     return boot->config->is_controller ? check_levels(boot, why) : ERR_OK;
 }

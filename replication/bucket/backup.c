@@ -1,6 +1,7 @@
 /* Each object has one writer: the offsets their coordinator, the bounds their broker, and the metadata the leader of
  * partition 0 of __remote_log_metadata. An object is written when its content has changed, and once a day in case a
  * delayed request of a former writer has replaced it. */
+#include "core/controller/initial_users.h"
 #include "core/coordinator/groups.h"
 #include "core/coordinator/shares.h"
 #include "core/meta/builder.h"
@@ -142,7 +143,7 @@ static bool backup_keeps(const struct bucket *bucket, const struct meta_record *
     case META_PRODUCER_IDS:
         return true;
     case META_CONFIG:
-        return backup_keeps_config(&record->config);
+        return backup_keeps_config(&record->config) || initial_users_is_tombstone(bucket->image, &record->config);
     case META_SCRAM_CREDENTIAL:
         return bucket->image->config->ringmain_tier_backup_credentials;
     default:

@@ -28,7 +28,8 @@ struct active_controller {
     const struct cluster_node *node;
     const struct controller_feature *levels; /* for a new cluster; set before the event loop runs */
     int level_count;
-    struct meta_records credentials; /* likewise: its first SCRAM credentials */
+    struct meta_records credentials;   /* likewise: its first SCRAM credentials */
+    struct meta_records initial_users; /* ringmain.initial.scram.users, for a cluster that exists */
     const struct lifecycle *own_broker;
     struct leader_recovery recovery;
     struct sessions _sessions;

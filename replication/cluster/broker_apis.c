@@ -1,5 +1,6 @@
 #include "replication/cluster/broker_apis.h"
 
+#include "core/controller/initial_users.h"
 #include "core/controller/sessions.h"
 #include "replication/cluster/active_controller.h"
 
@@ -17,7 +18,8 @@ static enum err register_decide(struct controller_call *call, struct controller 
     if (call->is_own) /* the previous process with this id has ended: its directories were not locked */
         sessions_forget(sessions, controller->image->node_id);
     active_controller_note_registration(call->active, body);
-    return controller_register(controller, sessions, body, broker_apis_now_ms(call), out);
+    enum err err = controller_register(controller, sessions, body, broker_apis_now_ms(call), out);
+    return err == ERR_OK ? initial_users_after_registration(controller, &call->active->initial_users) : err;
 }
 
 static enum err heartbeat_decide(struct controller_call *call, struct controller *controller, const void *body,

@@ -394,7 +394,15 @@ def acls_are_restored_and_secrets_only_on_request(cluster: Cluster) -> list[str]
             node.start()
             users.append(re.findall("admin|carol|stale", must(cluster, "user", "list")))
             wait_for_backup(store, b"admin")
+        must(cluster, "user", "delete", "admin")
+        wait_for_backup(store, b"\x06admin\x08created")  # the marker of the deleted user
+        node.kill()
+        node.lose_disk()
+        cluster.settings["ringmain.initial.scram.users"] = "SCRAM-SHA-512=[name=admin,password=password]"
+        restore(cluster, node, "--execute").check_returncode()
+        node.start()
         return differences({
+            "the deleted initial user": (False, "admin" in must(cluster, "user", "list")),
             "secrets in the default backup": (False, b"carol" in backup or b"hidden" in backup),
             "the ACL": (True, "alice" in must(cluster, "acl", "list")),
             "the users from a backup without users, then from one with users": ([["admin"], ["admin"]], users),

@@ -2,6 +2,7 @@
  * later if it has a segment that is newer than the backup. Otherwise its objects were waiting to be deleted. Both
  * times are those inside the objects, which a copy of the bucket preserves. */
 #include "core/controller/controller.h"
+#include "core/controller/initial_users.h"
 #include "core/dirs/checkpoint.h"
 #include "core/meta/builder.h"
 #include "io/base/array.h"
@@ -312,20 +313,33 @@ static bool restore_allocate_partitions(struct restore *restore)
     return !arena->failed || cli_out_of_memory();
 }
 
+/* The setting may be older than the backup, and must not bring back a deleted user or an old password. */
+static bool restore_add_initial_users(struct restore_changes *changes)
+{
+    struct restore *restore = changes->restore;
+    struct controller controller = {.image = restore->image, .arena = &restore->cli.arena, .records = changes->records};
+    struct meta_records users = {0};
+    char why[512];
+    if (initial_users_read(restore->cli.client.io, restore->store.config, controller.arena, &users, why) != ERR_OK)
+        return tier_problem(&restore->store, "%s", why);
+    bool has_users = restore->image->tables[IMAGE_SCRAM_CREDENTIALS] != NULL;
+    if (initial_users_apply(&controller, &users, has_users ? INITIAL_USERS_SKIP : INITIAL_USERS_CREATE) != ERR_OK)
+        return cli_out_of_memory();
+    changes->records = controller.records;
+    return true;
+}
+
 bool restore_read_metadata(struct restore *restore)
 {
     struct tier_store *store = &restore->store;
     const struct image_node node = {store->config->node, restore->owner.cluster_id, &store->node_settings};
     struct restore_changes changes = {.restore = restore};
-    char why[512];
     if (image_first(restore->cli.client.mem, &node, &restore->image) != ERR_OK)
         return cli_out_of_memory();
     if (!restore_read_backup(restore))
         return false;
-    /* The setting may be older than the backup, and must not bring back a deleted user or an old password. */
-    if (restore->image->tables[IMAGE_SCRAM_CREDENTIALS] == NULL &&
-        initial_users_read(restore->cli.client.io, store->config, &restore->cli.arena, &changes.records, why) != ERR_OK)
-        return tier_problem(&restore->store, "%s", why);
+    if (!restore_add_initial_users(&changes))
+        return false;
     restore_reset_internal_topics(&changes);
     if (!restore_adopt_topics(&changes))
         return false;

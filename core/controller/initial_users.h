@@ -1,0 +1,29 @@
+/* core/controller/initial_users.h -- creates each user of ringmain.initial.scram.users at most once.
+ *
+ * The users are created with a new cluster, when the first broker with a SASL listener registers in a cluster that has
+ * had none, and by a restore from a backup without users. A marker for each name is stored in the metadata log, also if
+ * the user is not created, and a name that has a marker is never created again. A user that exists is never changed.
+ *
+ * A marker is a ConfigRecord of a broker resource whose name is not a number. No request can describe or alter such a
+ * resource, and Apache Kafka's DynamicConfigPublisher skips it.
+ *
+ * Pure. Memory: the controller's arena; the records point into `users`. Errors: ERR_NO_MEMORY.
+ */
+#ifndef RINGMAIN_CORE_CONTROLLER_INITIAL_USERS_H
+#define RINGMAIN_CORE_CONTROLLER_INITIAL_USERS_H
+
+#include "core/controller/controller.h"
+
+enum initial_users_action { INITIAL_USERS_CREATE, INITIAL_USERS_SKIP };
+
+/* `users` holds SCRAM credential records. Those whose names have a marker are ignored. */
+enum err initial_users_apply(struct controller *controller, const struct meta_records *users,
+                             enum initial_users_action action) MUST_CHECK;
+/* Call it after the decision about a broker's registration, whose records it reads. */
+enum err initial_users_after_registration(struct controller *controller, const struct meta_records *users) MUST_CHECK;
+/* The user does not exist, and the setting has not created it. */
+bool initial_users_was_skipped(const struct image *image, struct slice name);
+/* The record is the marker of a user that does not exist. A backup keeps it, so that a restore does not create it. */
+bool initial_users_is_tombstone(const struct image *image, const struct config_record *record);
+
+#endif
