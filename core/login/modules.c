@@ -41,7 +41,7 @@ static bool modules_parse_value(struct sasl_settings *settings, const char *text
 }
 
 /* As on a Java command line, the last occurrence counts. */
-static const char *modules_file_of_environment(struct arena *arena)
+const char *sasl_settings_file_of_environment(struct arena *arena)
 {
     static const char option[] = "-Djava.security.auth.login.config=";
     const char *path = NULL;
@@ -137,6 +137,6 @@ bool sasl_settings_module(struct sasl_settings *settings, enum sasl_mechanism me
         return modules_parse_value(settings, setting->value, mechanism, module);
     const char *path = sasl_settings_text(settings, modules_file_key);
     if (path == NULL)
-        path = modules_file_of_environment(settings->arena);
+        path = sasl_settings_file_of_environment(settings->arena);
     return path == NULL ? sasl_settings_are_valid(settings) : modules_find_in_file(settings, path, mechanism, module);
 }

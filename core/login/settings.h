@@ -40,6 +40,8 @@ const char *sasl_settings_class(struct sasl_settings *settings, const char *key,
 /* *module is NULL if there is none. */
 bool sasl_settings_module(struct sasl_settings *settings, enum sasl_mechanism mechanism,
                           const struct jaas_module **module) MUST_CHECK;
+/* The login file that KAFKA_OPTS names. NULL: none. */
+const char *sasl_settings_file_of_environment(struct arena *arena);
 /* From a Krb5LoginModule. */
 struct kerberos_identity sasl_settings_kerberos(const struct jaas_module *module);
 

@@ -1,5 +1,6 @@
 /* The one binary: `ringmain COMMAND`. */
 #include "io/real/build_info.h"
+#include "io/real/private_files.h"
 #include "net/cli/access.h"
 #include "net/cli/admin_commands.h"
 #include "net/cli/cli.h"
@@ -98,6 +99,9 @@ int main(int argc, char **argv)
 {
     build_info_init(RINGMAIN_REVISION);
     cli_begin(NULL, NULL);
+    /* The metadata log, its snapshots and a bundle can hold credentials. Only these two write files for all users. */
+    if (argc >= 2 && strcmp(argv[1], "tune") != 0 && strcmp(argv[1], "setup") != 0)
+        private_files_hide_from_others();
     for (size_t i = 0; argc >= 2 && i < COUNT_OF(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0)
             return end(commands[i].run(argc - 1, argv + 1));

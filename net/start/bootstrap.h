@@ -38,6 +38,7 @@ struct bootstrap {
     const char *cluster_id; /* NULL: unknown */
     bool is_new;            /* the directories hold no data, so their identity may be written or replaced */
     bool has_provisional_node_id;
+    bool may_pass; /* the refusal depends on names, addresses, other nodes or a disk, so a later start may succeed */
 };
 
 /* Adds the derived settings. Refusals are added to `problems`. */

@@ -58,12 +58,23 @@ static bool host_is_this_machine(struct io *io, const struct bootstrap_host *hos
     return strncasecmp(host->name, own, label) == 0 && (host->name[label] == '\0' || host->name[label] == '.');
 }
 
-/* node.id, by the place of this machine in the list. */
-static int host_find_self(struct io *io, const struct config_settings *settings, const struct bootstrap_host *hosts,
-                          int count, char why[512])
+/* The id in meta.properties, unless that host of the list is known to be another machine. 0: none. */
+static int host_recall_self(const struct bootstrap_run *run, const struct bootstrap_host *hosts, int count)
 {
-    const char *id = config_setting(settings, "node.id");
-    char own[OWN_NAME_SIZE];
+    struct checkpoint_meta meta;
+    struct io_address address;
+    if (!bootstrap_find_identity(run, &meta) || meta.node_id < 1 || meta.node_id > count)
+        return 0;
+    const struct bootstrap_host *host = &hosts[meta.node_id - 1];
+    return host_is_this_machine(run->io, host) || io_resolve(run->io, host->name, 0, &address) != ERR_OK ? meta.node_id
+                                                                                                         : 0;
+}
+
+/* node.id, by the place of this machine in the list. */
+static int host_find_self(const struct bootstrap_run *run, const struct bootstrap_host *hosts, int count, char why[512])
+{
+    const char *id = config_setting(run->settings, "node.id");
+    char own[OWN_NAME_SIZE], unresolved[200] = "";
     int found = 0, matches = 0;
     if (id != NULL) {
         long number = strtol(id, NULL, 10);
@@ -73,19 +84,29 @@ static int host_find_self(struct io *io, const struct config_settings *settings,
         return 0;
     }
     for (int i = 0; i < count; i++)
-        if (host_is_this_machine(io, &hosts[i])) {
+        if (host_is_this_machine(run->io, &hosts[i])) {
             found = i + 1;
             matches++;
         }
-    if (matches == 1)
+    if (matches == 1 || (found = host_recall_self(run, hosts, count)) != 0)
         return found;
-    own_name(own);
-    if (matches == 0)
-        snprintf(why, 512,
-                 "none of them is this machine (%.200s); give its position in the list with --override node.id=N", own);
-    else
+    if (matches > 1) {
         snprintf(why, 512, "%d of them are this machine; choose one by its position with --override node.id=N",
                  matches);
+        return 0;
+    }
+    for (int i = 0; i < count && unresolved[0] == '\0'; i++) {
+        struct io_address address;
+        enum err err = io_resolve(run->io, hosts[i].name, 0, &address);
+        if (err != ERR_OK)
+            snprintf(unresolved, sizeof unresolved, "; %.100s: %s", hosts[i].name,
+                     err_text(err == ERR_AGAIN ? ERR_DNS_FAILED : ERR_UNKNOWN_HOST));
+    }
+    own_name(own);
+    snprintf(why, 512,
+             "none of them is this machine (%.200s)%s; give its position in the list with --override node.id=N", own,
+             unresolved);
+    run->bootstrap->may_pass = true; /* the name server or the address may come later */
     return 0;
 }
 
@@ -212,13 +233,14 @@ static enum err probe_check_voters(const struct bootstrap_run *run, const struct
     if (probe->voters.count == 0 || quorum_majorities_overlap(&probe->voters, &listed))
         return ERR_OK;
     quorum_print_ids(&probe->voters, running, sizeof running);
-    return BOOTSTRAP_REFUSE(run,
-                            "--cluster lists %d hosts, but the cluster at %s runs with the voters %s, and each set "
-                            "could elect its own leader. %s To add a broker that does not vote, use --join",
-                            count, probe->address, running,
-                            probe->voters.count == 1 ? "Restart that node with the new list first."
-                                                     : "Add one host at a time, and restart the running nodes with "
-                                                       "the new list before you start it.");
+    return BOOTSTRAP_REFUSE_FOR_NOW(
+        run,
+        "--cluster lists %d hosts, but the cluster at %s runs with the voters %s, and each set "
+        "could elect its own leader. %s To add a broker that does not vote, use --join",
+        count, probe->address, running,
+        probe->voters.count == 1 ? "Restart that node with the new list first."
+                                 : "Add one host at a time, and restart the running nodes with "
+                                   "the new list before you start it.");
 }
 
 static enum err hosts_discover(const struct bootstrap_run *run, const struct bootstrap_host *hosts, int count, int self)
@@ -232,16 +254,17 @@ static enum err hosts_discover(const struct bootstrap_run *run, const struct boo
         if (probe.epoch == 0 && strcmp(probe.cluster_id, bootstrap->cluster_id) != 0)
             other_list = probe;
         if (probe.epoch > 0 && found.cluster_id != NULL && strcmp(found.cluster_id, probe.cluster_id) != 0)
-            return BOOTSTRAP_REFUSE(run, "--cluster lists hosts of two clusters: %s belongs to %s, and %s to %s",
-                                    found.address, found.cluster_id, probe.address, probe.cluster_id);
+            return BOOTSTRAP_REFUSE_FOR_NOW(run,
+                                            "--cluster lists hosts of two clusters: %s belongs to %s, and %s to %s",
+                                            found.address, found.cluster_id, probe.address, probe.cluster_id);
         if (probe.epoch > 0 && found.voters.count == 0)
             found = probe;
     }
     if (found.cluster_id == NULL && other_list.cluster_id != NULL)
-        return BOOTSTRAP_REFUSE(run,
-                                "the empty node at %s has a different cluster id; a new cluster needs the same "
-                                "--cluster list, with the same spelling and order, on every host",
-                                other_list.address);
+        return BOOTSTRAP_REFUSE_FOR_NOW(run,
+                                        "the empty node at %s has a different cluster id; a new cluster needs the same "
+                                        "--cluster list, with the same spelling and order, on every host",
+                                        other_list.address);
     if (found.cluster_id != NULL)
         bootstrap->cluster_id = found.cluster_id;
     return probe_check_voters(run, &found, count);
@@ -286,7 +309,7 @@ enum err bootstrap_settle_cluster(const struct bootstrap_run *run)
                                     bootstrap->cluster, HOSTS_MAX);
         at = at[length] == ',' ? at + length + 1 : NULL;
     }
-    int self = host_find_self(run->io, run->settings, hosts, count, why);
+    int self = host_find_self(run, hosts, count, why);
     if (self == 0)
         return BOOTSTRAP_REFUSE(run, "--cluster %s: %s", bootstrap->cluster, why);
     enum err err = hosts_configure(run, hosts, count, self);

@@ -18,7 +18,8 @@ struct bootstrap_run {
     struct config_settings *settings;
     struct config_problems *problems;
 };
-#define BOOTSTRAP_REFUSE(run, ...) config_problem_add((run)->problems, (run)->arena, true, 0, __VA_ARGS__)
+#define BOOTSTRAP_REFUSE(run, ...)         config_problem_add((run)->problems, (run)->arena, true, 0, __VA_ARGS__)
+#define BOOTSTRAP_REFUSE_FOR_NOW(run, ...) ((run)->bootstrap->may_pass = true, BOOTSTRAP_REFUSE(run, __VA_ARGS__))
 
 struct bootstrap_client {
     struct client client;

@@ -127,7 +127,7 @@ static enum err join_recall(const struct bootstrap_run *run, const char *path, c
     size_t length;
     if (run->bootstrap->is_new ||
         fs_read_file(io_fs(run->io), io_mem(run->io), path, BOOTSTRAP_FILE_LIMIT, &data, &length) != ERR_OK)
-        return BOOTSTRAP_REFUSE(run, "--join %s: %s", run->bootstrap->join, why);
+        return BOOTSTRAP_REFUSE_FOR_NOW(run, "--join %s: %s", run->bootstrap->join, why);
     enum err err = join_apply(run, slice_of(data, length));
     mem_free(io_mem(run->io), data, length + 1);
     return err;
@@ -142,7 +142,7 @@ static enum err join_save(const struct bootstrap_run *run, const char *directory
     enum err err = fs_make_directories(io_fs(run->io), directory);
     if (err == ERR_OK)
         err = fs_write_file(io_fs(run->io), path, text, strlen(text));
-    return err == ERR_OK ? ERR_OK : BOOTSTRAP_REFUSE(run, "%s cannot be written: %s", path, err_text(err));
+    return err == ERR_OK ? ERR_OK : BOOTSTRAP_REFUSE_FOR_NOW(run, "%s cannot be written: %s", path, err_text(err));
 }
 
 /* ---- the node id ------------------------------------------------------------------------------------------------- */
@@ -165,7 +165,7 @@ static enum err join_propose_id(const struct bootstrap_run *run, struct client *
                                 int32_t *id)
 {
     if (!join_note_replicas(client, view))
-        return BOOTSTRAP_REFUSE(run, "--join %s: %s", run->bootstrap->join, client->why);
+        return BOOTSTRAP_REFUSE_FOR_NOW(run, "--join %s: %s", run->bootstrap->join, client->why);
     join_note_id(view, run->bootstrap->rejected_node_id);
     if (view->highest_id == INT32_MAX)
         return BOOTSTRAP_REFUSE(run, "--join %s: the highest node id is in use; set node.id", run->bootstrap->join);
@@ -187,12 +187,12 @@ static enum err join_choose_id(const struct bootstrap_run *run, struct client *c
     int64_t until_ns = io_now_ns(run->io) + (int64_t)JOIN_FENCE_WAIT_MS * 1000000;
     while (same != NULL && !same->is_fenced) { /* it has just crashed, or it is running */
         if (client_gives_up(client, until_ns))
-            return BOOTSTRAP_REFUSE(run,
-                                    "--join %s: broker %d is running at this node's address %.*s:%d; set listeners",
-                                    run->bootstrap->join, same->broker_id, SLICE_ARG(same->host), same->port);
+            return BOOTSTRAP_REFUSE_FOR_NOW(
+                run, "--join %s: broker %d is running at this node's address %.*s:%d; set listeners",
+                run->bootstrap->join, same->broker_id, SLICE_ARG(same->host), same->port);
         client_pause(client, JOIN_POLL_MS);
         if (!join_describe_cluster(client, run->arena, view))
-            return BOOTSTRAP_REFUSE(run, "--join %s: %s", run->bootstrap->join, client->why);
+            return BOOTSTRAP_REFUSE_FOR_NOW(run, "--join %s: %s", run->bootstrap->join, client->why);
         same = join_find_by_address(run, view);
     }
     if (same == NULL)
@@ -213,9 +213,9 @@ static enum err join_configure(const struct bootstrap_run *run, struct client *c
     int errors = run->problems->error_count;
     int32_t id = meta == NULL ? -1 : meta->node_id;
     if (meta == NULL && !bootstrap->is_new && config_setting(run->settings, "node.id") == NULL)
-        return BOOTSTRAP_REFUSE(run,
-                                "--join %s: %s has data or cannot be read, but no meta.properties gives its node id",
-                                bootstrap->join, directory);
+        return BOOTSTRAP_REFUSE_FOR_NOW(
+            run, "--join %s: %s has data or cannot be read, but no meta.properties gives its node id", bootstrap->join,
+            directory);
     const char *text =
         arena_printf(run->arena, "process.roles=broker\n%s=%s\ncontroller.listener.names=%s\n%s", view->quorum_key,
                      view->quorum, view->controller_listener, view->listeners.properties);

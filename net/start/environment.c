@@ -26,7 +26,7 @@ static const char *const environment_ignored[] = {
 static const struct environment_secret {
     const char *variable, *key;
     bool is_password;
-} environment_secrets[] = {
+} environment_secrets[ENVIRONMENT_SECRET_COUNT] = {
     {"KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location", false},
     {"KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password", true},
     {"KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password", true},
@@ -136,6 +136,14 @@ static enum err environment_read_secret(const struct environment_reader *reader,
     err = environment_set(reader, secret->key, slice_of(password, length));
     mem_free(mem, password, length + 1);
     return err;
+}
+
+const char *environment_password_file(char *const *variables, int index, struct arena *arena)
+{
+    const char *file = environment_get(variables, environment_secrets[index].variable);
+    return file == NULL || !environment_secrets[index].is_password
+               ? NULL
+               : arena_printf(arena, ENVIRONMENT_SECRETS "/%s", file);
 }
 
 static enum err environment_read_log_level(const struct environment_reader *reader)

@@ -25,4 +25,8 @@ enum err environment_default_listeners(struct arena *arena, struct config_settin
 bool environment_format(char *const *variables, struct io *io, struct arena *arena,
                         const struct broker_config *config) MUST_CHECK;
 
+enum { ENVIRONMENT_SECRET_COUNT = 5 }; /* the variables that name a file with a store or its password */
+/* NULL: that variable is not set or names a store, or there is no memory. */
+const char *environment_password_file(char *const *variables, int index, struct arena *arena);
+
 #endif

@@ -5,6 +5,7 @@
 #include "io/reactor/fs.h"
 #include "net/start/directory_check.h"
 #include "net/start/environment.h"
+#include "net/start/exit_code.h"
 #include "net/start/quorum_check.h"
 
 #include <stdio.h>
@@ -151,6 +152,14 @@ static enum err resolve(struct io *io, const struct settings_source *source, str
     return err == ERR_OK ? config_load(&layers, arena, problems, config) : err;
 }
 
+static bool settings_failure_may_pass(enum err err, const struct config_problems *problems)
+{
+    for (int i = 0; i < problems->count; i++)
+        if (problems->items[i].is_error && exit_code_may_pass(problems->items[i].text))
+            return true;
+    return err_is_shortage(err);
+}
+
 int settings_load(struct io *io, const struct settings_source *source, struct arena *arena,
                   struct config_settings *settings, const struct broker_config **config)
 {
@@ -159,6 +168,8 @@ int settings_load(struct io *io, const struct settings_source *source, struct ar
     if (err == ERR_OK)
         err = resolve(io, source, arena, settings, &problems, config);
     say_problems(&problems, source->file == NULL ? "command line" : source->file);
+    if (source->may_pass != NULL)
+        *source->may_pass = settings_failure_may_pass(err, &problems);
     if (err == ERR_OK || problems.error_count > 0)
         return problems.error_count;
     fprintf(stderr, "level=error msg=\"the configuration cannot be read: %s\"\n", err_text(err));

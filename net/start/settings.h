@@ -17,6 +17,7 @@ struct settings_source {
     struct config_settings *as_written; /* gets a copy of what settings_read has found; may be NULL */
     struct config_settings *unresolved; /* likewise, before the config providers are applied */
     struct bootstrap *bootstrap;        /* --cluster, --join; NULL: neither */
+    bool *may_pass;                     /* is set if an error may pass by itself (exit_code.h); may be NULL */
     bool is_for_files;                  /* no broker will start: what could keep one from starting is not looked at */
 };
 

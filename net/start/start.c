@@ -15,10 +15,13 @@
 #include "net/http/server.h"
 #include "net/start/broker.h"
 #include "net/start/environment.h"
+#include "net/start/exit_code.h"
+#include "net/start/initial_users.h"
 #include "net/start/placement.h"
 #include "net/start/quorum_check.h"
 #include "net/start/reload.h"
 #include "net/start/secret_arguments.h"
+#include "net/start/secret_files.h"
 #include "net/start/settings.h"
 #include "net/start/supervisor.h"
 
@@ -69,6 +72,7 @@ struct process {
     struct supervisor supervisor;
     struct reload reload;
     bool only_checks; /* --check */
+    bool may_pass;    /* the reason why the settings could not be loaded */
     bool is_led_elsewhere;
     bool failed;
     bool is_rejected;    /* its provisional identity was; it starts again unless a signal has arrived */
@@ -127,6 +131,12 @@ static int configure(struct process *process, struct io *io)
 {
     const struct settings_source *source = &process->source;
     int errors = settings_load(io, source, &process->arena, &process->settings, &process->config);
+    secret_files_warn(io_fs(io), source, &process->settings, &process->arena);
+    if (errors > 0 && !process->only_checks && (process->may_pass || process->bootstrap.may_pass)) {
+        fprintf(stderr, "level=error msg=\"the broker cannot start now; a later start may succeed\" errors=%d\n",
+                errors);
+        return 1;
+    }
     if (errors > 0) {
         fprintf(stderr, "level=error msg=\"the configuration is not valid%s\" errors=%d\n",
                 process->only_checks ? "" : ", so the broker does not start", errors);
@@ -239,6 +249,7 @@ static void on_ready(struct broker_events *events, struct broker *broker)
     near_address(process, broker, at);
     serve_metrics(process, broker_control(broker));
     say_told(process, broker);
+    initial_users_warn(broker);
     DIAG(broker_control(broker)->io, DIAG_INFO, "ready", "node=%d cluster=%s listen=%s shards=%d topics=%d",
          broker->node_id, broker->cluster_id, at, broker->data_shards, broker_control(broker)->image->topic_count);
     supervisor_report_ready(&process->supervisor, at);
@@ -331,7 +342,7 @@ static int run(struct process *process)
     if (err != ERR_OK) {
         http_close(process->http);
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
-        return err == ERR_TLS || err == ERR_AUTHENTICATION ? EXIT_USAGE : 1;
+        return (err == ERR_TLS || err == ERR_AUTHENTICATION) && !exit_code_may_pass(why) ? EXIT_USAGE : 1;
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
          build_info_revision(), build_info_id(), machine_features(process->machine));
@@ -368,14 +379,15 @@ static int check_listeners(struct process *process, struct io *io)
         }
         if (listener->is_controller || config_is_any_host(listener->host))
             continue;
-        bool is_known = io_resolve(io, listener->host, 0, &address) == ERR_OK;
-        if (is_known && own_address(&address))
+        enum err err = io_resolve(io, listener->host, 0, &address);
+        if (err == ERR_OK && own_address(&address))
             continue;
         fprintf(stderr,
                 "level=%s msg=\"cannot listen on %s:%u: %s; check listeners, or leave the host empty to listen "
                 "on all interfaces\"\n",
                 process->only_checks ? "warn" : "error", listener->host, (unsigned)listener->port,
-                is_known ? "it is not an address of this machine" : "the name does not resolve");
+                err == ERR_OK ? "it is not an address of this machine"
+                              : err_text(err == ERR_AGAIN ? ERR_DNS_FAILED : ERR_UNKNOWN_HOST));
         code = !process->only_checks;
     }
     return code;
@@ -402,6 +414,7 @@ static int read_configuration(struct process *process, int argc, char **argv)
         return 1;
     }
     process->bootstrap.machine = process->only_checks ? NULL : reader;
+    process->source.may_pass = &process->may_pass;
     int code = configure(process, machine_io(reader, 0));
     if (code == 0)
         code = check_listeners(process, machine_io(reader, 0));

@@ -147,7 +147,8 @@ def tls_settings_that_cannot_work_are_named_at_the_start(cluster: Cluster) -> li
     }
     for pattern, settings in cases.items():
         broker = site.broker(*settings, one=[])
-        site.check(f"{settings} did not end with status 2", broker.refuses_to_start() and broker.process.returncode == 2)
+        code = 1 if "absent.jks" in pattern else 2  # the file may appear later
+        site.check(f"{settings} did not end with status {code}", broker.refuses_to_start() and broker.process.returncode == code)
         site.expect(str(settings), broker.log(), pattern)
         site.check(f"{settings} revealed a password", "Secret" not in broker.log())
     return site.problems
