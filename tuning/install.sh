@@ -44,6 +44,7 @@ for file in tuning/ringmain.{sysctl,limits,udev,sysusers,properties} tuning/cont
     generate 644 "$share/${file##*/}" with_prefix "$file"
 done
 generate 755 "$share/check" cat tuning/check
+generate 755 "$share/deploy.sh" cat tuning/deploy.sh
 for file in tuning/profiles/* tuning/monitoring/*; do
     [[ $file == *_test.* ]] || generate 644 "$share/${file#tuning/}" cat "$file"
 done

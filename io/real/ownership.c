@@ -26,16 +26,19 @@ bool ownership_set(const char *path, struct owner owner, mode_t mode)
     return chown(path, owner.user, owner.group) == 0 && chmod(path, mode) == 0;
 }
 
-bool ownership_create_like(const char *path, const char *model)
+bool ownership_is_private(const char *path, struct owner owner)
 {
     struct stat status;
-    if (stat(model, &status) != 0)
-        status = (struct stat){.st_uid = geteuid(), .st_gid = getegid(), .st_mode = 0644};
+    return stat(path, &status) == 0 && status.st_uid == owner.user && (status.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+}
+
+bool ownership_create(const char *path, struct owner owner, mode_t mode)
+{
     if (unlink(path) != 0 && errno != ENOENT)
         return false;
     int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (file < 0)
         return false;
     close(file);
-    return ownership_set(path, (struct owner){status.st_uid, status.st_gid}, status.st_mode & 0777);
+    return ownership_set(path, owner, mode);
 }

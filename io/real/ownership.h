@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#define OWNERSHIP_SELF ((uid_t)-1) /* as a user or a group: that of this process */
+
 struct owner {
     uid_t user;
     gid_t group; /* the user's primary group */
@@ -16,8 +18,9 @@ struct owner {
 bool ownership_find_user(const char *name, struct owner *owner); /* false: there is none; errno means nothing */
 bool ownership_belongs_to(const char *path, struct owner owner);
 bool ownership_set(const char *path, struct owner owner, mode_t mode);
-/* Creates an empty file, in place of any that is there, with the owner and mode of `model`. Nobody else can open it in
- * between. Without a model it gets mode 0644. */
-bool ownership_create_like(const char *path, const char *model);
+bool ownership_is_private(const char *path,
+                          struct owner owner); /* it belongs to that user, and has mode 0600 or 0400 */
+/* Creates an empty file, in place of any that is there. Nobody else can open it in between. */
+bool ownership_create(const char *path, struct owner owner, mode_t mode);
 
 #endif

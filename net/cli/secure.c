@@ -1,10 +1,12 @@
-/* ringmain secure HOST,HOST,HOST: a CA, node certificates, an admin user and client properties for a new cluster. */
+/* ringmain secure HOST,HOST,HOST: a CA, node certificates, users, and the files of clients and Prometheus. */
 #include "net/cli/secure.h"
 
 #include "core/credential/scram_keys.h"
+#include "io/real/ownership.h"
 #include "io/real/private_files.h"
 #include "net/cli/authority.h"
 
+#include <errno.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
@@ -18,11 +20,19 @@ enum {
     SECURE_ITERATIONS = 4096,
     CONTROLLER_PORT_OFFSET = 1,
     INTERNAL_PORT_OFFSET = 2,
+    SECURE_METRICS_PORT = 9404,
 };
 
 struct secure_hosts {
     struct bootstrap_host *items;
     int count, controller_count; /* the controllers come first */
+};
+
+struct secure_user {
+    const char *name;
+    const char *client_file; /* which depends on the password */
+    const char *password;    /* NULL: NAME.password has been taken elsewhere */
+    bool is_new;             /* this run has chosen the password */
 };
 
 struct secure {
@@ -31,7 +41,7 @@ struct secure {
     struct arena *arena;
     struct secure_hosts hosts;
     struct certified_key authority; /* key NULL: ca.key has been taken elsewhere */
-    const char *password;           /* NULL: admin.password has been taken elsewhere */
+    struct secure_user admin, prometheus;
 };
 
 /* ---- hosts ------------------------------------------------------------------------------------------------------- */
@@ -90,6 +100,15 @@ static const char *secure_path(const struct secure *secure, const char *name)
     return arena_printf(secure->arena, "%s/%s", secure->plan->directory, name);
 }
 
+/* A copy or a checkout of the directory may have lost the modes. */
+static bool secure_restrict(const char *path)
+{
+    if (strcmp(strrchr(path, '/'), "/ca.pem") == 0 || !private_files_is_exposed(path))
+        return true;
+    fprintf(stderr, "ringmain: %s was readable by all users.\n", path);
+    return private_files_restrict(path) || cli_error("Cannot change the mode of %s: %s.", path, strerror(errno));
+}
+
 /* *text is NULL if the file does not exist. */
 static bool secure_load(const struct secure *secure, const char *path, const char **text)
 {
@@ -105,13 +124,17 @@ static bool secure_load(const struct secure *secure, const char *path, const cha
     mem_free(io_mem(secure->io), data, length + 1);
     if (!secure->plan->is_quiet)
         printf("Kept    %s\n", path);
-    return *text != NULL || cli_out_of_memory();
+    return (*text != NULL || cli_out_of_memory()) && secure_restrict(path);
 }
 
 static bool secure_save(const struct secure *secure, const char *path, const char *text)
 {
-    if (path == NULL || text == NULL || secure->arena->failed)
+    const char *temporary = path == NULL ? NULL : arena_printf(secure->arena, "%s.tmp", path);
+    if (temporary == NULL || text == NULL || secure->arena->failed)
         return cli_out_of_memory();
+    /* fs_write_file writes this file first. The umask would not apply to a leftover, or under a default ACL. */
+    if (!ownership_create(temporary, (struct owner){OWNERSHIP_SELF, OWNERSHIP_SELF}, 0600))
+        return cli_error("Cannot write %s: %s.", path, strerror(errno));
     enum err err = fs_write_file(io_fs(secure->io), path, text, strlen(text));
     if (err != ERR_OK)
         return cli_error("Cannot write %s: %s.", path, err_text(err));
@@ -132,7 +155,7 @@ static const char *secure_inline(struct arena *arena, const char *pem)
     return value != NULL ? value : "";
 }
 
-/* ---- the CA and the admin user ----------------------------------------------------------------------------------- */
+/* ---- the CA and the users ---------------------------------------------------------------------------------------- */
 
 static bool secure_write_authority(struct secure *secure)
 {
@@ -164,24 +187,25 @@ static const char *secure_random_text(struct arena *arena)
     return text;
 }
 
-static bool secure_write_password(struct secure *secure)
+static bool secure_write_password(const struct secure *secure, struct secure_user *user)
 {
-    const char *path = secure_path(secure, "admin.password"), *text;
+    const char *path = arena_printf(secure->arena, "%s/%s.password", secure->plan->directory, user->name), *text;
     if (!secure_load(secure, path, &text))
         return false;
     if (text != NULL) {
         size_t length = strspn(text, SECURE_ALPHANUMERIC "+-./:=@_");
         if (length == 0 || text[length + strspn(text + length, "\r\n")] != '\0')
             return cli_error("%s must hold one line of letters, digits and the characters +-./:=@_", path);
-        secure->password = arena_string(secure->arena, text, length);
-        return secure->password != NULL || cli_out_of_memory();
+        user->password = arena_string(secure->arena, text, length);
+        return user->password != NULL || cli_out_of_memory();
     }
     struct fs_info info;
-    const char *client = secure_path(secure, "admin.properties");
+    const char *client = secure_path(secure, user->client_file);
     if (client == NULL || fs_info(io_fs(secure->io), client, &info) == ERR_OK)
         return client != NULL || cli_out_of_memory(); /* a new password would not match that file */
-    secure->password = secure_random_text(secure->arena);
-    return secure->password != NULL && secure_save(secure, path, arena_printf(secure->arena, "%s\n", secure->password));
+    user->is_new = true;
+    user->password = secure_random_text(secure->arena);
+    return user->password != NULL && secure_save(secure, path, arena_printf(secure->arena, "%s\n", user->password));
 }
 
 static bool secure_write_client(const struct secure *secure)
@@ -193,7 +217,7 @@ static bool secure_write_client(const struct secure *secure)
     for (int i = 0; i < secure->hosts.controller_count && servers != NULL; i++)
         servers = arena_printf(arena, "%s%s%s", servers, i == 0 ? "" : ",",
                                secure_address(arena, &secure->hosts.items[i], 0));
-    if (servers == NULL || secure->password == NULL)
+    if (servers == NULL || secure->admin.password == NULL)
         return cli_out_of_memory();
     return secure_save(secure, path,
                        arena_printf(arena,
@@ -204,29 +228,83 @@ static bool secure_write_client(const struct secure *secure)
                                     "sasl.jaas.config=" SECURE_SCRAM_MODULE " username=\"admin\" password=\"%s\";\n"
                                     "ssl.truststore.type=PEM\n"
                                     "ssl.truststore.certificates=%s\n",
-                                    servers, secure->password, secure_inline(arena, secure->authority.certificate)));
+                                    servers, secure->admin.password,
+                                    secure_inline(arena, secure->authority.certificate)));
+}
+
+/* Nodes that share a host need a ringmain.metrics.port each, which is left to the operator. */
+static bool secure_write_scrape(const struct secure *secure)
+{
+    struct arena *arena = secure->arena;
+    const char *path = secure_path(secure, secure->prometheus.client_file), *existing, *targets = "";
+    if (!secure_load(secure, path, &existing))
+        return false;
+    for (int i = 0; i < secure->hosts.count; i++) {
+        const char *at = bootstrap_address(arena, slice_from_string(secure->hosts.items[i].name), SECURE_METRICS_PORT);
+        const char *target = at == NULL ? NULL : arena_printf(arena, "\"%s\"", at);
+        if (target != NULL && strstr(targets, target) == NULL)
+            targets = arena_printf(arena, "%s%s%s", targets, i == 0 ? "" : ", ", target);
+        if (target == NULL || targets == NULL)
+            return cli_out_of_memory();
+        if (existing != NULL && strstr(existing, at) == NULL && !secure->plan->is_quiet)
+            printf("        Add %s to its targets.\n", target);
+    }
+    return existing != NULL ||
+           secure_save(secure, path,
+                       arena_printf(arena,
+                                    "# Prometheus finds the three files that are named here next to this one.\n"
+                                    "global: {scrape_interval: 15s, evaluation_interval: 15s}\n"
+                                    "rule_files: [alerts.yml]\n"
+                                    "scrape_configs:\n"
+                                    "  - job_name: ringmain\n"
+                                    "    scheme: https\n"
+                                    "    tls_config: {ca_file: ca.pem}\n"
+                                    "    basic_auth: {username: prometheus, password_file: prometheus.password}\n"
+                                    "    static_configs: [{targets: [%s]}]\n",
+                                    targets));
 }
 
 /* ---- nodes ------------------------------------------------------------------------------------------------------- */
 
-/* The line that creates the admin user with a new cluster. Nodes get a hash of the password, not the password. */
-static const char *secure_initial_user(const struct secure *secure)
+/* An item of ringmain.initial.scram.users. Nodes get a hash of the password, not the password. NULL: no memory. */
+static const char *secure_credential(struct arena *arena, const struct secure_user *user)
 {
     uint8_t salt[SECURE_RANDOM_BYTES], salted[SCRAM_DIGEST_MAX];
     unsigned char salt_text[2 * sizeof salt], salted_text[2 * sizeof salted];
-    if (secure->password == NULL)
+    if (user->password == NULL)
         return "";
     if (RAND_bytes(salt, sizeof salt) != 1 ||
-        !scram_salt_password(SCRAM_SHA_512, slice_from_string(secure->password), slice_of(salt, sizeof salt),
+        !scram_salt_password(SCRAM_SHA_512, slice_from_string(user->password), slice_of(salt, sizeof salt),
                              SECURE_ITERATIONS, salted))
         return NULL;
     EVP_EncodeBlock(salt_text, salt, sizeof salt);
     EVP_EncodeBlock(salted_text, salted, (int)scram_digest_bytes(SCRAM_SHA_512));
-    return arena_printf(secure->arena,
-                        "# Creates the user admin when the cluster first starts; it can be removed afterwards.\n"
-                        "ringmain.initial.scram.users=SCRAM-SHA-512=[name=admin,iterations=%d,salt=\"%s\","
-                        "saltedpassword=\"%s\"]\n",
+    return arena_printf(arena, "SCRAM-SHA-512=[name=%s,iterations=%d,salt=\"%s\",saltedpassword=\"%s\"]", user->name,
                         SECURE_ITERATIONS, salt_text, salted_text);
+}
+
+static const char *secure_initial_users(const struct secure *secure)
+{
+    const char *admin = secure_credential(secure->arena, &secure->admin);
+    const char *prometheus = secure_credential(secure->arena, &secure->prometheus);
+    if (admin == NULL || prometheus == NULL)
+        return NULL;
+    if (admin[0] == '\0' && prometheus[0] == '\0')
+        return "";
+    return arena_printf(secure->arena,
+                        "# These users are created once, when the cluster first starts with these listeners.\n"
+                        "ringmain.initial.scram.users=%s%s%s\n",
+                        admin, admin[0] != '\0' && prometheus[0] != '\0' ? ";" : "", prometheus);
+}
+
+static const char *secure_start_options(const struct secure *secure, int index)
+{
+    const char *options =
+        index < secure->hosts.controller_count
+            ? arena_printf(secure->arena, "--cluster %s", secure->plan->hosts)
+            : arena_printf(secure->arena, "--join %s",
+                           secure_address(secure->arena, &secure->hosts.items[0], INTERNAL_PORT_OFFSET));
+    return options != NULL ? options : ""; /* arena->failed is set */
 }
 
 static const char *secure_listeners(struct arena *arena, const struct bootstrap_host *host, bool is_controller)
@@ -244,36 +322,40 @@ static const char *secure_node_text(const struct secure *secure, int index, cons
     const struct bootstrap_host *host = &secure->hosts.items[index];
     const struct bootstrap_host any = {.port = host->port}; /* a name may resolve to loopback on its own machine */
     bool is_controller = index < secure->hosts.controller_count;
-    const char *user = is_controller ? secure_initial_user(secure) : "";
+    const char *user = is_controller ? secure_initial_users(secure) : "";
     if (user == NULL)
         return NULL;
-    return arena_printf(
-        arena,
-        "# This file holds the private key of %s. Only the user who runs the node should be able to read it.\n\n"
-        "# Clients log in with SCRAM over TLS. Nodes authenticate each other with their certificates.\n"
-        "listeners=%s\n"
-        "advertised.listeners=%s\n"
-        "listener.security.protocol.map=CLIENT:SASL_SSL,INTERNAL:SSL,CONTROLLER_SSL:SSL\n"
-        "inter.broker.listener.name=INTERNAL\n"
-        "controller.listener.names=CONTROLLER_SSL\n"
-        "listener.name.internal.ssl.client.auth=required\n"
-        "listener.name.controller_ssl.ssl.client.auth=required\n"
-        "listener.name.client.sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256\n"
-        "listener.name.client.scram-sha-512.sasl.jaas.config=" SECURE_SCRAM_MODULE ";\n"
-        "listener.name.client.scram-sha-256.sasl.jaas.config=" SECURE_SCRAM_MODULE ";\n"
-        "ringmain.http.listener.name=CLIENT\n\n"
-        "# Other users may do only what an ACL allows.\n"
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
-        "super.users=User:admin;User:CN=" AUTHORITY_NODE_NAME "\n"
-        "%s\n"
-        "ssl.keystore.type=PEM\n"
-        "ssl.keystore.key=%s\n"
-        "ssl.keystore.certificate.chain=%s\n"
-        "ssl.truststore.type=PEM\n"
-        "ssl.truststore.certificates=%s\n",
-        host->name, secure_listeners(arena, host->is_address ? host : &any, is_controller),
-        secure_listeners(arena, host, is_controller), user, secure_inline(arena, node->key),
-        secure_inline(arena, node->certificate), secure_inline(arena, secure->authority.certificate));
+    return arena_printf(arena,
+                        "# This file holds the private key of %s. Only the user who runs the node should be able to "
+                        "read it.\n" SECURE_OPTIONS_PREFIX "%s\n\n"
+                        "# Clients log in with SCRAM over TLS. Nodes authenticate each other with their certificates.\n"
+                        "listeners=%s\n"
+                        "advertised.listeners=%s\n"
+                        "listener.security.protocol.map=CLIENT:SASL_SSL,INTERNAL:SSL,CONTROLLER_SSL:SSL\n"
+                        "inter.broker.listener.name=INTERNAL\n"
+                        "controller.listener.names=CONTROLLER_SSL\n"
+                        "listener.name.internal.ssl.client.auth=required\n"
+                        "listener.name.controller_ssl.ssl.client.auth=required\n"
+                        "listener.name.client.sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256\n"
+                        "listener.name.client.scram-sha-512.sasl.jaas.config=" SECURE_SCRAM_MODULE ";\n"
+                        "listener.name.client.scram-sha-256.sasl.jaas.config=" SECURE_SCRAM_MODULE ";\n"
+                        "\n# The metrics and the console need HTTPS and a login, so other machines may reach them.\n"
+                        "ringmain.http.listener.name=CLIENT\n"
+                        "ringmain.metrics.host=%s\n\n"
+                        "# Other users may do only what an ACL allows.\n"
+                        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+                        "super.users=User:admin;User:CN=" AUTHORITY_NODE_NAME "\n"
+                        "%s\n"
+                        "ssl.keystore.type=PEM\n"
+                        "ssl.keystore.key=%s\n"
+                        "ssl.keystore.certificate.chain=%s\n"
+                        "ssl.truststore.type=PEM\n"
+                        "ssl.truststore.certificates=%s\n",
+                        host->name, secure_start_options(secure, index),
+                        secure_listeners(arena, host->is_address ? host : &any, is_controller),
+                        secure_listeners(arena, host, is_controller), host->is_address ? host->name : "0.0.0.0", user,
+                        secure_inline(arena, node->key), secure_inline(arena, node->certificate),
+                        secure_inline(arena, secure->authority.certificate));
 }
 
 static bool secure_write_node(const struct secure *secure, int index)
@@ -299,7 +381,9 @@ static bool secure_write_files(struct secure *secure)
     enum err err = fs_make_directories(io_fs(secure->io), secure->plan->directory);
     if (err != ERR_OK)
         return cli_error("Cannot create the directory %s: %s.", secure->plan->directory, err_text(err));
-    bool is_written = secure_write_authority(secure) && secure_write_password(secure) && secure_write_client(secure);
+    bool is_written = secure_write_authority(secure) && secure_write_password(secure, &secure->admin) &&
+                      secure_write_client(secure) && secure_write_password(secure, &secure->prometheus) &&
+                      secure_write_scrape(secure);
     for (int i = 0; i < secure->hosts.count && is_written; i++)
         is_written = secure_write_node(secure, i);
     return is_written;
@@ -307,27 +391,40 @@ static bool secure_write_files(struct secure *secure)
 
 static bool secure_print_steps(const struct secure *secure)
 {
-    const struct secure_plan *plan = secure->plan;
-    const char *join = secure_address(secure->arena, &secure->hosts.items[0], INTERNAL_PORT_OFFSET);
-    printf("\nNew node certificates are valid for %d days. Copy each node's file to its host, and run there:\n",
-           plan->days);
+    const char *directory = secure->plan->directory;
+    printf(
+        "\nNew node certificates are valid for %d days. These steps are for a new cluster, or one whose nodes are all\n"
+        "stopped; for a running one, see \"Secure a running cluster\" in docs/security.md.\n"
+        "Copy each node's file to its host, keeping its mode, and run there:\n",
+        secure->plan->days);
     for (int i = 0; i < secure->hosts.count; i++) {
-        bool is_controller = i < secure->hosts.controller_count;
         const char *file = secure_node_file(secure->arena, ".", &secure->hosts.items[i]);
         if (file == NULL)
             return cli_out_of_memory();
-        printf("  ringmain start %s %s %s\n", file + strlen("./"), is_controller ? "--cluster" : "--join",
-               is_controller ? plan->hosts : join);
+        printf("  ringmain start %s %s\n", file + strlen("./"), secure_start_options(secure, i));
     }
-    printf("Then check the cluster:\n  ringmain cluster describe --command-config %s/admin.properties\n"
+    printf("For the systemd service, run `ringmain setup --node-file FILE` there instead.\n"
+           "Then check the cluster:\n  ringmain cluster describe --command-config %s/admin.properties\n"
+           "Port %d then needs HTTPS, also for health checks, and /metrics needs a login. To admit Prometheus:\n",
+           directory, SECURE_METRICS_PORT);
+    if (secure->prometheus.is_new && !secure->admin.is_new) /* the node files that were kept do not have this user */
+        printf("  ringmain user set prometheus --password-file %s/prometheus.password "
+               "--command-config %s/admin.properties\n",
+               directory, directory);
+    printf("  ringmain acl add --allow-principal User:prometheus --operation Describe --cluster "
+           "--command-config %s/admin.properties\n"
            "Keep ca.key away from the nodes: whoever has it can act as one of them.\n",
-           plan->directory);
+           directory);
     return true;
 }
 
 bool secure_write(struct cli *cli, const struct secure_plan *plan)
 {
-    struct secure secure = {.plan = plan, .io = cli->client.io, .arena = &cli->arena};
+    struct secure secure = {.plan = plan,
+                            .io = cli->client.io,
+                            .arena = &cli->arena,
+                            .admin = {.name = "admin", .client_file = "admin.properties"},
+                            .prometheus = {.name = "prometheus", .client_file = "prometheus.yml"}};
     if (!secure_read_hosts(plan, secure.arena, &secure.hosts))
         return false;
     unsigned mask = private_files_begin();
@@ -351,8 +448,9 @@ int secure_command(int argc, char **argv)
     struct cli cli = {
         .usage = "ringmain secure HOST,HOST,HOST [OPTION]...\n\n"
                  "Creates a certificate authority, a configuration file with a certificate for each node, the user\n"
-                 "admin and its client properties. The hosts are those of `ringmain start --cluster`. Existing files\n"
-                 "are kept, so run it again to add a node, or after deleting a node's file to renew its certificate.",
+                 "admin with its client properties, and the user prometheus with a scrape configuration. The hosts\n"
+                 "are those of `ringmain start --cluster`. Existing files are kept, so run it again to add a node,\n"
+                 "or after deleting a node's file to renew its certificate.",
         .examples = "  ringmain secure kafka1,kafka2,kafka3\n"
                     "  ringmain secure kafka1,kafka2,kafka3 --brokers kafka4\n",
         .options = options,

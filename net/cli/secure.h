@@ -3,7 +3,9 @@
  *   ca.pem, ca.key         the certificate authority
  *   admin.password         of the SCRAM user admin, a super user
  *   admin.properties       the client properties of that user
- *   node-HOST.properties   one node's listeners, key and certificate
+ *   prometheus.password    of the SCRAM user prometheus
+ *   prometheus.yml         a configuration of Prometheus that scrapes all nodes as that user
+ *   node-HOST.properties   one node's listeners, key and certificate, and the options of its start
  *
  * A file that exists is kept and used, so a second run adds nodes, or renews a node whose file was deleted.
  *
@@ -14,6 +16,9 @@
 
 #include "net/cli/cli.h"
 #include "net/start/bootstrap.h"
+
+/* Begins the line of a node file from which `ringmain setup` takes --cluster or --join. */
+#define SECURE_OPTIONS_PREFIX "# Start options: "
 
 enum { SECURE_DAYS = 825 }; /* the longest that Apple's TLS clients accept */
 

@@ -1,8 +1,8 @@
 /* `ringmain setup`: the dialog, the validation of its answers, and the log directories. */
 #include "net/cli/setup.h"
 
+#include "core/dirs/checkpoint.h"
 #include "io/real/own_name.h"
-#include "io/real/ownership.h"
 #include "net/cli/cli.h"
 #include "net/cli/tune.h"
 
@@ -61,11 +61,12 @@ static bool setup_ask_all(struct setup *setup)
         setup_print_drives(io_fs(setup->io));
     if (!setup_ask(setup, "Log directories, one per drive, separated by commas", current->log_dirs, &chosen->log_dirs))
         return false;
-    if (chosen->address == NULL &&
+    bool has_listeners = setup->node_file != NULL || current->join != NULL;
+    if (chosen->address == NULL && !has_listeners &&
         !setup_ask(setup, "Hosts of the cluster, separated by commas",
                    current->cluster != NULL ? current->cluster : "none, a single broker", &chosen->cluster))
         return false;
-    if (chosen->cluster == NULL && current->cluster == NULL) {
+    if (chosen->cluster == NULL && current->cluster == NULL && !has_listeners) {
         const char *listeners = config_setting(&setup->settings, "listeners");
         own_name(host);
         snprintf(question, sizeof question, "Host name or address that clients connect to, such as %s", host);
@@ -92,9 +93,11 @@ static bool setup_check_characters(const char *what, const char *text, const cha
 static bool setup_check_listeners(const struct setup *setup)
 {
     const char *listeners = config_setting(&setup->settings, "listeners");
-    if (setup->chosen.address != NULL && setup->chosen.cluster != NULL)
+    if (setup->chosen.address != NULL && (setup->chosen.cluster != NULL || setup->chosen.join != NULL))
         return cli_error("A cluster node takes its address from the list of hosts, so --address does not apply.");
-    bool replaces = setup->chosen.address != NULL || (setup->chosen.cluster != NULL && setup->current.cluster == NULL);
+    bool replaces = setup->node_file != NULL ? !setup->is_renewal
+                                             : setup->chosen.address != NULL ||
+                                                   (setup->chosen.cluster != NULL && setup->current.cluster == NULL);
     if (!replaces || listeners == NULL || (strncmp(listeners, "PLAINTEXT://", 12) == 0 && !strchr(listeners, ',')))
         return true;
     return cli_error("%s has listeners other than one PLAINTEXT listener. Change them there.", SETUP_CONFIG);
@@ -105,6 +108,7 @@ static bool setup_check_choices(const struct setup *setup, struct owner *owner)
     const struct setup_choices *chosen = &setup->chosen;
     if (!setup_check_characters("log directories", chosen->log_dirs, "/._-+,") ||
         !setup_check_characters("hosts of the cluster", chosen->cluster, "._-:[],") ||
+        !setup_check_characters("address to join", chosen->join, "._-:[]") ||
         !setup_check_characters("address", chosen->address, "._-:") ||
         !setup_check_characters("user", chosen->user, "._-") || !setup_check_listeners(setup))
         return false;
@@ -126,12 +130,28 @@ static bool setup_is_empty(struct fs *fs, const char *directory)
     return err == ERR_NOT_FOUND || (err == ERR_OK && is_empty);
 }
 
+static bool setup_note_log(void *context, const char *name, bool is_directory)
+{
+    bool *has_log = context;
+    struct slice topic;
+    int32_t partition;
+    *has_log = is_directory && checkpoint_split_name(name, &topic, &partition);
+    return !*has_log;
+}
+
+/* A partition or the metadata log. The directory of a drive that has failed has neither. */
 static bool setup_has_data(struct fs *fs, const char *directory)
 {
-    char path[FS_PATH_MAX];
-    struct fs_info info;
-    snprintf(path, sizeof path, "%.900s/meta.properties", directory);
-    return fs_info(fs, path, &info) == ERR_OK;
+    bool has_log = false;
+    return fs_list(fs, directory, setup_note_log, &has_log) == ERR_OK && has_log;
+}
+
+/* A single broker can become the only node of a cluster, because it keeps its id and its metadata. */
+static bool setup_leaves_own_cluster(const struct setup *setup)
+{
+    const struct setup_choices *chosen = &setup->chosen;
+    return setup->current.cluster == NULL && setup->current.join == NULL &&
+           (chosen->join != NULL || (chosen->cluster != NULL && strchr(chosen->cluster, ',') != NULL));
 }
 
 static bool setup_check_log_dir(const struct setup *setup, const char *directory, struct owner owner)
@@ -170,7 +190,7 @@ static bool setup_check_log_dirs(const struct setup *setup, const struct broker_
             return cli_error("%s has data, so it must stay among the log directories. If you do not need the data, "
                              "stop the broker and empty that directory first.",
                              old);
-        if (setup->chosen.cluster != NULL && setup->current.cluster == NULL)
+        if (setup_leaves_own_cluster(setup))
             return cli_error("%s has the data of a broker that was set up without a cluster, and such a broker cannot "
                              "join a new one. If you do not need the data, stop the broker and empty that directory.",
                              old);
@@ -193,26 +213,39 @@ static bool setup_create_log_dirs(struct fs *fs, const struct broker_config *con
     return true;
 }
 
+static void setup_print_result(const struct setup *setup)
+{
+    const struct setup_choices *chosen = &setup->chosen;
+    printf("Wrote %s and %s.\n", SETUP_CONFIG, SETUP_DROP_IN);
+    if (setup->node_file != NULL)
+        printf("The configuration now has the key and %s of %s, which this machine no longer needs.\n",
+               setup->is_renewal ? "the certificate, but no other setting," : "the settings", setup->node_file);
+    else if (chosen->address != NULL || (chosen->cluster != NULL && setup->current.cluster == NULL))
+        puts("The listeners have no encryption and no authentication. Let only machines that you trust reach them.");
+}
+
 static bool setup_run(struct setup *setup)
 {
     struct setup_choices *chosen = &setup->chosen;
     const struct broker_config *config;
-    struct owner owner;
-    if (!setup_read_files(setup) || (console_input_is_terminal() && !setup_ask_all(setup)))
+    if (!setup_read_files(setup) || (setup->node_file != NULL && !setup_read_node_file(setup)) ||
+        (console_input_is_terminal() && !setup_ask_all(setup)))
         return false;
     chosen->log_dirs = chosen->log_dirs != NULL ? chosen->log_dirs : setup->current.log_dirs;
-    chosen->cluster = chosen->cluster != NULL ? chosen->cluster : setup->current.cluster;
+    if (chosen->cluster == NULL && chosen->join == NULL) {
+        chosen->cluster = setup->current.cluster;
+        chosen->join = setup->current.join;
+    }
     chosen->user = chosen->user != NULL ? chosen->user : setup->current.user;
-    if (!setup_check_choices(setup, &owner))
+    if (!setup_check_choices(setup, &setup->owner))
         return false;
-    if (!setup_stage_config(setup, &config) || !setup_check_log_dirs(setup, config, owner) ||
-        !setup_create_log_dirs(io_fs(setup->io), config, owner) || !setup_commit_files(setup, config)) {
+    if (!setup_stage_config(setup, &config) || !setup_check_node_file(setup, config) ||
+        !setup_check_log_dirs(setup, config, setup->owner) ||
+        !setup_create_log_dirs(io_fs(setup->io), config, setup->owner) || !setup_commit_files(setup, config)) {
         setup_discard_config(setup);
         return false;
     }
-    printf("Wrote %s and %s.\n", SETUP_CONFIG, SETUP_DROP_IN);
-    if (chosen->address != NULL || (chosen->cluster != NULL && setup->current.cluster == NULL))
-        puts("The listeners have no encryption and no authentication. Let only machines that you trust reach them.");
+    setup_print_result(setup);
     return true;
 }
 
@@ -236,6 +269,8 @@ int setup_command(int argc, char **argv)
         {"--address", "HOST", "Run a single broker that clients reach at HOST:9092.", .texts = &setup.chosen.address},
         {"--cluster", "HOST,HOST,HOST", "Run one node of this cluster. Give every host the same list.",
          .texts = &setup.chosen.cluster},
+        {"--node-file", "FILE", "Run the secured node for which `ringmain secure` has written FILE.",
+         .texts = &setup.node_file},
         {"--user", "NAME", "Run the broker as this user (default ringmain).", .texts = &setup.chosen.user},
     };
     struct cli cli = {.usage =
@@ -244,7 +279,8 @@ int setup_command(int argc, char **argv)
                           "it asks for what the options leave open; otherwise those settings stay as they are.",
                       .examples = "  ringmain setup\n"
                                   "  ringmain setup --log-dirs /nvme0/ringmain,/nvme1/ringmain --address kafka1\n"
-                                  "  ringmain setup --log-dirs /nvme0/ringmain --cluster kafka1,kafka2,kafka3\n",
+                                  "  ringmain setup --log-dirs /nvme0/ringmain --cluster kafka1,kafka2,kafka3\n"
+                                  "  ringmain setup --log-dirs /nvme0/ringmain --node-file node-kafka1.properties\n",
                       .options = options,
                       .option_count = COUNT_OF(options),
                       .local = true};

@@ -1,20 +1,19 @@
 /* The two files of `ringmain setup`: the configuration, which keeps the operator's lines, and the unit's drop-in. */
 #include "net/cli/setup.h"
 
-#include "io/real/ownership.h"
 #include "net/cli/cli.h"
 #include "net/start/settings.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #define SETUP_STAGED         SETUP_CONFIG ".new"
 #define SETUP_BACKUP         SETUP_CONFIG ".bak"
-#define SETUP_CLUSTER_PREFIX "\nEnvironment=\"RINGMAIN_OPTIONS=--cluster "
+#define SETUP_OPTIONS_PREFIX "\nEnvironment=\"RINGMAIN_OPTIONS="
 
 enum { SETUP_FILE_MAX_BYTES = 1 << 20 };
 
-/* A file that does not exist is empty. */
-static bool setup_read_text(const struct setup *setup, const char *path, const char **text)
+bool setup_read_text(const struct setup *setup, const char *path, const char **text)
 {
     void *data;
     size_t length;
@@ -30,13 +29,13 @@ static bool setup_read_text(const struct setup *setup, const char *path, const c
     return *text != NULL || cli_out_of_memory();
 }
 
-static const char *setup_value_after(struct arena *arena, const char *text, const char *prefix)
+const char *setup_value_after(struct arena *arena, const char *text, const char *prefix)
 {
     const char *value = strstr(text, prefix);
     if (value == NULL)
         return NULL;
     value += strlen(prefix);
-    return arena_string(arena, value, strcspn(value, "\"\n"));
+    return arena_string(arena, value, strcspn(value, "\"\r\n"));
 }
 
 bool setup_read_files(struct setup *setup)
@@ -51,9 +50,11 @@ bool setup_read_files(struct setup *setup)
     const char *log_dirs = config_setting(&setup->settings, "log.dirs");
     const char *user = setup_value_after(setup->arena, drop_in, "\nUser=");
     log_dirs = log_dirs != NULL ? log_dirs : config_setting(&setup->settings, "log.dir");
-    setup->current = (struct setup_choices){.log_dirs = log_dirs != NULL ? log_dirs : "/var/lib/ringmain",
-                                            .cluster = setup_value_after(setup->arena, drop_in, SETUP_CLUSTER_PREFIX),
-                                            .user = user != NULL ? user : "ringmain"};
+    setup->current =
+        (struct setup_choices){.log_dirs = log_dirs != NULL ? log_dirs : "/var/lib/ringmain",
+                               .cluster = setup_value_after(setup->arena, drop_in, SETUP_OPTIONS_PREFIX "--cluster "),
+                               .join = setup_value_after(setup->arena, drop_in, SETUP_OPTIONS_PREFIX "--join "),
+                               .user = user != NULL ? user : "ringmain"};
     return !setup->arena->failed || cli_out_of_memory();
 }
 
@@ -100,11 +101,34 @@ static const char *setup_set_key(struct arena *arena, const char *text, const ch
     return edited;
 }
 
+/* The entries are copied as they are written, with their continuation lines. The last entry of a key wins. */
+static const char *setup_merge_node_file(const struct setup *setup, const char *text)
+{
+    size_t length;
+    for (const char *entry = setup->node_text; *entry != '\0'; entry += length) {
+        length = setup_entry_length(entry);
+        for (int i = 0; i < setup->node_settings.count; i++) {
+            const char *key = setup->node_settings.items[i].name;
+            if (!setup_entry_has_key(entry, key))
+                continue;
+            const char *value = entry + strspn(entry, " \t") + strlen(key), *end = entry + length;
+            value += strspn(value, " \t");
+            value += *value == '=' || *value == ':';
+            while (end > value && (end[-1] == '\n' || end[-1] == '\r'))
+                end--;
+            text = setup_set_key(setup->arena, text, key, arena_string(setup->arena, value, (size_t)(end - value)));
+        }
+    }
+    return text;
+}
+
 static const char *setup_edit_config(const struct setup *setup)
 {
     const struct setup_choices *chosen = &setup->chosen;
     const char *text = setup_set_key(setup->arena, setup->config_text, "log.dirs", chosen->log_dirs);
     const char *listeners = NULL, *advertised = NULL; /* --cluster derives them */
+    if (setup->node_file != NULL)
+        return setup_merge_node_file(setup, text);
     if (chosen->address != NULL) {
         bool is_ipv6 = strchr(chosen->address, ':') != NULL;
         bool is_loopback = strcmp(chosen->address, "localhost") == 0 || strcmp(chosen->address, "::1") == 0 ||
@@ -122,12 +146,14 @@ static const char *setup_edit_config(const struct setup *setup)
     return setup_set_key(setup->arena, text, "advertised.listeners", advertised);
 }
 
-/* The configuration may hold passwords, so its copies get its permissions before they get their content. */
+/* The configuration may hold passwords, so only root and the service can read it and its copies at any time. */
 static bool setup_write_private(const struct setup *setup, const char *path, const char *text)
 {
     struct fs *fs = io_fs(setup->io);
     io_file file;
-    if (!ownership_create_like(path, SETUP_CONFIG))
+    bool is_users_own = ownership_is_private(SETUP_CONFIG, setup->owner);
+    struct owner owner = {is_users_own ? setup->owner.user : OWNERSHIP_SELF, setup->owner.group};
+    if (!ownership_create(path, owner, is_users_own ? 0600 : 0640))
         return cli_error("Cannot create %s: %s.%s", path, strerror(errno), errno == EACCES ? " Run this as root." : "");
     enum err err = fs_open(fs, path, FS_WRITE, &file);
     if (err == ERR_OK) {
@@ -150,7 +176,12 @@ bool setup_stage_config(struct setup *setup, const struct broker_config **config
     if (!setup_write_private(setup, SETUP_STAGED, text))
         return false;
     struct bootstrap bootstrap = {.cluster = setup->chosen.cluster};
-    const struct settings_source source = {.file = SETUP_STAGED, .bootstrap = &bootstrap};
+    /* These stand for what --join gets from the cluster at the start. */
+    const char *joined[] = {"process.roles=broker", "node.id=1", "controller.quorum.voters=0@controller.invalid:9093"};
+    const struct settings_source source = {.file = SETUP_STAGED,
+                                           .overrides = joined,
+                                           .override_count = setup->chosen.join != NULL ? COUNT_OF(joined) : 0,
+                                           .bootstrap = &bootstrap};
     struct config_settings settings = {0};
     return settings_load(setup->io, &source, setup->arena, &settings, config) == 0 ||
            cli_error("The configuration would not be valid, so it has not been changed.");
@@ -164,25 +195,48 @@ void setup_discard_config(const struct setup *setup)
 
 /* ---- the drop-in ------------------------------------------------------------------------------------------------- */
 
+/* Appends the mount units that may hold the path, with the escapes of systemd.unit(5). systemd 252 has no
+ * WantsMountsFor=, and ignores a wanted unit that does not exist. */
+static const char *setup_add_mount_units(struct arena *arena, const char *units, const char *path)
+{
+    const char *name = "";
+    for (const char *c = path + strspn(path, "/"); *c != '\0' && name != NULL && units != NULL; c++) {
+        if (*c == '/') {
+            name = c[1] == '/' ? name : arena_printf(arena, "%s-", name);
+            continue;
+        }
+        bool is_plain = isalnum((unsigned char)*c) || *c == '_' || (*c == '.' && name[0] != '\0');
+        name = arena_printf(arena, is_plain ? "%s%c" : "%s\\x%02x", name, (unsigned char)*c);
+        if (name != NULL && (c[1] == '/' || c[1] == '\0'))
+            units = arena_printf(arena, "%s %s.mount", units, name);
+    }
+    return name != NULL ? units : NULL;
+}
+
+/* The broker detects a missing log directory itself, so the service requires only the one with the metadata log. */
 static const char *setup_drop_in_text(const struct setup *setup, const struct broker_config *config)
 {
     const struct setup_choices *chosen = &setup->chosen;
     struct arena *arena = setup->arena;
-    const char *paths = config->metadata_log_dir != NULL ? config->metadata_log_dir : "";
-    for (int i = 0; i < config->log_dir_count && paths != NULL; i++)
-        paths = arena_printf(arena, "%s%s%s", paths, paths[0] == '\0' ? "" : " ", config->log_dirs_parsed[i]);
-    if (paths == NULL)
+    const char *paths = "", *units = "", *options = "", *order = "";
+    for (int i = 0; i < config->log_dir_count && paths != NULL && units != NULL; i++) {
+        if (strcmp(config->log_dirs_parsed[i], config->metadata_dir) == 0)
+            continue;
+        paths = arena_printf(arena, "%s -%s", paths, config->log_dirs_parsed[i]);
+        units = setup_add_mount_units(arena, units, config->log_dirs_parsed[i]);
+    }
+    if (units != NULL && units[0] != '\0')
+        order = arena_printf(arena, "Wants=%s\nAfter=%s\n", units + 1, units + 1);
+    if (chosen->cluster != NULL || chosen->join != NULL)
+        options = arena_printf(arena, SETUP_OPTIONS_PREFIX "%s %s\"", chosen->join != NULL ? "--join" : "--cluster",
+                               chosen->join != NULL ? chosen->join : chosen->cluster);
+    if (arena->failed)
         return NULL;
     /* An empty Group= stands for the user's primary group. */
-    const char *text =
-        arena_printf(arena,
-                     "# Written by `ringmain setup`. Make other changes with `systemctl edit ringmain`.\n"
-                     "[Unit]\nRequiresMountsFor=%s\n\n[Service]\nReadWritePaths=%s\nUser=%s\nGroup=",
-                     paths, paths, chosen->user);
-    if (text == NULL)
-        return NULL;
-    return chosen->cluster == NULL ? arena_printf(arena, "%s\n", text)
-                                   : arena_printf(arena, "%s" SETUP_CLUSTER_PREFIX "%s\"\n", text, chosen->cluster);
+    return arena_printf(arena,
+                        "# Written by `ringmain setup`. Make other changes with `systemctl edit ringmain`.\n"
+                        "[Unit]\nRequiresMountsFor=%s\n%s\n[Service]\nReadWritePaths=%s%s\nUser=%s\nGroup=%s\n",
+                        config->metadata_dir, order, config->metadata_dir, paths, chosen->user, options);
 }
 
 bool setup_commit_files(const struct setup *setup, const struct broker_config *config)

@@ -97,6 +97,8 @@ def open_cluster_is_closed_without_downtime(cluster: Cluster) -> list[str]:
     manual.run("\n".join(users.splitlines()[1:]))
     problems += manual.roll(start_secure, open_lines + switch_lines, originals, old_client, *ADMIN)
     problems += old_client.stop()
+    scrapes = {(node.id, path): get(node.host, path, None)[0] for node in cluster.nodes for path in ("/live", "/metrics")}
+    problems += [f"before the last step, plain HTTP gives {scrapes}"] if set(scrapes.values()) != {200} else []
 
     cluster.client_settings = manual.librdkafka()
     cluster.client_options = ["--command-config", str(manual.folder / "admin.properties")]

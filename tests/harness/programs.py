@@ -44,12 +44,16 @@ def previous_release() -> str:
     """The path of its binary, built from the git history. RINGMAIN_PREVIOUS names one that exists already."""
     if "RINGMAIN_PREVIOUS" in os.environ:
         return str(Path(os.environ["RINGMAIN_PREVIOUS"]).resolve())
-    target = TOP / "build/releases" / f"ringmain-{PREVIOUS_RELEASE}"
+    return build_release(PREVIOUS_RELEASE)
+
+
+def build_release(revision: str) -> str:
+    target = TOP / "build/releases" / f"ringmain-{revision}"
     with _locked(target):
         if not target.exists():
-            tree = target.with_name(PREVIOUS_RELEASE)
+            tree = target.with_name(revision)
             tree.mkdir(exist_ok=True)
-            _run("git", "archive", "--output", tree / "source.tar", PREVIOUS_RELEASE)
+            _run("git", "archive", "--output", tree / "source.tar", revision)
             _run("tar", "-xf", tree / "source.tar", "-C", tree)
             flags = "CFLAGS=-std=gnu11 -O0 -fno-strict-aliasing -pthread"  # optimizing takes longer than its tests run
             _run("nice", "make", "-s", f"-j{os.cpu_count()}", "-C", tree, flags)

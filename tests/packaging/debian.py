@@ -73,6 +73,26 @@ def check_contents(checks: Results) -> None:
     checks.check("systemd accepts the units", verified.returncode == 0 and "ringmain" not in verified.stderr, verified.stderr)
 
 
+def permissions(path: Path) -> tuple[str, str, int]:
+    return path.owner(), path.group(), path.stat().st_mode & 0o777
+
+
+def check_upgrade_restricts_files(checks: Results, package: str) -> None:
+    """Earlier releases installed the configuration with mode 0644. The instance runs as another user."""
+    files = [CONFIG, Path(f"{CONFIG}.bak"), CONFIG.with_name("ringmain-1.properties")]
+    drop_in = Path("/etc/systemd/system/ringmain@1.service.d/user.conf")
+    drop_in.parent.mkdir(parents=True)
+    drop_in.write_text("[Service]\nUser=nobody\nGroup=\n")
+    for file in files:
+        file.touch()
+        os.chown(file, 0, 0)
+        file.chmod(0o644)
+    dpkg("--install", package)
+    found = [permissions(file) for file in files]
+    checks.check("an upgrade restricts them", found == [("root", "ringmain", 0o640)] * 2 + [("root", "nogroup", 0o640)], found)
+    files[-1].unlink()
+
+
 @test(Tier.CI)
 def package_runs_a_broker_and_never_touches_its_data(checks: Results, binary: str, work: Path) -> None:
     require("systemd-analyze", "numactl", "ps")
@@ -85,10 +105,13 @@ def package_runs_a_broker_and_never_touches_its_data(checks: Results, binary: st
     with service() as broker:
         checks.check("kcat produces and consumes", kcat_round_trip("127.0.0.1:9092", "orders"), broker.log())
         checks.check("the broker stops cleanly", broker.stop(), broker.log_tail())
+    checks.check("only root and the service can read the configuration", permissions(CONFIG) == ("root", "ringmain", 0o640))
     edited = CONFIG.read_text() + "num.partitions=3\n"
     CONFIG.write_text(edited)
     before = fingerprint(DATA)
-    for step in (["--install", f"/tmp/{newer.name}"], ["--install", f"/tmp/{package.name}"], ["--remove", "ringmain"]):
+    check_upgrade_restricts_files(checks, f"/tmp/{newer.name}")
+    checks.check("it keeps the data and the configuration", fingerprint(DATA) == before and CONFIG.read_text() == edited)
+    for step in (["--install", f"/tmp/{package.name}"], ["--remove", "ringmain"]):
         dpkg(*step)
         checks.check(f"{step} keeps the data and the configuration", fingerprint(DATA) == before and CONFIG.read_text() == edited)
     checks.check("a purge says where the data is", str(DATA) in dpkg("--purge", "ringmain"))

@@ -7,6 +7,7 @@ import functools
 import os
 import sys
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
@@ -17,10 +18,11 @@ from tests.harness.results import Results
 from tests.harness.runner import Case, import_all, make_parser, name_of, run_cases
 from tests.packaging.support import TESTS, Test
 
-TIME_LIMIT_SECONDS = 600
+TIME_LIMIT_SECONDS = 900
 
 
-def run_test(test: Test, binary: str, folder: str) -> list[str]:
+def run_test(test: Test, prepare: Callable[[], None], binary: str, folder: str) -> list[str]:
+    prepare()
     enter_private_loopback()
     checks = Results(name_of(test))
     test(checks, binary, Path(tempfile.mkdtemp(dir=folder)))
@@ -34,7 +36,7 @@ def main() -> int:
     # This process removes the folder, because it does not see what the tests have mounted in it.
     with tempfile.TemporaryDirectory(prefix="ringmain-packaging-") as folder:
         cases = [Case(name_of(test), tier, (Need.NAMESPACES, Need.KCAT), TIME_LIMIT_SECONDS,
-                      functools.partial(run_test, test, binary, folder)) for test, tier in TESTS]
+                      functools.partial(run_test, test, prepare, binary, folder)) for test, tier, prepare in TESTS]
         return run_cases("packaging", cases, arguments)
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from tests.harness.nodes import TOP
 from tests.harness.results import Results
 from tests.harness.runner import Tier
+from tests.harness.secure import read_properties
 from tests.packaging.support import WAIT_SECONDS, Process, enter_overlay_root, kcat_round_trip, run, test
 
 CONFIG, DROP_IN = Path("/etc/ringmain/ringmain.properties"), Path("/etc/systemd/system/ringmain.service.d/setup.conf")
@@ -50,13 +51,50 @@ def answers_in_a_terminal_configure_a_working_broker(checks: Results, binary: st
     backup = Path(f"{CONFIG}.bak")
     checks.check("the old file is kept", backup.read_text() == before)
     checks.check("both keep their permissions", all(f.stat().st_mode & 0o777 == 0o640 and f.group() == "nogroup" for f in (CONFIG, backup)))
-    for line in ("RequiresMountsFor=/srv/a/ringmain /srv/b/ringmain", "ReadWritePaths=/srv/a/ringmain /srv/b/ringmain", "User=nobody"):
+    for line in ("RequiresMountsFor=/srv/a/ringmain", "After=srv.mount srv-b.mount srv-b-ringmain.mount",
+                 "ReadWritePaths=/srv/a/ringmain -/srv/b/ringmain", "User=nobody"):
         checks.check(f"the drop-in has {line}", line in DROP_IN.read_text().splitlines())
     as_user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "--pdeathsig=KILL"]
     with Process([*as_user, RINGMAIN, "start", str(CONFIG)], Path("/tmp/service")):
         checks.check("kcat produces and consumes", kcat_round_trip("localhost:9092", "orders"))
-    for words in (["--log-dirs", "/srv/a/ringmain"], ["--cluster", "127.0.0.1,192.0.2.2,192.0.2.3"]):
+        run(RINGMAIN, "log-dirs", "move", "orders", "--broker", "1", "--to", "/srv/b/ringmain").check_returncode()
+    for words in (["--log-dirs", "/srv/a/ringmain"], ["--log-dirs", "/srv/b/ringmain"], ["--cluster", "127.0.0.1,192.0.2.2,192.0.2.3"]):
         checks.check(f"{words} would strand data", "empty that directory" in setup(*words).stderr)
+    for partition in Path("/srv/b/ringmain").glob("orders-*"):
+        shutil.rmtree(partition)
+    done = setup("--log-dirs", "/srv/a/ringmain")
+    checks.check("an emptied directory is dropped", done.returncode == 0 and "/srv/b" not in DROP_IN.read_text(), done)
+    checks.check("the broker can become a cluster of one", setup("--cluster", "127.0.0.1").returncode == 0)
+
+
+@test(Tier.CI)
+def node_file_configures_a_secured_service(checks: Results, binary: str, work: Path) -> None:
+    def take(host: str, *words: str) -> subprocess.CompletedProcess[str]:
+        return setup("--user", "nobody", "--node-file", f"/tmp/security/node-{host}.properties", *words)
+
+    enter_new_installation(binary, work)
+    secure = [RINGMAIN, "secure", "localhost,192.0.2.2,192.0.2.3", "--brokers", "kafka4", "--directory", "/tmp/security"]
+    run(*secure).check_returncode()
+    original, own = CONFIG.read_text(), Path("/tmp/security/node-localhost.properties")
+    checks.check("another host's file is refused", "but this machine is" in take("192.0.2.2").stderr and CONFIG.read_text() == original)
+    own.chmod(0o644)
+    done = take("localhost", "--log-dirs", "/srv/a,/srv/my-drive/.b")
+    checks.check("the cluster is the file's", "=--cluster localhost,192.0.2.2,192.0.2.3" in DROP_IN.read_text(), done)
+    checks.check("mount units are escaped", r" srv-my\x2ddrive-.b.mount" in DROP_IN.read_text(), DROP_IN.read_text())
+    checks.check("all settings are taken", read_properties(own).items() <= read_properties(CONFIG).items())
+    modes = [(file.owner(), file.group(), file.stat().st_mode & 0o777) for file in (CONFIG, Path(f"{CONFIG}.bak"), own)]
+    checks.check("others cannot read the key", modes == [("root", "nogroup", 0o640)] * 2 + [("root", "root", 0o600)], modes)
+    CONFIG.write_text(CONFIG.read_text().replace("super.users=User:admin;", "super.users="))
+    own.unlink()
+    run(*secure).check_returncode()
+    done, renewed = take("localhost"), read_properties(CONFIG)
+    checks.check("a renewal replaces the key", renewed["ssl.keystore.key"] == read_properties(own)["ssl.keystore.key"], done)
+    checks.check("it keeps the operator's changes", "admin" not in renewed["super.users"])
+    checks.check("it needs this host's file", "another host" in take("kafka4").stderr)
+    CONFIG.write_text(original)
+    DROP_IN.unlink()
+    done = [take("kafka4"), setup("--log-dirs", "/srv/c")][-1]
+    checks.check("a broker joins", done.returncode == 0 and "=--join localhost:9094" in DROP_IN.read_text(), done)
 
 
 @test(Tier.CI)

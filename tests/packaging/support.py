@@ -18,12 +18,14 @@ WAIT_SECONDS = 60
 CLONE_NEWNS = 0x00020000
 
 Test = Callable[[Results, str, Path], None]  # gets the binary and an empty directory
-TESTS: list[tuple[Test, Tier]] = []
+TESTS: list[tuple[Test, Tier, Callable[[], None]]] = []
 
 
-def test(tier: Tier) -> Callable[[Test], Test]:
+def test(tier: Tier, prepare: Callable[[], None] = lambda: None) -> Callable[[Test], Test]:
+    """`prepare` runs before the test leaves this machine's network."""
+
     def register(function: Test) -> Test:
-        TESTS.append((function, tier))
+        TESTS.append((function, tier, prepare))
         return function
 
     return register

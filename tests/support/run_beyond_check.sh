@@ -85,7 +85,7 @@ part_more_conformance() {
     run "differential test of ACLs" 600 python3 tests/conformance/acls.py "$binary"
 }
 part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
-part_more_packaging() { run "packaging, lintian" 900 python3 tests/packaging/run.py "$binary" --tier all; }
+part_more_packaging() { run "packaging, the rest" 2400 python3 tests/packaging/run.py "$binary" --tier all; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
 part_fuzz() { run fuzz 3600 tests/fuzz/run.sh "${FUZZ_SECONDS:-60}"; }
 part_mutations() { run mutations 43200 python3 tests/mutation/run.py; }
