@@ -82,9 +82,9 @@ bool initial_users_was_skipped(const struct image *image, struct slice name)
     return !initial_users_exists(image, name) && (marker == NULL || strcmp(marker, INITIAL_USERS_CREATED) != 0);
 }
 
-bool initial_users_is_tombstone(const struct image *image, const struct config_record *record)
+bool initial_users_is_backed_up(const struct image *image, const struct config_record *record)
 {
     return record->resource_type == CONFIG_RESOURCE_BROKER &&
            slice_equal_string(record->resource_name, INITIAL_USERS_RESOURCE) &&
-           !initial_users_exists(image, record->name);
+           (image->config->ringmain_tier_backup_credentials || !initial_users_exists(image, record->name));
 }

@@ -23,7 +23,8 @@ enum err initial_users_apply(struct controller *controller, const struct meta_re
 enum err initial_users_after_registration(struct controller *controller, const struct meta_records *users) MUST_CHECK;
 /* The user does not exist, and the setting has not created it. */
 bool initial_users_was_skipped(const struct image *image, struct slice name);
-/* The record is the marker of a user that does not exist. A backup keeps it, so that a restore does not create it. */
-bool initial_users_is_tombstone(const struct image *image, const struct config_record *record);
+/* Whether the record is a marker that a backup keeps. One without credentials omits the markers of the users that
+ * exist, so that a restore creates those, and only those, again. */
+bool initial_users_is_backed_up(const struct image *image, const struct config_record *record);
 
 #endif

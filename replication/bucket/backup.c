@@ -143,7 +143,7 @@ static bool backup_keeps(const struct bucket *bucket, const struct meta_record *
     case META_PRODUCER_IDS:
         return true;
     case META_CONFIG:
-        return backup_keeps_config(&record->config) || initial_users_is_tombstone(bucket->image, &record->config);
+        return backup_keeps_config(&record->config) || initial_users_is_backed_up(bucket->image, &record->config);
     case META_SCRAM_CREDENTIAL:
         return bucket->image->config->ringmain_tier_backup_credentials;
     default:

@@ -395,7 +395,8 @@ def acls_are_restored_and_secrets_only_on_request(cluster: Cluster) -> list[str]
             users.append(re.findall("admin|carol|stale", must(cluster, "user", "list")))
             wait_for_backup(store, b"admin")
         must(cluster, "user", "delete", "admin")
-        wait_for_backup(store, b"\x06admin\x08created")  # the marker of the deleted user
+        must(cluster, "acl", "add", "--allow-principal", "User:bob-after", "--producer", "--topic", "orders")
+        wait_for_backup(store, b"bob-after")
         node.kill()
         node.lose_disk()
         cluster.settings["ringmain.initial.scram.users"] = "SCRAM-SHA-512=[name=admin,password=password]"
