@@ -295,7 +295,7 @@ static size_t backup_list_partitions(const struct image *image, struct backup_bo
         for (int32_t p = 0; topic->config.remote_storage_enable && p < topic->partition_count; p++) {
             bool is_here = image_partition_has_replica(&topic->partitions[p], image->node_id);
             if (is_here && bounds != NULL)
-                bounds[count] = (struct backup_bounds){topic->id, p, -1, -1};
+                bounds[count] = (struct backup_bounds){topic->id, p, -1, -1, 0};
             count += is_here;
         }
     }
