@@ -56,6 +56,8 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
  * if none of these is missing, and are taken in; else the start fails. Before any shard runs; blocks. */
 enum err log_dirs_admit(struct log_dirs *dirs, struct fs *fs, const struct uuid *known, int count,
                         char why[512]) MUST_CHECK;
+/* No directory counts as missing from now on. Before any shard has opened a log. */
+void log_dirs_clear_missing(struct log_dirs *dirs);
 /* clean: every log was stopped without an error; the marker is written into each directory that is online. No report is
  * in flight and log_dirs_unwatch has answered. */
 void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean);

@@ -8,7 +8,6 @@
  * Apache Kafka has new directories formatted by hand (MetaPropertiesEnsemble, StorageTool), which works here as well.
  * The metadata log is looked after likewise: where a node has been at work, an absent one never begins anew. */
 #include "core/dirs/log_dirs_internal.h"
-#include "core/dirs/log_dirs_missing.h"
 
 #include <stdio.h>
 

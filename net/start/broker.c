@@ -16,6 +16,7 @@
 #include "net/sasl/authenticator.h"
 #include "net/start/initial_users.h"
 #include "net/start/link_security.h"
+#include "net/start/missing_dirs.h"
 #include "replication/bucket/bucket.h"
 #include "replication/partitions/fetchers.h"
 #include "replication/quorum/formatted.h"
@@ -281,8 +282,6 @@ static enum err open_dirs(struct boot *boot, struct io *io, char why[512])
 
 static void say_dirs(const struct log_dirs *dirs, struct io *io)
 {
-    struct uuid missing = log_dirs_missing(dirs);
-    char id[UUID_TEXT_SIZE];
     for (int i = 0; i < log_dirs_count(dirs); i++) {
         enum err err = log_dirs_start_error(dirs, i); /* a failed replay or fsync has logged its own error */
         if (log_dirs_is_offline(dirs, i))
@@ -292,10 +291,6 @@ static void say_dirs(const struct log_dirs *dirs, struct io *io)
             DIAG(io, DIAG_INFO, "log directory", "path=%s%s", log_dirs_path(dirs, i),
                  log_dirs_was_added(dirs, i) ? " new=true" : "");
     }
-    uuid_format(missing, id);
-    if (!uuid_is_zero(missing))
-        DIAG(io, DIAG_WARN, "a log directory of this node is not in log.dirs: its partitions are offline",
-             "directory_id=%s", id);
     if (log_dirs_are_new(dirs))
         DIAG(io, DIAG_INFO, "all log directories were empty and have been formatted for a new node", "cluster=%s",
              log_dirs_cluster_id(dirs));
@@ -328,6 +323,8 @@ static enum err admit_dirs(struct boot *boot, struct io *io, char why[512])
     enum err err = log_dirs_admit(boot->broker.dirs, io_fs(io), known, count, why);
     if (err == ERR_OK)
         say_dirs(boot->broker.dirs, io);
+    if (err == ERR_OK && !boot->is_joining) /* the image of any other node may be outdated */
+        missing_dirs_warn(boot->broker.dirs, io);
     return err;
 }
 

@@ -1,7 +1,6 @@
 #include "net/start/missing_dirs.h"
 
 #include "core/controller/controller.h"
-#include "core/dirs/log_dirs_missing.h"
 #include "io/reactor/diag.h"
 
 static bool missing_dirs_is_present(const struct log_dirs *dirs, struct uuid id)
