@@ -1,6 +1,7 @@
 #include "net/broker/node_tls.h"
 
 #include "core/config/listener_keys.h"
+#include "core/login/config_providers.h"
 #include "io/reactor/diag.h"
 #include "io/stream/tls_stores.h"
 #include "net/broker/shard.h"
@@ -16,11 +17,14 @@ struct node_tls_listener {
     enum config_security security;
     struct tls_context *contexts[2]; /* by enum tls_role; NULL: the node does not have that side */
     bool must_trust_itself;          /* other brokers present certificates like ours and check ours */
+    bool is_closed;
+    uint64_t admission_hash; /* of the dynamic settings in use, but for the key store */
 };
 
 struct node_tls {
     struct io *io;
     struct shard *control;
+    const struct config_settings *unresolved;
     struct arena arena;
     struct node_tls_listener *listeners;
     int listener_count;
@@ -31,11 +35,21 @@ struct node_tls {
     bool is_loaded, is_reloading, must_reload_again;
 };
 
+enum node_tls_outcome {
+    NODE_TLS_FAILED,
+    NODE_TLS_UNCHANGED,
+    NODE_TLS_PASSED,
+    NODE_TLS_FILE_KEYS, /* passed with the key store of the file in place of the dynamic one */
+    NODE_TLS_CLOSED,    /* only the settings of the file have passed; they serve the connections to other nodes */
+};
+
 struct node_tls_candidate {
-    struct tls_settings settings;
+    struct tls_settings settings; /* only during the checks */
     struct tls_context *contexts[2];
-    bool is_unchanged;
-    char why[TLS_WHY_SIZE]; /* empty: it has passed */
+    uint64_t admission_hash;
+    bool has_predecessor, may_fall_back;
+    enum node_tls_outcome outcome;
+    char why[TLS_WHY_SIZE]; /* the settings as they are do not work */
 };
 
 /* New contexts for all listeners, on their way through the checks. */
@@ -43,7 +57,8 @@ struct node_tls_renewal {
     struct io_job job;
     struct node_tls *tls;
     struct node_tls_trial *trial; /* NULL: they are to be used */
-    bool has_predecessors;
+    struct config_layers layers;
+    struct config_settings dynamic; /* layers.broker */
     struct arena arena;
     struct node_tls_candidate candidates[];
 };
@@ -133,11 +148,14 @@ static enum err node_tls_create(struct io *io, const struct broker_config *confi
     return ERR_OK;
 }
 
-enum err node_tls_open(struct shard *control, const struct broker_config *config, struct node_tls **tls)
+enum err node_tls_open(struct shard *control, const struct broker_config *config,
+                       const struct config_settings *unresolved, struct node_tls **tls)
 {
     enum err err = node_tls_create(control->io, config, tls);
-    if (*tls != NULL)
+    if (*tls != NULL) {
         (*tls)->control = control;
+        (*tls)->unresolved = unresolved;
+    }
     return err;
 }
 
@@ -226,28 +244,120 @@ static enum err node_tls_examine(const struct node_tls_renewal *renewal, const s
                                  struct node_tls_candidate *candidate, struct fs *fs, struct mem *mem)
 {
     enum err err = ERR_OK;
-    for (enum tls_role role = TLS_SERVER; err == ERR_OK && role <= TLS_CLIENT; role++)
-        if (listener->contexts[role] != NULL)
+    for (enum tls_role role = TLS_SERVER; role <= TLS_CLIENT; role++) {
+        tls_context_close(candidate->contexts[role]);
+        candidate->contexts[role] = NULL;
+        if (err == ERR_OK && listener->contexts[role] != NULL)
             err = tls_context_open(role, &candidate->settings, fs, mem, &candidate->contexts[role], candidate->why);
+    }
     if (err != ERR_OK)
         return err;
     struct tls_context *next = node_tls_any(candidate->contexts);
-    candidate->is_unchanged = renewal->has_predecessors && tls_context_equals(node_tls_any(listener->contexts), next);
-    if (candidate->is_unchanged)
+    if (candidate->has_predecessor && tls_context_equals(node_tls_any(listener->contexts), next))
         return ERR_OK;
-    if (renewal->has_predecessors || listener->contexts[TLS_CLIENT] != NULL)
+    if (candidate->has_predecessor || renewal->trial != NULL || listener->contexts[TLS_CLIENT] != NULL)
         err = tls_context_check_dates(next, candidate->why);
     if (err == ERR_OK && listener->must_trust_itself)
         err = node_tls_check_trust(candidate->contexts[TLS_SERVER], candidate->contexts[TLS_CLIENT], candidate,
                                    "brokers with this key store and trust store cannot connect to each other");
-    return err == ERR_OK && renewal->has_predecessors ? node_tls_check_successor(listener, candidate) : err;
+    return err == ERR_OK && candidate->has_predecessor ? node_tls_check_successor(listener, candidate) : err;
+}
+
+/* What the checks of one renewal share. */
+struct node_tls_checks {
+    struct node_tls_renewal *renewal;
+    struct fs *fs;
+    struct arena arena;
+    struct config_resolved resolved;
+};
+
+static bool node_tls_passes(struct node_tls_checks *checks, int index, const struct config_settings *dynamic)
+{
+    const struct node_tls_listener *listener = &checks->renewal->tls->listeners[index];
+    struct node_tls_candidate *candidate = &checks->renewal->candidates[index];
+    const struct config_layers layers = {.node = checks->resolved.layers.node, .broker = dynamic};
+    tls_explain(candidate->why, TLS_WHY_SIZE, "out of memory");
+    if (config_tls_settings(&layers, listener->name, &checks->arena, &candidate->settings) != ERR_OK)
+        return false;
+    if (listener->security == CONFIG_SASL_SSL && /* KIP-684 */
+        config_listener_override(&layers, listener->name, NULL, "ssl.client.auth") == NULL)
+        candidate->settings.client_auth.value = "none";
+    return node_tls_examine(checks->renewal, listener, candidate, checks->fs, checks->arena.mem) == ERR_OK;
+}
+
+/* A variable without a value is a better reason than what became of its text. */
+static bool node_tls_blame_variable(const struct config_resolved *resolved, struct node_tls_candidate *candidate)
+{
+    const char *const names[] = {
+#define S(field, name) candidate->settings.field.key,
+        TLS_SETTING_TABLE(S)
+#undef S
+    };
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        const char *problem = names[i] == NULL ? NULL : config_resolved_problem(resolved, names[i]);
+        if (problem != NULL)
+            return tls_explain(candidate->why, TLS_WHY_SIZE, "%s", problem) != ERR_OK;
+    }
+    return false;
+}
+
+/* The settings that decide who is admitted. Without memory the arena has failed. */
+static struct config_settings node_tls_without_key_store(const struct config_settings *dynamic, struct arena *arena)
+{
+    struct config_settings rest = {.items = ARENA_ARRAY(arena, struct config_setting, (size_t)dynamic->count + 1)};
+    for (int i = 0; rest.items != NULL && i < dynamic->count; i++)
+        if (!config_key_begins(dynamic->items[i].name, "ssl.keystore.") &&
+            !config_key_begins(dynamic->items[i].name, "ssl.key.password"))
+            rest.items[rest.count++] = dynamic->items[i];
+    return rest;
+}
+
+static enum node_tls_outcome node_tls_fall_back(struct node_tls_checks *checks, int index)
+{
+    struct node_tls_candidate *candidate = &checks->renewal->candidates[index];
+    struct config_settings rest = node_tls_without_key_store(checks->resolved.layers.broker, &checks->arena);
+    bool had_predecessor = candidate->has_predecessor;
+    char why[TLS_WHY_SIZE];
+    memcpy(why, candidate->why, sizeof why);
+    candidate->has_predecessor = false; /* what a restart would accept */
+    enum node_tls_outcome outcome = had_predecessor && node_tls_passes(checks, index, checks->resolved.layers.broker)
+                                        ? NODE_TLS_PASSED
+                                    : node_tls_passes(checks, index, &rest) ? NODE_TLS_FILE_KEYS
+                                    : node_tls_passes(checks, index, NULL)  ? NODE_TLS_CLOSED
+                                                                            : NODE_TLS_FAILED;
+    memcpy(candidate->why, why, sizeof why);
+    return outcome;
+}
+
+static enum node_tls_outcome node_tls_decide(struct node_tls_checks *checks, int index)
+{
+    const struct node_tls_trial *trial = checks->renewal->trial;
+    const struct node_tls_listener *listener = &checks->renewal->tls->listeners[index];
+    struct node_tls_candidate *candidate = &checks->renewal->candidates[index];
+    if (trial != NULL && !config_concerns_listener(trial->changed, listener->name))
+        return NODE_TLS_UNCHANGED;
+    bool passes = node_tls_passes(checks, index, checks->resolved.layers.broker);
+    if ((!passes || trial != NULL) && node_tls_blame_variable(&checks->resolved, candidate))
+        passes = false;
+    if (!passes)
+        return trial == NULL && candidate->may_fall_back ? node_tls_fall_back(checks, index) : NODE_TLS_FAILED;
+    return candidate->has_predecessor &&
+                   tls_context_equals(node_tls_any(listener->contexts), node_tls_any(candidate->contexts))
+               ? NODE_TLS_UNCHANGED
+               : NODE_TLS_PASSED;
 }
 
 static void node_tls_examine_all(struct node_tls_renewal *renewal, struct fs *fs, struct mem *mem)
 {
-    for (int i = 0; i < renewal->tls->listener_count; i++)
-        if (node_tls_examine(renewal, &renewal->tls->listeners[i], &renewal->candidates[i], fs, mem) == ERR_OK)
-            renewal->candidates[i].why[0] = '\0';
+    struct node_tls_checks checks = {.renewal = renewal, .fs = fs};
+    arena_init(&checks.arena, mem, NODE_TLS_SETTINGS_MAX_BYTES);
+    enum err err = config_providers_resolve_layers(fs, &checks.arena, renewal->tls->unresolved, &renewal->layers,
+                                                   &checks.resolved);
+    for (int i = 0; i < renewal->tls->listener_count; i++) {
+        tls_explain(renewal->candidates[i].why, TLS_WHY_SIZE, "out of memory");
+        renewal->candidates[i].outcome = err == ERR_OK ? node_tls_decide(&checks, i) : NODE_TLS_FAILED;
+    }
+    arena_fini(&checks.arena);
 }
 
 /* ---- renewals ---------------------------------------------------------------------------------------------------- */
@@ -273,18 +383,22 @@ static struct node_tls_renewal *node_tls_renewal_new(struct node_tls *tls, const
     if (renewal == NULL)
         return NULL;
     renewal->tls = tls;
-    renewal->has_predecessors = tls->is_loaded;
+    renewal->layers = (struct config_layers){.node = layers->node, .broker = &renewal->dynamic};
     arena_init(&renewal->arena, io_mem(tls->io), NODE_TLS_SETTINGS_MAX_BYTES);
+    enum err err = config_settings_copy(layers->broker, &renewal->arena, &renewal->dynamic);
+    struct config_settings admission = node_tls_without_key_store(&renewal->dynamic, &renewal->arena);
+    if (err != ERR_OK || renewal->arena.failed) {
+        node_tls_renewal_free(renewal);
+        return NULL;
+    }
     for (int i = 0; i < tls->listener_count; i++) {
         const struct node_tls_listener *listener = &tls->listeners[i];
-        struct tls_settings *settings = &renewal->candidates[i].settings;
-        if (config_tls_settings(layers, listener->name, &renewal->arena, settings) != ERR_OK) {
-            node_tls_renewal_free(renewal);
-            return NULL;
-        }
-        if (listener->security == CONFIG_SASL_SSL && /* KIP-684 */
-            config_listener_override(layers, listener->name, NULL, "ssl.client.auth") == NULL)
-            settings->client_auth.value = "none";
+        struct node_tls_candidate *candidate = &renewal->candidates[i];
+        candidate->admission_hash = config_listener_hash(&admission, listener->name, "ssl.");
+        candidate->has_predecessor = tls->is_loaded && !listener->is_closed;
+        candidate->may_fall_back = candidate->has_predecessor
+                                       ? candidate->admission_hash != listener->admission_hash
+                                       : config_listener_hash(layers->broker, listener->name, "ssl.") != 0;
     }
     return renewal;
 }
@@ -292,34 +406,64 @@ static struct node_tls_renewal *node_tls_renewal_new(struct node_tls *tls, const
 static enum err node_tls_first_problem(const struct node_tls_renewal *renewal, char why[TLS_WHY_SIZE])
 {
     for (int i = 0; i < renewal->tls->listener_count; i++)
-        if (renewal->candidates[i].why[0] != '\0')
+        if (renewal->candidates[i].outcome == NODE_TLS_FAILED)
             return tls_explain(why, TLS_WHY_SIZE, "listener %s: %s", renewal->tls->listeners[i].name,
                                renewal->candidates[i].why);
     why[0] = '\0';
     return ERR_OK;
 }
 
-static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_candidate *candidate)
+static void node_tls_report_use(const struct node_tls *tls, const char *listener, struct tls_context *next)
 {
     enum { DAY_MS = 24 * 60 * 60 * 1000 };
-    const struct node_tls_listener *listener = &tls->listeners[index];
-    struct tls_context *next = node_tls_any(candidate->contexts);
     char why[TLS_WHY_SIZE];
-    for (enum tls_role role = TLS_SERVER; role <= TLS_CLIENT; role++)
-        if (listener->contexts[role] != NULL)
-            tls_context_replace(listener->contexts[role], candidate->contexts[role]);
     if (tls_context_check_dates(next, why) != ERR_OK)
         DIAG(tls->io, DIAG_ERROR, "clients will reject the certificate of a listener", "listener=%s reason=\"%s\"",
-             listener->name, why);
+             listener, why);
     else if (tls_context_expiry_ms(next) != 0)
-        DIAG(tls->io, DIAG_INFO, "TLS certificates were loaded", "listener=%s days_left=%lld", listener->name,
+        DIAG(tls->io, DIAG_INFO, "TLS certificates were loaded", "listener=%s days_left=%lld", listener,
              (long long)((tls_context_expiry_ms(next) - io_wall_ms(tls->io)) / DAY_MS));
+}
+
+static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_candidate *candidate)
+{
+    struct node_tls_listener *listener = &tls->listeners[index];
+    enum node_tls_outcome outcome = candidate->outcome;
+    if (outcome == NODE_TLS_FAILED && !candidate->may_fall_back) {
+        DIAG(tls->io, DIAG_ERROR, "TLS certificates were not reloaded; the current ones stay in use",
+             "listener=%s reason=\"%s\"", listener->name, candidate->why);
+        return;
+    }
+    listener->admission_hash = candidate->admission_hash;
+    listener->is_closed = outcome == NODE_TLS_CLOSED || outcome == NODE_TLS_FAILED;
+    if (listener->is_closed && listener->contexts[TLS_SERVER] != NULL)
+        tls_context_refuse_clients((outcome == NODE_TLS_CLOSED ? candidate->contexts : listener->contexts)[TLS_SERVER]);
+    for (enum tls_role role = TLS_SERVER; role <= TLS_CLIENT; role++)
+        if (listener->contexts[role] != NULL && outcome != NODE_TLS_FAILED && outcome != NODE_TLS_UNCHANGED)
+            tls_context_replace(listener->contexts[role], candidate->contexts[role]);
+    if (outcome == NODE_TLS_FILE_KEYS)
+        DIAG(tls->io, DIAG_ERROR, "a dynamic key store does not work; that of the configuration file is used",
+             "listener=%s reason=\"%s\"", listener->name, candidate->why);
+    if (listener->is_closed)
+        DIAG(tls->io, DIAG_ERROR, "a listener admits nobody, because its dynamic TLS settings do not work",
+             "listener=%s reason=\"%s\"", listener->name, candidate->why);
+    else if (outcome != NODE_TLS_UNCHANGED)
+        node_tls_report_use(tls, listener->name, node_tls_any(candidate->contexts));
+}
+
+static void node_tls_use_all(const struct node_tls_renewal *renewal)
+{
+    for (int i = 0; i < renewal->tls->listener_count; i++)
+        node_tls_use(renewal->tls, i, &renewal->candidates[i]);
 }
 
 /* ---- the start --------------------------------------------------------------------------------------------------- */
 
-static enum err node_tls_load_layers(struct node_tls *tls, const struct config_layers *layers, char why[TLS_WHY_SIZE])
+/* A broker's dynamic settings can only be corrected while it runs, so they must not keep it from starting. */
+enum err node_tls_load(struct node_tls *tls, const struct config_layers *layers, char why[TLS_WHY_SIZE])
 {
+    if (tls == NULL)
+        return ERR_OK;
     struct node_tls_renewal *renewal = node_tls_renewal_new(tls, layers);
     if (renewal == NULL) {
         snprintf(why, TLS_WHY_SIZE, "out of memory");
@@ -327,23 +471,28 @@ static enum err node_tls_load_layers(struct node_tls *tls, const struct config_l
     }
     node_tls_examine_all(renewal, io_fs(tls->io), io_mem(tls->io));
     enum err err = node_tls_first_problem(renewal, why);
-    for (int i = 0; err == ERR_OK && i < tls->listener_count; i++)
-        node_tls_use(tls, i, &renewal->candidates[i]);
+    if (err == ERR_OK)
+        node_tls_use_all(renewal);
     tls->is_loaded = err == ERR_OK;
     node_tls_renewal_free(renewal);
     return err;
 }
 
-/* A broker's dynamic settings can only be corrected while it runs, so they must not keep it from starting. */
-enum err node_tls_load(struct node_tls *tls, const struct config_layers *layers, char why[TLS_WHY_SIZE])
+enum err node_tls_catch_up(struct node_tls *tls, const struct config_layers *layers)
 {
-    char static_why[TLS_WHY_SIZE];
-    enum err err = tls == NULL ? ERR_OK : node_tls_load_layers(tls, layers, why);
-    if (err != ERR_TLS || layers->broker == NULL || layers->broker->count == 0 ||
-        node_tls_load_layers(tls, &(struct config_layers){.node = layers->node}, static_why) != ERR_OK)
-        return err;
-    DIAG(tls->io, DIAG_ERROR, "the dynamic TLS settings do not work; those of the configuration file are used",
-         "reason=\"%s\"", why);
+    if (tls == NULL)
+        return ERR_OK;
+    struct node_tls_renewal *renewal = node_tls_renewal_new(tls, layers);
+    if (renewal == NULL)
+        return ERR_NO_MEMORY;
+    bool differs = false;
+    for (int i = 0; i < tls->listener_count; i++)
+        differs |= renewal->candidates[i].admission_hash != tls->listeners[i].admission_hash;
+    if (differs) {
+        node_tls_examine_all(renewal, io_fs(tls->io), io_mem(tls->io));
+        node_tls_use_all(renewal);
+    }
+    node_tls_renewal_free(renewal);
     return ERR_OK;
 }
 
@@ -377,14 +526,7 @@ static void node_tls_reload_done(struct io_job *job)
 {
     struct node_tls_renewal *renewal = CONTAINER_OF(job, struct node_tls_renewal, job);
     struct node_tls *tls = renewal->tls;
-    for (int i = 0; i < tls->listener_count; i++) {
-        const struct node_tls_candidate *candidate = &renewal->candidates[i];
-        if (candidate->why[0] != '\0')
-            DIAG(tls->io, DIAG_ERROR, "TLS certificates were not reloaded; the current ones stay in use",
-                 "listener=%s reason=\"%s\"", tls->listeners[i].name, candidate->why);
-        else if (!candidate->is_unchanged)
-            node_tls_use(tls, i, candidate);
-    }
+    node_tls_use_all(renewal);
     node_tls_renewal_free(renewal);
     tls->job_count--;
     tls->is_reloading = false;

@@ -1,8 +1,11 @@
 /* net/broker/node_tls.h -- the TLS contexts of a node: a server for each TLS listener, and a client each for the
  * connections to brokers and to controllers.
  *
- *   a change of the broker's dynamic settings, or SIGHUP -> copy the settings -> job: read the stores, check them
+ *   a change of the broker's dynamic settings, or SIGHUP -> copy the settings -> job: read variables and stores
  *      -> replace the contexts of each listener whose settings or certificates have changed, or log why not
+ *
+ * Dynamic settings that do not work never admit more clients than they would have. At the start, and when they change
+ * who is admitted, the listener uses them with the key store of the file; if that fails too, it admits nobody.
  *
  * A node without TLS has no struct node_tls; every function accepts NULL for it.
  * Core: the control shard. Any shard may get a context and use it; its address does not change.
@@ -17,10 +20,14 @@
 struct node_tls;
 struct shard;
 
-/* The contexts exist from here on, but may be used only after node_tls_load. `config` outlives them. */
-enum err node_tls_open(struct shard *control, const struct broker_config *config, struct node_tls **tls) MUST_CHECK;
-/* Blocks. ERR_TLS: the node must not start. Dynamic settings that do not work are logged, and the file's are used. */
+/* The contexts exist from here on, but may be used only after node_tls_load. `config` outlives them, and so does
+ * `unresolved` (core/login/config_providers.h), which may be NULL. */
+enum err node_tls_open(struct shard *control, const struct broker_config *config,
+                       const struct config_settings *unresolved, struct node_tls **tls) MUST_CHECK;
+/* Blocks. ERR_TLS: the node must not start. Dynamic settings alone never cause that. */
 enum err node_tls_load(struct node_tls *tls, const struct config_layers *layers, char why[TLS_WHY_SIZE]) MUST_CHECK;
+/* Blocks. Applies the settings that a starting node has received since node_tls_load, before it admits clients. */
+enum err node_tls_catch_up(struct node_tls *tls, const struct config_layers *layers) MUST_CHECK;
 /* The same checks without a node. */
 enum err node_tls_check(struct io *io, const struct broker_config *config, const struct config_layers *layers,
                         char why[TLS_WHY_SIZE]) MUST_CHECK;
@@ -40,7 +47,8 @@ void node_tls_apply(struct node_tls *tls);  /* a new image: reloads if it change
 /* Whether a reload with other settings would succeed. The layers are copied, and done() runs later. */
 struct node_tls_trial {
     void (*done)(struct node_tls_trial *trial);
-    char why[TLS_WHY_SIZE]; /* empty: it would */
+    const struct config_settings *changed; /* only the listeners that these concern are tried */
+    char why[TLS_WHY_SIZE];                /* empty: it would */
 };
 enum err node_tls_try(struct node_tls *tls, const struct config_layers *layers,
                       struct node_tls_trial *trial) MUST_CHECK;

@@ -1,8 +1,10 @@
 #include "net/sasl/authenticator.h"
 
 #include "core/config/listener_keys.h"
+#include "core/login/config_providers.h"
 #include "core/sasl/kerberos_rules.h"
 #include "core/sasl/plain.h"
+#include "core/wire/text.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -20,7 +22,9 @@ static const char authenticator_handler_key[] = "sasl.server.callback.handler.cl
 
 /* What the loading of one mechanism of one listener has at hand. */
 struct listener_load {
-    struct authenticator *authenticator;
+    struct authenticator *authenticator; /* NULL: the settings are only tried, and nothing is logged */
+    const struct config_resolved *resolved;
+    bool skips_failures;
     struct sasl_listener *listener;
     struct sasl_settings *settings;
     const struct jaas_module *module; /* may be NULL */
@@ -39,12 +43,13 @@ bool sasl_listener_enables(const struct sasl_listener *listener, enum sasl_mecha
 static void authenticator_load_plain(const struct listener_load *load)
 {
     sasl_settings_class(load->settings, authenticator_handler_key, "PlainServerCallbackHandler");
-    load->listener->plain_users = load->module;
     if (!plain_has_users(load->module))
         sasl_settings_fail(load->settings, authenticator_jaas_key,
                            "PLAIN is enabled, but has no users; set this key, with exactly this prefix, to "
                            "org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME='PASSWORD'; or "
                            "name a login file in ringmain.sasl.jaas.file");
+    if (sasl_settings_are_valid(load->settings))
+        load->listener->plain_users = load->module;
 }
 
 static void authenticator_load_scram(const struct listener_load *load)
@@ -63,9 +68,10 @@ static void authenticator_load_unsecured(const struct listener_load *load)
                             .subject_claim = subject != NULL ? subject : "sub",
                             .scope_claim = scope != NULL ? scope : "scope",
                             .clock_skew_ms = skew != NULL ? (int32_t)strtol(skew, NULL, 10) : 0};
-    DIAG(load->authenticator->verifier.io, DIAG_WARN,
-         "OAUTHBEARER accepts unsigned tokens, so anybody can log in as any user", "listener=%s key=%s",
-         load->settings->listener, authenticator_handler_key);
+    if (load->authenticator != NULL)
+        DIAG(load->authenticator->verifier.io, DIAG_WARN,
+             "OAUTHBEARER accepts unsigned tokens, so anybody can log in as any user", "listener=%s key=%s",
+             load->settings->listener, authenticator_handler_key);
 }
 
 static void authenticator_load_oauthbearer(const struct listener_load *load)
@@ -101,9 +107,15 @@ static void authenticator_load_oauthbearer(const struct listener_load *load)
     struct key_source *source = ARENA_NEW(settings->arena, struct key_source);
     if (!sasl_settings_are_valid(settings))
         return;
-    load->listener->key_source = source;
-    if (key_source_load(source, settings, load->module, &load->authenticator->verifier) && policy->issuer == NULL &&
-        policy->audiences == NULL)
+    struct authenticator *authenticator = load->authenticator;
+    if (!key_source_load(source, settings, load->module, authenticator != NULL ? &authenticator->verifier : NULL) ||
+        authenticator == NULL) {
+        key_source_fini(source);
+        return;
+    }
+    source->next = authenticator->_key_sources;
+    load->listener->key_source = authenticator->_key_sources = source;
+    if (policy->issuer == NULL && policy->audiences == NULL)
         DIAG(load->authenticator->verifier.io, DIAG_WARN,
              "neither sasl.oauthbearer.expected.issuer nor sasl.oauthbearer.expected.audience is set", "listener=%s",
              settings->listener);
@@ -138,6 +150,33 @@ static void authenticator_load_kerberos(const struct listener_load *load)
 
 /* ---- the listeners ----------------------------------------------------------------------------------------------- */
 
+/* False: the failure has been logged and is to be skipped. */
+static bool authenticator_keeps(const struct listener_load *load)
+{
+    struct sasl_settings *settings = load->settings;
+    char shown[SASL_WHY_SIZE];
+    if (settings->err != ERR_INVALID || !load->skips_failures)
+        return true;
+    DIAG(load->authenticator->verifier.io, DIAG_ERROR,
+         "a dynamic SASL setting does not work, and the logins that depend on it are refused",
+         "listener=%s reason=\"%s\"", settings->listener,
+         text_quotable(slice_from_string(settings->why), shown, sizeof shown));
+    settings->err = ERR_OK;
+    return false;
+}
+
+/* A variable without a value is a better reason than what became of its text. */
+static bool authenticator_has_values(const struct listener_load *load, const char *key)
+{
+    struct sasl_settings *settings = load->settings;
+    const struct config_setting *setting =
+        config_listener_setting(settings->layers, settings->listener, settings->mechanism, key);
+    const char *problem = setting == NULL || setting->line != CONFIG_LINE_DYNAMIC
+                              ? NULL
+                              : config_resolved_problem(load->resolved, setting->name);
+    return problem == NULL || sasl_settings_fail(settings, key, "%s", problem + strlen(setting->name) + strlen(": "));
+}
+
 static void authenticator_load_mechanism(struct listener_load *load, enum sasl_mechanism mechanism)
 {
     static void (*const loaders[SASL_MECHANISM_COUNT])(const struct listener_load *load) = {
@@ -147,11 +186,13 @@ static void authenticator_load_mechanism(struct listener_load *load, enum sasl_m
     };
     struct sasl_listener *listener = load->listener;
     load->settings->mechanism = sasl_mechanism_name(mechanism);
-    listener->mechanisms[listener->mechanism_count++] = mechanism;
     int64_t max_ms = sasl_settings_number(load->settings, "connections.max.reauth.ms", 0);
     listener->session_max_ms[mechanism] = max_ms < 0 ? 0 : max_ms > SASL_SESSION_MAX_MS ? SASL_SESSION_MAX_MS : max_ms;
-    if (sasl_settings_module(load->settings, mechanism, &load->module))
+    if (authenticator_has_values(load, authenticator_jaas_key) &&
+        sasl_settings_module(load->settings, mechanism, &load->module))
         loaders[mechanism](load);
+    if (authenticator_keeps(load))
+        listener->mechanisms[listener->mechanism_count++] = mechanism;
     load->settings->mechanism = NULL;
 }
 
@@ -174,13 +215,14 @@ static void authenticator_load_listener(struct listener_load *load)
                                SLICE_ARG(name));
         else if (!sasl_listener_enables(listener, mechanism))
             authenticator_load_mechanism(load, mechanism);
+        authenticator_keeps(load);
     }
     if (listener->mechanism_count == 0)
         sasl_settings_fail(settings, authenticator_mechanisms_key, "the listener %s uses SASL, but has no mechanism",
                            settings->listener);
     const struct config_setting *stray =
         config_listener_setting(settings->layers, settings->listener, NULL, authenticator_jaas_key);
-    if (stray != NULL)
+    if (stray != NULL && load->authenticator != NULL)
         DIAG(load->authenticator->verifier.io, DIAG_WARN,
              "as in Kafka, sasl.jaas.config has no effect without the prefix listener.name.<listener>.<mechanism>.",
              "key=%s listener=%s", stray->name, settings->listener);
@@ -209,29 +251,91 @@ static void authenticator_check_inter_broker(const struct sasl_listener *listene
                            name != NULL ? name : "");
 }
 
-static enum err authenticator_load(struct authenticator *authenticator, const struct broker_config *config,
-                                   struct sasl_settings *settings)
+static enum err authenticator_load_index(struct listener_load *load, const struct broker_config *config, int index)
 {
-    static const char delay_key[] = "connection.failed.authentication.delay.ms";
-    if (config->connections_max_idle_ms >= 0 &&
-        config->connection_failed_authentication_delay_ms >= config->connections_max_idle_ms)
-        sasl_settings_fail(settings, delay_key, "the value must be less than connections.max.idle.ms");
-    authenticator->listeners = ARENA_ARRAY(settings->arena, struct sasl_listener, (size_t)config->listener_count);
-    for (int i = 0; i < config->listener_count && sasl_settings_are_valid(settings); i++) {
-        const struct config_listener *listener = &config->listeners_parsed[i];
-        authenticator->listener_count++;
-        settings->listener = arena_string(settings->arena, listener->name, strlen(listener->name));
-        if (config_security_uses_sasl(listener->security) && sasl_settings_are_valid(settings))
-            authenticator_load_listener(&(struct listener_load){
-                .authenticator = authenticator, .listener = &authenticator->listeners[i], .settings = settings});
-        if (i == config->inter_broker_listener && config->names_others && sasl_settings_are_valid(settings))
-            authenticator_check_inter_broker(&authenticator->listeners[i], settings);
-    }
+    struct sasl_settings *settings = load->settings;
+    settings->listener = config->listeners_parsed[index].name;
+    authenticator_load_listener(load);
+    if (index == config->inter_broker_listener && config->names_others && sasl_settings_are_valid(settings))
+        authenticator_check_inter_broker(load->listener, settings);
+    authenticator_keeps(load);
     return sasl_settings_are_valid(settings) ? ERR_OK : settings->err;
 }
 
+/* The arena and `why` of `like` are used. */
+static bool authenticator_works(const struct broker_config *config, int index, const struct config_resolved *resolved,
+                                const struct sasl_settings *like)
+{
+    struct sasl_settings settings = {
+        .layers = &resolved->layers, .fs = like->fs, .arena = like->arena, .why = like->why};
+    struct listener_load load = {.resolved = resolved, .listener = &(struct sasl_listener){0}, .settings = &settings};
+    return authenticator_load_index(&load, config, index) == ERR_OK;
+}
+
+static uint64_t authenticator_hash(const struct broker_config *config, const struct config_layers *layers)
+{
+    uint64_t sum = 0;
+    for (int i = 0; i < config->listener_count; i++)
+        sum += config_listener_hash(layers->broker, config->listeners_parsed[i].name, "sasl.");
+    return sum;
+}
+
+/* Committed settings must never stop a node, so failures are skipped unless the file alone fails too. */
+static enum err authenticator_load(struct authenticator *authenticator, const struct config_layers *layers,
+                                   char why[SASL_WHY_SIZE])
+{
+    static const char delay_key[] = "connection.failed.authentication.delay.ms";
+    const struct broker_config *config = authenticator->_config;
+    const struct config_resolved file = {.layers.node = layers->node};
+    struct config_resolved resolved;
+    struct sasl_settings settings = {.layers = &resolved.layers,
+                                     .fs = io_fs(authenticator->verifier.io),
+                                     .arena = &authenticator->_arena,
+                                     .why = why};
+    struct sasl_listener *listeners = ARENA_ARRAY(settings.arena, struct sasl_listener, (size_t)config->listener_count);
+    if (config_providers_resolve_layers(settings.fs, settings.arena, authenticator->_unresolved, layers, &resolved) !=
+        ERR_OK)
+        return ERR_NO_MEMORY;
+    if (config->connections_max_idle_ms >= 0 &&
+        config->connection_failed_authentication_delay_ms >= config->connections_max_idle_ms)
+        sasl_settings_fail(&settings, delay_key, "the value must be less than connections.max.idle.ms");
+    for (int i = 0; i < config->listener_count && sasl_settings_are_valid(&settings); i++) {
+        if (!config_security_uses_sasl(config->listeners_parsed[i].security))
+            continue;
+        struct listener_load load = {authenticator, &resolved, .listener = &listeners[i], .settings = &settings};
+        load.skips_failures = authenticator->listeners != NULL ||
+                              (config_listener_hash(layers->broker, config->listeners_parsed[i].name, "sasl.") != 0 &&
+                               authenticator_works(config, i, &file, &settings));
+        settings.err = authenticator_load_index(&load, config, i);
+    }
+    if (!sasl_settings_are_valid(&settings))
+        return settings.err;
+    authenticator->listeners = listeners;
+    authenticator->_dynamic_hash = authenticator_hash(config, layers);
+    return ERR_OK;
+}
+
+bool authenticator_try(const struct authenticator *authenticator, const struct config_layers *layers,
+                       const struct config_settings *changed, struct fs *fs, struct mem *mem, char why[SASL_WHY_SIZE])
+{
+    const struct broker_config *config = authenticator->_config;
+    struct config_resolved resolved;
+    struct arena arena;
+    arena_init(&arena, mem, AUTHENTICATOR_BYTES_MAX);
+    snprintf(why, SASL_WHY_SIZE, "%s", err_text(ERR_NO_MEMORY));
+    bool works = config_providers_resolve_layers(fs, &arena, authenticator->_unresolved, layers, &resolved) == ERR_OK;
+    for (int i = 0; works && i < config->listener_count; i++)
+        if (config_security_uses_sasl(config->listeners_parsed[i].security) &&
+            config_concerns_listener(changed, config->listeners_parsed[i].name))
+            works = authenticator_works(config, i, &resolved,
+                                        &(struct sasl_settings){.fs = fs, .arena = &arena, .why = why});
+    arena_fini(&arena);
+    return works;
+}
+
 enum err authenticator_open(struct io *control, const struct broker_config *config, const struct config_layers *layers,
-                            const char *cluster_id, struct authenticator **result, char why[SASL_WHY_SIZE])
+                            const struct config_settings *unresolved, const char *cluster_id,
+                            struct authenticator **result, char why[SASL_WHY_SIZE])
 {
     bool is_needed = false;
     *result = NULL;
@@ -245,10 +349,10 @@ enum err authenticator_open(struct io *control, const struct broker_config *conf
         return ERR_NO_MEMORY;
     arena_init(&authenticator->_arena, io_mem(control), AUTHENTICATOR_BYTES_MAX);
     verifier_init(&authenticator->verifier, control);
-    struct sasl_settings settings = {
-        .layers = layers, .fs = io_fs(control), .arena = &authenticator->_arena, .why = why};
+    authenticator->_config = config;
+    authenticator->_unresolved = unresolved;
     enum err err = authenticator_load_secrets(authenticator, config, cluster_id)
-                       ? authenticator_load(authenticator, config, &settings)
+                       ? authenticator_load(authenticator, layers, why)
                        : ERR_NO_MEMORY;
     if (err == ERR_OK)
         *result = authenticator;
@@ -259,34 +363,46 @@ enum err authenticator_open(struct io *control, const struct broker_config *conf
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
-static int authenticator_count(const struct authenticator *authenticator)
+static struct key_source *authenticator_key_sources(const struct authenticator *authenticator)
 {
-    return authenticator == NULL ? 0 : authenticator->listener_count;
+    return authenticator == NULL ? NULL : authenticator->_key_sources;
 }
 
 enum err authenticator_start(struct authenticator *authenticator, struct metrics *metrics)
 {
     enum err err = ERR_OK;
-    for (int i = 0; i < authenticator_count(authenticator) && err == ERR_OK; i++)
-        if (authenticator->listeners[i].key_source != NULL)
-            err = key_source_start(authenticator->listeners[i].key_source, metrics);
+    if (authenticator == NULL)
+        return ERR_OK;
+    for (struct key_source *source = authenticator->_key_sources;
+         source != authenticator->_started_key_sources && err == ERR_OK; source = source->next)
+        err = key_source_start(source, metrics);
+    authenticator->_started_key_sources = authenticator->_key_sources;
     return err;
+}
+
+/* The previous listeners stay in the arena, and their key sources run on, for the logins that are in progress. */
+enum err authenticator_catch_up(struct authenticator *authenticator, const struct config_layers *layers,
+                                struct metrics *metrics)
+{
+    char why[SASL_WHY_SIZE];
+    if (authenticator == NULL || authenticator_hash(authenticator->_config, layers) == authenticator->_dynamic_hash)
+        return ERR_OK;
+    enum err err = authenticator_load(authenticator, layers, why);
+    return err == ERR_OK ? authenticator_start(authenticator, metrics) : err;
 }
 
 void authenticator_stop(struct authenticator *authenticator)
 {
     if (authenticator != NULL)
         verifier_stop(&authenticator->verifier);
-    for (int i = 0; i < authenticator_count(authenticator); i++)
-        if (authenticator->listeners[i].key_source != NULL)
-            key_source_stop(authenticator->listeners[i].key_source);
+    for (struct key_source *source = authenticator_key_sources(authenticator); source != NULL; source = source->next)
+        key_source_stop(source);
 }
 
 bool authenticator_is_idle(const struct authenticator *authenticator)
 {
-    for (int i = 0; i < authenticator_count(authenticator); i++)
-        if (authenticator->listeners[i].key_source != NULL &&
-            !key_source_is_idle(authenticator->listeners[i].key_source))
+    for (struct key_source *source = authenticator_key_sources(authenticator); source != NULL; source = source->next)
+        if (!key_source_is_idle(source))
             return false;
     return authenticator == NULL || verifier_is_idle(&authenticator->verifier);
 }
@@ -295,9 +411,8 @@ void authenticator_close(struct authenticator *authenticator)
 {
     if (authenticator == NULL)
         return;
-    for (int i = 0; i < authenticator->listener_count; i++)
-        if (authenticator->listeners[i].key_source != NULL)
-            key_source_fini(authenticator->listeners[i].key_source);
+    for (struct key_source *source = authenticator->_key_sources; source != NULL; source = source->next)
+        key_source_fini(source);
     struct mem *mem = authenticator->_arena.mem;
     arena_fini(&authenticator->_arena);
     MEM_DELETE(mem, authenticator);

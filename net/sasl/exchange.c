@@ -7,13 +7,16 @@
 struct sasl_exchange *sasl_exchange_new(struct io *io, struct authenticator *authenticator, int listener,
                                         enum sasl_mechanism mechanism)
 {
+    const struct sasl_listener *settings = &authenticator->listeners[listener];
+    if (!sasl_listener_enables(settings, mechanism)) /* since authenticator_catch_up */
+        return NULL;
     struct sasl_exchange *exchange = MEM_NEW(io_mem(io), struct sasl_exchange);
     if (exchange == NULL)
         return NULL;
     exchange->mechanism = mechanism;
     exchange->_io = io;
     exchange->_authenticator = authenticator;
-    exchange->_listener = &authenticator->listeners[listener];
+    exchange->_listener = settings;
     return exchange;
 }
 

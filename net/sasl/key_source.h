@@ -19,6 +19,7 @@ struct key_source {
     /* Only inside a task of the verifier: */
     const struct jwks *keys; /* NULL: no fetch has succeeded yet */
 
+    struct key_source *next; /* in the authenticator's list */
     const char *_listener;
     struct sasl_endpoint _endpoint;
     int64_t _refresh_ms, _first_backoff_ms, _backoff_max_ms, _backoff_ms;

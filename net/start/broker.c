@@ -5,7 +5,6 @@
 #include "core/coordinator/txns.h"
 #include "core/dirs/places.h"
 #include "core/s3/from_config.h"
-#include "core/wire/text.h"
 #include "io/reactor/diag.h"
 #include "net/handlers/api.h"
 #include "net/handlers/pipeline.h"
@@ -45,8 +44,23 @@ static void registered(struct metadata_change *change)
     boot_ready(boot);
 }
 
+/* The metadata that a node of a cluster starts with may be old, or missing after a disk was replaced. */
+static enum err boot_catch_up_security(struct boot *boot)
+{
+    struct broker *broker = &boot->broker;
+    const struct config_layers *layers = &metadata_latest(boot->control.metadata)->layers;
+    enum err err = node_tls_catch_up(broker->tls, layers);
+    return err == ERR_OK ? authenticator_catch_up(broker->authenticator, layers, &broker_control(broker)->metrics)
+                         : err;
+}
+
 void boot_ready(struct boot *boot)
 {
+    enum err err = boot->stop_wanted ? ERR_OK : boot_catch_up_security(boot);
+    if (err != ERR_OK) {
+        boot_fail(boot, "the dynamic TLS and SASL settings cannot be applied", err);
+        return;
+    }
     boot->stage = BOOT_READY;
     log_dirs_set_epoch(boot->broker.dirs, boot->control.member.lifecycle.epoch);
     if (boot->stop_wanted) {
@@ -565,26 +579,6 @@ static void free_boot(struct boot *boot, struct mem *mem)
     MEM_DELETE(mem, boot);
 }
 
-/* Dynamic SASL settings take effect at a start. Committed settings must never stop a node, so if they are not valid
- * the file's are used. */
-static enum err open_authenticator(struct boot *boot, char why[512])
-{
-    struct broker *broker = &boot->broker;
-    struct io *io = boot_io(boot);
-    const struct config_layers *layers = &metadata_latest(boot->control.metadata)->layers;
-    char first_why[512], shown[512];
-    enum err err = authenticator_open(io, boot->config, layers, broker->cluster_id, &broker->authenticator, why);
-    if (err != ERR_AUTHENTICATION || layers->broker == NULL)
-        return err;
-    memcpy(first_why, why, sizeof first_why);
-    err = authenticator_open(io, boot->config, &(struct config_layers){.node = layers->node}, broker->cluster_id,
-                             &broker->authenticator, why);
-    if (err == ERR_OK)
-        DIAG(io, DIAG_WARN, "the dynamic SASL settings are not valid, so those of the file are used", "reason=\"%s\"",
-             text_quotable(slice_from_string(first_why), shown, sizeof shown));
-    return err;
-}
-
 static bool has_tiering(const struct broker_config *config)
 {
     return config->remote_log_storage_system_enable && config->is_broker;
@@ -607,7 +601,7 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
 {
     struct broker *broker = &boot->broker;
     struct io *io = boot_io(boot);
-    enum err err = node_tls_open(broker_control(broker), boot->config, &broker->tls);
+    enum err err = node_tls_open(broker_control(broker), boot->config, options->unresolved, &broker->tls);
     if (err == ERR_OK)
         err = link_security_open(broker, boot->config, options->settings, &boot->secrets, why);
     if (err == ERR_OK)
@@ -627,7 +621,8 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
     if (err == ERR_OK) /* only now, because dynamic settings may have replaced the stores of the file */
         err = node_tls_load(broker->tls, &metadata_latest(boot->control.metadata)->layers, why);
     if (err == ERR_OK)
-        err = open_authenticator(boot, why);
+        err = authenticator_open(io, boot->config, &metadata_latest(boot->control.metadata)->layers,
+                                 options->unresolved, broker->cluster_id, &broker->authenticator, why);
     if (err == ERR_OK)
         err = admit_dirs(boot, io, why);
     if (err == ERR_OK)

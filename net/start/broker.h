@@ -26,6 +26,7 @@ struct broker_options {
     struct io *const *ios; /* data shards, then the control shard */
     int count;
     const struct config_settings *settings; /* outlive the broker, as config does */
+    const struct config_settings *unresolved; /* the same before the config providers were applied; may be NULL */
     const struct broker_config *config;
     const char *own_name; /* told to clients of listeners that have no host; outlives the broker. NULL: localhost */
     int64_t descriptors;  /* that the process may have open; 0: not known */

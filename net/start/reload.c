@@ -1,5 +1,7 @@
 #include "net/start/reload.h"
 
+#include "core/config/listener_keys.h"
+
 #include <stdio.h>
 
 #define RELOAD_LEVEL_KEY "ringmain.log.level"
@@ -17,12 +19,16 @@ static void reload_note_change(struct reload *reload, const char *name)
         memcpy(reload->_changed_keys + sizeof reload->_changed_keys - 4, "...", 4);
 }
 
-static void reload_compare(struct reload *reload, const struct config_settings *settings)
+/* The variables in TLS settings are resolved again by node_tls_reload, so only their text counts. */
+static void reload_compare(struct reload *reload, const struct config_settings *settings,
+                           const struct config_settings *unresolved)
 {
     for (int i = 0; i < settings->count; i++) {
-        const char *before = config_setting(&reload->started_with, settings->items[i].name);
-        if (before == NULL || strcmp(before, settings->items[i].value) != 0)
-            reload_note_change(reload, settings->items[i].name);
+        const char *name = settings->items[i].name;
+        bool is_tls = config_key_begins(name, "ssl.");
+        const char *before = config_setting(is_tls ? &reload->unresolved : &reload->started_with, name);
+        if (before == NULL || strcmp(before, is_tls ? config_setting(unresolved, name) : settings->items[i].value) != 0)
+            reload_note_change(reload, name);
     }
     for (int i = 0; i < reload->started_with.count; i++)
         if (config_setting(settings, reload->started_with.items[i].name) == NULL)
@@ -41,18 +47,20 @@ static bool reload_parse_level(const struct config_settings *settings, struct ar
 static void reload_read(struct io_job *job, struct fs *fs)
 {
     struct reload *reload = CONTAINER_OF(job, struct reload, _job);
-    struct config_settings settings = {0};
+    struct config_settings settings = {0}, unresolved = {0};
+    struct settings_source source = *reload->source;
     struct config_problems problems = {0};
     struct arena arena;
     arena_init(&arena, io_job_mem(job), RELOAD_ARENA_BYTES);
+    source.unresolved = &unresolved;
     reload->_error = NULL;
     reload->_changed_keys[0] = '\0';
-    if (settings_read(fs, reload->source, &arena, &settings, &problems) != ERR_OK || problems.error_count > 0)
+    if (settings_read(fs, &source, &arena, &settings, &problems) != ERR_OK || problems.error_count > 0)
         reload->_error = "it cannot be read; `ringmain start --check FILE` shows why";
     else if (!reload_parse_level(&settings, &arena, &reload->_level))
         reload->_error = RELOAD_LEVEL_KEY " must be debug, info, warn or error";
     else
-        reload_compare(reload, &settings);
+        reload_compare(reload, &settings, &unresolved);
     arena_fini(&arena);
 }
 

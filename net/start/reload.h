@@ -24,6 +24,7 @@ struct reload_call {
 struct reload {
     const struct settings_source *source;
     struct config_settings started_with; /* settings_read of the source at the start */
+    struct config_settings unresolved;   /* the same before the config providers were applied */
     struct io *_io;
     struct io_job _job;
     struct io_scatter _scatter;

@@ -120,7 +120,7 @@ static int check_security(const struct process *process, struct io *io)
     struct authenticator *authenticator = NULL;
     enum err err = node_tls_check(io, process->config, &layers, why);
     if (err == ERR_OK)
-        err = authenticator_open(io, process->config, &layers, "", &authenticator, why);
+        err = authenticator_open(io, process->config, &layers, NULL, "", &authenticator, why);
     authenticator_close(authenticator);
     if (err != ERR_OK)
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
@@ -329,6 +329,7 @@ static int run(struct process *process)
     struct broker_options options = {.ios = ios,
                                      .count = shards,
                                      .settings = &process->settings,
+                                     .unresolved = &process->reload.unresolved,
                                      .config = process->config,
                                      .own_name = process->own_name,
                                      .descriptors = machine_descriptors(),
@@ -399,6 +400,7 @@ static int read_configuration(struct process *process, int argc, char **argv)
 {
     process->source = (struct settings_source){.overrides = ARENA_ARRAY(&process->arena, const char *, (size_t)argc),
                                                .as_written = &process->reload.started_with,
+                                               .unresolved = &process->reload.unresolved,
                                                .bootstrap = &process->bootstrap};
     process->reload.source = &process->source;
     if (process->source.overrides == NULL)

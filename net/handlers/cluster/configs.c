@@ -2,7 +2,7 @@
  * every shard with the next image. The rules are core/controller's. */
 #include "core/config/cordons.h"
 #include "net/handlers/api.h"
-#include "net/handlers/cluster/tls_change.h"
+#include "net/handlers/cluster/security_change.h"
 #include "net/broker/shard.h"
 
 #include <stdio.h>
@@ -54,7 +54,7 @@ void handle_alter_configs(struct request *request)
     static const struct controller_api api = {.decide = alter_configs_decide,
                                              .refuse = alter_configs_refuse,
                                              .is_misplaced = alter_configs_is_misplaced};
-    tls_change_handle(request, &api);
+    security_change_handle(request, &api);
 }
 
 /* The controller cannot check cordoned.log.dirs against this broker's directories, so an invalid value is not
@@ -105,5 +105,5 @@ void handle_incremental_alter_configs(struct request *request)
     static const struct controller_api api = {.decide = incremental_alter_decide,
                                              .refuse = incremental_alter_refuse,
                                              .is_misplaced = incremental_alter_is_misplaced};
-    tls_change_handle(request, &api);
+    security_change_handle(request, &api);
 }

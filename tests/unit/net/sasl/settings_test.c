@@ -87,8 +87,76 @@ static void a_dynamic_setting_counts_from_the_next_start_and_cannot_prevent_it(v
     assert_int_equal(log_in(ALICE), KAFKA_ERROR_SASL_AUTHENTICATION_FAILED);
     set_dynamically(PLAIN_KEY, "s3cret");
     restart(LIST(PLAIN, PLAIN_USERS));
-    assert_non_null(strstr(log_text, "the dynamic SASL settings are not valid"));
+    assert_non_null(strstr(log_text, "a dynamic SASL setting does not work"));
+    assert_int_equal(log_in(ALICE), KAFKA_ERROR_UNSUPPORTED_SASL_MECHANISM);
+}
+
+static void a_misspelled_dynamic_mechanism_does_not_bring_back_the_users_of_the_file(void **state)
+{
+    set_dynamically(PLAIN_KEY, PLAIN_MODULE "user_carol=\"carol-s3cret\";");
+    set_dynamically("sasl.enabled.mechanisms", "SCRAM-SHA512,PLAIN");
+    restart(LIST(PLAIN, PLAIN_USERS));
+    assert_int_equal(log_in(with_password("PLAIN", "carol", "carol-s3cret")), 0);
+    assert_int_equal(log_in(ALICE), KAFKA_ERROR_SASL_AUTHENTICATION_FAILED);
+}
+
+enum { SET = 0, APPEND = 2 };
+
+/* The error message; empty if the change is accepted. */
+static const char *alter(const char *name, int8_t operation, const char *value)
+{
+    struct incremental_alter_configs_request_alterable_config config = {
+        .name = slice_from_string(name), .config_operation = operation, .value = slice_from_string(value)};
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER,
+        .resource_name = SLICE_LITERAL("1"),
+        .configs = {.items = &config, .count = 1}};
+    struct incremental_alter_configs_response response;
     assert_int_equal(log_in(ALICE), 0);
+    send_request(API_INCREMENTAL_ALTER_CONFIGS, 0,
+                 &(struct incremental_alter_configs_request){.resources = {.items = &resource, .count = 1}});
+    assert_true(receive_response(API_INCREMENTAL_ALTER_CONFIGS, 0, &response));
+    struct slice message = response.responses.items[0].error_message;
+    return arena_string(&handler.arena, message.data, message.length);
+}
+
+static void a_dynamic_setting_that_does_not_work_is_refused(void **state)
+{
+    static const char users[] = PLAIN_MODULE "user_a=s3cret;";
+    restart(LIST(PLAIN, PLAIN_USERS));
+    assert_refusal(alter("sasl.enabled.mechanisms", SET, "PLAIN,SCRAM-SHA512"), "'SCRAM-SHA512' is not one of");
+    assert_refusal(alter("sasl.enabled.mechanisms", APPEND, "SCRAM-SHA512"), "'SCRAM-SHA512' is not one of");
+    assert_refusal(alter(PLAIN_KEY, SET, PLAIN_MODULE "user_a=\"s3cret;"), "a quotation mark is not closed");
+    assert_refusal(alter(PLAIN_KEY, SET, PLAIN_MODULE "user_a=\"${file:/a:b}\";"), "variable has no value");
+    assert_refusal(alter("listener.name.secure.plian.sasl.jaas.config", SET, users), "has no effect");
+    assert_refusal(alter("listener.name.secure.plain.sasl.jass.config", SET, users), "did you mean " PLAIN_KEY);
+    assert_string_equal(alter("sasl.enabled.mechanisms", APPEND, "SCRAM-SHA-512"), "");
+}
+
+static void a_variable_in_a_dynamic_setting_is_resolved_or_admits_nobody(void **state)
+{
+    restart(LIST(PLAIN, PLAIN_USERS));
+    write_file("/secrets", "carol=carol-s3cret\n");
+    assert_string_equal(alter("config.providers", SET, "file"), "");
+    assert_string_equal(
+        alter("config.providers.file.class", SET, "org.apache.kafka.common.config.provider.FileConfigProvider"), "");
+    assert_string_equal(alter(PLAIN_KEY, SET, PLAIN_MODULE "user_carol=\"${file:/secrets:carol}\";"), "");
+    restart(LIST(PLAIN, PLAIN_USERS));
+    assert_int_equal(log_in(with_password("PLAIN", "carol", "carol-s3cret")), 0);
+    write_file("/secrets", "");
+    restart(LIST(PLAIN, PLAIN_USERS));
+    assert_non_null(strstr(log_text, "the file has no such key"));
+    assert_int_not_equal(log_in(with_password("PLAIN", "carol", "${file:/secrets:carol}")), 0);
+    assert_int_not_equal(log_in(ALICE), 0);
+}
+
+static void plain_accepts_what_java_reads_from_a_utf8_file(void **state)
+{
+    restart(LIST(PLAIN, PLAIN_KEY "=" PLAIN_MODULE "user_j\u00fc=\"p\u00e4ss\u20ac\";"));
+    assert_int_equal(log_in(with_password("PLAIN", "j\u00fc", "p\u00e4ss\u20ac")), 0);
+    assert_int_equal(log_in(with_password("PLAIN", "j\u00c3\u00bc", "p\u00c3\u00a4ss\u00e2\xc2\x82\u00ac")), 0);
+    assert_int_not_equal(log_in(with_password("PLAIN", "j\u00c3\u00bc", "p\u00c3\u00a4ss")), 0);
+    assert_non_null(strstr(log_text, "user=\"j\u00fc\""));
 }
 
 /* The fixture checks every log line. The static value has the form that ringmain.initial.scram.users needs. */
@@ -164,6 +232,10 @@ int main(void)
         SASL_TEST(a_listener_that_cannot_be_protected_as_asked_does_not_start),
         SASL_TEST(the_login_file_gives_a_listener_its_own_section),
         SASL_TEST(a_dynamic_setting_counts_from_the_next_start_and_cannot_prevent_it),
+        SASL_TEST(a_misspelled_dynamic_mechanism_does_not_bring_back_the_users_of_the_file),
+        SASL_TEST(a_dynamic_setting_that_does_not_work_is_refused),
+        SASL_TEST(a_variable_in_a_dynamic_setting_is_resolved_or_admits_nobody),
+        SASL_TEST(plain_accepts_what_java_reads_from_a_utf8_file),
         SASL_TEST(no_password_key_is_shown_by_describe_configs_or_the_log),
         SASL_TEST(no_password_key_is_shown_by_a_problem_of_the_configuration),
         SASL_TEST(a_client_without_usable_credentials_is_told_the_key),
