@@ -37,6 +37,12 @@ struct remote_shard {
     int32_t position_count; /* 0: __remote_log_metadata has not been read yet */
     int64_t enabled_ns;     /* when tiering was last turned on for one of the shard's open replicas */
     int64_t handover_ns;    /* when the shard last became a leader, or gave up the work for a partition */
+    struct {                /* the last download that failed for a lasting reason, until that object is read again */
+        struct catalog_key partition;
+        int64_t start_offset, failed_ns;
+        enum err err; /* ERR_OK: there is none */
+        char key[OBJECT_KEY_SIZE];
+    } unreadable;
 };
 
 /* NULL while the shard knows nothing of that topic's partitions. */

@@ -6,6 +6,8 @@
 #include "core/remote_read/internal.h"
 #include "io/reactor/diag.h"
 
+#include <stdio.h>
+
 enum {
     RETRY_MS = 5000,            /* after that the item's memory goes to the next one in the queue */
     INLINE_BYTES = 256 << 10,   /* verified in less time than a job takes to start */
@@ -99,10 +101,29 @@ static void remote_download_count(const struct remote_item *item, enum metric me
     remote_log_count(segment->reader->context, partition, metric, 1);
 }
 
+/* For `ringmain tier status`. */
+static void remote_download_note(const struct remote_item *item, enum err err)
+{
+    const struct remote_segment *segment = item->segment;
+    struct partition_context *context = segment->reader->context;
+    struct remote_shard *remote = context->remote;
+    if (err == ERR_NOT_FOUND || err == ERR_CORRUPT || err == ERR_ACCESS) {
+        remote->unreadable.partition = (struct catalog_key){segment->topic_id, segment->partition};
+        remote->unreadable.start_offset = segment->extent.start_offset;
+        remote->unreadable.failed_ns = io_now_ns(context->io);
+        remote->unreadable.err = err;
+        snprintf(remote->unreadable.key, sizeof remote->unreadable.key, "%s", remote_download_key(item));
+    } else if (err == ERR_OK && remote->unreadable.err != ERR_OK &&
+               strcmp(remote->unreadable.key, remote_download_key(item)) == 0) {
+        remote->unreadable.err = ERR_OK;
+    }
+}
+
 static void remote_download_fail(struct remote_item *item, enum err err, const char *why)
 {
     struct partition_context *context = item->segment->reader->context;
     remote_download_count(item, METRIC_REMOTE_FETCH_ERRORS);
+    remote_download_note(item, err);
     DIAG(context->io, DIAG_WARN, "cannot read from remote storage", "key=\"%s\" position=%lld reason=\"%s\"",
          remote_download_key(item), (long long)item->span.stored.pos, why);
     remote_item_finish(item, err == ERR_NOT_FOUND || err == ERR_CORRUPT ? err : ERR_AGAIN);
@@ -237,6 +258,7 @@ static void remote_download_done(struct s3_request *request)
         remote_download_fail(item, request->err == ERR_LIMIT ? ERR_CORRUPT : request->err, request->why);
         return;
     }
+    remote_download_note(item, ERR_OK);
     remote_download_verify(item);
 }
 

@@ -2,7 +2,7 @@
 #include "core/catalog/record.h"
 #include "net/http/report.h"
 #include "replication/bucket/bucket.h"
-#include "replication/tiering/tiering.h"
+#include "replication/tiering/health.h"
 
 static void report_tier_partition(struct emit *emit, const char *topic, const struct metrics_partition *partition)
 {
@@ -41,11 +41,19 @@ static void report_tier_bad_records(struct emit *emit, const struct tiering *tie
     emit_array_end(emit);
 }
 
+static const char *report_tier_problem(const struct control *control)
+{
+    const char *problem = bucket_problem(control->bucket);
+    if (problem == NULL && health_deletions_fail(control->shard->broker->tiering))
+        problem = "remote segments cannot be deleted; see the broker's log, or run `ringmain tier test`";
+    return problem != NULL ? problem : bucket_check_finding(control->bucket);
+}
+
 void report_tier(struct report *report, const struct scrape_facts *facts)
 {
     struct control *control = report->monitor->control;
     emit_bool(&report->emit, "is_enabled", control->bucket != NULL);
-    emit_string(&report->emit, "problem", bucket_problem(control->bucket));
+    emit_string(&report->emit, "problem", report_tier_problem(control));
     report_tier_bad_records(&report->emit, control->shard->broker->tiering);
     emit_array(&report->emit, "partitions");
     for (int32_t i = 0; i < facts->reading->partition_count; i++) {

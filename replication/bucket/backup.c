@@ -6,6 +6,7 @@
 #include "core/coordinator/shares.h"
 #include "core/meta/builder.h"
 #include "core/metrics/metrics.h"
+#include "core/partition/remote_log.h"
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
@@ -270,6 +271,7 @@ static void backup_read_bounds_here(struct io_call *call)
         if (partition != NULL && partition->state == PARTITION_ONLINE) {
             bounds->start_offset = log_start_offset(partition->log);
             bounds->end_offset = partition->high_watermark;
+            bounds->uploaded_offset = remote_log_pending_offset(partition);
         }
     }
     io_call_release(call);

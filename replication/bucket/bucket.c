@@ -77,10 +77,20 @@ static void bucket_end_last_backup(struct bucket *bucket, const char *failure)
     leave->done(leave);
 }
 
+/* If it has failed, a restore only waits as it does after a crash. */
+static void bucket_last_heartbeat_done(struct s3_request *request)
+{
+    struct bucket *bucket = CONTAINER_OF(request, struct bucket, heartbeat.request);
+    if (bucket->last.leave != NULL)
+        bucket_end_last_backup(bucket, NULL);
+}
+
 static void bucket_end_last_round(struct bucket *bucket, enum err err, const char *why)
 {
     if (bucket->is_due || (err == ERR_OK && bucket->backup.is_incomplete))
         bucket_begin_round_in(bucket, bucket->is_due ? 0 : BUCKET_RETRY_FIRST_MS);
+    else if (err == ERR_OK && bucket->is_owner && bucket_heartbeat_stop(bucket, bucket_last_heartbeat_done) == ERR_OK)
+        bucket->last.is_over = true;
     else
         bucket_end_last_backup(bucket, err == ERR_OK || !bucket->is_owner ? NULL
                                        : why[0] != '\0'                   ? why
@@ -112,6 +122,7 @@ void bucket_accept(struct bucket *bucket)
 {
     bucket->claim.waiting_since_ns = 0;
     bucket_set_owner(bucket, TIERING_UNBLOCKED);
+    bucket_heartbeat_start(bucket);
     bucket_check_schedule(bucket);
     bucket_backup_start(bucket);
 }
@@ -290,6 +301,7 @@ void bucket_stop(struct bucket *bucket)
     bucket->is_stopping = true;
     io_timer_stop(bucket->node->io, &bucket->timer);
     io_timer_stop(bucket->node->io, &bucket->check.timer);
+    io_timer_stop(bucket->node->io, &bucket->heartbeat.timer);
     io_timer_stop(bucket->node->io, &bucket->claim.timer);
     io_timer_stop(bucket->node->io, &bucket->last.deadline);
     s3_close(bucket->client);

@@ -4,6 +4,7 @@
  *   claim.c    permits a claim only where the cluster's segments are, or else with the settings of most brokers
  *   location.c compares the brokers' buckets, prefixes and endpoints
  *   backup.c   then saves what a restore needs (core/objects/backup.h), every ringmain.tier.backup.interval.ms
+ *   heartbeat.c shows a restore that this broker is running, or has stopped cleanly
  *   check.c    lists the partitions that this broker leads and reports missing and unknown objects; it deletes nothing
  *
  * The owner object guards against mistakes. It is not a lock: a cluster notices a new owner only at its next backup.
@@ -42,6 +43,7 @@ void bucket_stop(struct bucket *bucket);                             /* does not
 bool bucket_is_stopped(const struct bucket *bucket);                 /* no call to a shard is running */
 void bucket_close(struct bucket *bucket);                            /* when it is stopped or never ran */
 const char *bucket_problem(const struct bucket *bucket);             /* why the bucket cannot be used; NULL: it can */
+const char *bucket_check_finding(const struct bucket *bucket);       /* of the last periodic check; NULL: none */
 /* Saves a last backup, while this broker still coordinates its groups, for at most ringmain.stop.timeout.ms. No backup
  * follows it. False: there is nothing to save, and done() will not run. */
 bool bucket_leave(struct bucket *bucket, struct bucket_leave *leave) MUST_CHECK;

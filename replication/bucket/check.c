@@ -38,7 +38,7 @@ void bucket_check_fini(struct bucket *bucket)
 static void check_begin(struct io_timer *timer)
 {
     struct bucket *bucket = CONTAINER_OF(timer, struct bucket, check.timer);
-    bucket->check.missing_count = bucket->check.unknown_count = 0;
+    bucket->check.missing_count = bucket->check.unknown_count = bucket->check.archived_count = 0;
     bucket->check.partition = -1;
     check_next_partition(bucket);
 }
@@ -216,8 +216,10 @@ static void check_list_done(struct s3_request *request)
     struct bucket_check *check = &bucket->check;
     const struct s3_page *page = &check->listing.page;
     bool is_read = request->err == ERR_OK;
-    for (int i = 0; is_read && i < page->count; i++)
+    for (int i = 0; is_read && i < page->count; i++) {
         is_read = check_add_object(bucket, page->entries[i].key);
+        check->archived_count += page->entries[i].is_archived;
+    }
     if (!is_read) {
         DIAG(bucket->node->io, DIAG_INFO, "the check of the bucket is postponed", "reason=\"%s\"",
              request->err != ERR_OK ? request->why : err_text(ERR_NO_MEMORY));
@@ -281,5 +283,19 @@ static void check_next_partition(struct bucket *bucket)
         DIAG(bucket->node->io, DIAG_WARN,
              "the bucket has objects that no remote segment uses; run `ringmain tier verify`", "count=%lld",
              (long long)check->unknown_count);
-    check_begin_in(bucket, bucket->image->config->ringmain_tier_check_interval_ms);
+    if (check->archived_count > 0)
+        DIAG(bucket->node->io, DIAG_ERROR, "objects of remote segments are archived; run `ringmain tier verify`",
+             "count=%lld", (long long)check->archived_count);
+    check->finding = check->missing_count > 0    ? "its last check found objects missing; run `ringmain tier verify`"
+                     : check->archived_count > 0 ? "its last check found objects archived; run `ringmain tier verify`"
+                                                 : NULL;
+    if (check->finding != NULL) /* so that a repair shows within an hour */
+        check_begin_soon(bucket);
+    else
+        check_begin_in(bucket, bucket->image->config->ringmain_tier_check_interval_ms);
+}
+
+const char *bucket_check_finding(const struct bucket *bucket)
+{
+    return bucket == NULL ? NULL : bucket->check.finding;
 }

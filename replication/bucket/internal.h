@@ -45,6 +45,13 @@ struct bucket_last_backup {
     bool is_over; /* no round begins any more */
 };
 
+struct bucket_heartbeat {
+    struct io_timer timer;
+    struct s3_request request;
+    char text[BACKUP_HEARTBEAT_BYTES];
+    bool has_stopped;
+};
+
 struct check_segment;
 
 struct bucket_check {
@@ -55,6 +62,8 @@ struct bucket_check {
     struct uuid topic_id;
     int32_t partition;
     int64_t missing_count, unknown_count; /* of all partitions so far */
+    int64_t archived_count;
+    const char *finding; /* of the last complete check; constant text; NULL: none */
 
     /* Of the partition: */
     bool is_comparable;
@@ -90,6 +99,7 @@ struct bucket {
     struct bucket_claim claim;
     struct bucket_backup backup;
     struct bucket_last_backup last;
+    struct bucket_heartbeat heartbeat;
     struct bucket_check check;
 };
 
@@ -107,8 +117,11 @@ void bucket_refuse_location(struct bucket *bucket, const char *finding);
 /* `own` is this broker's location. */
 bool bucket_location_is_minority(const struct image *image, const char *own);
 bool bucket_location_may_claim(const struct image *image, const char *own);
-void bucket_backup_start(struct bucket *bucket); /* ends the round */
-void bucket_backup_fini(struct bucket *bucket);  /* also forgets what has been written */
+void bucket_backup_start(struct bucket *bucket);    /* ends the round */
+void bucket_backup_fini(struct bucket *bucket);     /* also forgets what has been written */
+void bucket_heartbeat_start(struct bucket *bucket); /* it ends by itself when the cluster is no longer the owner */
+/* Writes the last one, which says that the broker has stopped. After an error, done() does not run. */
+enum err bucket_heartbeat_stop(struct bucket *bucket, void (*done)(struct s3_request *request)) MUST_CHECK;
 void bucket_check_schedule(struct bucket *bucket);
 void bucket_check_fini(struct bucket *bucket);
 

@@ -44,8 +44,9 @@ struct tiering {
     const struct image *image; /* NULL: none was applied yet */
     struct arena arena;        /* of the settings and the private keys */
     struct s3_settings settings;
-    struct tier_worker **workers; /* by data shard */
-    _Atomic(int) block;           /* enum tiering_block; the data shards read it */
+    struct tier_worker **workers;        /* by data shard */
+    _Atomic(int) block;                  /* enum tiering_block; the data shards read it */
+    _Atomic(int64_t) deletion_failed_ns; /* on any shard; 0: the last DELETE has succeeded */
     struct remote_fetch_quota fetch_quota;
     bool is_stopping;
     int stopping_workers;
@@ -194,6 +195,7 @@ struct tier_partition {
 
     /* retention.c and removal.c */
     int64_t next_expiry_ns;
+    int64_t covered_offset; /* remote segments hold all offsets from the log start up to here */
     struct tier_proposal new_start, deletion, purge;
     uint64_t deletion_checkpoint;
     int64_t deletable_offset; /* finished segments that end below it may be deleted */

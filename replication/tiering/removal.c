@@ -142,6 +142,8 @@ static void removal_delete_done(struct s3_request *request)
     struct removal *removal = CONTAINER_OF(request, struct removal, request);
     struct tier_partition *owner = removal->owner;
     worker_note_store(owner->worker, request);
+    atomic_store(&owner->worker->tiering->deletion_failed_ns,
+                 request->err == ERR_OK ? 0 : io_now_ns(owner->worker->io));
     if (request->err != ERR_OK) {
         removal_fail(removal);
         return;

@@ -131,4 +131,7 @@ void retention_visit(struct tier_partition *owner, struct partition *partition)
         return;
     gap_visit(owner, partition);
     retention_expire(owner, partition);
+    int64_t start = partition_log_start(partition);
+    owner->covered_offset =
+        remote_log_covered_end(partition, owner->covered_offset > start ? owner->covered_offset : start);
 }

@@ -1,6 +1,7 @@
 /* What the metrics, the console and `ringmain tier status` show of a tiered partition. */
 #include "core/log/log_export.h"
 #include "core/log/log_sealed.h"
+#include "replication/tiering/health.h"
 #include "replication/tiering/internal.h"
 
 static const char *status_copy_state(const struct tier_worker *worker, const struct partition *partition,
@@ -12,6 +13,9 @@ static const char *status_copy_state(const struct tier_worker *worker, const str
         return "a transaction index is corrupt";
     if (owner != NULL && owner->gap.has_unlisted)
         return "the bucket has segments that __remote_log_metadata does not list";
+    const char *read_problem = health_read_problem(worker, partition);
+    if (read_problem != NULL)
+        return read_problem;
     if (obstacle != NULL)
         return obstacle;
     if (owner != NULL && owner->copy_problem != NULL)

@@ -270,7 +270,7 @@ static bool status_run(struct tier_status *status)
     if (!cli->json)
         status_print_bad_records(status);
     if (!cli->json && failing_count > 0)
-        printf("Partitions whose uploads fail: %zu.\n", failing_count);
+        printf("Partitions whose uploads or remote reads fail: %zu.\n", failing_count);
     return is_ok;
 }
 

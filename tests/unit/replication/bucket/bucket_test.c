@@ -25,6 +25,19 @@ static const char *problem(void)
     return bucket_problem(broker_control(handler.host.broker)->control->bucket);
 }
 
+static struct backup_heartbeat heartbeat(void)
+{
+    struct backup_heartbeat content;
+    assert_true(backup_heartbeat_parse(backup_object(BACKUP_HEARTBEAT, 1), &content));
+    return content;
+}
+
+static void expect_only_heartbeats(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method,
+                                   const char *key)
+{
+    assert_true(method == IO_HTTP_GET || strstr(key, "/heartbeat-") != NULL);
+}
+
 static void a_backup_follows_changes_and_is_not_written_without_any(void **state)
 {
     create(SETTINGS(TIERED, SMALL));
@@ -40,9 +53,9 @@ static void a_backup_follows_changes_and_is_not_written_without_any(void **state
     struct backup_bounds bounds;
     assert_int_equal(backup_reader_next(&reader, &record), ERR_OK);
     assert_true(backup_read_bounds(&record, &bounds) && bounds.start_offset == 2 && bounds.end_offset == 5);
-    uint64_t puts = sim_store_stats(handler.host.sim)->puts;
+    sim_store_set_watch(handler.host.sim, &(struct sim_store_watch){expect_only_heartbeats});
     pass(BACKUP_MS);
-    assert_int_equal(sim_store_stats(handler.host.sim)->puts, puts);
+    sim_store_set_watch(handler.host.sim, NULL);
 }
 
 static void commit_offset(const char *metadata)
@@ -201,6 +214,35 @@ static void a_clean_shutdown_saves_the_latest_offsets_and_settings(void **state)
     assert_true(metadata_contains("987654321"));
 }
 
+static void an_idle_broker_has_a_heartbeat_until_it_stops_cleanly(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    pass(SETTLE_MS);
+    for (int i = 0; i < 3; i++) {
+        int64_t last_ms = heartbeat().time_ms;
+        pass(BACKUP_HEARTBEAT_MAX_MS + 100);
+        assert_true(heartbeat().time_ms > last_ms && !heartbeat().has_stopped);
+    }
+    restart();
+    pass(SETTLE_MS);
+    assert_false(heartbeat().has_stopped);
+    restart_with("ringmain.tier.read.only=true");
+    pass(MINUTE_MS);
+    assert_true(heartbeat().has_stopped);
+}
+
+static void the_status_names_a_remote_segment_that_cannot_be_read(void **state)
+{
+    create_with_remote_records(3);
+    sim_store_faults(handler.host.sim)->get_refusal = "InvalidObjectState";
+    assert_int_equal(handler_fetch(&topic, 0, 0, 500)->records.data.length, 0);
+    assert_string_equal(status().copy_state, "a remote segment is archived, or access to it is denied");
+    sim_store_faults(handler.host.sim)->get_refusal = NULL;
+    pass(SETTLE_MS);
+    expect_readable(0, 3);
+    assert_string_equal(status().copy_state, "up to date");
+}
+
 static void the_last_backup_has_a_time_limit(void **state)
 {
     create(SETTINGS(TIERED, SMALL));
@@ -259,6 +301,8 @@ int main(void)
         TIERING_TEST(another_prefix_is_claimed_once_the_remote_records_are_given_up),
         TIERING_TEST(a_store_that_denies_missing_objects_is_claimed),
         TIERING_TEST(a_clean_shutdown_saves_the_latest_offsets_and_settings),
+        TIERING_TEST(an_idle_broker_has_a_heartbeat_until_it_stops_cleanly),
+        TIERING_TEST(the_status_names_a_remote_segment_that_cannot_be_read),
         TIERING_TEST(the_last_backup_has_a_time_limit),
         TIERING_TEST(a_broker_stops_while_the_store_stalls),
         cmocka_unit_test(records_span_batches_and_damage_is_noticed),
