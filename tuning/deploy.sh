@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs the package on the hosts of node files that `ringmain secure` has written, and starts or restarts their
-# services, one host after the other. It needs SSH, and sudo without a password; see docs/deploy.md.
+# services, one host after the other. It needs SSH to a bash, and sudo without a password; see docs/deploy.md.
 set -euo pipefail
 
 usage() {

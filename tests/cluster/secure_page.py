@@ -113,6 +113,23 @@ def open_cluster_is_closed_without_downtime(cluster: Cluster) -> list[str]:
     return problems + new_client.stop()
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def stopped_cluster_is_secured_like_a_new_one(cluster: Cluster) -> list[str]:
+    manual = Manual(cluster, "Secure a new cluster")
+    create, start, *_ = manual.blocks
+    for node in cluster.nodes:
+        node.use_options("--cluster", cluster.hosts)
+    cluster.start()
+    cluster.create("orders")
+    problems = [f"node {node.id} does not stop" for node in cluster.nodes if not node.stop()]
+    manual.run(create)
+    for node in cluster.nodes:
+        manual.launch(node, start)
+    manual.wait(3, *ADMIN)
+    problems += [f"node {node.id} warns about its users" for node in cluster.nodes if "initial.scram.users" in node.log()]
+    return problems + ([] if "orders" in manual.attempt("topic", "list", *ADMIN).stdout else ["admin does not see the topic"])
+
+
 def get(host: str, path: str, context: ssl.SSLContext | None, authorization: str = "") -> tuple[int, str]:
     """The status is 0 if there is no response."""
     connection = (

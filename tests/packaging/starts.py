@@ -196,6 +196,10 @@ def check_first_users(checks: Results, binary: str, work: Path, is_cluster: bool
         process.stop()
     with node(binary, work, secured, *options) as process:
         checks.check("a node without users warns", process.logged("no longer creates it"), process.log_tail())
+        (work / "as-node.properties").write_text(secured + "security.protocol=SSL\n")
+        created = run(binary, "user", "set", "bob", "--generate-password", "--bootstrap", "127.0.0.1:9094", "--command-config",
+                      work / "as-node.properties")
+        checks.check("the node's certificate can create one", created.returncode == 0, created)
         process.stop()
     with node(binary, work, OPEN):
         checks.check("securing it again has created nobody", run(binary, "user", "list").returncode == 0 and users() == [])

@@ -70,8 +70,9 @@ def deploy_page_leads_to_a_secured_and_monitored_cluster(checks: Results, binary
         desk.run(f"echo hello | build/ringmain produce greetings {admin}", "deployer")
         for server in servers:
             checks.check("the broker is unprivileged", server.run(f"ps -o user= {server.show('MainPID')}") == "ringmain")
-            readable = server.attempt("setpriv --reuid=nobody grep -rls 'PRIVATE KEY' /etc/ringmain /tmp /home /var/lib/ringmain").stdout
-            checks.check("other users cannot read its key", readable == "" and "readable by all" not in server.journal(), readable)
+            server.run("echo PRIVATE KEY >/tmp/control")
+            readable = server.attempt("runuser -u nobody -- grep -rls 'PRIVATE KEY' /etc/ringmain /tmp /home /var/lib/ringmain").stdout
+            checks.check("other users cannot read its key", readable == "/tmp/control\n" and "readable by all" not in server.journal(), readable)
         for server in servers:
             server.halt()
         for server in servers:
