@@ -55,6 +55,9 @@ static void backup_end(struct bucket *bucket, enum err err, const char *why)
                    "there is not enough memory to save the backup in the bucket; retrying");
     if (err != ERR_OK && err != ERR_CANCELED)
         metrics_add(bucket->node->metrics, METRIC_TIER_BACKUP_ERRORS, 1);
+    /* A shutdown does not wait for a coordinator that is loading. It has accepted no commit, and on the last node of a
+     * cluster it never finishes. */
+    bucket->backup.is_incomplete &= bucket->last.leave == NULL;
     bucket_end_round(bucket, err, why);
 }
 
@@ -215,7 +218,8 @@ static bool backup_gather(struct bucket *bucket, char key[OBJECT_KEY_SIZE])
         return backup->writer.record_count > 0; /* otherwise the last bounds stay, as after a restart */
     }
     backup_key_format(bucket->prefix, bucket->id, BACKUP_METADATA, 0, key);
-    if (!bucket->writes_metadata || backup->is_incomplete)
+    /* A restore takes the first metadata of a cluster as the sign that its offsets have been saved too. */
+    if (!bucket->writes_metadata || (backup->is_incomplete && backup->digests[backup->item] == 0))
         return false;
     backup_add_metadata(bucket);
     return true;

@@ -8,7 +8,7 @@ import socket
 import subprocess
 import threading
 
-from tests.cluster.tier_bucket import PATIENCE, SETTINGS, TIERED, differences, fill, numbers_of, require, status_of, wait_for_upload
+from tests.cluster.tier_bucket import PATIENCE, SETTINGS, TIERED, differences, fill, must, numbers_of, require, status_of, wait_for_upload
 from tests.cluster.tiered_reads import first_segment
 from tests.harness.minio import Minio
 from tests.harness.nodes import Cluster, Node
@@ -120,3 +120,23 @@ def the_second_address_of_a_store_is_tried_if_the_first_is_silent(cluster: Clust
         output = run(cluster.binary, "tier", "test", "--override", "ringmain.tier.url=s3://bucket", "--override", f"ringmain.tier.endpoint=http://store.test:{address[1]}")
     server.shutdown()
     return [] if "HTTP status 501" in output else [output]
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=FAST | {"ringmain.tier.backup.interval.ms": "300000"}, start=False)
+def a_cluster_that_is_stopped_node_by_node_saves_its_last_offsets(cluster: Cluster) -> list[str]:
+    groups = ["group-alpha", "group-beta", "group-gamma"]
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create("orders", *TIERED)
+        fill(cluster, "orders", range(2))
+        wait_for_upload(cluster, "orders", 1)
+        for group in groups:
+            must(cluster, "group", "reset-offsets", group, "--topic", "orders", "--partition", "0", "--to-offset", "1")
+        for node in cluster.nodes:
+            node.stop()
+        backup = b"".join(map(store.get, store.keys("ringmain/")))
+        return differences({
+            "groups in the backup": (groups, [group for group in groups if group.encode() in backup]),
+            "nodes whose last backup has failed": ([], [node.id for node in cluster.nodes if "the last backup" in node.log()]),
+        })  # fmt: skip
