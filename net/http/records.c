@@ -1,12 +1,10 @@
 #include "net/http/records.h"
 
-#include "core/wire/batch.h"
-#include "core/wire/compress.h"
+#include "core/wire/batch_convert.h"
 #include "core/wire/error.h"
 
 enum {
     FETCH_BYTES = 2 << 20,
-    UNPACKED_BYTES = 32 << 20,
     KEY_BYTES = 512,
     VALUE_BYTES = 4096,
     HEADER_BYTES = 1024,
@@ -135,7 +133,7 @@ static bool records_decode_batch(struct records_read *read, const struct batch_h
     enum err err = ERR_OK;
     compress_buffer_init(&unpacked, io_job_mem(&read->_job));
     if (codec != COMPRESS_NONE) {
-        err = compress_unpack((enum compress_codec)codec, body, UNPACKED_BYTES, &unpacked);
+        err = compress_unpack((enum compress_codec)codec, body, BATCH_UNPACKED_MAX_BYTES, &unpacked);
         body = unpacked.length == 0 ? SLICE_LITERAL("") : slice_of(unpacked.data, unpacked.length);
     }
     batch_records_init(&records, body, header->record_count);

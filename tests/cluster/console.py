@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import base64
+import gzip
 import json
 import socket
+import struct
 import subprocess
 import time
 import urllib.parse
@@ -114,6 +116,21 @@ def the_console_of_a_controller_shows_the_whole_cluster(cluster: Cluster) -> lis
         browser.open(url)
         browser.wait_for_text("Unhealthy", "Broker 3 is fenced.", "offline", "1 partition is under-replicated.")
         return problems + [f"the console has loaded {other}" for other in browser.urls if not other.startswith(url)]
+
+
+@scenario(Tier.CI, nodes="Rbc", start=False, settings=SMALL)
+def a_batch_that_decompresses_to_40_mib_is_shown(cluster: Cluster) -> list[str]:
+    node, size = cluster.nodes[0], 40 << 20
+    open_metrics_ports(cluster)
+    cluster.start()
+    cluster.create("orders", replicas=1)
+    record = b"\0\0\0\1" + frames.varint(2 * size) + bytes(size + 1)
+    rest = frames.batch(attributes=1)[21:61] + gzip.compress(frames.varint(2 * len(record)) + record)
+    batch = struct.pack(">qiibI", 0, len(rest) + 9, -1, 2, frames.crc32c(rest)) + rest
+    with socket.create_connection((node.host, node.port)) as connection:
+        wait_for(lambda: frames.produce(connection, "orders", [0], batch, -1) == [0], PATIENCE_S)
+    page = json.loads(get(node, "/api/records?name=orders&partition=0")[1])
+    return [] if [each["value_bytes"] for each in page["records"]] == [size] else [f"the page is {page}"]
 
 
 @scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings=SMALL)
