@@ -71,7 +71,9 @@ bool rest_read_members(struct rest_request *request, const char *names, struct j
                      (int)size_min(name.length, REST_NAME_MAX), (const char *)name.data, count == 0 ? "none" : names);
 }
 
-/* JavaScript libraries add the parameter _ to bypass caches. */
+/* JavaScript libraries add _ to bypass caches, and an API gateway in front may forward its own credentials. */
+#define REST_IGNORED_PARAMETERS "_, user_key, app_id, app_key, apikey, api_key, subscription-key, access_token"
+
 bool rest_check_query(struct rest_request *request)
 {
     const char *names = request->route->parameters;
@@ -81,7 +83,7 @@ bool rest_check_query(struct rest_request *request)
         if (pair.length == 0)
             continue;
         struct slice name = http1_cut(&pair, '=');
-        if (slice_equal_string(name, "_"))
+        if (rest_name_index(REST_IGNORED_PARAMETERS, name) >= 0)
             continue;
         int index = rest_name_index(names, name);
         if (index < 0 || (seen & 1U << index) != 0)

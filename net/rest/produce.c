@@ -286,7 +286,10 @@ void rest_produce(struct rest_request *request)
                       : "Content-Type must be application/vnd.kafka.FORMAT.v2+json, with json, binary or text.");
         return;
     }
-    if (!rest_read_members(request, "records", &records, 1))
+    /* Confluent's proxy ignores the schemas in these formats, and clients with one request type send them. */
+    const char *names =
+        rest_is_strimzi(request) ? "records" : "records, key_schema, key_schema_id, value_schema, value_schema_id";
+    if (!rest_read_members(request, names, &records, 1))
         return;
     struct rest_production *production = rest_production_of_array(request, records, "records");
     if (production == NULL || !rest_produce_parse(production, records, format))

@@ -422,13 +422,13 @@ static void expect_unknown_input_to_change_nothing(void)
         {"POST /consumers/g", "{\"enable.auto.commit\":false,\"auto.commit.enable\":\"true\"}"},
         {"POST /topics/t/partitions/0?key=k", "{\"records\":[{\"value\":4}]}"},
         {"POST /topics/t/partitions/0?async=1", "{\"records\":[{\"value\":4}]}"},
-        {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":4}],\"value_schema_id\":1}"},
+        {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":4}],\"partition\":1}"},
         {"POST /topics/t/partitions/0", "{\"records\":[{\"value\":4,\"headers\":[{\"key\":\"h\",\"val\":\"\"}]}]}"},
         {"POST /admin/topics", "{\"topic_name\":\"u\",\"partitions\":3}"},
     };
     assign_three_records();
     assert_int_equal(call("POST /consumers/g", "{\"name\":\"b\"}"), 200);
-    assert_int_equal(call("GET " INSTANCE "/records?max_bytes=1&timeout=-1&_=7", ""), 200);
+    assert_int_equal(call("GET " INSTANCE "/records?max_bytes=1&timeout=-1&_=7&user_key=k", ""), 200);
     for (size_t i = 0; i < COUNT_OF(requests); i++) {
         int status = receive(send_request(requests[i][0], requests[i][1]), 200);
         if (status != 400 && status != 422)
@@ -448,7 +448,9 @@ static void unknown_input_changes_nothing_in_confluents_dialect(void **state)
 {
     expect_unknown_input_to_change_nothing();
     assert_int_equal(call("POST /consumers/g", "{\"max.poll.records\":9,\"auto.commit.interval.ms\":9}"), 200);
-    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"value\":4}],\"value_schema\":null}"), 200);
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"value\":4}],\"unknown\":null}"), 200);
+    assert_int_equal(call("POST /topics/t", "{\"records\":[{\"value\":4}],\"key_schema\":\"\",\"value_schema_id\":0}"),
+                     200);
 }
 
 static void unknown_input_changes_nothing_in_strimzis_dialect(void **state)
