@@ -195,6 +195,21 @@ static const char *sql_guard_join(struct sql_guards *guards, const struct sql_no
                         site, right, site);
 }
 
+/* For a field that is text in some records: x IN ('true', 1), or x = 'true' OR x = true. */
+static bool sql_also_accepts_boolean(const struct sql_guards *guards, const struct sql_node *whole)
+{
+    while (whole->parent != NULL && whole->parent->kind == SQL_NODE_OR)
+        whole = whole->parent;
+    for (int at = whole->first + 1; at < whole->end; at++) {
+        struct slice text = guards->tokens->items[at].text;
+        if (sql_token_is(guards->tokens, at - 1, "= == IS ( ,") &&
+            (sql_token_is(guards->tokens, at, "TRUE FALSE") || slice_equal_string(text, "1") ||
+             slice_equal_string(text, "0")))
+            return true;
+    }
+    return false;
+}
+
 /* `a` is the operand about which less is known. Returns a term that must precede the comparison, or NULL. */
 static const char *sql_guard_pair(struct sql_guards *guards, const struct sql_node *whole, const struct sql_node *a,
                                   const struct sql_node *b)
@@ -214,7 +229,8 @@ static const char *sql_guard_pair(struct sql_guards *guards, const struct sql_no
                        : a_sort == SQL_SORT_LITERAL ? sql_is_time_literal(guards, a)
                                                     : !site.is_equality || b_sort == SQL_SORT_TIME;
     site.expects_text = sql_node_inner(a)->kind == SQL_NODE_ARROW && site.is_equality &&
-                        (slice_equal_string(site.texts[1], "'true'") || slice_equal_string(site.texts[1], "'false'"));
+                        (slice_equal_string(site.texts[1], "'true'") || slice_equal_string(site.texts[1], "'false'")) &&
+                        !sql_also_accepts_boolean(guards, whole);
     if (a_sort <= SQL_SORT_TIME || b->kind == SQL_NODE_BLOB || a_sort == SQL_SORT_OTHER || b_sort == SQL_SORT_OTHER ||
         (is_pattern ? !is_key : !is_counted && !may_be_time && !site.expects_text))
         return NULL;

@@ -4,8 +4,8 @@
 
 #include <ctype.h>
 
-/* Some binary numbers happen to be printable: 2 % of random 32-bit integers. */
-enum { SQL_RARE_ONE_IN = 10 };
+/* Some binary numbers happen to be printable: 2 % of random 32-bit integers, and 30 % of positive 16-bit ones. */
+enum { SQL_RARE_ONE_IN = 10, SQL_RARE_SHORT_ONE_IN = 2 };
 
 enum sql_encoding sql_encoding_of(const struct sql_value *value)
 {
@@ -93,8 +93,9 @@ bool sql_keys_check(struct sql_query *query)
             key = sql_encodings_usual(keys, &key_count);
         }
         enum sql_encoding other = sql_encodings_usual(&match->others, &other_count);
-        if (keys->counts[other] * SQL_RARE_ONE_IN < key_count &&
-            match->others.counts[key] * SQL_RARE_ONE_IN < other_count)
+        int one_in =
+            key == SQL_ENCODING_2_BYTES || other == SQL_ENCODING_2_BYTES ? SQL_RARE_SHORT_ONE_IN : SQL_RARE_ONE_IN;
+        if (keys->counts[other] * one_in < key_count && match->others.counts[key] * one_in < other_count)
             return sql_keys_fail(query, match->column, key > other ? key : other);
     }
     return true;

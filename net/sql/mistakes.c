@@ -8,8 +8,9 @@
 
 #define SQL_AGGREGATES "count sum total avg min max group_concat json_group_array json_group_object"
 #define SQL_NUMERIC_TYPES                                                                                              \
-    "INT INTEGER TINYINT SMALLINT MEDIUMINT BIGINT HUGEINT INT2 INT4 INT8 INT16 INT32 INT64 UINT32 UINT64 SIGNED "     \
-    "UNSIGNED LONG SHORT REAL FLOAT FLOAT4 FLOAT8 FLOAT32 FLOAT64 DOUBLE NUMERIC NUMBER DECIMAL DEC"
+    "INT INTEGER TINYINT SMALLINT MEDIUMINT BIGINT HUGEINT INT2 INT4 INT8 INT16 INT32 INT64 UINT8 UINT16 UINT32 "      \
+    "UINT64 "                                                                                                          \
+    "SIGNED UNSIGNED LONG SHORT REAL FLOAT FLOAT4 FLOAT8 FLOAT32 FLOAT64 DOUBLE NUMERIC NUMBER DECIMAL DEC"
 #define SQL_OTHER_TYPES                                                                                                \
     "TEXT TINYTEXT MEDIUMTEXT LONGTEXT CHAR CHARACTER VARCHAR VARCHAR2 NCHAR NVARCHAR VARYING NATIVE NATIONAL CLOB "   \
     "BLOB LONGBLOB BOOL BOOLEAN"
@@ -51,7 +52,7 @@ static bool sql_check_time_unit(struct sql_query *query, const struct sql_syntax
         const struct sql_node *bound = is_left ? other : time;
         if ((is_left || sql_node_is(syntax, other, SQL_NODE_NAME, "timestamp rowtime")) &&
             sql_node_mentions(syntax, bound, "unixepoch julianday strftime") &&
-            !sql_node_mentions(syntax, bound, "* ||"))
+            !sql_node_mentions(syntax, bound, "* / ||"))
             return sql_fail(query, "A timestamp is in milliseconds, but %.*s is not. Write ago('1h') or ts('...').",
                             SLICE_ARG(sql_node_text(syntax, bound)));
     }
@@ -141,6 +142,21 @@ static int sql_count_calls(const struct sql_syntax *syntax, int first, int end, 
     return count;
 }
 
+/* Whether it only changes how the column is shown, so that both form the same groups. */
+static bool sql_keeps_groups(const struct sql_syntax *syntax, const struct sql_node *aliased, const char *name)
+{
+    const struct sql_node *argument = aliased->child;
+    if (sql_node_is(syntax, aliased, SQL_NODE_CALL, "CAST"))
+        return sql_node_is(syntax, argument, SQL_NODE_NAME, name) &&
+               (strcasecmp(name, "key") == 0 || !sql_is_numeric_cast(syntax, aliased));
+    if (!sql_node_is(syntax, aliased, SQL_NODE_CALL, "hex quote iso as_integer as_real coalesce ifnull") ||
+        argument == NULL || (argument->sibling != NULL && argument->sibling->kind != SQL_NODE_STRING))
+        return false;
+    return sql_node_is(syntax, argument, SQL_NODE_NAME, name) ||
+           (strcasecmp(name, "key") == 0 && sql_node_is(syntax, argument, SQL_NODE_NAME, "raw_key")) ||
+           (strcasecmp(name, "value") == 0 && sql_node_is(syntax, argument, SQL_NODE_NAME, "raw_value"));
+}
+
 /* Whether a reader would take the name for the alias, although a column of that name takes precedence. */
 static bool sql_may_mean_alias(const struct sql_query *query, const struct sql_syntax *syntax,
                                const struct sql_node *use, const struct sql_node *aliased, const char *name)
@@ -170,7 +186,9 @@ static bool sql_may_mean_alias(const struct sql_query *query, const struct sql_s
     if (is_aggregate)
         return false;
     if (sql_token_is(tokens, use->clause, "GROUP"))
-        return !is_derived || parent == NULL || parent->kind == SQL_NODE_SUBQUERY || parent->kind == SQL_NODE_COLLATE;
+        return parent == NULL || parent->kind == SQL_NODE_SUBQUERY || parent->kind == SQL_NODE_COLLATE
+                   ? !sql_keeps_groups(syntax, aliased, name)
+                   : !is_derived;
     /* INSERT requires these aliases, so they do not show what the name means. */
     if (query->statement.target != NULL && sql_token_names(tokens, use->word, "key value headers timestamp partition"))
         return false;

@@ -97,6 +97,8 @@ def check_operators_and_casts(checks: Checks) -> None:
     for expression in ("'n: ' || value->>'n' + 1", "value->>'first' + ' ' + value->>'last'"):
         checks.refused(f"SELECT {expression} FROM t", "in parentheses")
     checks.refused("SELECT 1 FROM t WHERE value->>'paid' = 'true'", "without quotes")
+    for condition in ("value->>'paid' IN ('true', 1)", "value->>'paid' = 'true' OR value->>'paid' = true"):
+        checks.rows(f"SELECT offset FROM t WHERE {condition}", [(0,)])
     checks.refused("SELECT CAST('yes' AS BOOLEAN)", "not a BOOLEAN")
     checks.rows("SELECT CAST('true' AS BOOLEAN), CAST(value->>'paid' AS BOOL), CAST(value->>'n' AS VARCHAR(9)), CAST('1.5' AS DECIMAL(3, 1)) "
                 "FROM t LIMIT 1", [(1, 1, "9", 1.5)])  # fmt: skip
@@ -112,6 +114,8 @@ def check_names(checks: Checks) -> None:
         "WITH c AS (SELECT * FROM t) SELECT value->>'error' AS key FROM c GROUP BY key",
         "SELECT offset AS size FROM t ORDER BY -size",
         "SELECT timestamp / 60000 AS timestamp FROM t GROUP BY timestamp",
+        "SELECT lower(key) AS key FROM t GROUP BY key",
+        "SELECT coalesce(key, value) AS key FROM t GROUP BY key",
         "SELECT sum(size) AS size FROM t GROUP BY key HAVING size > 100",
     ):
         checks.refused(statement, "Choose another alias")
@@ -122,6 +126,9 @@ def check_names(checks: Checks) -> None:
         ("SELECT iso(timestamp) AS timestamp FROM t WHERE timestamp > ago('1h')", []),
         ("SELECT sum(size) > 0 AS size FROM t WHERE size > 0 HAVING sum(size) > 0", [(1,)]),
         ("SELECT offset AS o, t.partition p FROM t WHERE o > 0 GROUP BY p, o HAVING o = 1 ORDER BY -o", [(1, 0)]),
+        ("SELECT coalesce(key, 'none') AS key, count(*) FROM t GROUP BY key", [("none", 2)]),
+        ("SELECT CAST(key AS TEXT) AS key, count(*) FROM t GROUP BY key", [(None, 2)]),
+        ("SELECT as_integer(raw_key) AS key, count(*) FROM t GROUP BY key", [(None, 2)]),
         ("SELECT n AS key FROM (SELECT value->>'n' AS n FROM t) WHERE key = 9", [(9,)]),
         ("SELECT n + 1 AS size FROM (SELECT value->>'n' AS n FROM t) WHERE size = 11", [(11,)]),
     ):
@@ -137,6 +144,8 @@ def check_binary_keys(checks: Checks) -> None:
         function = "as_real" if topic == "doubles" else "as_integer"
         checks.refused(f"SELECT count(*) FROM {topic} WHERE key = 9", f"{function}(raw_key)")
         checks.rows(f"SELECT {function}(raw_key) FROM {topic} WHERE {function}(raw_key) < 10", [(9,), (-200,)])
+    fill_keys(checks, "printable", *(struct.pack(">h", number) for number in (9, 10, 30000)))
+    checks.refused("SELECT 1 FROM printable WHERE key = 9", "as_integer(raw_key)")
     fill_keys(checks, "texts", b"9", b"10", b"\0\0\0\1")
     for rest in (
         "latest('longs') WHERE key = '9'", "longs WHERE key IN (9, 10)", "longs WHERE key > 5", "longs WHERE key = 9 OR offset = 7",
