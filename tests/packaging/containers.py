@@ -168,7 +168,7 @@ def invalid_variables_are_refused(checks: Results, binary: str, work: Path) -> N
              ({"KAFKA_ADVERTISED_LISTENERS": "localhost:9092,,://"}, 2, "is not of the form NAME://host:port"),
              ({"KAFKA_BROKER_RACK": "\\u12"}, 2, "invalid"),
              ({"KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181"}, 2, "set process.roles=broker,controller"),
-             ({"KAFKA_SSL_KEY_CREDENTIALS": "missing"}, 2, "cannot read /etc/kafka/secrets/missing"),
+             ({"KAFKA_SSL_KEY_CREDENTIALS": "missing"}, 1, "cannot read /etc/kafka/secrets/missing"),  # it may be mounted later
              ({"CLUSTER_ID": "a\nnode.id=2"}, 1, "CLUSTER_ID"),
              (dynamic, 1, "set KAFKA_CONTROLLER_QUORUM_VOTERS")]
     for variables, code, text in cases:
