@@ -132,11 +132,8 @@ static void health_check_reachable(struct cluster_health *health)
 static void health_check_authorizers(struct cluster_health *health)
 {
     const struct cluster_view *view = health->view;
-    bool has_any = false;
     for (int32_t i = 0; i < view->broker_count; i++)
-        has_any |= view->brokers[i].has_authorizer;
-    for (int32_t i = 0; i < view->broker_count; i++)
-        if (view->brokers[i].ignores_stored_acls || (has_any && view->brokers[i].lacks_authorizer))
+        if (view->brokers[i].ignores_stored_acls)
             health_add(health, HEALTH_WARNING, "acls_not_enforced",
                        "Broker %d does not enforce the ACLs of the cluster, because it has no authorizer. Set "
                        "authorizer.class.name on every node, and do not set ringmain.without.authorizer.",

@@ -110,9 +110,6 @@ static void survey_take_authorizer(struct cluster_broker *broker, const struct d
 {
     static const char words[] = "ACLs are not enforced";
     struct slice message = response->error_message;
-    broker->has_authorizer =
-        response->error_code == KAFKA_ERROR_NONE || response->error_code == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
-    broker->lacks_authorizer = response->error_code == KAFKA_ERROR_SECURITY_DISABLED;
     broker->ignores_stored_acls =
         message.length > 0 && memmem(message.data, message.length, words, strlen(words)) != NULL;
 }

@@ -27,8 +27,7 @@ struct cluster_broker {
     int32_t offsets_factor, transactions_factor;
     struct slice quorum_voters, quorum_servers;
     bool auto_joins;
-    bool has_authorizer, lacks_authorizer; /* neither: it is not known */
-    bool ignores_stored_acls;              /* only Ringmain reports that */
+    bool ignores_stored_acls; /* only Ringmain reports that */
 };
 
 /* A controller that the brokers' configuration names, queried directly because no active controller responded. */
