@@ -57,7 +57,8 @@ static void close_monitor(void)
 
 static int set_up(void **state)
 {
-    sim_broker_open(&host, 3, NULL, 0);
+    const char *setting = *state;
+    sim_broker_open(&host, 3, &setting, setting != NULL);
     assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, TIMEOUT_MS), ERR_OK);
     arena_init(&arena, host.mem, ARENA_BYTES);
     assert_int_equal(monitor_open(broker_control(host.broker)->control, &monitor), ERR_OK);
@@ -249,8 +250,67 @@ static void a_report_names_refused_connections_for_five_minutes(void **state)
     assert_true(json_is_false(json_object_get(document, "refuses_connections")));
 }
 
+static json_int_t waiting_connections(void)
+{
+    client_pause(&client, 2 * HISTORY_INTERVAL_MS);
+    assert_int_equal(get("/api/node", ""), 200);
+    assert_true(json_is_integer(json_object_get(document, "waiting_connections")));
+    return json_integer_value(json_object_get(document, "waiting_connections"));
+}
+
+static void connect_done(struct io_op *op)
+{
+    assert_int_equal(op->err, ERR_OK);
+}
+
+/* The listener admits four connections. */
+static void a_report_counts_the_connections_that_wait_for_a_limit(void **state)
+{
+    struct io_op connects[6];
+    struct io_address address;
+    assert_int_equal(waiting_connections(), 0);
+    int admitted_count = monitor->control->gate.count;
+    sim_node_address(host.node, 9092, &address);
+    for (size_t i = 0; i < COUNT_OF(connects); i++) {
+        connects[i] = (struct io_op){.done = connect_done};
+        io_connect(client.io, &connects[i], &address);
+    }
+    assert_int_equal(waiting_connections(), admitted_count + 2);
+    for (size_t i = 0; i < COUNT_OF(connects); i++)
+        io_close_socket(client.io, (io_socket)connects[i].result);
+    assert_int_equal(waiting_connections(), 0);
+}
+
+static json_t *first_directory(const char *key)
+{
+    client_pause(&client, 2 * HISTORY_INTERVAL_MS);
+    assert_int_equal(get("/api/node", ""), 200);
+    return json_object_get(json_array_get(json_object_get(document, "directories"), 0), key);
+}
+
+static void a_directory_without_inodes_is_full_now_although_bytes_are_free(void **state)
+{
+    struct create_topics_request_creatable_topic topic = {
+        .name = SLICE_LITERAL("more"), .num_partitions = 1, .replication_factor = 1};
+    struct create_topics_request create = {.topics = {&topic, 1}, .timeout_ms = 1000};
+    struct create_topics_response created;
+    struct sim_disk *disk = sim_node_disk(host.node);
+    sim_disk_set_free(disk, INT64_C(100) << 30);
+    assert_false(json_is_integer(first_directory("full_seconds")));
+    sim_disk_faults(disk)->no_inodes = true;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &create, &created, &arena), ERR_OK);
+    assert_true(json_integer_value(first_directory("free_bytes")) > INT64_C(99) << 30);
+    json_t *seconds = first_directory("full_seconds");
+    assert_true(json_is_integer(seconds));
+    assert_int_equal(json_integer_value(seconds), 0);
+    sim_disk_faults(disk)->no_inodes = false;
+    assert_string_equal(json_string_value(first_directory("state")), "online");
+    assert_false(json_is_integer(first_directory("full_seconds")));
+}
+
 int main(void)
 {
+    static char connection_limit[] = "listener.name.plaintext.max.connections=4";
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_viewer_sees_only_what_the_acls_allow, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_client_cannot_ask_for_a_report_as_somebody_else, set_up, tear_down),
@@ -259,6 +319,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_failed_allocation_fails_one_query_and_leaks_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_query_ends_when_the_node_stops, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_report_names_refused_connections_for_five_minutes, set_up, tear_down),
+        cmocka_unit_test_prestate_setup_teardown(a_report_counts_the_connections_that_wait_for_a_limit, set_up,
+                                                 tear_down, connection_limit),
+        cmocka_unit_test_setup_teardown(a_directory_without_inodes_is_full_now_although_bytes_are_free, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(the_history_keeps_fifteen_minutes, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

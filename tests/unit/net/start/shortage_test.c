@@ -95,6 +95,27 @@ static void below_the_reserve_only_producers_wait(void **state)
     assert_int_equal(produce_to(&topic), KAFKA_ERROR_NONE);
 }
 
+/* All records are older than a second, and log.retention.check.interval.ms does not pass. */
+static void a_full_drive_deletes_only_what_the_settings_do_not_keep(void **state)
+{
+    struct topic expired = handler_topic("expired", 1, "retention.ms=1000");
+    struct topic kept[] = {handler_topic("unlimited", 1, "retention.ms=-1"),
+                           handler_topic("one-segment", 1, "retention.ms=-1"),
+                           handler_topic("compacted", 1, "cleanup.policy=compact")};
+    handler_configure(&kept[1], "retention.bytes", "1");
+    handler_configure(&kept[2], "retention.ms", "1000");
+    assert_int_equal(produce_to(&expired), KAFKA_ERROR_NONE);
+    for (size_t i = 0; i < COUNT_OF(kept); i++)
+        assert_int_equal(produce_to(&kept[i]), KAFKA_ERROR_NONE);
+    wait_for(10);
+    assert_int_equal(handler_fetch(&expired, 0, 0, 0)->log_start_offset, 0);
+    sim_disk_set_free(disk(), RESERVE_BYTES / 2);
+    wait_for(10);
+    assert_int_equal(handler_fetch(&expired, 0, 1, 0)->log_start_offset, 1);
+    for (size_t i = 0; i < COUNT_OF(kept); i++)
+        assert_true(handler_fetch(&kept[i], 0, 0, 0)->records.data.length > 0);
+}
+
 static void on_a_full_drive_topics_can_be_deleted(void **state)
 {
     char name[16];
@@ -155,8 +176,11 @@ static void a_drive_that_becomes_read_only_is_offline(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        HANDLER_TEST(below_the_reserve_only_producers_wait),     HANDLER_TEST(on_a_full_drive_topics_can_be_deleted),
-        HANDLER_TEST(on_a_full_drive_the_broker_starts),         HANDLER_TEST(without_inodes_topics_can_be_deleted),
+        HANDLER_TEST(below_the_reserve_only_producers_wait),
+        HANDLER_TEST(on_a_full_drive_topics_can_be_deleted),
+        HANDLER_TEST(on_a_full_drive_the_broker_starts),
+        HANDLER_TEST(without_inodes_topics_can_be_deleted),
+        HANDLER_TEST(a_full_drive_deletes_only_what_the_settings_do_not_keep),
         HANDLER_TEST(a_drive_that_becomes_read_only_is_offline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
