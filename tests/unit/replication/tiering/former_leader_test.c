@@ -39,7 +39,8 @@ static void finish_successors_segment(int64_t last_offset)
     assert_int_equal(handler_produce(&catalog, 0, successors_records(last_offset), -1)->error_code, KAFKA_ERROR_NONE);
 }
 
-/* The successor's segment has the offsets 0 to 2. Uploads continue behind it. */
+/* The successor's segment has the offsets 0 to 2. Uploads continue behind it, although the test has stored no objects
+ * for it. */
 static void expect_no_segment_inside_the_successors(void)
 {
     pass(80000);
@@ -48,7 +49,7 @@ static void expect_no_segment_inside_the_successors(void)
     pass(SETTLE_MS);
     assert_int_equal(status().pending_upload_offset, 4);
     assert_int_equal(remote_log_of(replica_of(topic.id))->finished_count, 2);
-    assert_string_equal(status().copy_state, "up to date");
+    assert_string_equal(status().copy_state, "a remote segment is missing or corrupt");
 }
 
 static void a_slow_upload_is_not_finished_inside_the_successors_segment(void **state)
