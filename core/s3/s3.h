@@ -43,6 +43,7 @@ struct s3_request {
     const char *why;      /* valid only during done(); "" on success */
     size_t length;        /* GET: bytes in the buffer; less than requested only at the end of the object */
     int64_t object_bytes; /* GET: the size of the whole object; -1: unknown */
+    bool has_version;     /* the response names a version of the object, so the bucket is versioned */
 
     struct s3_call *_call;
 };

@@ -225,6 +225,7 @@ void s3_call_judge(struct s3_call *call, struct s3_verdict *verdict)
 {
     const struct io_http_response *response = &call->http.response;
     *verdict = (struct s3_verdict){0};
+    call->request->has_version = response->has_version;
     if (response->err != ERR_OK && response->err != ERR_LIMIT)
         s3_judge_transport(call, verdict);
     else if (response->status / 100 == 2)

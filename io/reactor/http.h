@@ -42,6 +42,7 @@ struct io_http_response {
     size_t length;                                   /* of the body, in the buffer or in error_body */
     int64_t content_length, range_pos, object_bytes; /* Content-Length and Content-Range; -1: absent */
     bool has_etag;
+    bool has_version;                             /* x-amz-version-id, other than "null" */
     int64_t date_ms;                              /* Date; -1: absent */
     char bucket_region[IO_HTTP_REGION_SIZE];      /* x-amz-bucket-region */
     uint8_t error_body[IO_HTTP_ERROR_BODY_BYTES]; /* the beginning of the body, if the status is not 2xx */

@@ -223,6 +223,8 @@ static size_t http_transfer_on_header(char *data, size_t size, size_t count, voi
         response->date_ms = seconds < 0 || seconds > INT64_MAX / 1000 ? -1 : seconds * 1000;
     } else if ((value = http_header_value(line, "x-amz-bucket-region:")) != NULL) {
         snprintf(response->bucket_region, sizeof response->bucket_region, "%.63s", value);
+    } else if ((value = http_header_value(line, "x-amz-version-id:")) != NULL) {
+        response->has_version = value[0] != '\0' && strcmp(value, "null") != 0;
     } else if (http_header_value(line, "etag:") != NULL) {
         response->has_etag = true;
     }

@@ -69,6 +69,7 @@ def a_running_owner_keeps_its_bucket_and_a_rehearsal_changes_nothing(cluster: Cl
         owner = store.get(store.prefix + "ringmain/owner")
         refusal = restore_aside(cluster, store.settings(), "refused", "--execute")
         rehearsal = restore_aside(cluster, store.settings(proxy.endpoint), "rehearsed", "--rehearse")
+        dry_run = restore_aside(cluster, store.settings(proxy.endpoint), "rehearsed")
         is_owner_kept = store.get(store.prefix + "ringmain/owner") == owner
         node.stop()
         after_stop = restore_aside(cluster, store.settings(), "restored", "--execute")
@@ -86,6 +87,7 @@ def a_running_owner_keeps_its_bucket_and_a_rehearsal_changes_nothing(cluster: Cl
         node.stop()
         return differences({
             "beside an idle owner": ((1, False, [True]), mentions(refusal, "is running")),
+            "a dry run beside it": (((1, False, [True, True]), 1), (mentions(dry_run, "is running", "not empty"), len(dry_run[1]["topics"]))),
             "its directory and the owner object": ((False, True), ((cluster.folder / "refused").exists(), is_owner_kept)),
             "a rehearsal beside it": ((0, True), (rehearsal[0], rehearsal[1]["is_written"])),
             "after a clean shutdown": ((0, []), (after_stop[0], [note for note in after_stop[1]["notes"] if "heartbeats" in note])),
@@ -101,10 +103,10 @@ def check_refusals(cluster: Cluster, store: Minio, proxy: FaultProxy) -> list[st
         return done.returncode, json.loads(done.stdout)
 
     refuse(proxy, "GET", r"\.log$")
-    unreadable, dry_run = verify(cluster), restore_aside(cluster, store.settings(proxy.endpoint), "unused")
+    unreadable, dry_run = verify(cluster), restore_aside(cluster, store.settings(proxy.endpoint), "unused", "--force")
     refuse(proxy, "GET", r"\.log$", "InvalidObjectState")
     proxy.rewrite = lambda status, body: (status, re.sub(rb"(\.log</Key>.*?<StorageClass>)STANDARD", rb"\1GLACIER", body))
-    archived, archived_dry_run = verify(cluster), restore_aside(cluster, store.settings(proxy.endpoint), "unused")
+    archived, archived_dry_run = verify(cluster), restore_aside(cluster, store.settings(proxy.endpoint), "unused", "--force")
     refuse(proxy, "no method")
     proxy.rewrite = lambda status, body: (403, b"<Error><Code>AccessDenied</Code></Error>") if status == 404 else (status, body)
     hidden_absence = test()
@@ -128,7 +130,7 @@ def check_refusals(cluster: Cluster, store: Minio, proxy: FaultProxy) -> list[st
         "another error for a missing object": ((1, False, [True]), mentions(unknown_absence, "InvalidRequest")),
         "refused deletions": ([(1, False, [True])] * 2, [mentions(result, "cannot be deleted") for result in without_deletion]),
         "the status with refused deletions": (1, status),
-        "a sound bucket": ((0, 0), (verify(cluster, "--delete-orphans")[0], restore_aside(cluster, store.settings(), "unused")[0])),
+        "a sound bucket": ((0, 0), (verify(cluster, "--delete-orphans")[0], restore_aside(cluster, store.settings(), "unused", "--force")[0])),
     })  # fmt: skip
 
 
@@ -144,13 +146,16 @@ def check_gaps(cluster: Cluster, store: Minio) -> list[str]:
     node.start()
     cluster.wait_for_leader("orders")
     code, found = verify(cluster, "--delete-orphans", "--min-age", "0")
+    kept = store.keys("orders")
+    verify(cluster, "--delete-orphans", "--min-age", "0", "--force")
     require(lambda: "in no segment" in cluster.run("tier", "status").stdout, "the status names the gap")
     return differences({
         "the status": (1, cluster.run("tier", "status").returncode),
         "the dry run": ((1, False, [True] * 3), mentions(dry_run, *texts)),
         "the restore": ((1, True), (done.returncode, "ready to start" in done.stdout)),
         "verify": ((1, [{"topic": "orders", "partition": 0, "start_offset": 2, "end_offset": 2}]), (code, found["gaps"])),
-        "the records in the gap are kept": (True, keys[3 * 2 + LOG] in store.keys("orders")),
+        "the first segment, the gap and the last one are kept": ([True] * 3, [keys[3 * offset + LOG] in kept for offset in (0, 2, 4)]),
+        "the gap and the last one after --force": ([True, False], [keys[3 * offset + LOG] in store.keys("orders") for offset in (2, 4)]),
     })  # fmt: skip
 
 
@@ -162,6 +167,19 @@ def the_tools_fail_on_refused_archived_and_lost_objects(cluster: Cluster) -> lis
         cluster.start()
         upload(cluster, store, "orders", 5)
         return check_refusals(cluster, store, proxy) + check_gaps(cluster, store)
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="")
+def tier_test_reports_a_versioned_bucket(cluster: Cluster) -> list[str]:
+    with Minio(cluster.folder) as store:
+
+        def test() -> tuple[bool, bool]:
+            text, document = (offline(cluster, "test", *options, settings=store.settings()).stdout for options in ((), ("--json",)))
+            return "is versioned" in text, json.loads(document)["is_versioned"]
+
+        before = test()
+        store.request("PUT", "", b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>", {"versioning": ""})
+        return differences({"without versioning": ((False, False), before), "with versioning": ((True, True), test())})
 
 
 @scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)

@@ -60,6 +60,12 @@ def the_metrics_follow_an_outage_a_read_and_a_deletion(cluster: Cluster) -> list
 
         must(cluster, "topic", "delete-records", "orders", "--before-offset", "3")
         problems += expect(node, "log_size_bytes", SEGMENT_BYTES, 2 * SEGMENT_BYTES) + expect(node, "delete_requests_total", 3, 0)
+        proxy.refusal = lambda method, target: "AccessDenied" if method == "DELETE" else ""
+        must(cluster, "topic", "delete-records", "payments", "--before-offset", "1")
+        problems += expect(node, "delete_lag_segments", 0, 1)
+        require(lambda: (read(node, "delete_errors_total")[-1] or 0) >= 2, "refused deletions are counted again and again")
+        proxy.refusal = lambda method, target: ""
+        problems += expect(node, "delete_lag_segments", 0, 0)
         require(lambda: cluster.run("tier", "status").returncode == 0, "tier status exits with 0")
         untiered = [name for name in metrics(node) if name.startswith(KAFKA_PREFIX) and 'topic="plain"' in name]
         return problems + differences({"series of a topic without tiering": ([], untiered)})

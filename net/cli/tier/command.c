@@ -52,10 +52,12 @@ static bool tier_test(struct tier_store *store)
     if ((!settings->is_read_only && !tier_test_writes(store, key)) || !tier_store_list(store, owner_key) ||
         !tier_store_read_owner(store, &owner) || !tier_test_absence(store, key))
         return false;
-    if (!store->cli->json)
-        printf("s3://%s/%s can be %s\n", settings->bucket, settings->prefix,
-               settings->is_read_only ? "read and listed. Nothing was written, because ringmain.tier.read.only is set."
-                                      : "written, read, listed and deleted from. " TIER_VERSIONS_NOTE);
+    if (!store->cli->json && settings->is_read_only)
+        printf("s3://%s/%s can be read and listed. Nothing was written, because ringmain.tier.read.only is set.\n",
+               settings->bucket, settings->prefix);
+    else if (!store->cli->json)
+        printf("s3://%s/%s can be written, read, listed and deleted from. %s\n", settings->bucket, settings->prefix,
+               tier_versions_note(store));
     return true;
 }
 

@@ -213,11 +213,16 @@ static bool restore_prepare(struct restore *restore)
     if (restore->mode == RESTORE_TAKEOVER && store->settings.is_read_only)
         return tier_problem(store, "--execute writes to the bucket, but ringmain.tier.read.only is set. Remove that "
                                    "setting, or use --rehearse.");
+    bool checks_owner = restore->mode != RESTORE_REHEARSAL && !store->settings.is_read_only && !restore->is_forced;
     store->settings.is_read_only = restore->mode != RESTORE_TAKEOVER;
-    if (restore->mode != RESTORE_DRY_RUN && !restore_check_directories(restore))
-        return false;
-    if (restore->mode == RESTORE_TAKEOVER && !restore->is_forced &&
-        (!restore_choose_backup(restore) || !restore_check_owner(restore)))
+    bool is_permitted = restore_check_directories(restore);
+    if (checks_owner && (is_permitted || restore->mode == RESTORE_DRY_RUN)) {
+        if (!restore_choose_backup(restore))
+            return false;
+        is_permitted &= restore_check_owner(restore);
+    }
+    restore->is_refused = !is_permitted;
+    if (restore->is_refused && restore->mode != RESTORE_DRY_RUN) /* a dry run still shows what the bucket has */
         return false;
     /* Again, because a cluster that was stopping has saved another backup meanwhile. */
     return restore_choose_backup(restore) && restore_download_bounds(restore) &&
@@ -249,7 +254,9 @@ static bool restore_run(struct restore *restore)
     restore_report_result(restore);
     if (restore->has_lost_offsets)
         restore_remark(restore, TIER_GAP_NOTE);
-    if (store->problem_count > 0)
+    if (restore->is_refused)
+        cli_error("The restore would be refused, for the reasons above.");
+    else if (store->problem_count > 0)
         cli_error("The restore %s incomplete, for the reasons above.",
                   restore->mode == RESTORE_DRY_RUN ? "would be" : "is");
     return true;
@@ -263,8 +270,7 @@ int tier_restore_command(int argc, char **argv)
         TIER_STORE_OPTIONS(&restore.store),
         {"--execute", NULL, "Write the log directories and take over the bucket.", .flag = &executes},
         {"--rehearse", NULL, "Write the log directories of a cluster that only reads the bucket.", .flag = &rehearses},
-        {"--force", NULL, "With --execute: do not check whether the old cluster is running.",
-         .flag = &restore.is_forced},
+        {"--force", NULL, "Do not check whether the old cluster is running.", .flag = &restore.is_forced},
         TIER_JSON_OPTION(&restore.cli.json),
     };
     restore.cli =
@@ -273,7 +279,7 @@ int tier_restore_command(int argc, char **argv)
                               "quotas, the uploaded records and the committed offsets. The node's log\n"
                               "directories must be empty. Without --execute or --rehearse it only shows what\n"
                               "would be restored. It deletes nothing. Exits with 1 if the old cluster is running\n"
-                              "(--execute only), or if objects are missing, damaged or archived.",
+                              "(except with --rehearse), or if objects are missing, damaged or archived.",
                      .examples = "  ringmain tier restore --config server.properties\n"
                                  "  ringmain tier restore --config server.properties --rehearse\n"
                                  "  ringmain tier restore --config server.properties --execute\n",
@@ -289,7 +295,8 @@ int tier_restore_command(int argc, char **argv)
         return CLI_FAILED;
     restore.mode = rehearses ? RESTORE_REHEARSAL : executes ? RESTORE_TAKEOVER : RESTORE_DRY_RUN;
     catalog_init(&restore.catalog, restore.cli.client.mem);
-    bool is_finished = restore_run(&restore), is_ok = is_finished && restore.store.problem_count == 0;
+    bool is_finished = restore_run(&restore),
+         is_ok = is_finished && !restore.is_refused && restore.store.problem_count == 0;
     if (restore.cli.json)
         restore_print_json(&restore, is_finished, is_ok);
     catalog_fini(&restore.catalog);

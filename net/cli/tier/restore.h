@@ -49,7 +49,7 @@ struct restore {
     struct cli cli;
     struct tier_store store;
     enum restore_mode mode;
-    bool is_forced;
+    bool is_forced, is_refused; /* only a dry run goes on after a refusal */
     struct backup_owner former, owner;
     struct uuid backup_id; /* zero: there is no backup */
     int64_t backup_ms;     /* when its metadata was written, by the writer's clock */

@@ -9,6 +9,9 @@
 
 enum { TIER_WINDOW = 64, TIER_BACKUP_MAX_BYTES = 1 << 30, TIER_PRIVATE_KEY_BYTES = 64 << 10 };
 
+#define TIER_KEEPS_VERSIONS                                                                                            \
+    "keeps deleted and replaced objects until a lifecycle rule expires noncurrent versions and delete markers."
+
 const char *tier_printable(const char *key, char text[OBJECT_KEY_SIZE])
 {
     return text_quotable(slice_from_string(key), text, OBJECT_KEY_SIZE);
@@ -34,9 +37,17 @@ json_t *tier_json_texts(const char *const *texts, int count)
     return array;
 }
 
+/* Not every store reports versions, so the note is shown in any case. */
+const char *tier_versions_note(const struct tier_store *store)
+{
+    return store->is_versioned ? "This bucket is versioned, so it " TIER_KEEPS_VERSIONS
+                               : "A versioned bucket " TIER_KEEPS_VERSIONS;
+}
+
 void tier_print_json(const struct tier_store *store, bool is_ok, json_t *document)
 {
     json_object_set_new(document, "is_ok", json_boolean(is_ok));
+    json_object_set_new(document, "is_versioned", json_boolean(store->is_versioned));
     json_object_set_new(document, "problems", tier_json_texts(store->problems, store->problem_count));
     cli_print_json(document);
 }
@@ -176,6 +187,7 @@ static void tier_store_transfer_done(struct s3_request *request)
     bool is_read = transfer->method == TIER_GET;
     char key[OBJECT_KEY_SIZE];
     transfer->err = request->err;
+    slot->store->is_versioned |= request->has_version;
     if (is_read && request->err == ERR_OK && request->length < transfer->bytes.length)
         transfer->err = ERR_CORRUPT;
     if (transfer->may_be_refused && transfer->err == ERR_ACCESS)

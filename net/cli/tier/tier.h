@@ -25,11 +25,9 @@ struct tier_store {
     int entry_count;
     const char **problems;
     int problem_count;
+    bool is_versioned; /* as far as the transfers have shown */
 };
 
-#define TIER_VERSIONS_NOTE                                                                                             \
-    "A versioned bucket keeps deleted and replaced objects until a lifecycle rule expires noncurrent versions and "    \
-    "delete markers."
 #define TIER_ARCHIVE_NOTE                                                                                              \
     "Consumers cannot read archived objects. Remove the lifecycle rule, restore them, and copy them to a storage "     \
     "class that can be read at once."
@@ -82,7 +80,8 @@ bool tier_store_read_times(struct tier_store *store, const struct s3_entry *cons
                            int64_t *times_ms) MUST_CHECK;
 
 bool tier_problem(struct tier_store *store, const char *format, ...) PRINTF_LIKE(2, 3); /* always false */
-/* Adds "is_ok" and "problems" to the object, whose reference it takes, and prints it. */
+const char *tier_versions_note(const struct tier_store *store);
+/* Adds "is_ok", "is_versioned" and "problems" to the object, whose reference it takes, and prints it. */
 void tier_print_json(const struct tier_store *store, bool is_ok, json_t *document);
 json_t *tier_json_texts(const char *const *texts, int count);
 const char *tier_printable(const char *key, char text[OBJECT_KEY_SIZE]);

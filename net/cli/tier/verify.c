@@ -42,7 +42,7 @@ struct verify {
     struct tier_store store;
     struct inspect inspect;
     struct gaps gaps;
-    bool deletes;
+    bool deletes, is_forced;
     int64_t min_age_ms;
 
     struct uuid catalog_id;
@@ -56,7 +56,7 @@ struct verify {
     bool *is_used; /* by entry of the listing */
     struct verify_finding *findings;
     int finding_count;
-    int64_t segment_count, other_count, deleted_count, kept_count, counts[VERIFY_KIND_COUNT];
+    int64_t segment_count, other_count, deleted_count, kept_count, unrestored_count, counts[VERIFY_KIND_COUNT];
 };
 
 /* ---- the catalog ---- */
@@ -325,7 +325,19 @@ static void verify_keep_orphans(struct verify *verify, struct uuid topic_id, int
         }
 }
 
-static void verify_protect(struct verify *verify)
+/* A restore leaves out a first or last segment that is incomplete. No gap shows that afterwards, because the log starts
+ * behind the segment or uses its offsets again. */
+static void verify_keep_unrestored(struct verify *verify)
+{
+    for (int i = 0; i < verify->finding_count; i++) {
+        const struct verify_finding *finding = &verify->findings[i];
+        if (finding->kind == VERIFY_ORPHANED && !finding->is_kept &&
+            gaps_has_partition(&verify->gaps, finding->name.topic_id, finding->name.partition))
+            verify_keep_orphans(verify, finding->name.topic_id, finding->name.partition, INT64_MAX);
+    }
+}
+
+static void verify_protect(struct verify *verify, const struct backup_owner *owner)
 {
     for (int i = 0; i < verify->gaps.count; i++) {
         const struct gap *gap = &verify->gaps.items[i];
@@ -336,6 +348,10 @@ static void verify_protect(struct verify *verify)
         if (lost->kind == VERIFY_MISSING || lost->kind == VERIFY_DAMAGED)
             verify_keep_orphans(verify, lost->name.topic_id, lost->name.partition, lost->end_offset);
     }
+    int64_t kept_for_gaps = verify->kept_count;
+    if (!uuid_is_zero(owner->restored_from) && !verify->is_forced)
+        verify_keep_unrestored(verify);
+    verify->unrestored_count = verify->kept_count - kept_for_gaps;
 }
 
 /* ---- deleting and printing ---- */
@@ -498,8 +514,13 @@ static void verify_print(const struct verify *verify)
     if (verify->other_count > 0)
         printf("Objects under the prefix that are not segments, and are left alone: %lld.\n",
                (long long)verify->other_count);
+    if (verify->unrestored_count > 0 && !verify->store.settings.is_read_only)
+        printf("Orphaned objects that are kept because the restore may have left them out: %lld. `ringmain dump` reads "
+               "a .log object, and --delete-orphans --force deletes them.\n",
+               (long long)verify->unrestored_count);
     if (verify->deleted_count > 0)
-        printf("Orphaned objects deleted: %lld. " TIER_VERSIONS_NOTE "\n", (long long)verify->deleted_count);
+        printf("Orphaned objects deleted: %lld. %s\n", (long long)verify->deleted_count,
+               tier_versions_note(&verify->store));
     if (verify->counts[VERIFY_ORPHANED] > verify->deleted_count + verify->kept_count &&
         !verify->store.settings.is_read_only)
         puts("--delete-orphans deletes orphaned objects that are older than --min-age.");
@@ -519,7 +540,7 @@ static bool verify_run(struct verify *verify)
         return false;
     }
     verify_settle(verify);
-    verify_protect(verify);
+    verify_protect(verify, &owner);
     bool is_sound = verify->gaps.count == 0;
     for (int kind = 0; kind < VERIFY_ORPHANED; kind++)
         is_sound &= verify->counts[kind] == 0;
@@ -557,6 +578,8 @@ int tier_verify_command(int argc, char **argv)
          .flag = &verify.inspect.reads_contents},
         {"--delete-orphans", NULL, "Delete the objects of segments that the cluster does not know.",
          .flag = &verify.deletes},
+        {"--force", NULL, "With --delete-orphans: also delete those that a restore may have left out.",
+         .flag = &verify.is_forced},
         {"--min-age", "SECONDS", "Delete only objects that are at least this old (default 3600).", .texts = &min_age},
     };
     verify.cli =
