@@ -4,7 +4,7 @@
 #include "core/credential/scram_keys.h"
 #include "core/meta/credentials.h"
 
-#define INITIAL_USERS_RESOURCE "ringmain.initial.scram.users"
+#define INITIAL_USERS_RESOURCE "-1"
 #define INITIAL_USERS_CREATED  "created"
 #define INITIAL_USERS_SKIPPED  "skipped"
 

@@ -4,8 +4,8 @@
  * had none, and by a restore from a backup without users. A marker for each name is stored in the metadata log, also if
  * the user is not created, and a name that has a marker is never created again. A user that exists is never changed.
  *
- * A marker is a ConfigRecord of a broker resource whose name is not a number. No request can describe or alter such a
- * resource, and Apache Kafka's DynamicConfigPublisher skips it.
+ * A marker is a ConfigRecord of broker -1 with the user's name as its key. No request can describe or alter a negative
+ * broker id. It must be an integer: Apache Kafka's ConfigurationControlManager.replay ends the node otherwise.
  *
  * Pure. Memory: the controller's arena; the records point into `users`. Errors: ERR_NO_MEMORY.
  */

@@ -108,6 +108,7 @@ def invalid_fetches_get_their_error_codes(stage: Stage) -> None:
 def kafka_loads_our_snapshot(stage: Stage) -> None:
     leader, empty = stage.cast("Rc,Abc", QUIET, dynamic=1)
     leader.settings |= SNAPSHOTS | {"metadata.max.retention.bytes": "1"}
+    leader.settings["ringmain.initial.scram.users"] = "SCRAM-SHA-256=[name=ann,password=x]"  # its marker is our own record
     led_by(stage, leader)
     refused = load_snapshot_twice(stage, leader, empty).answer
     same((refused["ErrorCode"], refused["UnalignedRecords"]), (Code.SNAPSHOT_NOT_FOUND, b""))
