@@ -1,6 +1,7 @@
 /* ringmain format: gives the data directories of a node of a cluster their identity, with the options of
  * kafka-storage.sh, and makes the same files. */
 #include "io/real/own_name.h"
+#include "io/real/private_files.h"
 #include "net/cli/cli.h"
 #include "net/start/format_dirs.h"
 #include "net/start/scram_argument.h"
@@ -187,6 +188,8 @@ static bool format(struct storage *storage)
                 format->paths[i]);
         return false;
     }
+    if (storage->scram_user_count > 0)
+        private_files_hide_from_others();
     if (format_dirs_write(format, why) != ERR_OK)
         return complain(why);
     for (int i = 0; i < format->count; i++)

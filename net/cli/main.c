@@ -99,8 +99,8 @@ int main(int argc, char **argv)
 {
     build_info_init(RINGMAIN_REVISION);
     cli_begin(NULL, NULL);
-    /* The metadata log, its snapshots and a bundle can hold credentials. Only these two write files for all users. */
-    if (argc >= 2 && strcmp(argv[1], "tune") != 0 && strcmp(argv[1], "setup") != 0)
+    /* The metadata log, its snapshots and a bundle can hold credentials. These three write files for other users. */
+    if (argc >= 2 && strcmp(argv[1], "tune") != 0 && strcmp(argv[1], "setup") != 0 && strcmp(argv[1], "format") != 0)
         private_files_hide_from_others();
     for (size_t i = 0; argc >= 2 && i < COUNT_OF(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0)

@@ -331,7 +331,7 @@ bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct a
     if (bootstrap->cluster_id == NULL && config->names_others && !bootstrap_is_formatted(io, config)) {
         fprintf(stderr,
                 "level=error msg=\"%s is not formatted, and this node is part of a cluster; run `ringmain format "
-                "--cluster-id ID --config FILE` first\"\n",
+                "--cluster-id ID --config FILE` first, as the user that runs the node\"\n",
                 config->log_dirs_parsed[0]);
         return false;
     }

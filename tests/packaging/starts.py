@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import socket
 import ssl
@@ -163,9 +164,15 @@ def commands_leave_no_secret_readable_by_others(checks: Results, binary: str, wo
     again = run(binary, "secure", "127.0.0.1", "--brokers", "kafka4", "--directory", folder)
     checks.check("a second run restricts the files that it keeps", again.returncode == 0 and exposed(folder) == [], exposed(folder))
     checks.check("it names the missing scrape target", 'Add "kafka4:9404"' in again.stdout, again.stdout)
-    process = node(binary, work, f"{OPEN}log.dirs={work}/data\n")
-    run(binary, "format", "-t", "5L6g3nShT-eMCtK--X86sw", "-c", work / "node.properties", "--standalone", "--add-scram",
-        "SCRAM-SHA-256=[name=ann,password=x]")
+    os.umask(0o022)
+    controller = ("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
+                  "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\ncontroller.quorum.voters=1@127.0.0.1:9093\n")
+    formatting = [binary, "format", "-t", "5L6g3nShT-eMCtK--X86sw", "-c", str(work / "node.properties")]
+    node(binary, work, f"{controller}log.dirs={work}/plain\n")
+    run(*formatting).check_returncode()
+    checks.check("without credentials, root can format for another user", work / "plain/meta.properties" in exposed(work / "plain"))
+    process = node(binary, work, f"{controller}log.dirs={work}/data\n")
+    run(*formatting, "--add-scram", "SCRAM-SHA-256=[name=ann,password=x]").check_returncode()
     with process:
         checks.check("the metadata is private", list(work.glob("data/__cluster_metadata-0/*.log")) and exposed(work / "data") == [])
 
