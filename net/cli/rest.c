@@ -6,6 +6,7 @@
 #include "net/cli/command_config.h"
 #include "net/client/security.h"
 #include "net/rest/gateway.h"
+#include "net/start/secret_files.h"
 
 enum { REST_STOP_MS = 20000, REST_PEM_MAX_BYTES = 1 << 20, REST_TLS_ARENA_BYTES = 16 << 20, REST_URL_MAX_BYTES = 1024 };
 
@@ -225,6 +226,10 @@ static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct re
     if (rest_resolve(cli, listen, &options->address)) {
         bool is_ready = (config == NULL || rest_use_config(cli, config, &arguments->properties, options)) &&
                         (arguments->certificate == NULL || rest_open_tls(cli, arguments, options));
+        secret_files_warn_about(arguments->key, &cli->arena);
+        if (config != NULL)
+            secret_files_warn(io_fs(cli->client.io), &(struct settings_source){.file = config}, &arguments->properties,
+                              &cli->arena);
         code = is_ready ? rest_serve(cli, arguments, listen, options) : CLI_FAILED;
     }
     cli_disconnect(cli);

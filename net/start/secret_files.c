@@ -29,7 +29,7 @@ static void secret_files_check(struct secret_files *files, const char *path)
         return;
     fprintf(stderr,
             "level=warn msg=\"a file with a private key or a password is readable by all users; restrict it with "
-            "chmod o-r, and give it to the user or the group of the broker\" path=\"%s\"\n",
+            "chmod o-r, and give it to the user or the group of this process\" path=\"%s\"\n",
             path);
     const char *reported = arena_printf(files->arena, "%s%s", files->reported, entry);
     files->reported = reported != NULL ? reported : files->reported;
@@ -169,4 +169,9 @@ void secret_files_warn(struct fs *fs, const struct settings_source *source, cons
         secret_files_check_setting(&files, &settings->items[i]);
     for (int i = 0; source->environment != NULL && i < ENVIRONMENT_SECRET_COUNT; i++)
         secret_files_check(&files, environment_password_file(source->environment, i, arena));
+}
+
+void secret_files_warn_about(const char *path, struct arena *arena)
+{
+    secret_files_check(&(struct secret_files){.arena = arena, .reported = ""}, path);
 }

@@ -13,5 +13,7 @@
 /* `settings` is what settings_load has made of `source`. The warnings go to standard error. */
 void secret_files_warn(struct fs *fs, const struct settings_source *source, const struct config_settings *settings,
                        struct arena *arena);
+/* For one file that is known to have a secret. `path` may be NULL. */
+void secret_files_warn_about(const char *path, struct arena *arena);
 
 #endif

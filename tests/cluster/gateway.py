@@ -276,8 +276,11 @@ def sighup_reloads_the_gateways_certificates(cluster: Cluster) -> list[str]:
     store.write_text(first.store.read_text())
     trusted.write_text(first.certificate.read_text())
     properties = {"security.protocol": "SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": str(trusted)}
+    properties["ssl.key.password"] = "unused"
     options = ["--tls-certificate", str(store), "--tls-key", str(store)]
     options += ["--command-config", write_properties(cluster.folder / "gateway.properties", properties)]
+    for path in (store, trusted, cluster.folder / "gateway.properties"):
+        path.chmod(0o644)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -290,6 +293,7 @@ def sighup_reloads_the_gateways_certificates(cluster: Cluster) -> list[str]:
                 assert wait_for(lambda: gateway.log().count('were loaded" for=brokers') == count, PATIENCE_SECONDS)  # noqa: B023
                 assert ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate(gateway.address)) == served.der()
             assert gateway.log().count("were not reloaded") == 1
+            assert gateway.log().count("readable by all users") == 2  # the key and the password, but not the trust store
             gateway.call("GET", instance + "/subscription").expect(200)
     return []
 
