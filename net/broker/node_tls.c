@@ -329,6 +329,23 @@ static enum node_tls_outcome node_tls_fall_back(struct node_tls_checks *checks, 
     return outcome;
 }
 
+/* An empty value, as from a shell variable that is not set, would select the authorities of the operating system. */
+static bool node_tls_blame_empty_trust(const struct node_tls_trial *trial, struct node_tls_candidate *candidate)
+{
+    const struct tls_setting *stores[] = {&candidate->settings.truststore_location,
+                                          &candidate->settings.truststore_certificates};
+    const char *emptied = NULL;
+    for (size_t i = 0; i < COUNT_OF(stores); i++) {
+        if (tls_setting_is_set(stores[i]))
+            return false;
+        if (config_setting(trial->changed, stores[i]->key) != NULL)
+            emptied = stores[i]->key;
+    }
+    if (emptied != NULL)
+        tls_explain(candidate->why, TLS_WHY_SIZE, "%s: the value is empty, and no other trust store is set", emptied);
+    return emptied != NULL;
+}
+
 static enum node_tls_outcome node_tls_decide(struct node_tls_checks *checks, int index)
 {
     const struct node_tls_trial *trial = checks->renewal->trial;
@@ -338,6 +355,8 @@ static enum node_tls_outcome node_tls_decide(struct node_tls_checks *checks, int
         return NODE_TLS_UNCHANGED;
     bool passes = node_tls_passes(checks, index, checks->resolved.layers.broker);
     if ((!passes || trial != NULL) && node_tls_blame_variable(&checks->resolved, candidate))
+        passes = false;
+    if (passes && trial != NULL && node_tls_blame_empty_trust(trial, candidate))
         passes = false;
     if (!passes)
         return trial == NULL && candidate->may_fall_back ? node_tls_fall_back(checks, index) : NODE_TLS_FAILED;

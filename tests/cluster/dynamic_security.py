@@ -53,6 +53,7 @@ def a_dynamic_store_that_is_gone_admits_no_more_clients(cluster: Cluster) -> lis
     console = ["ringmain.http.listener.name=two", f"ringmain.metrics.port={port}"]
     with start(site, *console) as broker:
         site.expect("a missing store", alter(site, "listener.name.one.ssl.keystore.location=/none"), "^1 .*cannot read the file")
+        site.expect("an empty store", alter(site, "listener.name.one.ssl.truststore.location="), "^1 .*the value is empty")
         site.expect("another listener", alter(site, "listener.name.eno.ssl.client.auth=required"), "^1 .*does not name a listener")
         site.expect("a plugin", alter(site, "listener.name.one.principal.builder.class=x.Y"), "^1 .*Java plugins")
         stores = [f"listener.name.one.ssl.keystore.location={keys.store}", f"listener.name.two.ssl.truststore.location={trusted}"]
