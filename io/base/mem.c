@@ -1,15 +1,52 @@
 #include "io/base/mem.h"
 
+#include "io/base/bytes.h"
+
+void mem_join_node(struct mem *mem, struct budget *node, int shard, int shard_count)
+{
+    ASSERT(mem->used == 0 && shard < shard_count);
+    int64_t total = budget_total(node), reserve = total / 4;
+    bool is_control = shard == shard_count - 1;
+    mem->limit = (size_t)(shard_count == 1 ? total : is_control ? total / 2 : total - reserve);
+    if (shard_count > 1)
+        budget_account_open(&mem->_account, node, is_control ? reserve : 0);
+}
+
+size_t mem_available(const struct mem *mem)
+{
+    size_t left = mem->limit - size_min(mem->limit, mem->used);
+    return mem->_account.budget == NULL ? left : size_min(left, (size_t)budget_available(&mem->_account));
+}
+
+size_t mem_limit_share(const struct mem *mem)
+{
+    const struct budget *node = mem->_account.budget;
+    if (node == NULL)
+        return mem->limit;
+    double total = (double)budget_total(node), drawn = total - (double)budget_free(node);
+    return size_min(mem->limit, (size_t)((double)mem->_account.drawn * total / drawn));
+}
+
+static void mem_give(struct mem *mem, size_t size)
+{
+    if (mem->_account.budget != NULL)
+        budget_give(&mem->_account, (int64_t)size);
+}
+
 static void *mem_alloc_aligned(struct mem *mem, size_t size, size_t align)
 {
     ASSERT(size > 0);
     if (size > mem->limit || mem->used > mem->limit - size)
         return NULL;
+    if (mem->_account.budget != NULL && !budget_take(&mem->_account, (int64_t)size))
+        return NULL;
     void *block = mem->alloc(mem, size, align);
-    if (block != NULL) {
-        mem->used += size;
-        mem->allocs++;
+    if (block == NULL) {
+        mem_give(mem, size);
+        return NULL;
     }
+    mem->used += size;
+    mem->allocs++;
     return block;
 }
 
@@ -50,6 +87,7 @@ void mem_free(struct mem *mem, void *block, size_t size)
         return;
     ASSERT(mem->used >= size);
     mem->used -= size;
+    mem_give(mem, size);
     mem->free(mem, block, size);
 }
 

@@ -4,6 +4,9 @@
  * (io/real/mem_jemalloc.c); the simulated one tracks every block so that a crash frees a whole node and so that the
  * n-th allocation can be made to fail.
  *
+ * The shards of a node draw on one budget, ringmain.memory.bytes (mem_join_node). What each of them may take does not
+ * depend on their number.
+ *
  * Invariants: used <= limit; a block is freed to the mem it came from, with the size it was asked for, on the shard
  * that owns the mem. Allocation returns NULL when the budget, the machine or a fault says so: that is an environment
  * error (ERR_NO_MEMORY), never a crash. Blocks are aligned to 16 bytes; mem_alloc_pages to 4096.
@@ -11,7 +14,7 @@
 #ifndef RINGMAIN_IO_BASE_MEM_H
 #define RINGMAIN_IO_BASE_MEM_H
 
-#include "io/base/check.h"
+#include "io/base/budget.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -21,9 +24,17 @@ struct mem {
     void *(*alloc)(struct mem *mem, size_t size, size_t align); /* NULL when it cannot */
     void (*free)(struct mem *mem, void *block, size_t size);
     size_t used;     /* bytes handed out, as asked for */
-    size_t limit;    /* budget in bytes */
+    size_t limit;    /* the most that it may use; other shards may leave it less */
     uint64_t allocs; /* calls that took something, ever: a request of the usual kind makes none */
+    struct budget_account _account; /* without a budget if it is not a shard's */
 };
+
+/* Makes an unused mem that of a shard, and sets its limit. The control shard, which is the last one, has a quarter of
+ * the node's memory for itself and may use half of it. A data shard may use all that is left. */
+void mem_join_node(struct mem *mem, struct budget *node, int shard, int shard_count);
+size_t mem_available(const struct mem *mem); /* what could be allocated at this moment */
+/* The shard's part of the node's limit, in proportion to what it has drawn. For metrics. */
+size_t mem_limit_share(const struct mem *mem);
 
 void *mem_alloc(struct mem *mem, size_t size) MUST_CHECK;
 void *mem_alloc_zero(struct mem *mem, size_t size) MUST_CHECK;

@@ -31,6 +31,7 @@ struct machine {
     int shards;
     struct fs fs;
     struct mem *shared; /* what belongs to no shard: mailbox, slow lane */
+    struct budget memory; /* of all shards */
     struct mem **mems;
     struct uring **shard;
     pthread_t *threads;
@@ -166,13 +167,14 @@ int64_t machine_descriptors(void)
 
 enum { LAST_DESCRIPTORS = 16 };
 
-static enum err open_shard(struct machine *machine, int index, size_t limit, char why[512])
+static enum err open_shard(struct machine *machine, int index, char why[512])
 {
     const struct layout_group *group = layout_group_of(&machine->layout, index);
     affinity_prefer_node(group->node); /* for the ring, which the kernel allocates in this thread */
-    struct mem *mem = mem_real_open_on(limit, group->node);
+    struct mem *mem = mem_real_open_on(0, group->node);
     if (mem == NULL)
         return ERR_NO_MEMORY;
+    mem_join_node(mem, &machine->memory, index, machine->shards);
     machine->mems[index] = mem;
     struct uring *uring = MEM_NEW(mem, struct uring);
     if (uring == NULL)
@@ -251,8 +253,9 @@ static enum err open_parts(struct machine *machine, char why[512])
         return ERR_NO_MEMORY;
     if (!mask_signals(machine, why))
         return ERR_UNSUPPORTED;
+    budget_init(&machine->memory, (int64_t)size_min(limit, INT64_MAX), machine->shards);
     for (int i = 0; i < machine->shards; i++) {
-        err = open_shard(machine, i, limit / count, why);
+        err = open_shard(machine, i, why);
         if (err != ERR_OK)
             return err;
     }

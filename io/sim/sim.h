@@ -28,7 +28,7 @@
 #include "io/base/prng.h"
 #include "io/reactor/fs.h"
 
-enum { SIM_SHARDS_MAX = 32 };
+enum { SIM_SHARDS_MAX = 129 };
 
 struct sim;
 struct sim_node;

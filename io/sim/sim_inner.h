@@ -94,6 +94,7 @@ struct sim_node {
     int busy_workers;
     uint64_t allocations, allocation_fails_at;
     bool allocation_fails_on;
+    struct budget memory; /* of all shards */
     struct sim_memory_watch *memory_watch;
 };
 

@@ -475,10 +475,12 @@ void sim_node_start(struct sim_node *node, int data_shards)
     sim_disk_attach(node->disk, sim);
     node->shards = sim_new((size_t)count * sizeof(*node->shards));
     node->shard_count = count;
+    budget_init(&node->memory, (int64_t)node->options.memory_bytes, count);
     for (int i = 0; i < count; i++) {
         struct sim_shard *shard = &node->shards[i];
         shard->node = node;
-        shard->mem = sim_mem_open(node, node->options.memory_bytes / (size_t)count);
+        shard->mem = sim_mem_open(node, 0);
+        mem_join_node(shard->mem, &node->memory, i, count);
         shard->turn.run = run_turn;
         shard->inbox = sim_new((size_t)count * sizeof(*shard->inbox));
         prng_seed(&shard->random, prng_next(&sim->machine));

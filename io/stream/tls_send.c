@@ -69,7 +69,7 @@ void tls_send(struct tls_stream *tls, struct io_send *user)
     send->piece_pos = send->left_bytes = send->plain_length = 0;
     for (int i = 0; i < user->count; i++)
         send->left_bytes += user->pieces[i].length;
-    bool has_room = mem->used < mem->limit - mem->limit / 4;
+    bool has_room = mem_available(mem) > mem->limit / 4;
     if (tls->err != ERR_OK || send->err != ERR_OK || send->left_bytes == 0)
         tls_send_end(tls, tls->err);
     else if ((has_room && tls_send_allocate(tls, TLS_CHUNK_BYTES)) || tls_send_allocate(tls, TLS_SMALL_CHUNK_BYTES))

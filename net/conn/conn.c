@@ -135,8 +135,10 @@ static size_t block_size(const struct conn *conn)
     size_t frame = conn->frame_size;
     if (UNLIKELY(conn->awaits_login))
         return size_min(frame, size_max(CONN_LOGIN_STEP, 2 * frame_length(conn)));
-    if (frame > CONN_FRAME_STEP) /* who says so has to send that much first */
-        return size_min(frame + sizeof(conn->head), size_max(CONN_FRAME_STEP, 2 * frame_length(conn)));
+    if (frame > CONN_FRAME_STEP) { /* it grows with what has arrived, and its last step at least doubles it */
+        size_t step = size_max(CONN_FRAME_STEP, 2 * frame_length(conn));
+        return frame_length(conn) > frame / 4 ? frame + sizeof(conn->head) : step;
+    }
     if (frame < CONN_BULK_BYTES)
         return frame;
     size_t bytes = (size_t)CONN_BLOCK_BYTES << conn->block_scale;
@@ -150,12 +152,17 @@ static bool make_room(struct conn *conn, size_t need)
     if (conn->block != NULL && need <= conn->block_wanted - conn->frame_begin)
         return true;
     size_t wanted = size_max(need, block_size(conn));
-    if (UNLIKELY(conn->awaits_login) && wanted > CONN_LOGIN_BYTES && server->frame_used > server->frame_limit / 2)
+    if (UNLIKELY(conn->awaits_login) && wanted > CONN_LOGIN_BYTES &&
+        budget_available(&server->frames) < budget_total(server->frames.budget) / 2)
         return false;
     struct conn_block *block = conn_block_take(server, wanted);
-    if (block == NULL && !conn->awaits_login) { /* without its neighbours, but no less: a part would be of no use */
-        wanted = size_max(need, size_min(conn->frame_size, CONN_FRAME_STEP));
+    if (block == NULL && !conn->awaits_login && conn->frame_size < wanted) { /* without its neighbours */
+        wanted = conn->frame_size;
         block = conn_block_take(server, wanted);
+    }
+    if (block == NULL && !conn->awaits_login && (frame_length(conn) > 0 || conn_block_is_too_large(server, wanted))) {
+        wanted = conn->frame_size;
+        block = conn_block_overdraw(server, wanted);
     }
     if (block == NULL)
         return false;
@@ -185,6 +192,7 @@ static bool conn_starve(struct conn *conn, const uint8_t *data, size_t length)
     }
     if (list_empty(&conn->starved))
         list_push_back(&server->_starved, &conn->starved);
+    conn_server_retry_in(server, CONN_RETRY_MS);
     return true;
 }
 
@@ -234,6 +242,11 @@ static bool conn_begin_frame(struct conn *conn)
                           size, most, guess);
         return false;
     }
+    if (UNLIKELY((size_t)size > conn->server->_gate->frames.largest_frame_bytes)) {
+        conn_complain(conn, CONN_WRONG_SIZE, "the request size of %d bytes exceeds a third of ringmain.memory.bytes",
+                      size);
+        return false;
+    }
     conn->frame_size = (size_t)size;
     conn->frame_ns = io_recent_ns(conn->server->io);
     if (conn->frame_size >= CONN_BULK_BYTES)
@@ -248,6 +261,8 @@ static bool conn_end_frame(struct conn *conn)
 {
     if (!conn_add_request(conn))
         return false;
+    if (UNLIKELY(conn->block->is_overdraft))
+        atomic_store(&conn->server->_gate->frames.overdraft_received_ns, io_now_ns(conn->server->io));
     conn->frame_begin += conn->frame_size;
     conn->frame_size = 0;
     conn->head_length = 0;

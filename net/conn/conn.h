@@ -53,6 +53,7 @@ enum {
     CONN_LOGIN_STEP = 1024,        /* before a SASL login, frames above it do; */
     CONN_LOGIN_BYTES = 4096,       /* beyond this, only while half of the frame budget is free */
     CONN_SEND_PIECES = 64,         /* of one io_send */
+    CONN_RETRY_MS = 10,            /* other shards do not announce that they have freed memory */
     CONN_STALL_MS = 30000,
     CONN_LEAST_RATE = 8 * 1024, /* bytes a second of a frame that takes longer, while others wait for its memory */
 };
@@ -61,6 +62,7 @@ enum {
  * complete, each of its requests until the request has ended. */
 struct conn_block {
     uint32_t refs;
+    bool is_overdraft; /* see frame_budget.h */
     size_t capacity;
     struct conn_block *next; /* among the spare ones */
     uint8_t data[];
@@ -149,10 +151,13 @@ static inline bool conn_is_muted(const struct conn *conn)
 /* server.c */
 void conn_server_leave(struct conn_visitor *visitor); /* its connection has ended; it is freed when the gate knows */
 void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id); /* it sends its heartbeats here */
+void conn_server_retry_in(struct conn_server *server, int64_t after_ms); /* the starved connections, at the latest */
 void conn_server_forget(struct conn_server *server, struct conn *conn); /* before the struct is freed */
 
 /* spares.c */
 struct conn_block *conn_block_take(struct conn_server *server, size_t capacity); /* at least; NULL: not now */
+bool conn_block_is_too_large(const struct conn_server *server, size_t capacity); /* ever to be taken like that */
+struct conn_block *conn_block_overdraw(struct conn_server *server, size_t capacity); /* see frame_budget.h */
 void conn_block_release(struct conn_server *server, struct conn_block *block);   /* one holder less; may be NULL */
 struct request *conn_request_take(struct conn_server *server); /* arena and out are set up, the rest is 0; or NULL */
 void conn_request_give(struct conn_server *server, struct request *request);

@@ -32,6 +32,7 @@ enum err conn_gate_init(struct conn_gate *gate, struct io *control, const struct
                                ._listener_count = config->listener_count,
                                ._most = INT64_MAX,
                                ._timer.fire = on_turn};
+    frame_budget_init(&gate->frames, control, config);
     map_init(&gate->_by_ip, io_mem(control));
     list_init(&gate->_throttled);
     ip_limits_open(&gate->_ip_limits, control, config->max_connections_per_ip_overrides);

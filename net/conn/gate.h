@@ -29,6 +29,7 @@
 #include "io/base/hash.h"
 #include "io/reactor/io.h"
 #include "net/conn/balance.h"
+#include "net/conn/frame_budget.h"
 #include "net/conn/ip_limits.h"
 
 #include <stdatomic.h>
@@ -50,6 +51,7 @@ struct conn_gate {
     const struct broker_config *config;
     int count;         /* connections of the node */
     struct conn_balance balance; /* used by the data shards */
+    struct frame_budget frames;  /* likewise */
     struct map _by_ip; /* struct ip_count */
     struct ip_limits _ip_limits;
     struct gate_listener *_listeners;

@@ -35,16 +35,7 @@ struct conn_transfer {
 };
 
 static void on_sweep(struct io_timer *timer);
-
-/* The other half: logs, answers, decoded requests. */
-static size_t frame_limit(struct io *io, const struct broker_config *config)
-{
-    size_t half = io_mem(io)->limit / 2;
-    if (config->queued_max_request_bytes < 0)
-        return half;
-    int data_shards = io_shard_count(io) > 1 ? io_shard_count(io) - 1 : 1;
-    return size_min(half, (size_t)config->queued_max_request_bytes / (size_t)data_shards);
-}
+static void on_retry(struct io_timer *timer);
 
 static void check_conns(const struct io_check *check)
 {
@@ -65,12 +56,14 @@ void conn_server_init(struct conn_server *server, struct io *io, struct shard *s
     static const struct request_hooks no_hooks;
     *server = (struct conn_server){
         .io = io, .shard = shard, .dispatch = dispatch, .hooks = &no_hooks, .config = config, ._gate = gate};
-    server->frame_limit = frame_limit(io, config);
+    budget_account_open(&server->frames, &gate->frames.bytes, 0);
     list_init(&server->_conns);
     list_init(&server->_starved);
     stream_tls_queue_init(&server->_handshakes);
     list_init(&server->_spares.requests);
+    server->_spares.block_max_bytes = gate->frames.spare_bytes;
     server->_sweep.fire = on_sweep;
+    server->_retry.fire = on_retry;
     server->_check.run = check_conns;
     io_check_start(io, &server->_check);
 }
@@ -83,6 +76,26 @@ void conn_server_configure(struct conn_server *server, const struct broker_confi
 /* ---- memory for frames --------------------------------------------------------------------------------------------
  */
 
+static void count_starved(struct conn_server *server)
+{
+    bool is_starved = !list_empty(&server->_starved);
+    if (is_starved != server->_is_starved)
+        atomic_fetch_add(&server->_gate->frames.starved_count, is_starved ? 1 : -1);
+    server->_is_starved = is_starved;
+}
+
+void conn_server_retry_in(struct conn_server *server, int64_t after_ms)
+{
+    int64_t at_ns = io_now_ns(server->io) + after_ms * 1000000;
+    count_starved(server);
+    if (!server->_is_starved || server->_stopping)
+        return;
+    if (io_timer_running(&server->_retry) && server->_retry.deadline_ns <= at_ns)
+        return;
+    enum err err = io_timer_start(server->io, &server->_retry, at_ns);
+    MAYBE(err == ERR_OK); /* the sweep retries too */
+}
+
 static void feed_starved(struct conn_server *server)
 {
     struct list hungry;
@@ -91,11 +104,14 @@ static void feed_starved(struct conn_server *server)
     while (!list_empty(&hungry)) {
         struct conn *conn = CONTAINER_OF(hungry.next, struct conn, starved);
         list_remove(&conn->starved);
-        if (server->frame_used > server->frame_limit)
-            list_push_back(&server->_starved, &conn->starved);
-        else
-            conn_retry_memory(conn);
+        conn_retry_memory(conn);
     }
+    count_starved(server);
+}
+
+static void on_retry(struct io_timer *timer)
+{
+    feed_starved(CONTAINER_OF(timer, struct conn_server, _retry));
 }
 
 /* ---- accepting
@@ -283,6 +299,7 @@ static void stop_when_empty(struct conn_server *server)
         if (server->_listeners[i].open)
             return;
     io_timer_stop(server->io, &server->_sweep);
+    io_timer_stop(server->io, &server->_retry);
     io_check_stop(&server->_check);
     conn_spares_free(server);
     mem_free(io_mem(server->io), server->_listeners, (size_t)server->_listener_count * sizeof *server->_listeners);
@@ -353,13 +370,22 @@ static bool is_dripping(const struct conn *conn, int64_t now)
            (int64_t)(conn->block_filled - conn->frame_begin) < took_ms * CONN_LEAST_RATE / 1000;
 }
 
+/* A connection that waits for the overdraft keeps its part of a frame for as long as that queue advances. */
+static bool is_stalled(const struct conn *conn, int64_t now)
+{
+    int64_t since_ns = conn->active_ns, advanced_ns = atomic_load(&conn->server->_gate->frames.overdraft_received_ns);
+    if (!list_empty(&conn->starved) && advanced_ns > since_ns)
+        since_ns = advanced_ns;
+    return (now - since_ns) / 1000000 > CONN_STALL_MS || is_dripping(conn, now);
+}
+
 static void sweep_conn(struct conn_server *server, struct conn *conn, int64_t now)
 {
     int64_t quiet_ms = (now - conn->active_ns) / 1000000;
     int64_t idle_ms = server->config->connections_max_idle_ms;
     bool half_a_frame = conn->block != NULL;
     bool is_idle = idle_ms >= 0 && quiet_ms > idle_ms && conn->running_count == 0; /* a fetch may wait longer */
-    if (half_a_frame && !list_empty(&server->_starved) && (quiet_ms > CONN_STALL_MS || is_dripping(conn, now))) {
+    if (half_a_frame && atomic_load(&server->_gate->frames.starved_count) > 0 && is_stalled(conn, now)) {
         conn_complain(conn, CONN_GIVEN_UP, "the request is arriving too slowly, and other connections need its memory");
         conn_close(conn);
     } else if (conn->reading == CONN_HANDSHAKE && quiet_ms > CONN_STALL_MS && !conn->closing) {
@@ -389,6 +415,7 @@ void conn_server_forget(struct conn_server *server, struct conn *conn)
     conn_server_leave(conn->visitor);
     server->conn_count--;
     server->closed_count++;
+    count_starved(server);
     if (server->conn_count == 0)
         io_timer_stop(server->io, &server->_sweep);
     stop_when_empty(server);

@@ -6,7 +6,7 @@
  * for the share coordinator, which may overlap and take effect in the order of arrival. Responses leave in that order.
  *
  * Bounds: a frame above socket.request.max.bytes or with a negative size closes the connection. A frame's memory is
- * taken from the shard's frame budget before it is read; frames above 1 MiB grow as their bytes arrive. When the budget
+ * taken from the node's frame budget before it is read; frames above 1 MiB grow as their bytes arrive. When the budget
  * is used up, connections that need memory are not read until some is free; a frame that then makes no progress for
  * STALL_MS loses its connection, so that half-sent frames cannot hold the budget for ever. A connection with
  * PIPELINE_MAX unanswered requests is not read until answers have left.
@@ -24,14 +24,13 @@
 
 enum {
     CONN_BLOCK_CLASSES = 4 * 11, /* of 1 KiB to 2 MiB */
-    CONN_SPARE_BYTES = 4 << 20,
     CONN_SPARE_REQUESTS = 128,
 };
 
 /* Freed memory that the next requests will need again: spares.c. */
 struct conn_spares {
     struct conn_block *blocks[CONN_BLOCK_CLASSES];
-    size_t block_bytes;
+    size_t block_bytes, block_max_bytes;
     struct list requests;
     int request_count;
 };
@@ -45,7 +44,7 @@ struct conn_server {
     const struct broker_config *config; /* changed by conn_server_configure */
     struct tls_context *const *tls;     /* by listener, if any uses TLS. Set before listening */
     struct authenticator *authenticator; /* if any listener uses SASL. Set before listening */
-    size_t frame_limit, frame_used;     /* bytes */
+    struct budget_account frames;       /* with the gate's frame budget */
     int conn_count;
     uint64_t accepted_count, refused_count, closed_count, request_count;
 
@@ -57,6 +56,8 @@ struct conn_server {
     bool _let_in;       /* the gate has granted a pass: the broker is ready */
     int _visitor_count; /* sockets that the gate knows of */
     struct io_timer _sweep;
+    struct io_timer _retry; /* of the starved */
+    bool _is_starved;       /* counted in the frame budget */
     struct conn_listener *_listeners;
     int _listener_count;
     bool _stopping;

@@ -1,5 +1,5 @@
 /* What the next request will need again is kept: blocks for frames, requests with their first memory for decoding and
- * answering. So the usual request allocates nothing. Bounded: CONN_SPARE_BYTES of blocks, CONN_SPARE_REQUESTS. */
+ * answering. So the usual request allocates nothing. Both are bounded. */
 #include "net/conn/conn.h"
 
 enum {
@@ -9,26 +9,6 @@ enum {
 };
 
 /* ---- blocks ------------------------------------------------------------------------------------------------------ */
-
-static bool take_budget(struct conn_server *server, size_t bytes)
-{
-    /* One frame always fits, or a request as large as the budget could never be served. */
-    if (server->frame_used > 0 && bytes > server->frame_limit - size_min(server->frame_limit, server->frame_used))
-        return false;
-    server->frame_used += bytes;
-    return true;
-}
-
-static void give_budget(struct conn_server *server, size_t bytes)
-{
-    ASSERT(server->frame_used >= bytes);
-    server->frame_used -= bytes;
-    if (!list_empty(&server->_starved) && !server->_stopping) {
-        /* The oldest hungry connection is fed by the sweep's next tick, soon: never inside this call. */
-        if (io_timer_start(server->io, &server->_sweep, io_now_ns(server->io)) != ERR_OK)
-            ASSERT(io_timer_running(&server->_sweep) || server->conn_count == 0);
-    }
-}
 
 /* The class of blocks of at least this capacity, four an octave from 1 KiB on: its number, and its capacity. */
 static int class_of(size_t *capacity)
@@ -74,14 +54,34 @@ static struct conn_block *find_block(struct conn_server *server, int class, size
 struct conn_block *conn_block_take(struct conn_server *server, size_t capacity)
 {
     int class = class_of(&capacity);
-    if (!take_budget(server, capacity))
+    if (!frame_budget_take(&server->frames, capacity))
         return NULL;
     struct conn_block *block = find_block(server, class, capacity);
     if (block == NULL) {
-        give_budget(server, capacity);
+        budget_give(&server->frames, (int64_t)capacity);
         return NULL;
     }
     *block = (struct conn_block){.refs = 1, .capacity = capacity};
+    return block;
+}
+
+bool conn_block_is_too_large(const struct conn_server *server, size_t capacity)
+{
+    class_of(&capacity);
+    return frame_budget_is_too_small(&server->_gate->frames, capacity);
+}
+
+struct conn_block *conn_block_overdraw(struct conn_server *server, size_t capacity)
+{
+    if (!frame_budget_begin_overdraft(&server->_gate->frames, &server->frames, capacity))
+        return NULL;
+    struct conn_block *block = find_block(server, CONN_BLOCK_CLASSES, capacity);
+    if (block == NULL) {
+        budget_give(&server->frames, (int64_t)capacity);
+        frame_budget_end_overdraft(&server->_gate->frames);
+        return NULL;
+    }
+    *block = (struct conn_block){.refs = 1, .is_overdraft = true, .capacity = capacity};
     return block;
 }
 
@@ -90,15 +90,19 @@ void conn_block_release(struct conn_server *server, struct conn_block *block)
     if (block == NULL || --block->refs > 0)
         return;
     size_t capacity = block->capacity;
-    int class = class_of(&capacity);
-    if (class < CONN_BLOCK_CLASSES && server->_spares.block_bytes + capacity <= CONN_SPARE_BYTES) {
+    budget_give(&server->frames, (int64_t)capacity);
+    if (block->is_overdraft)
+        frame_budget_end_overdraft(&server->_gate->frames);
+    int class = block->is_overdraft ? CONN_BLOCK_CLASSES : class_of(&capacity);
+    if (class < CONN_BLOCK_CLASSES && server->_spares.block_bytes + capacity <= server->_spares.block_max_bytes) {
         block->next = server->_spares.blocks[class];
         server->_spares.blocks[class] = block;
         server->_spares.block_bytes += capacity;
     } else {
         free_block(server, block);
     }
-    give_budget(server, capacity);
+    if (!list_empty(&server->_starved))
+        conn_server_retry_in(server, 0);
 }
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */

@@ -32,7 +32,7 @@ static void of_io(struct io *io, struct metrics *metrics)
     values[METRIC_COPY_SENDS] = stats->copy_sends;
     values[METRIC_COLD_READS] = stats->cold_reads;
     values[METRIC_MEMORY_USED] = io_mem(io)->used;
-    values[METRIC_MEMORY_LIMIT] = io_mem(io)->limit;
+    values[METRIC_MEMORY_LIMIT] = mem_limit_share(io_mem(io));
     metrics->times[METRIC_TIME_TURN] = stats->turn_times;
     metrics->times[METRIC_TIME_JOB] = stats->job_times;
 }
@@ -59,7 +59,7 @@ void gauges_of_shard(struct shard *shard)
     values[METRIC_CONNECTIONS_ACCEPTED] = server->accepted_count;
     values[METRIC_CONNECTIONS_REFUSED] = server->refused_count;
     values[METRIC_CONNECTIONS_CLOSED] = server->closed_count;
-    values[METRIC_FRAME_BYTES] = server->frame_used;
+    values[METRIC_FRAME_BYTES] = (uint64_t)server->frames.used;
     values[METRIC_FETCH_SESSIONS] = shard->fetch_sessions.mem == NULL ? 0 : shard->fetch_sessions.sessions.count;
     values[METRIC_SHARE_SESSIONS] = share_shard_of(shard)->sessions.count;
     values[METRIC_SHARE_PARTITIONS] = share_shard_of(shard)->partitions.count;

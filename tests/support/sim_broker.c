@@ -5,6 +5,7 @@
 enum { CONFIG_BYTES = 4 << 20, SECOND = 1000000000 };
 
 void (*sim_broker_print)(const struct sim *sim, int node, const char *line, size_t length);
+struct sim_node_options sim_broker_machine = {.data_shards = 2};
 
 static void on_ready(struct broker_events *events, struct broker *broker)
 {
@@ -42,7 +43,7 @@ static void expect_no_leaks(struct sim_broker *host)
 enum err sim_broker_try_boot(struct sim_broker *host, char why[512])
 {
     struct io *ios[SIM_SHARDS_MAX];
-    sim_node_start(host->node, 2);
+    sim_node_start(host->node, sim_broker_machine.data_shards);
     for (int i = 0; i < sim_node_shards(host->node); i++)
         ios[i] = sim_node_io(host->node, i);
     host->ready = false;
@@ -72,10 +73,10 @@ void sim_broker_boot(struct sim_broker *host)
 void sim_broker_open(struct sim_broker *host, uint64_t seed, const char *const *settings, int count)
 {
     struct sim_options options = {.seed = seed, .print = sim_broker_print};
-    struct sim_node_options shards = {.data_shards = 2}, alone = {0};
+    struct sim_node_options alone = {0};
     *host = (struct sim_broker){.sim = sim_open(&options)};
     configure(host, settings, count);
-    host->node = sim_node_open(host->sim, &shards);
+    host->node = sim_node_open(host->sim, &sim_broker_machine);
     host->other = sim_node_open(host->sim, &alone);
     sim_node_start(host->other, 0);
     sim_broker_boot(host);

@@ -26,6 +26,9 @@ struct sim_broker {
 /* Of the next sim_broker_open: hears the lines of all nodes' logs. NULL: nobody does. */
 extern void (*sim_broker_print)(const struct sim *sim, int node, const char *line, size_t length);
 
+/* The machine of the next sim_broker_open, and its shards at each start. At first it has two data shards and 1 GiB. */
+extern struct sim_node_options sim_broker_machine;
+
 /* settings: "key=value"; runs until the broker is ready. */
 void sim_broker_open(struct sim_broker *host, uint64_t seed, const char *const *settings, int count);
 struct io *sim_broker_other_io(struct sim_broker *host);

@@ -173,13 +173,13 @@ static void what_connections_hold_stays_below_the_budget_and_all_are_served(void
 {
     enum { FRAME = 300000, COUNT = 12 };
     open_server(1, NULL, 0);
-    server.frame_limit = 1000000;
+    budget_resize(&gate.frames.bytes, 1000000);
     sim_network(sim)->window_bytes = 16 << 20; /* the network takes what the server does not */
     size_t total = make_frame(bytes, API_PRODUCE, 1, FRAME), half = total / 2;
     for (int i = 0; i < COUNT; i++) {
         connect_client(i);
         send_bytes(&clients[i], bytes, half);
-        assert_true(server.frame_used <= server.frame_limit);
+        assert_true(server.frames.used <= budget_total(&gate.frames.bytes));
     }
     for (int i = 0; i < COUNT; i++) { /* those that got memory first end first; the others follow */
         clients[i].piece = (struct io_piece){.data = bytes + half, .length = total - half};
@@ -188,7 +188,7 @@ static void what_connections_hold_stays_below_the_budget_and_all_are_served(void
     }
     for (int i = 0; i < 2000 && taken_total < COUNT; i++) {
         run_ms(10);
-        assert_true(server.frame_used <= server.frame_limit);
+        assert_true(server.frames.used <= budget_total(&gate.frames.bytes));
         while (taken_count > 0) {
             assert_true(body_is_right(taken[0], FRAME));
             answer(0);
@@ -198,10 +198,61 @@ static void what_connections_hold_stays_below_the_budget_and_all_are_served(void
     close_server();
 }
 
+static void start_sending(struct client *client, const uint8_t *data, size_t length)
+{
+    client->piece = (struct io_piece){.data = data, .length = length};
+    client->send = (struct io_send){.done = on_sent, .pieces = &client->piece, .count = 1};
+    io_send(own(), &client->send, client->socket);
+}
+
+static void large_requests_whose_parts_fill_the_budget_are_all_served(void **state)
+{
+    enum { FRAME = 3000000, PART = 1000000, COUNT = 8, BUDGET = 4 << 20 };
+    open_server(1, NULL, 0);
+    budget_resize(&gate.frames.bytes, BUDGET);
+    sim_network(sim)->window_bytes = 16 << 20;
+    size_t total = make_frame(bytes, API_PRODUCE, 1, FRAME);
+    for (int i = 0; i < COUNT; i++)
+        send_bytes(connect_client(i), bytes, PART);
+    run_ms(100);
+    assert_int_equal(server.frames.used, BUDGET);
+    uint8_t small[200];
+    send_bytes(connect_client(COUNT), small, make_frame(small, API_FETCH, 1, 100));
+    run_ms(10);
+    assert_int_equal(taken_count, 1); /* a follower's Fetch may be what the others wait for */
+    answer(0);
+    for (int i = 0; i < COUNT; i++)
+        start_sending(&clients[i], bytes + PART, total - PART);
+    for (int i = 0; i < 4 * COUNT && taken_total <= COUNT; i++) {
+        run_ms(CONN_STALL_MS / 3); /* the last ones wait for more than CONN_STALL_MS */
+        assert_true(server.frames.used <= BUDGET + (int64_t)total);
+        assert_true(taken_count > 0 && body_is_right(taken[0], FRAME));
+        answer(0);
+    }
+    assert_int_equal(taken_total, COUNT + 1);
+    close_server();
+}
+
+static void a_request_above_the_budget_is_served_and_one_above_the_memory_is_refused_at_once(void **state)
+{
+    open_server(1, NULL, 0);
+    budget_resize(&gate.frames.bytes, 100000);
+    struct client *client = connect_client(0);
+    send_bytes(client, bytes, make_frame(bytes, API_PRODUCE, 1, 3000000));
+    run_ms(1000);
+    assert_true(taken_count == 1 && body_is_right(taken[0], 3000000));
+    answer(0);
+    put_i32(bytes, 60 << 20); /* the node has 64 MiB */
+    send_bytes(client, bytes, 4);
+    run_ms(100);
+    assert_true(client->closed);
+    close_server();
+}
+
 static void half_frames_that_make_no_progress_do_not_hold_the_budget_for_ever(void **state)
 {
     open_server(1, NULL, 0);
-    server.frame_limit = 400000;
+    budget_resize(&gate.frames.bytes, 400000);
     size_t total = make_frame(bytes, API_PRODUCE, 1, 300000);
     struct client *stuck = connect_client(0), *waiting = connect_client(1);
     send_bytes(stuck, bytes, total / 2);
@@ -221,7 +272,7 @@ static void half_frames_that_make_no_progress_do_not_hold_the_budget_for_ever(vo
 static void frames_that_drip_in_do_not_hold_the_budget_for_ever(void **state)
 {
     open_server(1, NULL, 0);
-    server.frame_limit = 400000;
+    budget_resize(&gate.frames.bytes, 400000);
     size_t total = make_frame(bytes, API_PRODUCE, 1, 300000);
     struct client *dripping = connect_client(0), *waiting = connect_client(1);
     send_bytes(dripping, bytes, total / 2);
@@ -265,7 +316,7 @@ static void a_request_that_waits_holds_its_own_bytes_only(void **state)
     }
     run_ms(20);
     assert_int_equal(answers_of(client), COUNT);
-    assert_int_equal(server.frame_used, 0); /* an idle connection holds nothing */
+    assert_int_equal(server.frames.used, 0); /* an idle connection holds nothing */
     close_server();
 }
 
@@ -304,7 +355,7 @@ static void a_connection_that_breaks_tells_its_handlers_and_gives_everything_bac
         answer(0);
     run_ms(20);
     assert_int_equal(server.conn_count, 0);
-    assert_int_equal(server.frame_used, 0);
+    assert_int_equal(server.frames.used, 0);
     close_server();
 }
 
@@ -352,7 +403,7 @@ static void nothing_is_lost_or_confused_when_memory_and_connections_fail(void **
         struct prng prng;
         prng_seed(&prng, seed);
         open_server(seed, NULL, 0);
-        server.frame_limit = 500000;
+        budget_resize(&gate.frames.bytes, 500000);
         sim_network(sim)->break_ppm = 3000;
         for (int round = 0; round < 60; round++) {
             struct client *client = &clients[prng_below(&prng, 4)];
@@ -401,6 +452,8 @@ int main(void)
         cmocka_unit_test(an_api_without_a_table_closes_the_connection),
         cmocka_unit_test(reading_stops_at_64_unanswered_requests_and_goes_on),
         cmocka_unit_test(what_connections_hold_stays_below_the_budget_and_all_are_served),
+        cmocka_unit_test(large_requests_whose_parts_fill_the_budget_are_all_served),
+        cmocka_unit_test(a_request_above_the_budget_is_served_and_one_above_the_memory_is_refused_at_once),
         cmocka_unit_test(half_frames_that_make_no_progress_do_not_hold_the_budget_for_ever),
         cmocka_unit_test(frames_that_drip_in_do_not_hold_the_budget_for_ever),
         cmocka_unit_test(a_request_that_waits_holds_its_own_bytes_only),

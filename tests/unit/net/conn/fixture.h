@@ -229,7 +229,7 @@ static void close_server(void)
         run_ms(10);
     assert_true(stopped);
     assert_int_equal(server.conn_count, 0);
-    assert_int_equal(server.frame_used, 0);
+    assert_int_equal(server.frames.used, 0);
     assert_int_equal(gate.count, 0);
     conn_gate_fini(&gate);
     assert_int_equal(sim_node_memory_used(node), memory_before);
