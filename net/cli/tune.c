@@ -167,7 +167,8 @@ static bool tune_read_config(struct tune_call *call, struct sysfs *sysfs, const 
         options->directories = config->log_dirs_parsed;
         options->directory_count = config->log_dir_count;
     }
-    options->data_shards = options->data_shards > 0 ? options->data_shards : config->ringmain_shards;
+    if (options->data_shards <= 0)
+        options->data_shards = (int)size_min((size_t)config->ringmain_shards, LAYOUT_SHARDS_MAX);
     options->job_threads = config->ringmain_slow_lane_threads;
     options->is_unpinned = !config->ringmain_pin_threads;
     return true;

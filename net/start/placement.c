@@ -3,6 +3,7 @@
 #include "core/dirs/log_dirs_near.h"
 #include "io/reactor/diag.h"
 #include "io/real/affinity.h"
+#include "net/start/boot.h"
 
 #include <stdio.h>
 
@@ -35,6 +36,10 @@ static void placement_announce_group(struct machine *machine, struct broker *bro
 void placement_announce(struct machine *machine, struct broker *broker)
 {
     const struct layout *layout = machine_layout(machine);
+    int32_t wanted = CONTAINER_OF(broker, struct boot, broker)->config->ringmain_shards;
+    if (wanted > layout->data_shards)
+        DIAG(broker_control(broker)->io, DIAG_WARN, "ringmain.shards is above the maximum; using fewer shards",
+             "configured=%d data_shards=%d", wanted, layout->data_shards);
     if (layout->why_unpinned != NULL) {
         DIAG(broker_control(broker)->io, DIAG_INFO, "layout", "data_shards=%d job_threads=%d not_pinned=\"%s\"",
              layout->data_shards, layout->groups[0].job_threads, layout->why_unpinned);

@@ -435,7 +435,7 @@ static enum machine_transport transport_of(const struct broker_config *config)
 
 static int run_machine(struct process *process)
 {
-    int shards = process->config->ringmain_shards;
+    int shards = (int)size_min((size_t)process->config->ringmain_shards, LAYOUT_SHARDS_MAX);
     char why[512];
     struct machine_options options = {.data_shards = shards > 0 ? shards : LAYOUT_DEFAULT_SHARDS,
                                       .directories = process->config->log_dirs_parsed,

@@ -109,6 +109,15 @@ def says_how_to_begin(checks: Results, binary: str, work: Path) -> None:
     broker.stop()
 
 
+def too_many_shards(checks: Results, binary: str, work: Path) -> None:
+    broker = Broker(binary, work / "shards", "ringmain.shards=1024", "ringmain.journal.bytes=0")
+    try:
+        checks.check("more shards than the maximum do not stop the start", broker.try_start(), broker.log_tail())
+        checks.check("it warns that it uses fewer", "configured=1024 data_shards=254" in broker.log_path.read_text(), broker.log_tail())
+    finally:
+        broker.kill()
+
+
 def make_group() -> Path | None:
     """A control group with little memory; None: this machine gives none."""
     for root, limit in (("/sys/fs/cgroup/memory", "memory.limit_in_bytes"), ("/sys/fs/cgroup", "memory.max")):
@@ -160,7 +169,7 @@ def container(checks: Results, binary: str, work: Path) -> None:
 def main() -> None:
     checks, binary, work = Results("starts"), os.path.realpath(sys.argv[1]), Path(sys.argv[2]).absolute()
     work.mkdir(parents=True, exist_ok=True)
-    for part in (told_hosts, belongs_to_others, files_of_others, any_cluster_id, says_how_to_begin, container):
+    for part in (told_hosts, belongs_to_others, files_of_others, any_cluster_id, says_how_to_begin, too_many_shards, container):
         part(checks, binary, work)
     sys.exit(checks.finish())
 
