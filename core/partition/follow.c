@@ -482,9 +482,12 @@ static bool replay_batch(struct log_observer *observer, const struct batch_heade
                          struct log_aborted *aborted)
 {
     struct partition_follow *follow = CONTAINER_OF(observer, struct partition_follow, _observer);
+    struct partition *partition = follow->_partition;
+    int64_t now_ms = io_wall_ms(partition->_context->io);
     bool is_aborted;
-    if (producer_txn_replay(&follow->_partition->producers, header, bytes, io_wall_ms(follow->_partition->_context->io),
-                            &is_aborted, aborted) != ERR_OK)
+    producer_state_limit_replay(&partition->producers, &follow->_replay_limit, header->base_offset, now_ms,
+                                partition->_context->config->producer_id_expiration_ms);
+    if (producer_txn_replay(&partition->producers, header, bytes, now_ms, &is_aborted, aborted) != ERR_OK)
         follow->_memory_failed = true;
     return is_aborted;
 }
@@ -496,6 +499,7 @@ static void replay_producers(struct partition_follow *follow)
     int64_t start = log_local_start_offset(partition->log);
     follow->_memory_failed = snapshot_take_trimmed(&follow->_trim, &follow->_from) != ERR_OK;
     follow->_observer.batch = replay_batch;
+    follow->_replay_limit = (struct producer_replay_limit){0};
     follow->_replay = (struct log_replay){
         .done = replayed, .observer = &follow->_observer, .from = follow->_from > start ? follow->_from : start};
     log_replay(partition->log, &follow->_replay);

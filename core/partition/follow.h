@@ -92,6 +92,7 @@ struct partition_follow {
     struct list _link; /* waits for the checkpoints */
     int64_t _from;
     uint8_t _stage;
+    struct producer_replay_limit _replay_limit;
     bool _restarts, _appends_then, _sets_aside, _memory_failed;
     bool _refetches; /* the log is discarded on purpose, and nothing is lost (refetch.c) */
     bool _is_parked; /* has not begun: the partition is about to go on in another directory (log_dir_move.h) */

@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-enum { SNAPSHOT_FILE_MAX = 64 << 20, NAME_DIGITS = 20 };
+enum { NAME_DIGITS = 20, SNAPSHOT_DESCRIBED_MAX_BYTES = 16 << 10 };
 
 bool snapshot_path(const char *directory, int64_t offset, char path[FS_PATH_MAX])
 {
@@ -107,7 +107,8 @@ static enum err snapshot_read_into(const struct partition *partition, const char
     size_t length;
     if (!snapshot_path(directory, offset, path))
         return ERR_INVALID;
-    enum err err = fs_read_file(io_fs(context->io), context->mem, path, SNAPSHOT_FILE_MAX, &bytes, &length);
+    /* It needs no limit: the shard has held these bytes beside the same state when it wrote them. */
+    enum err err = fs_read_file(io_fs(context->io), context->mem, path, SIZE_MAX, &bytes, &length);
     if (err != ERR_OK)
         return err;
     err = producer_snapshot_read(state, slice_of(bytes, length));
@@ -124,6 +125,23 @@ enum err local_start_read_producers(const struct partition *partition, struct pr
 {
     const struct log *log = partition->log;
     return snapshot_read_into(partition, log_directory(log), log_local_start_offset(log), state);
+}
+
+/* Loads the snapshot before the corrupt `search->best`. Not for a compacted log: that snapshot may be Apache Kafka's,
+ * and the markers of its open transactions may be gone. ERR_CORRUPT: there is none to use. */
+static enum err snapshot_load_previous(struct partition *partition, const char *directory, struct search *search)
+{
+    struct search earlier;
+    if (partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT)
+        return ERR_CORRUPT;
+    enum err err = snapshot_search(io_fs(partition->_context->io), directory, search->best - 1, &earlier);
+    if (err != ERR_OK)
+        return err;
+    if (earlier.best < 0 || earlier.best < earlier.first_segment)
+        return ERR_CORRUPT;
+    search->best = earlier.best;
+    search->must_sweep = true;
+    return read_at(partition, directory, earlier.best);
 }
 
 enum err snapshot_load(struct partition *partition, const char *directory, int64_t most,
@@ -147,6 +165,8 @@ enum err snapshot_load(struct partition *partition, const char *directory, int64
     }
     if (search.best >= 0) {
         err = read_at(partition, directory, search.best);
+        if (err == ERR_CORRUPT)
+            err = snapshot_load_previous(partition, directory, &search);
         if (err == ERR_CORRUPT && first > 0 && first < search.best) {
             search.best = first;
             search.must_sweep = true;
@@ -183,14 +203,15 @@ enum err snapshot_load_clean(struct partition *partition)
     return err;
 }
 
-/* Nothing when there are none. */
+/* Nothing when there are none. Many producers are left to the snapshot file, because the control shard holds the
+ * manifests of all directories at the start. */
 bool snapshot_describe(const struct partition *partition, struct checkpoint_text *text)
 {
     struct partition_context *context = partition->_context;
     if (partition->producers.entries.count == 0)
         return true;
     size_t size = producer_snapshot_size(&partition->producers);
-    uint8_t *bytes = mem_alloc(context->mem, size);
+    uint8_t *bytes = size <= SNAPSHOT_DESCRIBED_MAX_BYTES ? mem_alloc(context->mem, size) : NULL;
     if (bytes == NULL)
         return false;
     producer_snapshot_write(&partition->producers, bytes);
@@ -264,7 +285,7 @@ static void trim_work(struct io_job *job, struct fs *fs)
     if (trim->err == ERR_OK)
         trim->err = sweep_others(fs, trim->_directory, trim->best, trim->best, trim->_base);
     if (trim->best >= 0 && snapshot_path(trim->_directory, trim->best, path) &&
-        fs_read_file(fs, io_job_mem(job), path, SNAPSHOT_FILE_MAX, &bytes, &length) == ERR_OK)
+        fs_read_file(fs, io_job_mem(job), path, SIZE_MAX, &bytes, &length) == ERR_OK)
         mem_free(io_job_mem(job), bytes, length + 1);
 }
 

@@ -198,13 +198,15 @@ static bool is_idle(const struct producer_entry *entry, int64_t now_ms, int64_t 
     return __builtin_sub_overflow(now_ms, entry->used_ms, &idle_ms) || idle_ms >= expiration_ms;
 }
 
-int producer_state_forget_below(struct producer_state *state, int64_t offset)
+/* An expiration time below zero applies to every producer. */
+static int forget_idle_below(struct producer_state *state, int64_t offset, int64_t now_ms, int64_t expiration_ms)
 {
     int forgotten = 0;
     for (size_t i = 0; i < state->entries.capacity;) {
         struct producer_entry *entry = state->entries.entries[i].value;
         if (entry == NULL || entry->transaction_offset >= 0 || entry->count == 0 ||
-            batch_at(entry, entry->count - 1)->last_offset >= offset) {
+            batch_at(entry, entry->count - 1)->last_offset >= offset ||
+            (expiration_ms >= 0 && !is_idle(entry, now_ms, expiration_ms))) {
             i++;
             continue;
         }
@@ -212,6 +214,24 @@ int producer_state_forget_below(struct producer_state *state, int64_t offset)
         forgotten++;
     }
     return forgotten;
+}
+
+int producer_state_forget_below(struct producer_state *state, int64_t offset)
+{
+    return forget_idle_below(state, offset, 0, -1);
+}
+
+void producer_state_limit_replay(struct producer_state *state, struct producer_replay_limit *limit, int64_t offset,
+                                 int64_t now_ms, int64_t expiration_ms)
+{
+    enum { SPARED_MIN = 1024 };
+    if (state->entries.count < limit->_next_count)
+        return;
+    if (mem_available(state->mem) < state->mem->limit / 2)
+        forget_idle_below(state, limit->_spared_offset, now_ms, expiration_ms);
+    limit->_spared_offset = offset;
+    /* A pass visits every slot of the map, so the passes are that far apart. */
+    limit->_next_count = state->entries.count + size_max(SPARED_MIN, state->entries.capacity / 16);
 }
 
 int producer_state_expire(struct producer_state *state, int64_t now_ms, int64_t expiration_ms)

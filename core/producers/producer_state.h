@@ -85,6 +85,16 @@ enum err producer_state_replay(struct producer_state *state, const struct batch_
 /* Recovery: what was replayed begins at `offset`, behind the snapshot, so batches of producers that wrote last below it
  * may be missing. They are not known any more, and may begin anywhere, as if they had expired. How many. */
 int producer_state_forget_below(struct producer_state *state, int64_t offset);
+/* A replay meets the producers of the whole retention time, of which the running broker knew only the recent ones.
+ * Call this before each batch, with a zeroed struct at first. While more than half of the memory is in use, it forgets
+ * producers that have expired by their records' timestamps. Those are the clients' and may be old, so it spares the
+ * producers of the latest batches, whose retries must still be recognized. */
+struct producer_replay_limit {
+    size_t _next_count;
+    int64_t _spared_offset;
+};
+void producer_state_limit_replay(struct producer_state *state, struct producer_replay_limit *limit, int64_t offset,
+                                 int64_t now_ms, int64_t expiration_ms);
 /* Forgets producers that have not written for expiration_ms and have no open transaction. How many. */
 int producer_state_expire(struct producer_state *state, int64_t now_ms, int64_t expiration_ms);
 

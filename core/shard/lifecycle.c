@@ -51,6 +51,7 @@ struct replay {
     struct log_observer observer;
     struct shard_data *data;
     struct partition *partition;
+    struct producer_replay_limit limit;
     enum err err;
 };
 
@@ -58,9 +59,12 @@ static bool replay_batch(struct log_observer *observer, const struct batch_heade
                          struct log_aborted *aborted)
 {
     struct replay *replay = CONTAINER_OF(observer, struct replay, observer);
+    struct producer_state *producers = &replay->partition->producers;
+    int64_t now_ms = io_wall_ms(replay->data->io);
     bool is_aborted;
-    enum err err = producer_txn_replay(&replay->partition->producers, header, bytes, io_wall_ms(replay->data->io),
-                                       &is_aborted, aborted);
+    producer_state_limit_replay(producers, &replay->limit, header->base_offset, now_ms,
+                                replay->data->context.config->producer_id_expiration_ms);
+    enum err err = producer_txn_replay(producers, header, bytes, now_ms, &is_aborted, aborted);
     if (err != ERR_OK)
         replay->err = err;
     return is_aborted;

@@ -1,6 +1,7 @@
 /* Transactions on a partition: where readers of committed records stop, what they are told to leave out, and that
  * restarts of every kind keep both. */
 #include "core/shard/internal.h"
+#include "core/wire/crc32c.h"
 #include "core/wire/marker.h"
 #include "tests/unit/core/partition/fixture.h"
 
@@ -208,6 +209,47 @@ static void take_snapshot(void)
     assert_int_equal(first()->_snapshots.newest, partition_log_end(first()));
 }
 
+static void a_corrupt_snapshot_is_replaced_by_the_one_before_it(void **state)
+{
+    char path[FS_PATH_MAX];
+    write_in_transaction(100, 1);
+    take_snapshot();
+    write_in_transaction(200, 1);
+    take_snapshot();
+    assert_true(snapshot_path(log_directory(first()->log), 2, path));
+    close_all();
+    remove_files("ringmain-manifest");
+    remove_files(".kafka_cleanshutdown");
+    assert_int_equal(truncate(path, 5), 0);
+    open_all();
+    apply(&image);
+    assert_int_equal(first()->_snapshots.newest, 1);
+    assert_int_equal(first()->producers.entries.count, 2);
+    assert_int_equal(partition_last_stable(first()), 0);
+}
+
+/* Kafka ignores what follows a snapshot's entries, so padding stands in for 1.5 million producers. */
+static void a_snapshot_of_any_size_is_loaded(void **state)
+{
+    enum { BYTES = 70 << 20, HEADER_AND_ENTRY_BYTES = 10 + 46 };
+    char path[FS_PATH_MAX];
+    uint8_t *bytes = calloc(1, BYTES);
+    write_in_transaction(100, 1);
+    producer_snapshot_write(&first()->producers, bytes);
+    memset(bytes + HEADER_AND_ENTRY_BYTES, 0, 100);
+    put_u32(bytes + 2, crc32c(0, bytes + 6, BYTES - 6));
+    assert_true(snapshot_path(log_directory(first()->log), 1, path));
+    close_all();
+    FILE *file = fopen(path, "w");
+    assert_true(file != NULL && fwrite(bytes, 1, BYTES, file) == BYTES && fclose(file) == 0);
+    free(bytes);
+    remove_files("ringmain-manifest");
+    open_all();
+    apply(&image);
+    assert_int_equal(first()->_snapshots.newest, 1);
+    assert_int_equal(partition_last_stable(first()), 0);
+}
+
 /* The marker that ends the snapshot's open transaction is deleted with its segment. */
 static void a_snapshot_below_the_first_segment_is_not_loaded(void **state)
 {
@@ -290,6 +332,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(every_restart_keeps_what_is_stable_and_what_was_aborted),
+        ON_DISK(a_corrupt_snapshot_is_replaced_by_the_one_before_it),
+        ON_DISK(a_snapshot_of_any_size_is_loaded),
         ON_DISK(a_snapshot_below_the_first_segment_is_not_loaded),
         ON_DISK(compaction_leaves_what_ends_a_transaction_of_a_snapshot),
         ON_DISK(deleted_records_do_not_hold_readers_back),

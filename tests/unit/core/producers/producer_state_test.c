@@ -40,6 +40,37 @@ static void the_time_of_a_producer_is_that_of_its_last_batch_or_marker(void **st
     producer_state_fini(&producers);
 }
 
+/* Each producer writes one batch, at the offset of its id. Every hundredth has not expired. */
+static void replay_producers(struct producer_state *producers, int64_t count)
+{
+    enum { NOW_MS = 100000, EXPIRATION_MS = 1000 };
+    struct producer_replay_limit limit = {0};
+    for (int64_t id = 0; id < count; id++) {
+        struct batch_header header = header_of(id, 0, 0, 1);
+        header.base_offset = id;
+        header.max_timestamp = id % 100 == 0 ? NOW_MS : 5;
+        producer_state_limit_replay(producers, &limit, id, NOW_MS, EXPIRATION_MS);
+        assert_int_equal(producer_state_replay(producers, &header, NOW_MS), ERR_OK);
+    }
+}
+
+static void a_replay_forgets_expired_producers_only_when_memory_is_short(void **state)
+{
+    enum { COUNT = 60000 };
+    struct producer_state producers;
+    struct mem *mem = test_mem();
+    producer_state_init(&producers, mem);
+    replay_producers(&producers, COUNT);
+    assert_int_equal(producers.entries.count, COUNT);
+    mem->limit = mem->used / 5;
+    producer_state_fini(&producers);
+    producer_state_init(&producers, mem);
+    replay_producers(&producers, COUNT);
+    for (int64_t id = 0; id < COUNT; id++)
+        assert_true(producer_find(&producers, id) != NULL || (id % 100 != 0 && id < COUNT - 1024));
+    producer_state_fini(&producers);
+}
+
 static void an_unknown_producer_may_begin_anywhere(void **state)
 {
     struct producer_state producers;
@@ -250,6 +281,7 @@ static void a_clock_at_either_end_of_time_expires_or_keeps_without_overflow(void
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_replay_forgets_expired_producers_only_when_memory_is_short),
         cmocka_unit_test(an_unknown_producer_may_begin_anywhere),
         cmocka_unit_test(the_time_of_a_producer_is_that_of_its_last_batch_or_marker),
         cmocka_unit_test(the_last_five_batches_are_recognised_and_the_sixth_is_not),
