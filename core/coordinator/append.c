@@ -169,8 +169,7 @@ static void flight_depart(struct coordinator_partition *partition, struct list *
         flight->back = true;
         return;
     }
-    io_call_start(coordinator->io, partition_shard(flight->topic_id, flight->index, coordinator->options.data_shards),
-                  &flight->call);
+    io_call_start(coordinator->io, coordinator_shard_of(coordinator, flight->topic_id, flight->index), &flight->call);
 }
 
 /* Packed, when there is memory for it and it becomes smaller. */

@@ -48,6 +48,11 @@ static inline struct shard_data *coordinator_data(struct coordinator *coordinato
     return coordinator->options.datas[io_shard(io)];
 }
 
+static inline int coordinator_shard_of(const struct coordinator *coordinator, struct uuid topic_id, int32_t index)
+{
+    return shard_data_owner(coordinator->options.datas[0], topic_id, index);
+}
+
 /* coordinator.c */
 void coordinator_loaded(struct coordinator_partition *partition, const char *why_not); /* NULL: it is */
 /* The load waits for others; its place is free meanwhile, and coordinator_load_again gets in line once more. */

@@ -33,6 +33,7 @@ struct coordinator_load {
     int16_t error;
     struct partition_read read;
     struct io_op op;
+    struct io *owner_io; /* of the shard that it has arrived on */
 };
 
 static void load_is_back(struct io_msg *msg, struct io *io);
@@ -44,9 +45,8 @@ static void load_arrives(struct io_msg *msg, struct io *io);
 static void go_home(struct coordinator_load *load)
 {
     struct coordinator *coordinator = load->coordinator;
-    int shard = partition_shard(load->topic_id, load->index, coordinator->options.data_shards);
     load->msg.run = load_is_back;
-    io_post(shard_data_io(coordinator->options.datas[shard]), coordinator->options.data_shards, &load->msg);
+    io_post(load->owner_io, coordinator->options.data_shards, &load->msg);
 }
 
 static void bytes_read(struct io_op *op)
@@ -63,7 +63,6 @@ static void bytes_read(struct io_op *op)
 static void place_found(struct partition_read *read)
 {
     struct coordinator_load *load = CONTAINER_OF(read, struct coordinator_load, read);
-    struct coordinator *coordinator = load->coordinator;
     load->error = read->error;
     if (read->error == KAFKA_ERROR_NONE && read->ref == NULL)
         load->next_offset = load->committed_offset; /* nothing up to there: it was compacted away */
@@ -75,16 +74,15 @@ static void place_found(struct partition_read *read)
         go_home(load);
         return;
     }
-    int shard = partition_shard(load->topic_id, load->index, coordinator->options.data_shards);
     load->op.done = bytes_read;
-    io_read(shard_data_io(coordinator->options.datas[shard]), &load->op, read->file, load->buffer,
-            size_min(read->length, load->capacity), read->pos);
+    io_read(load->owner_io, &load->op, read->file, load->buffer, size_min(read->length, load->capacity), read->pos);
 }
 
 static void load_arrives(struct io_msg *msg, struct io *io)
 {
     struct coordinator_load *load = CONTAINER_OF(msg, struct coordinator_load, msg);
     struct partition *partition = shard_data_find(coordinator_data(load->coordinator, io), load->topic_id, load->index);
+    load->owner_io = io;
     load->got = load->needed = 0;
     load->error = partition_check_access(partition, -1);
     if (load->error == KAFKA_ERROR_NONE && partition_follow_is_busy(partition))
@@ -292,8 +290,7 @@ static bool make_room(struct coordinator_load *load)
 static void send_out(struct coordinator_load *load)
 {
     load->msg.run = load_arrives;
-    io_post(load->coordinator->io, partition_shard(load->topic_id, load->index, load->coordinator->options.data_shards),
-            &load->msg);
+    io_post(load->coordinator->io, coordinator_shard_of(load->coordinator, load->topic_id, load->index), &load->msg);
 }
 
 static void load_is_back(struct io_msg *msg, struct io *io)

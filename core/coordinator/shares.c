@@ -211,7 +211,7 @@ static void shares_prune(struct shares_host *host, int64_t offset)
                                    .leader_epoch = host->base.epoch,
                                    .offset = offset};
     shares->prune_count++;
-    io_call_start(shares->io, partition_shard(topic->id, prune->index, shares->options.data_shards), &prune->call);
+    io_call_start(shares->io, shard_data_owner(shares->options.datas[0], topic->id, prune->index), &prune->call);
 }
 
 static void shares_host_drain(struct coordinator_machine *base)

@@ -167,7 +167,7 @@ static int16_t mark_leave(struct txns *txns, struct mark *mark, int32_t leader)
         mark_send_to_group(txns, mark);
         return KAFKA_ERROR_NONE;
     }
-    int shard = partition_shard(mark->topic_id, mark->index, txns->options.data_shards);
+    int shard = shard_data_owner(txns->options.datas[0], mark->topic_id, mark->index);
     struct mark_flight *flight = mark_flight_to(txns, shard);
     if (flight == NULL)
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;

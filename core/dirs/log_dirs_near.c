@@ -41,3 +41,12 @@ int log_dirs_prefer_near(const struct log_dirs *dirs, const struct log_dirs_newc
     int64_t limit = fewest + fewest / 4 + partition->topic_partition_count / usable_count;
     return is_in_share && near_partition_count(dirs, best) <= limit ? best : emptiest;
 }
+
+struct log_dirs_shards log_dirs_near_log(const struct log_dirs *dirs, struct slice topic, int32_t partition,
+                                         struct uuid topic_id)
+{
+    if (dirs == NULL || !log_dirs_has(dirs, topic, partition, topic_id))
+        return (struct log_dirs_shards){0};
+    const struct log_dir *dir = &dirs->dirs[log_dirs_lookup(dirs, topic, partition)->dir];
+    return (struct log_dirs_shards){dir->near_first_shard, dir->near_shard_count};
+}

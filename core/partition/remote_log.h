@@ -4,7 +4,7 @@
  *       [ only in the store |  in the store and here  |   only here    ]
  *
  * replication/tiering keeps each shard's catalog up to date, for leaders and followers alike. A shard has the segments
- * of every partition that partition_shard() gives it, also of those without a replica on this broker.
+ * of every partition that shard_map_find() gives it, also of those without a replica on this broker.
  *
  * Core: the partition's shard. Memory: segments and names are valid until the event loop runs anything else, so a
  * caller copies what it needs. The partition must have a log.

@@ -49,20 +49,27 @@ bool shard_data_wish(struct shard_data *data, struct slice topic, int32_t partit
     return true;
 }
 
+int shard_data_owner(const struct shard_data *data, struct uuid topic_id, int32_t index)
+{
+    return partition_shard(topic_id, index, data->context.data_shards);
+}
+
 int preferred_dirs_find(const struct shard_data *data, const struct partition *partition)
 {
     const struct wish *wish = wish_find(data, slice_from_string(partition->topic), partition->index);
     return wish == NULL || log_dirs_is_offline(data->context.dirs, wish->dir) ? -1 : wish->dir;
 }
 
-/* Every shard was told of a topic that there was not; from now on it is known which one has the partition. */
+/* Every shard keeps the preference until this broker has a replica, because only then is its shard known. */
 void preferred_dirs_settle(struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
     struct wish *wish = list_empty(&data->preferred_dirs.list)
                             ? NULL
                             : wish_find(data, slice_of(topic->name, topic->name_length), index);
-    bool is_ours = partition_shard(topic->id, index, data->context.data_shards) == io_shard(data->io);
-    if (wish != NULL && (!is_ours || shard_data_find(data, topic->id, index) != NULL))
+    if (wish == NULL || !image_partition_has_replica(image_partition_at(topic, index), data->context.broker_id))
+        return;
+    if (shard_data_owner(data, topic->id, index) != io_shard(data->io) ||
+        shard_data_find(data, topic->id, index) != NULL)
         wish_free(data, wish);
 }
 

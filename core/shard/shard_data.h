@@ -1,6 +1,6 @@
 /* core/shard/shard_data.h -- all partitions of one shard: the role of Kafka's ReplicaManager and LogManager.
  *
- * A partition belongs to the shard that partition_shard() computes. The metadata image says which partitions exist, and
+ * A partition belongs to the shard that shard_map_find() returns. The metadata image says which partitions exist, and
  * shard_data_apply() carries that out: it recovers or creates logs, deletes those that are gone, and passes on changes
  * of configuration, leader and ISR.
  *
@@ -28,6 +28,7 @@ struct metrics;
 struct image;
 struct log_dirs;
 struct shard_data;
+struct shard_map;
 
 /* What a person should hear of. Called on the owning shard. */
 struct shard_data_events {
@@ -49,6 +50,7 @@ struct shard_data_options {
     const struct broker_config *config; /* changed with shard_data_configure */
     int32_t broker_id;
     int32_t data_shards;
+    struct shard_map *shard_map;      /* the node's; outlives this. NULL: there is only one shard */
     int64_t dirty_bytes;              /* where ringmain.dirty.bytes leaves it open; 0: 64 MiB */
     struct shard_data_events *events; /* NULL: nobody listens */
     struct metrics *metrics;          /* of this shard; NULL: nobody counts */
@@ -61,6 +63,8 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
 /* After shard_data_stop's answer, or when nothing was ever applied. */
 void shard_data_close(struct shard_data *data);
 
+/* The shard that owns a partition. Any shard may call this, with the `data` of any shard. */
+int shard_data_owner(const struct shard_data *data, struct uuid topic_id, int32_t index);
 /* NULL: not on this shard. One hash look-up. */
 struct partition *shard_data_find(struct shard_data *data, struct uuid topic_id, int32_t index);
 

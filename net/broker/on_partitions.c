@@ -26,8 +26,8 @@ bool on_partitions_init(struct on_partitions *all, struct request *request)
 
 void on_partitions_add(struct on_partitions *all, struct on_partition *part)
 {
-    int shards = all->request->shard->broker->data_shards;
-    struct on_partitions_slice *slice = &all->_slices[partition_shard(part->topic_id, part->index, shards)];
+    int shard = shard_map_find(all->request->shard->broker->shard_map, part->topic_id, part->index);
+    struct on_partitions_slice *slice = &all->_slices[shard];
     part->_slice = slice;
     part->_next = part->next = NULL;
     *slice->last = part;

@@ -8,6 +8,7 @@
 #define RINGMAIN_NET_BROKER_SHARD_H
 
 #include "core/meta/image.h"
+#include "core/partition/shard_map.h"
 #include "core/peer/peer_security.h"
 #include "core/shard/shard_data.h"
 #include "net/conn/refusals.h"
@@ -59,6 +60,7 @@ struct broker {
     struct uuid incarnation;
     const char *cluster_id; /* any text */
     struct log_dirs *dirs;
+    struct shard_map *shard_map;
     struct tiering *tiering; /* NULL: no tiered storage; replication/tiering/tiering.h */
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */
     struct authenticator *authenticator; /* NULL: no SASL listener; net/sasl/authenticator.h */

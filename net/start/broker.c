@@ -508,6 +508,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
                                           .config = boot->config,
                                           .broker_id = broker->node_id,
                                           .data_shards = broker->data_shards,
+                                          .shard_map = broker->shard_map,
                                           .dirty_bytes = dirty_share(options->dirty_room, broker->data_shards),
                                           .events = &boot->data_events,
                                           .metrics = &shard->metrics};
@@ -569,6 +570,7 @@ static void free_boot(struct boot *boot, struct mem *mem)
     mem_free(mem, boot->datas, (size_t)broker->data_shards * sizeof *boot->datas);
     if (boot->control.publications != NULL)
         control_fini(&boot->control);
+    shard_map_close(broker->shard_map);
     node_tls_close(broker->tls);
     authenticator_close(broker->authenticator);
     if (boot->is_joining)
@@ -625,6 +627,8 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
                                  options->unresolved, broker->cluster_id, &broker->authenticator, why);
     if (err == ERR_OK)
         err = admit_dirs(boot, io, why);
+    if (err == ERR_OK && (broker->shard_map = shard_map_open(io_mem(io), broker->data_shards, broker->dirs)) == NULL)
+        err = ERR_NO_MEMORY;
     if (err == ERR_OK)
         err = open_shards(boot, options);
     return err == ERR_OK && has_tiering(boot->config) ? open_tiering(boot, options, why) : err;

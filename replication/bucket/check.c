@@ -157,7 +157,7 @@ static void check_call(struct bucket *bucket, void (*run)(struct io_call *call),
 {
     struct bucket_check *check = &bucket->check;
     check->call = (struct io_call){.run = run, .back = back};
-    int shard = partition_shard(check->topic_id, check->partition, bucket->node->shard_count);
+    int shard = shard_data_owner(bucket->node->shards[0], check->topic_id, check->partition);
     bucket_call_start(bucket, shard, &check->call);
 }
 

@@ -90,7 +90,8 @@ static enum err delivery_add_record(struct delivery *delivery, struct delivered_
         delivery->tiering->cursors[to->catalog_partition]->bad.has_misplaced = true;
         delivery_note_bad(delivery, to, offset, "it belongs in another partition");
     }
-    item.shard = partition_shard(name->topic_id, name->partition, delivery->tiering->node->shard_count);
+    item.shard = shard_data_owner(delivery->tiering->node->shards[0], name->topic_id, name->partition);
+    item.is_topic_unknown = image_topic_by_id(delivery->tiering->image, name->topic_id) == NULL;
     ARRAY_APPEND(&delivery->arena, delivery->shared.records, delivery->shared.record_count, &item);
     return delivery->arena.failed ? ERR_NO_MEMORY : ERR_OK;
 }

@@ -5,6 +5,7 @@
 #include "core/metrics/metrics.h"
 #include "core/partition/context.h"
 #include "core/partition/remote_log.h"
+#include "core/partition/shard_map.h"
 #include "core/remote_read/remote_read.h"
 #include "core/sender/broker_sender.h"
 #include "core/shard/shard_data.h"
@@ -76,6 +77,7 @@ struct delivered_record {
     int64_t offset;
     int32_t catalog_partition;
     int shard;
+    bool is_topic_unknown; /* if it was deleted, its segments may be on a shard that the map has forgotten */
 };
 
 struct delivered_position {

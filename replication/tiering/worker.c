@@ -321,12 +321,19 @@ static bool worker_begin_generation(struct tier_worker *worker, const struct cat
     return true;
 }
 
+static bool worker_wants(const struct tier_worker *worker, const struct delivered_record *item)
+{
+    const struct object_name *name = &item->record.segment.name;
+    return item->shard == io_shard(worker->io) ||
+           (item->is_topic_unknown && catalog_find(&worker->remote.catalog, name->topic_id, name->partition) != NULL);
+}
+
 static bool worker_fold(struct tier_worker *worker, const struct catalog_delivery *delivery)
 {
     for (int i = 0; i < delivery->record_count; i++) {
         const struct delivered_record *item = &delivery->records[i];
         struct catalog_position *position = &worker->remote.positions[item->catalog_partition];
-        if (item->shard != io_shard(worker->io) || item->offset < position->next_offset)
+        if (!worker_wants(worker, item) || item->offset < position->next_offset)
             continue;
         if (catalog_apply(&worker->remote.catalog, &item->record, item->offset) != ERR_OK)
             return false;

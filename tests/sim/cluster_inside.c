@@ -93,7 +93,7 @@ static const struct partition *replica_on(const struct cluster *cluster, int i, 
     const struct broker *broker = cluster->hosts[i].broker;
     if (cluster->hosts[i].state != HOST_READY || quorum_failed(metadata_quorum(metadata_of(cluster, i))))
         return NULL;
-    struct shard_data *data = broker->shards[partition_shard(cluster->topic_id, index, broker->data_shards)].data;
+    struct shard_data *data = broker->shards[shard_map_find(broker->shard_map, cluster->topic_id, index)].data;
     const struct partition *partition = shard_data_find(data, cluster->topic_id, index);
     return partition != NULL && partition->state == PARTITION_ONLINE && partition->image != NULL ? partition : NULL;
 }

@@ -130,7 +130,7 @@ const struct partition *cluster_tiered_replica(const struct cluster *cluster, in
     const struct broker *broker = cluster->hosts[i].broker;
     if (cluster->hosts[i].state != HOST_READY)
         return NULL;
-    struct shard_data *data = broker->shards[partition_shard(cluster->topic_id, index, broker->data_shards)].data;
+    struct shard_data *data = broker->shards[shard_map_find(broker->shard_map, cluster->topic_id, index)].data;
     const struct partition *partition = shard_data_find(data, cluster->topic_id, index);
     return partition != NULL && partition->state == PARTITION_ONLINE ? partition : NULL;
 }

@@ -35,7 +35,7 @@ void share_end_offset_start(struct share_service *service, struct share_end_offs
     if (partition != NULL && partition->leader == broker->node_id) {
         query->_topic_id = topic->id;
         query->_call = (struct io_call){.run = end_offset_read, .back = end_offset_read_done};
-        io_call_start(control->io, partition_shard(topic->id, query->partition, broker->data_shards), &query->_call);
+        io_call_start(control->io, shard_map_find(broker->shard_map, topic->id, query->partition), &query->_call);
     } else if (partition == NULL ||
                !broker_sender_add(&service->end_offsets, control->image, partition->leader, &query->_link)) {
         query->error = partition == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_LEADER_NOT_AVAILABLE;

@@ -75,12 +75,13 @@ static bool fetch_make_waiters(struct fetch *fetch)
 /* Memory first: where it fails, slices still lead to the parts that hold segments. */
 bool fetch_share_parts(struct fetch *fetch)
 {
+    const struct shard_map *shard_map = fetch->request->shard->broker->shard_map;
     int shards = fetch->request->shard->broker->data_shards;
     for (int32_t i = 0; i < fetch->count; i++) {
         struct fetch_part *part = &fetch->parts[i];
         if (part->slice != NULL || uuid_is_zero(part->topic_id))
             continue;
-        part->slice = &fetch->slices[partition_shard(part->topic_id, part->position.partition, shards)];
+        part->slice = &fetch->slices[shard_map_find(shard_map, part->topic_id, part->position.partition)];
         part->slice->count++;
     }
     for (int i = 0; i < shards; i++)

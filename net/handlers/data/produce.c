@@ -322,7 +322,7 @@ static bool produce_asks_partition(const struct produce_part *part)
 
 static void produce_add_to_slice(struct produce *produce, struct produce_part *part)
 {
-    int shard = partition_shard(part->topic_id, part->index, produce->request->shard->broker->data_shards);
+    int shard = shard_map_find(produce->request->shard->broker->shard_map, part->topic_id, part->index);
     struct produce_slice *slice = &produce->slices[shard];
     if (slice->last == NULL)
         slice->last = &slice->parts;

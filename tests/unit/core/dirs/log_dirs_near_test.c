@@ -43,7 +43,7 @@ static void create_topic(int counts[2][2])
         struct fs_info info;
         snprintf(path, sizeof path, "/b/t-%d", i);
         bool is_in_b = fs_info(io_fs(sim_node_io(host.node, 2)), path, &info) == ERR_OK;
-        counts[partition_shard(metadata.topics.items[0].topic_id, i, 2)][is_in_b]++;
+        counts[shard_map_find(host.broker->shard_map, metadata.topics.items[0].topic_id, i)][is_in_b]++;
     }
     arena_fini(&arena);
     client_close(&client);

@@ -54,7 +54,7 @@ static void choose_partition(void)
     assert_int_equal(client_call(&client, 1, API_VERSIONS, &request, &response, &arena), ERR_OK);
     while (host.broker->shards[shard].server.request_count == before[shard])
         assert_true(++shard < shards);
-    for (partition_index = 0; partition_shard(topic_id, partition_index, shards) != shard;)
+    for (partition_index = 0; shard_map_find(host.broker->shard_map, topic_id, partition_index) != shard;)
         assert_true(++partition_index < 16);
 }
 

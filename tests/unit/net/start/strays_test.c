@@ -66,7 +66,7 @@ static void a_replica_that_was_reassigned_meanwhile_becomes_a_stray(void **state
     reassign(&topic, 2);
     const struct broker *broker = handler.host.broker;
     const struct partition *returned =
-        shard_data_find(broker->shards[partition_shard(topic.id, 0, broker->data_shards)].data, topic.id, 0);
+        shard_data_find(broker->shards[shard_map_find(broker->shard_map, topic.id, 0)].data, topic.id, 0);
     assert_int_equal(returned->state, PARTITION_ONLINE);
     assert_int_equal(partition_log_end(returned), 0); /* not the recovery point of the stray */
 }

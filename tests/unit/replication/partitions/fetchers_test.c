@@ -121,7 +121,7 @@ static void lead(int32_t index, int32_t leader)
 static const struct partition *follower(int32_t index)
 {
     const struct broker *broker = handler.host.broker;
-    struct shard_data *data = broker->shards[partition_shard(topic.id, index, broker->data_shards)].data;
+    struct shard_data *data = broker->shards[shard_map_find(broker->shard_map, topic.id, index)].data;
     return shard_data_find(data, topic.id, index);
 }
 
@@ -242,11 +242,11 @@ static void after_errors_a_partition_pauses_longer_and_longer(void **state)
 /* The leader's session would answer with its error for ever. */
 static void a_session_with_a_partition_of_another_leader_begins_anew(void **state)
 {
-    int shards = handler.host.broker->data_shards; /* two of three are on one of two */
-    int32_t shard = partition_shard(topic.id, 0, shards), first = 0, second = 1;
-    if (partition_shard(topic.id, 1, shards) != shard)
+    const struct shard_map *map = handler.host.broker->shard_map; /* two of three are on one of two */
+    int32_t shard = shard_map_find(map, topic.id, 0), first = 0, second = 1;
+    if (shard_map_find(map, topic.id, 1) != shard)
         second = 2;
-    if (partition_shard(topic.id, second, shards) != shard)
+    if (shard_map_find(map, topic.id, second) != shard)
         first = 1;
     far.holds = true;
     lead(first, FAR);
@@ -368,7 +368,7 @@ static void what_retention_has_taken_is_told(void **state)
 static void the_fetcher_of_an_unregistered_broker_is_freed(void **state)
 {
     struct broker *broker = handler.host.broker;
-    const struct fetchers *fetchers = broker->shards[partition_shard(topic.id, 0, broker->data_shards)].fetchers;
+    const struct fetchers *fetchers = broker->shards[shard_map_find(broker->shard_map, topic.id, 0)].fetchers;
     struct meta_record record;
     lead(0, FAR);
     pass(200);

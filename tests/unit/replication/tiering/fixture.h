@@ -129,7 +129,7 @@ static inline void produce(int count)
 static inline struct partition *replica_of(struct uuid id)
 {
     struct broker *broker = handler.host.broker;
-    return shard_data_find(broker->shards[partition_shard(id, 0, broker->data_shards)].data, id, 0);
+    return shard_data_find(broker->shards[shard_map_find(broker->shard_map, id, 0)].data, id, 0);
 }
 
 static inline struct topic catalog_topic(void)

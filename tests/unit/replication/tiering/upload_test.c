@@ -440,7 +440,7 @@ static void start_a_repair(void)
     corrupt_a_transaction_index();
     alter(SETTINGS("remote.log.copy.disable=false"));
     const struct broker *broker = handler.host.broker;
-    while (broker->tiering->workers[partition_shard(topic.id, 0, broker->data_shards)]->repair == NULL)
+    while (broker->tiering->workers[shard_map_find(broker->shard_map, topic.id, 0)]->repair == NULL)
         sim_broker_turn(&handler.host);
 }
 

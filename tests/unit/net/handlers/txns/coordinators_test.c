@@ -108,7 +108,8 @@ static void markers_go_to_the_leaders_of_the_partitions(void **state)
     assert_int_equal(seen.marker.transaction_version, 2);
     assert_true(seen.marker.transaction_result);
     assert_int_equal(partition_log_end(shard_data_find(
-                         handler.host.broker->shards[partition_shard(spread.id, 0, 2)].data, spread.id, 0)),
+                         handler.host.broker->shards[shard_map_find(handler.host.broker->shard_map, spread.id, 0)].data,
+                         spread.id, 0)),
                      1);
 }
 
