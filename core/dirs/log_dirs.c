@@ -44,26 +44,6 @@ static enum err open_all(struct log_dirs *dirs, struct fs *fs, char why[512])
     return err;
 }
 
-static enum err make_shards(struct log_dirs *dirs)
-{
-    dirs->shard_count = io_shard_count(dirs->io);
-    dirs->shards = mem_alloc_zero(dirs->mem, (size_t)dirs->shard_count * sizeof(*dirs->shards));
-    if (dirs->shards == NULL)
-        return ERR_NO_MEMORY;
-    size_t lines = (size_t)dirs->count * CHECKPOINT_KINDS;
-    for (int s = 0; s < dirs->shard_count; s++) {
-        dirs->shards[s].lines = mem_alloc_zero(dirs->mem, lines * sizeof(*dirs->shards[s].lines));
-        dirs->shards[s].described = mem_alloc_zero(dirs->mem, (size_t)dirs->count * sizeof(*dirs->shards[s].described));
-        if (dirs->shards[s].lines == NULL || dirs->shards[s].described == NULL)
-            return ERR_NO_MEMORY;
-        for (int i = 0; i < dirs->count; i++)
-            checkpoint_text_init(&dirs->shards[s].described[i].text, dirs->mem);
-        for (size_t i = 0; i < lines; i++)
-            checkpoint_text_init(&dirs->shards[s].lines[i].text, dirs->mem);
-    }
-    return ERR_OK;
-}
-
 /* With or without a slash at its end. */
 static bool is_same_path(const char *one, const char *other)
 {
@@ -124,8 +104,6 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
     checkpoint_text_init(&dirs->deleted, dirs->mem);
     checkpoint_text_init(&dirs->strays, dirs->mem);
     checkpoint_text_init(&dirs->futures, dirs->mem);
-    list_init(&dirs->round.waiting);
-    list_init(&dirs->round.current);
     dirs->metadata.lock = IO_NONE;
     for (int i = 0; i < dirs->count; i++) {
         dirs->dirs[i].lock = IO_NONE;
@@ -135,7 +113,7 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
     }
     enum err err = copy_options(dirs, options, why);
     if (err == ERR_OK)
-        err = make_shards(dirs);
+        err = log_dirs_open_reports(dirs);
     if (err == ERR_OK)
         err = open_all(dirs, fs, why);
     if (err == ERR_OK) {
@@ -146,21 +124,6 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
         snprintf(why, 512, "%s", err_text(err));
     log_dirs_close(dirs, fs, false);
     return err;
-}
-
-static void free_shards(struct log_dirs *dirs)
-{
-    size_t lines = (size_t)dirs->count * CHECKPOINT_KINDS;
-    for (int s = 0; dirs->shards != NULL && s < dirs->shard_count; s++) {
-        struct log_dirs_shard *shard = &dirs->shards[s];
-        for (size_t i = 0; shard->lines != NULL && i < lines; i++)
-            checkpoint_text_fini(&shard->lines[i].text);
-        for (int i = 0; shard->described != NULL && i < dirs->count; i++)
-            checkpoint_text_fini(&shard->described[i].text);
-        mem_free(dirs->mem, shard->lines, lines * sizeof(*shard->lines));
-        mem_free(dirs->mem, shard->described, (size_t)dirs->count * sizeof(*shard->described));
-    }
-    mem_free(dirs->mem, dirs->shards, (size_t)dirs->shard_count * sizeof(*dirs->shards));
 }
 
 static void write_marker(const struct log_dir *dir, struct fs *fs, int64_t epoch)
@@ -186,10 +149,11 @@ void log_dirs_close_untouched(struct log_dirs *dirs, struct fs *fs)
 
 void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
 {
-    ASSERT(!dirs->round.running && !dirs->watch.running);
+    ASSERT(dirs->watch.job_count == 0);
     io_timer_stop(dirs->io, &dirs->watch.timer);
     for (int i = 0; i < dirs->count; i++) {
         struct log_dir *dir = &dirs->dirs[i];
+        ASSERT(!dir->writer.is_running);
         if (clean && dir->lock != IO_NONE && !log_dirs_is_offline(dirs, i)) {
             enum err ignored = log_dirs_mark_journal(dirs, fs, i, false);
             MAYBE(ignored == ERR_OK); /* Ringmain reads it all the same */
@@ -212,7 +176,7 @@ void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
     checkpoint_text_fini(&dirs->deleted);
     checkpoint_text_fini(&dirs->strays);
     checkpoint_text_fini(&dirs->futures);
-    free_shards(dirs);
+    log_dirs_close_reports(dirs);
     MEM_DELETE(dirs->mem, dirs);
 }
 
@@ -296,7 +260,7 @@ void log_dirs_note(struct log_dirs *dirs, int dir, int change)
 /* ---- where a partition lies
  * -------------------------------------------------------------------------------------------- */
 
-/* The online directory with the fewest partitions, one with room before a full one. -1: none. */
+/* The online directory with the fewest partitions, and preferably neither full nor stalled. -1: none. */
 static int choose(const struct log_dirs *dirs)
 {
     int best = -1;
@@ -304,7 +268,8 @@ static int choose(const struct log_dirs *dirs)
     for (int i = 0; i < dirs->count; i++) {
         int32_t count = atomic_load_explicit(&dirs->dirs[i].partition_count, memory_order_relaxed);
         int64_t rank = count + (log_dirs_is_full(dirs, i) ? (int64_t)1 << 32 : 0);
-        rank += atomic_load_explicit(&dirs->dirs[i].cordoned, memory_order_relaxed) ? (int64_t)1 << 33 : 0;
+        rank += atomic_load_explicit(&dirs->dirs[i].cordoned, memory_order_relaxed) ? (int64_t)1 << 34 : 0;
+        rank += log_dirs_is_stalled(dirs, i) ? (int64_t)1 << 32 : 0;
         if (log_dirs_is_offline(dirs, i) || (best >= 0 && rank >= best_rank))
             continue;
         best = i;
@@ -358,7 +323,7 @@ bool log_dirs_lack_some(const struct log_dirs *dirs)
 {
     bool lacks = dirs->incomplete;
     for (int i = 0; i < dirs->count; i++)
-        lacks |= log_dirs_is_offline(dirs, i);
+        lacks |= log_dirs_is_offline(dirs, i) || log_dirs_is_stalled(dirs, i);
     return lacks;
 }
 

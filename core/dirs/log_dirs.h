@@ -21,8 +21,8 @@
  *   5. Nothing in here depends on the number of shards.
  *
  * Core:    log_dirs_open, _admit, _watch, _close: control shard; all but _watch block (start and stop). Everything
- *          else: any shard; offline, full, exhausted, space and the number of partitions are atomics of one word each,
- *          nothing else is shared and written.
+ *          else: any shard; offline, stalled, full, exhausted, space and the number of partitions are atomics of one
+ *          word each, nothing else is shared and written.
  * Memory:  from the control shard's mem. A report is its sender's until done().
  * Errors:  a path that cannot be locked, listed or read goes offline at open, alone; with none left, open fails.
  *          A lock held by another process, another node's or cluster's directory, one partition in two directories, an
@@ -41,6 +41,12 @@ struct log_dirs;
 #define LOG_DIRS_DAMAGED "damaged" /* in the metadata log's folder, while that log is fetched anew */
 
 enum { LOG_DIRS_MAX = 64 };
+
+/* A set of directories is a uint64_t. */
+static inline uint64_t log_dirs_bit(int dir)
+{
+    return (uint64_t)1 << dir;
+}
 
 struct log_dirs_options {
     const char *const *paths; /* 1 .. LOG_DIRS_MAX; made when they are not there and may be new */
@@ -92,6 +98,14 @@ enum { LOG_DIRS_METADATA = -1 }; /* the one with the metadata log */
 void log_dirs_note_no_space(struct log_dirs *dirs, int dir);
 /* A write or flush in it has failed: offline from now on. */
 void log_dirs_fail(struct log_dirs *dirs, int dir);
+/* A directory is stalled while a job has been blocked in it for two seconds, and until what was deferred meanwhile is
+ * done. It gets no new replicas, and nothing that other directories need waits for it (log_dirs_stall.c). */
+bool log_dirs_is_stalled(const struct log_dirs *dirs, int dir);
+/* In a job's work(), around calls that modify the directory. */
+void log_dirs_begin_io(struct log_dirs *dirs, int dir);
+void log_dirs_end_io(struct log_dirs *dirs, int dir);
+/* One more (+1) or one fewer (-1) operation that must finish before a replica is created in the directory. */
+void log_dirs_defer(struct log_dirs *dirs, int dir, int change);
 /* Why log_dirs_open or log_dirs_admit took it offline. ERR_OK: they did not. */
 enum err log_dirs_start_error(const struct log_dirs *dirs, int dir);
 
@@ -122,7 +136,7 @@ enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partit
 bool log_dirs_is_lost(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 /* All directories that this node has ever had were there at the start. */
 bool log_dirs_are_complete(const struct log_dirs *dirs);
-bool log_dirs_lack_some(const struct log_dirs *dirs); /* or have failed since */
+bool log_dirs_lack_some(const struct log_dirs *dirs); /* or have failed since, or are stalled */
 bool log_dirs_has(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 /* A partition is deleted, or moved to other nodes. Should it come again, it does not get what the start has found. */
 void log_dirs_leave(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
@@ -186,24 +200,30 @@ struct log_dirs_entry {
 };
 /* Everything a shard has, written into the checkpoint files together with what the other shards reported last. After
  * a deletion a report must be done before a topic of that name may be made again, or it would begin at the old start.
+ * Only the files whose content changes are written, and the report waits only for those.
  */
 struct log_dirs_report {
     void (*done)(struct log_dirs_report *report); /* on the sending shard: it is on the device, or err says why not */
     const struct log_dirs_entry *entries;         /* unchanged until done() */
     int32_t count;
     bool is_partial; /* the shard has not opened its logs yet, so what was found at the start stays in the files */
-    enum err err;
+    bool is_periodic; /* it waits briefly for those of the other shards, so that a file is written once for all */
+    bool is_last;     /* of a shutdown: it also waits for stalled directories */
+    enum err err;            /* ERR_AGAIN: a directory is stalled */
+    uint64_t unwritten_dirs; /* those to which err applies; the files of all others have the entries */
     struct io_msg _msg;
-    struct list _link;
     struct log_dirs *_dirs;
     int _shard;
 };
 void log_dirs_report(struct log_dirs *dirs, struct io *io, struct log_dirs_report *report);
+/* When a periodic report is due: delay_ms from now, rounded down to a multiple of step_ms that all shards share. */
+int64_t log_dirs_report_deadline_ns(const struct log_dirs *dirs, int64_t now_ns, int64_t delay_ms, int64_t step_ms);
 
 /* ---- the watch (control shard)
  * --------------------------------------------------------------------------------------- */
 
-/* Measures free space now and every interval_ms, in a job, and removes -delete directories left by an earlier run. */
+/* Measures free space now and every interval_ms, in a job for each directory, detects stalled directories, and
+ * removes -delete directories left by an earlier run. */
 enum err log_dirs_watch(struct log_dirs *dirs, int64_t interval_ms, int64_t reserve_bytes) MUST_CHECK;
 /* Every shard has what the cluster says it has: directories of other partitions are named -stray by the watch, durably,
  * and left alone from then on (LogManager, KIP-858). Nothing of them is removed. */

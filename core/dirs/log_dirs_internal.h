@@ -8,7 +8,34 @@
 
 #include <stdatomic.h>
 
+/* The checkpoint files of one directory. */
+struct log_dir_writer {
+    struct io_job job;
+    struct log_dirs *dirs;
+    bool is_running;
+    _Atomic(bool) has_begun;       /* the job has left the queue */
+    uint8_t changed, writing;      /* a bit for each kind: the file is out of date; the job replaces it */
+    struct checkpoint_text files[CHECKPOINT_KINDS];
+    enum err err;
+};
+
+/* log_dirs_stall.c */
+struct log_dir_stall {
+    _Atomic(int32_t) active_count, deferred_count;
+    _Atomic(uint32_t) ended_count;
+    _Atomic(bool) is_blocked;
+    uint32_t sampled_ended_count;
+    int64_t io_ms, writer_ms; /* for how long no job has ended, and the checkpoint job has run */
+};
+
 struct log_dir {
+    struct log_dir_writer writer;
+    struct log_dir_stall stall;
+    struct { /* the job that measures free space */
+        struct io_job job;
+        struct log_dirs *dirs;
+        bool is_running;
+    } space;
     char *path;
     struct uuid id;
     io_file lock;   /* IO_NONE: offline since the start */
@@ -59,23 +86,24 @@ struct log_dirs_lines {
 };
 struct log_dirs_shard {
     bool has_reported;
+    struct log_dirs_report *report; /* that waits; NULL: none */
+    uint64_t changed_dirs, writing_dirs; /* its lines are not in their files; a running job has them */
     struct log_dirs_lines *lines;     /* [dir * CHECKPOINT_KINDS + kind] */
     struct log_dirs_lines *described; /* [dir]: entries of the manifest */
 };
 
-/* One writing of all checkpoint files. */
-struct log_dirs_round {
-    struct io_job job;
-    bool running;
-    struct list waiting, current; /* reports */
-    struct checkpoint_text *files;
-    enum err err;
+struct log_dirs_reports {
+    int64_t origin_ns;      /* of the shards' periodic timers */
+    bool is_found_outdated; /* for lack of memory: nothing is written until a later report has updated `found` */
+    struct io_timer gather; /* runs while periodic reports are collected */
+    struct log_dirs_lines *found, *scratch; /* like a shard's lines: those that no shard has reported yet; unused */
 };
 
 struct log_dirs_watch {
     struct io_timer timer;
-    struct io_job job;
+    struct io_job job; /* renames strays and removes what was deleted */
     bool running, wants_strays;
+    int job_count; /* that one, and those that measure free space */
     int64_t interval_ms, reserve_bytes;
     uint64_t random[2]; /* for the names of strays */
     struct log_dirs_unwatch *unwatch;
@@ -103,7 +131,7 @@ struct log_dirs {
     int32_t stray_count;            /* put away since; written by the watch's job, said when it is done */
     struct log_dirs_shard *shards;
     int shard_count;
-    struct log_dirs_round round;
+    struct log_dirs_reports reports;
     struct log_dirs_watch watch;
 };
 
@@ -112,6 +140,14 @@ struct log_dirs {
 /* log_dirs_scan.c */
 enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[512]) MUST_CHECK; /* blocks */
 void log_dirs_free_found(struct log_dirs *dirs);
+
+/* log_dirs_report.c */
+enum err log_dirs_open_reports(struct log_dirs *dirs) MUST_CHECK;
+void log_dirs_close_reports(struct log_dirs *dirs);
+void log_dirs_finish_reports(struct log_dirs *dirs); /* those that have nothing left to wait for */
+
+/* log_dirs_stall.c: at each interval of the watch. */
+void log_dirs_sample_stalls(struct log_dirs *dirs);
 
 /* log_dirs_manifest.c */
 struct log_dirs_described {

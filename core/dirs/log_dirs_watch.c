@@ -110,7 +110,7 @@ static void measure(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir)
     atomic_store_explicit(&dir->full, exhausted || left < dirs->watch.reserve_bytes, memory_order_relaxed);
 }
 
-/* One at a time: removing is slow, and measuring is what must not be late. */
+/* One in each interval, because removing is slow. */
 static void remove_one(struct log_dirs *dirs, struct fs *fs)
 {
     struct checkpoint_text *deleted = &dirs->deleted;
@@ -128,11 +128,6 @@ static void remove_one(struct log_dirs *dirs, struct fs *fs)
 static void watch_work(struct io_job *job, struct fs *fs)
 {
     struct log_dirs *dirs = CONTAINER_OF(job, struct log_dirs, watch.job);
-    for (int i = 0; i < dirs->count; i++)
-        if (!log_dirs_is_offline(dirs, i))
-            measure(dirs, fs, &dirs->dirs[i]);
-    if (dirs->metadata.path != NULL)
-        measure(dirs, fs, &dirs->metadata);
     put_strays_away(dirs, fs);
     remove_one(dirs, fs);
 }
@@ -173,32 +168,68 @@ static void say_changes(struct log_dirs *dirs, int index)
     dir->said_full = full;
 }
 
+static void watch_job_ended(struct log_dirs *dirs)
+{
+    struct log_dirs_watch *watch = &dirs->watch;
+    if (--watch->job_count > 0 || watch->unwatch == NULL)
+        return;
+    io_post(dirs->io, io_shard(dirs->io), &watch->unwatch->_msg);
+    watch->unwatch = NULL;
+}
+
 static void watch_done(struct io_job *job)
 {
     struct log_dirs *dirs = CONTAINER_OF(job, struct log_dirs, watch.job);
     struct log_dirs_watch *watch = &dirs->watch;
-    for (int i = 0; i < dirs->count; i++)
-        say_changes(dirs, i);
-    if (dirs->metadata.path != NULL)
-        say_exhausted(dirs, &dirs->metadata);
     watch->running = false;
     if (dirs->stray_count > 0)
         DIAG(dirs->io, DIAG_WARN, "renamed the directories of partitions that are not assigned to this broker",
              "count=%d suffix=-stray", dirs->stray_count);
     dirs->stray_count = 0;
-    if (watch->unwatch != NULL) {
-        io_post(dirs->io, io_shard(dirs->io), &watch->unwatch->_msg);
-        watch->unwatch = NULL;
-    } else if (watch->wants_strays) {
+    if (watch->unwatch == NULL && watch->wants_strays)
         log_dirs_put_away_strays(dirs);
-    }
+    watch_job_ended(dirs);
 }
 
 static void watch_start(struct log_dirs *dirs)
 {
     dirs->watch.running = true;
+    dirs->watch.job_count++;
     dirs->watch.job = (struct io_job){.work = watch_work, .done = watch_done};
     io_job_start(dirs->io, &dirs->watch.job);
+}
+
+/* Its end is no sign of progress: statfs also succeeds on a drive that hangs. */
+static void space_work(struct io_job *job, struct fs *fs)
+{
+    struct log_dir *dir = CONTAINER_OF(job, struct log_dir, space.job);
+    dir->stall.active_count++;
+    if (!dir->offline)
+        measure(dir->space.dirs, fs, dir);
+    dir->stall.active_count--;
+}
+
+static void space_done(struct io_job *job)
+{
+    struct log_dir *dir = CONTAINER_OF(job, struct log_dir, space.job);
+    struct log_dirs *dirs = dir->space.dirs;
+    dir->space.is_running = false;
+    if (dir == &dirs->metadata)
+        say_exhausted(dirs, dir);
+    else
+        say_changes(dirs, (int)(dir - dirs->dirs));
+    watch_job_ended(dirs);
+}
+
+static void space_start(struct log_dirs *dirs, struct log_dir *dir)
+{
+    if (dir->space.is_running) /* a slow device: measured the next time */
+        return;
+    dir->space.is_running = true;
+    dir->space.dirs = dirs;
+    dirs->watch.job_count++;
+    dir->space.job = (struct io_job){.work = space_work, .done = space_done};
+    io_job_start(dirs->io, &dir->space.job);
 }
 
 void log_dirs_put_away_strays(struct log_dirs *dirs)
@@ -234,9 +265,13 @@ static void watch_fire(struct io_timer *timer)
     /* Its place in the heap has just come free: this cannot fail. */
     enum err err = io_timer_start(dirs->io, timer, io_now_ns(dirs->io) + dirs->watch.interval_ms * 1000000);
     ASSERT(err == ERR_OK);
-    if (dirs->watch.running) /* a slow device: measured the next time */
-        return;
-    watch_start(dirs);
+    log_dirs_sample_stalls(dirs);
+    for (int i = 0; i < dirs->count; i++)
+        space_start(dirs, &dirs->dirs[i]);
+    if (dirs->metadata.path != NULL)
+        space_start(dirs, &dirs->metadata);
+    if (!dirs->watch.running && (dirs->strays.length > 0 || dirs->deleted.length > 0))
+        watch_start(dirs);
 }
 
 enum err log_dirs_watch(struct log_dirs *dirs, int64_t interval_ms, int64_t reserve_bytes)
@@ -254,7 +289,7 @@ void log_dirs_unwatch(struct log_dirs *dirs, struct log_dirs_unwatch *unwatch)
     ASSERT(dirs->watch.unwatch == NULL);
     io_timer_stop(dirs->io, &dirs->watch.timer);
     unwatch->_msg.run = watch_ended;
-    if (dirs->watch.running)
+    if (dirs->watch.job_count > 0)
         dirs->watch.unwatch = unwatch;
     else
         io_post(dirs->io, io_shard(dirs->io), &unwatch->_msg);

@@ -94,7 +94,8 @@ struct partition_context {
         struct follow_room *room;         /* a spare scratch buffer; NULL: none */
     } follows;
     struct { /* delete_records.c: the shard's writes of the checkpoint files, numbered from 1 */
-        uint64_t begun, written, awaited;
+        uint64_t begun, awaited;
+        uint64_t written[LOG_DIRS_MAX]; /* the last that succeeded in each log directory */
     } checkpoints;
     struct {                /* idle_followers.c */
         struct map by_id;   /* of fetch sessions */

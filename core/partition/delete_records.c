@@ -32,7 +32,7 @@ uint64_t partition_request_checkpoint(struct partition *partition)
 
 bool partition_is_checkpointed(const struct partition *partition, uint64_t number)
 {
-    return partition->_context->checkpoints.written >= number;
+    return partition->_dir >= 0 && partition->_context->checkpoints.written[partition->_dir] >= number;
 }
 
 static void time_is_up(struct io_timer *timer)

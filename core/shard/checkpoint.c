@@ -32,7 +32,7 @@ void checkpoint_write_ended(struct partition *partition)
 /* False: it has not grown since the last round. */
 static bool write_down(struct shard_data *data, struct partition *partition)
 {
-    if (partition->state != PARTITION_ONLINE)
+    if (partition->state != PARTITION_ONLINE || log_dirs_is_stalled(data->context.dirs, partition->_dir))
         return false;
     bool has_grown = log_end_offset(partition->log) != partition->_snapshots.newest;
     log_flush_unjournaled(partition->log); /* the recovery point moves by flushing */
@@ -135,7 +135,7 @@ void shard_data_drop_local(struct partition *partition, int64_t offset)
 
 void checkpoint_written(struct shard_data *data)
 {
-    if (!data->report.drops_local || data->report.err != ERR_OK || data->stop != NULL)
+    if (!data->report.drops_local || data->stop != NULL)
         return;
     data->report.drops_local = false;
     LIST_EACH(link, &data->in_order)
@@ -143,7 +143,8 @@ void checkpoint_written(struct shard_data *data)
         struct partition *partition = PARTITION_OF(link);
         if (partition->state != PARTITION_ONLINE || !partition->config->remote_storage_enable)
             continue;
-        local_start_advance(partition, checkpoint_replay_offset(partition));
+        if (checkpoint_is_written(data, partition->_dir))
+            local_start_advance(partition, checkpoint_replay_offset(partition));
         checkpoint_prepare_drop(data, partition);
     }
 }

@@ -57,10 +57,14 @@ static void making_done(struct io_job *job)
         task_of(link)->job.done(&task_of(link)->job);
 }
 
-void create_dirs_fail(struct shard_data *data, enum err err)
+void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err)
 {
-    data->creating.count = 0;
-    for (struct list *link; (link = list_pop_front(&data->creating.tasks)) != NULL;) {
+    LIST_EACH(link, &data->creating.tasks)
+    {
+        if ((dirs & log_dirs_bit(task_of(link)->partition->_dir)) == 0)
+            continue;
+        list_remove(link);
+        data->creating.count--;
         task_of(link)->err = err;
         task_of(link)->job.done(&task_of(link)->job);
     }

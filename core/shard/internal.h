@@ -46,9 +46,10 @@ struct shard_data {
         int32_t capacity;
         struct checkpoint_text manifest; /* at a shutdown: for each open log a length i32 and its description */
         enum err err;                    /* of the last report */
+        uint64_t unwritten_dirs; /* to which that applies */
+        uint64_t stale_dirs; /* their files may name deleted logs: no log is created there until they are rewritten */
         bool is_running;
         bool drops_local;     /* some tiered partition waits for a checkpoint to delete local segments */
-        bool has_stale_lines; /* the files may name deleted logs: no log is created until they are rewritten */
         void (*done)(struct shard_data *data);      /* after the running report; NULL: nobody waits */
         void (*next_done)(struct shard_data *data); /* after the one that follows it */
     } report;
@@ -84,6 +85,12 @@ struct shard_data {
 static inline struct shard_data *shard_of(const struct partition *partition)
 {
     return CONTAINER_OF(partition->_context, struct shard_data, context);
+}
+
+/* Whether the last report has reached the checkpoint files of this log directory. */
+static inline bool checkpoint_is_written(const struct shard_data *data, int dir)
+{
+    return (data->report.unwritten_dirs & log_dirs_bit(dir)) == 0;
 }
 
 extern const struct partition_listener shard_partition_listener; /* listener.c */
@@ -123,7 +130,7 @@ bool shard_unmap_partition(struct shard_data *data, struct partition *partition)
 /* create_dirs.c: the task's job is done by itself or with others, from create_dirs_start on. */
 void create_dirs_add(struct shard_data *data, struct partition_task *task);
 void create_dirs_start(struct shard_data *data);
-void create_dirs_fail(struct shard_data *data, enum err err); /* in its place */
+void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err); /* before that: those in these */
 /* journals.c */
 void journals_open(struct io_hook *hook);
 void journals_forgo(struct shard_data *data); /* at a stop: those that are not there yet */
@@ -151,7 +158,7 @@ void moves_tick(struct shard_data *data, int64_t now_ms);
 void moves_look(struct shard_data *data);                                   /* whose turn it is */
 int32_t moves_count(const struct shard_data *data);
 int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries); /* for the checkpoints */
-void moves_described(struct shard_data *data, enum err err);
+void moves_described(struct shard_data *data);
 void moves_stop(struct shard_data *data);
 bool moves_are_busy(const struct shard_data *data);
 void moves_close(struct shard_data *data);

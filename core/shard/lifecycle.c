@@ -389,7 +389,7 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     data->context.jobs++;
     if (place.is_remembered) {
         log_dirs_forget(data->context.dirs, topic_of(partition), partition->index);
-        data->report.has_stale_lines = true;
+        data->report.stale_dirs |= log_dirs_bit(place.dir);
     }
     create_dirs_add(data, task);
     return ERR_OK;

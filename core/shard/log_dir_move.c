@@ -452,13 +452,13 @@ int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries)
     return count;
 }
 
-void moves_described(struct shard_data *data, enum err err)
+void moves_described(struct shard_data *data)
 {
     LIST_EACH(link, &data->moves.list)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         bool is_told = move->is_told;
-        move->is_told |= move->is_telling && err == ERR_OK;
+        move->is_told |= move->is_telling && move->copy != NULL && checkpoint_is_written(data, move->copy->_dir);
         move->is_near = move->is_near && is_told == move->is_told; /* once more what came meanwhile */
         move->is_telling = false;
     }

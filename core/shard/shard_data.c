@@ -124,14 +124,21 @@ static void apply_finish(struct shard_data *data, struct shard_data_apply *apply
         apply_run(data, next);
 }
 
+static uint64_t unwritten_online_dirs(const struct shard_data *data)
+{
+    uint64_t dirs = 0;
+    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
+        if (!checkpoint_is_written(data, dir) && !log_dirs_is_offline(data->context.dirs, dir))
+            dirs |= log_dirs_bit(dir);
+    return dirs;
+}
+
 /* A log that a crash leaves under the recovery point of the one before would count as damaged. */
 static void make_logs(struct shard_data *data)
 {
-    data->report.has_stale_lines = data->report.has_stale_lines && err_is_shortage(data->report.err);
-    if (data->report.has_stale_lines)
-        create_dirs_fail(data, data->report.err);
-    else
-        create_dirs_start(data);
+    data->report.stale_dirs &= unwritten_online_dirs(data);
+    create_dirs_fail(data, data->report.stale_dirs, err_is_shortage(data->report.err) ? data->report.err : ERR_AGAIN);
+    create_dirs_start(data);
     shard_data_apply_part_done(data, first_apply(data));
 }
 
@@ -139,12 +146,13 @@ static void deletions_reported(struct shard_data *data)
 {
     struct shard_data_apply *apply = first_apply(data);
     struct differ differ = {.differ = {.topic = create_topic}, .data = data, .apply = apply};
-    data->report.has_stale_lines |= apply->_deleted && err_is_shortage(data->report.err);
+    if (apply->_deleted)
+        data->report.stale_dirs |= unwritten_online_dirs(data);
     apply->_creating = true;
     data->context.image = apply->image;
     apply->_pending = 1;
     image_diff(apply->_repairs ? NULL : data->image, apply->image, &differ.differ);
-    if (data->report.has_stale_lines)
+    if (data->report.stale_dirs != 0)
         shard_data_report(data, make_logs);
     else
         make_logs(data);
@@ -196,6 +204,23 @@ static void repair(struct shard_data *data)
 /* ---- checkpoints
  * ---------------------------------------------------------------------------------------------------------------- */
 
+/* A truncation needs only the checkpoint of its own log directory. */
+static void report_resume_truncations(struct shard_data *data)
+{
+    struct list *reported = &data->context.follows.reported, unwritten;
+    list_init(&unwritten);
+    LIST_EACH(link, reported)
+    {
+        if (checkpoint_is_written(data, CONTAINER_OF(link, struct partition_follow, _link)->_partition->_dir))
+            continue;
+        list_remove(link);
+        list_push_back(&unwritten, link);
+    }
+    follow_reported(&data->context, ERR_OK);
+    list_splice(reported, &unwritten);
+    follow_reported(&data->context, data->report.err);
+}
+
 static void report_done(struct log_dirs_report *report)
 {
     struct shard_data *data = CONTAINER_OF(report, struct shard_data, report.request);
@@ -203,9 +228,10 @@ static void report_done(struct log_dirs_report *report)
     data->report.is_running = false;
     data->report.done = NULL;
     data->report.err = report->err;
+    data->report.unwritten_dirs = report->unwritten_dirs;
     tiered_checkpoint_written(data); /* first, because the others may start the next report */
-    follow_reported(&data->context, report->err);
-    moves_described(data, report->err);
+    report_resume_truncations(data);
+    moves_described(data);
     checkpoint_written(data);
     tiered_answer_deletions(data);
     if (!list_empty(&data->context.follows.unreported) && reported == NULL)
@@ -284,7 +310,9 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
     return true;
 }
 
-void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data))
+/* What differs between the kinds of report is in `request`. */
+static void report_start(struct shard_data *data, struct log_dirs_report request,
+                         void (*reported)(struct shard_data *data))
 {
     if (data->report.is_running) {
         ASSERT(data->report.next_done == NULL || reported == NULL);
@@ -297,6 +325,7 @@ void shard_data_report(struct shard_data *data, void (*reported)(struct shard_da
     int32_t count;
     if (!collect_entries(data, &count)) { /* the files keep what they had; at the next interval */
         data->report.err = ERR_NO_MEMORY;
+        data->report.unwritten_dirs = UINT64_MAX;
         tiered_checkpoint_pursue(data);
         if (reported != NULL)
             reported(data);
@@ -305,9 +334,18 @@ void shard_data_report(struct shard_data *data, void (*reported)(struct shard_da
     data->report.is_running = true;
     data->context.checkpoints.begun++;
     data->report.done = reported;
-    data->report.request = (struct log_dirs_report){
-        .done = report_done, .entries = data->report.entries, .count = count, .is_partial = data->image == NULL};
+    request.done = report_done;
+    request.entries = data->report.entries;
+    request.count = count;
+    request.is_partial = data->image == NULL;
+    request.is_last = data->stop != NULL && reported != NULL && list_empty(&data->applies);
+    data->report.request = request;
     log_dirs_report(data->context.dirs, data->io, &data->report.request);
+}
+
+void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data))
+{
+    report_start(data, (struct log_dirs_report){0}, reported);
 }
 
 void shard_data_checkpoint(struct shard_data *data)
@@ -329,6 +367,14 @@ static void hurry_timer(struct shard_data *data, struct io_timer *timer, int64_t
 {
     if (!io_timer_running(timer) || timer->deadline_ns > io_now_ns(data->io) + interval_bound_ms(interval_ms) * 1000000)
         start_timer(data, timer, interval_ms);
+}
+
+/* The shards' checkpoint timers fire together, so that each file is written once for all of them. */
+static void hurry_checkpoint(struct shard_data *data, struct io_timer *timer, int64_t delay_ms, int64_t step_ms)
+{
+    int64_t deadline_ns = log_dirs_report_deadline_ns(data->context.dirs, io_now_ns(data->io), delay_ms, step_ms);
+    if (data->stop == NULL && (!io_timer_running(timer) || timer->deadline_ns > deadline_ns))
+        (void)!io_timer_start(data->io, timer, deadline_ns);
 }
 
 static void shard_data_retain(struct partition *partition, int64_t now_ms)
@@ -383,33 +429,38 @@ static void checkpoint_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, checkpoint_timer);
     checkpoint_begin_sweep(data, checkpoint_ms(data->context.config));
-    shard_data_report(data, NULL);
-    start_timer(data, timer, checkpoint_ms(data->context.config));
+    report_start(data, (struct log_dirs_report){.is_periodic = true}, NULL);
+    hurry_checkpoint(data, timer, checkpoint_ms(data->context.config), checkpoint_ms(data->context.config));
 }
 
 /* High watermarks of partitions with followers: a restart begins with them. */
 static void watermark_fire(struct io_timer *timer)
 {
-    shard_data_report(CONTAINER_OF(timer, struct shard_data, watermark_timer), NULL);
+    struct shard_data *data = CONTAINER_OF(timer, struct shard_data, watermark_timer);
+    if (data->report.is_running) /* with older offsets */
+        shard_data_checkpoint_at_leisure(data);
+    else
+        report_start(data, (struct log_dirs_report){.is_periodic = true}, NULL);
 }
 
 void shard_data_watermark_moved(struct shard_data *data)
 {
     int64_t interval_ms = data->context.config->replica_high_watermark_checkpoint_interval_ms;
+    interval_ms = interval_ms > 0 ? interval_ms : 1;
     if (!io_timer_running(&data->watermark_timer))
-        start_timer(data, &data->watermark_timer, interval_ms > 0 ? interval_ms : 1);
+        hurry_checkpoint(data, &data->watermark_timer, interval_ms, interval_ms);
 }
 
 void shard_data_checkpoint_later(struct shard_data *data)
 {
     enum { LATER_MS = 2000 };
-    hurry_timer(data, &data->watermark_timer, LATER_MS);
+    hurry_checkpoint(data, &data->watermark_timer, LATER_MS, LATER_MS / 2);
 }
 
 void shard_data_checkpoint_at_leisure(struct shard_data *data)
 {
     enum { LEAST_MS = 1000 };
-    hurry_timer(data, &data->watermark_timer, LEAST_MS + (int64_t)data->partitions.count / 2);
+    hurry_checkpoint(data, &data->watermark_timer, LEAST_MS + (int64_t)data->partitions.count / 2, LEAST_MS / 2);
 }
 
 static void producer_fire(struct io_timer *timer)
@@ -483,7 +534,7 @@ void shard_data_configure(struct shard_data *data, const struct broker_config *c
     data->context.config = config;
     data->budget.limit_bytes = dirty_bytes(data, config);
     hurry_timer(data, &data->retention_timer, config->log_retention_check_interval_ms);
-    hurry_timer(data, &data->checkpoint_timer, checkpoint_ms(config));
+    hurry_checkpoint(data, &data->checkpoint_timer, checkpoint_ms(config), checkpoint_ms(config));
     cleaner_configured(data);
 }
 

@@ -64,13 +64,15 @@ void tiered_note_election(struct partition *partition)
 
 void tiered_checkpoint_written(struct shard_data *data)
 {
-    if (data->report.err != ERR_OK)
-        return;
-    data->context.checkpoints.written = data->context.checkpoints.begun;
+    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
+        if (checkpoint_is_written(data, dir))
+            data->context.checkpoints.written[dir] = data->context.checkpoints.begun;
     LIST_EACH(link, &data->in_order)
     {
-        if (PARTITION_OF(link)->state == PARTITION_ONLINE && data->stop == NULL) /* deleting can start an fsync */
-            log_saved_start(PARTITION_OF(link)->log);
+        struct partition *partition = PARTITION_OF(link);
+        if (partition->state == PARTITION_ONLINE && checkpoint_is_written(data, partition->_dir) &&
+            data->stop == NULL) /* deleting can start an fsync */
+            log_saved_start(partition->log);
     }
 }
 
@@ -84,7 +86,10 @@ void tiered_answer_deletions(struct shard_data *data)
 
 void tiered_checkpoint_pursue(struct shard_data *data)
 {
-    if (data->context.checkpoints.awaited <= data->context.checkpoints.written || data->stop != NULL)
+    bool is_awaited = false;
+    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
+        is_awaited |= data->context.checkpoints.awaited > data->context.checkpoints.written[dir];
+    if (!is_awaited || data->stop != NULL)
         return;
     if (data->report.err == ERR_OK)
         shard_data_checkpoint(data);
