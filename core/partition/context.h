@@ -68,6 +68,7 @@ struct partition_context {
     struct log_dirs *dirs;
     struct journal *journals[LOG_DIRS_MAX]; /* by log directory; NULL: none */
     int32_t broker_id, data_shards;
+    const struct shard_map *shard_map; /* NULL: there is only one shard */
     struct wait_waker waker;
     struct remote_shard *remote;            /* NULL: the broker does not use tiered storage */
     struct partition_remote_reader *reader; /* likewise */
