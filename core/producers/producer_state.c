@@ -313,6 +313,8 @@ void producer_snapshot_write(const struct producer_state *state, uint8_t *to)
 
 static enum err read_entries(struct producer_state *state, const uint8_t *at, int32_t count)
 {
+    if (!map_presize(&state->entries, (size_t)count))
+        return ERR_NO_MEMORY;
     for (; count > 0; count--, at += SNAPSHOT_ENTRY_BYTES) {
         struct producer_entry *entry = producer_state_prepare(state, get_i64(at));
         if (entry == NULL)

@@ -97,11 +97,10 @@ static void map_place(struct map *map, uint64_t hash, void *value)
     map->entries[at] = (struct map_entry){hash, value};
 }
 
-static bool map_grow(struct map *map)
+static bool map_grow(struct map *map, size_t capacity)
 {
     size_t old_capacity = map->capacity;
     struct map_entry *old = map->entries;
-    size_t capacity = old_capacity == 0 ? MAP_FIRST_CAPACITY : old_capacity * 2;
     struct map_entry *entries = mem_alloc_zero(map->mem, capacity * sizeof *entries);
     if (entries == NULL)
         return false;
@@ -112,6 +111,16 @@ static bool map_grow(struct map *map)
             map_place(map, old[i].hash, old[i].value);
     mem_free(map->mem, old, old_capacity * sizeof *old);
     return true;
+}
+
+bool map_presize(struct map *map, size_t count)
+{
+    if (count <= map->capacity / 4 * 3)
+        return true;
+    size_t capacity = MAP_FIRST_CAPACITY;
+    while (count > capacity / 4 * 3)
+        capacity *= 2;
+    return map_grow(map, capacity);
 }
 
 static size_t map_index_of(const struct map *map, uint64_t hash, map_equal equal, const void *key)
@@ -134,7 +143,7 @@ void *map_find(const struct map *map, uint64_t hash, map_equal equal, const void
 bool map_put(struct map *map, uint64_t hash, void *value)
 {
     ASSERT(value != NULL);
-    if (map->count + 1 > map->capacity / 4 * 3 && !map_grow(map))
+    if (!map_presize(map, map->count + 1))
         return false;
     map_place(map, hash, value);
     map->count++;

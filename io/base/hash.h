@@ -35,6 +35,9 @@ void map_init(struct map *map, struct mem *mem);
 void map_fini(struct map *map); /* the values are the caller's */
 void *map_find(const struct map *map, uint64_t hash, map_equal equal, const void *key);
 bool map_put(struct map *map, uint64_t hash, void *value) MUST_CHECK; /* the key must not be in the map */
+/* Makes room for `count` entries. Needed before entries are put in the order in which another map had them: in a
+ * smaller table they would collide, and filling it would take quadratic time. */
+bool map_presize(struct map *map, size_t count) MUST_CHECK;
 void *map_remove(struct map *map, uint64_t hash, map_equal equal, const void *key); /* the removed value or NULL */
 
 /* Order is arbitrary but the same for the same history. The map must not change inside the loop. */

@@ -71,6 +71,23 @@ static void a_replay_forgets_expired_producers_only_when_memory_is_short(void **
     producer_state_fini(&producers);
 }
 
+/* Its entries are in the order of the map. A map that grew while it was read would take quadratic time. */
+static void a_snapshot_is_read_into_a_map_of_its_final_size(void **state)
+{
+    struct producer_state written, read;
+    producer_state_init(&written, test_mem());
+    producer_state_init(&read, test_mem());
+    replay_producers(&written, 5000);
+    size_t size = producer_snapshot_size(&written);
+    uint8_t *bytes = malloc(size);
+    producer_snapshot_write(&written, bytes);
+    assert_int_equal(producer_snapshot_read(&read, slice_of(bytes, size)), ERR_OK);
+    assert_int_equal(read.mem->allocs, 5000 + 1);
+    free(bytes);
+    producer_state_fini(&written);
+    producer_state_fini(&read);
+}
+
 static void an_unknown_producer_may_begin_anywhere(void **state)
 {
     struct producer_state producers;
@@ -282,6 +299,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replay_forgets_expired_producers_only_when_memory_is_short),
+        cmocka_unit_test(a_snapshot_is_read_into_a_map_of_its_final_size),
         cmocka_unit_test(an_unknown_producer_may_begin_anywhere),
         cmocka_unit_test(the_time_of_a_producer_is_that_of_its_last_batch_or_marker),
         cmocka_unit_test(the_last_five_batches_are_recognised_and_the_sixth_is_not),
