@@ -7,6 +7,9 @@
  * seconds. Handshakes and password checks also have a thread of their own, which the first of them starts: a node must
  * accept connections while it recovers logs or a disk hangs.
  *
+ * Jobs that hang on one drive do not keep the others from running. When jobs wait and all general threads have been in
+ * their jobs for a second (the deleting ones: ten), up to 512 more threads are started.
+ *
  * A finished job waits in its shard's list until that shard takes it: `finished` is called on the slow-lane thread to
  * wake the shard. Closing waits for the jobs that run and forgets those that wait.
  */
