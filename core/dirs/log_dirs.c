@@ -359,6 +359,7 @@ enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partit
     if (!is_new && log_dirs_is_lost(dirs, topic, partition, topic_id))
         return ERR_NOT_FOUND;
     bool is_there = found != NULL && !found->is_gone && !log_dirs_is_offline(dirs, found->dir);
+    is_there = is_there && !(found->has_left && log_dirs_is_stalled(dirs, found->dir));
     place->dir = is_there ? found->dir : choose(dirs);
     place->is_remembered = found != NULL;
     place->had_watermark = found != NULL && found->offsets[CHECKPOINT_HIGH_WATERMARK] > 0;

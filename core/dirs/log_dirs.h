@@ -208,6 +208,7 @@ struct log_dirs_report {
     int32_t count;
     bool is_partial; /* the shard has not opened its logs yet, so what was found at the start stays in the files */
     bool is_periodic; /* it waits briefly for those of the other shards, so that a file is written once for all */
+    bool is_probe;    /* a shutdown begins: one file is replaced in every directory, once for all shards */
     bool is_last;     /* of a shutdown: it also waits for stalled directories */
     enum err err;            /* ERR_AGAIN: a directory is stalled */
     uint64_t unwritten_dirs; /* those to which err applies; the files of all others have the entries */

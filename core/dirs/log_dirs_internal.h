@@ -95,6 +95,7 @@ struct log_dirs_shard {
 struct log_dirs_reports {
     int64_t origin_ns;      /* of the shards' periodic timers */
     bool is_found_outdated; /* for lack of memory: nothing is written until a later report has updated `found` */
+    bool is_probed;
     struct io_timer gather; /* runs while periodic reports are collected */
     struct log_dirs_lines *found, *scratch; /* like a shard's lines: those that no shard has reported yet; unused */
 };

@@ -224,6 +224,17 @@ static void reports_gathered(struct io_timer *timer)
     reports_advance(dirs);
 }
 
+/* A drive that hangs is noticed only by a write. The cleaner's checkpoint is the smallest file. */
+static void reports_probe(struct log_dirs *dirs)
+{
+    dirs->reports.is_probed = true;
+    for (int dir = 0; dir < dirs->count; dir++) {
+        dirs->dirs[dir].writer.changed |= 1 << CHECKPOINT_CLEANED;
+        for (int s = 0; s < dirs->shard_count; s++)
+            dirs->shards[s].changed_dirs |= log_dirs_bit(dir);
+    }
+}
+
 static void report_arrived(struct io_msg *msg, struct io *io)
 {
     struct log_dirs_report *report = CONTAINER_OF(msg, struct log_dirs_report, _msg);
@@ -231,6 +242,8 @@ static void report_arrived(struct io_msg *msg, struct io *io)
     struct log_dirs_shard *shard = &dirs->shards[report->_shard];
     ASSERT(shard->report == NULL);
     shard->report = report;
+    if (report->is_probe && !dirs->reports.is_probed)
+        reports_probe(dirs);
     enum err err = keep_entries(dirs, report);
     if (err != ERR_OK)
         report_fail(report, UINT64_MAX, err);

@@ -1,6 +1,6 @@
 /* Creates the directories of new partitions. Each one alone needs three fsyncs (its metadata file, the directory and
  * its parent), and a topic may have thousands. So they are created in batches, with one syncfs for each batch. The
- * batches run one after the other, which leaves worker threads free for other jobs. */
+ * batches of a log directory run one after the other, which leaves worker threads free for other jobs. */
 #include "core/log/log.h"
 #include "core/shard/internal.h"
 
@@ -9,8 +9,11 @@ enum { TOGETHER_MIN = 16, TOGETHER_MAX = 256 };
 struct making {
     struct io_job job;
     struct shard_data *data;
+    int dir;
     struct list tasks;
 };
+
+static void start_in_dir(struct shard_data *data, int dir, int batch_max);
 
 static struct partition_task *task_of(struct list *link)
 {
@@ -18,12 +21,12 @@ static struct partition_task *task_of(struct list *link)
 }
 
 /* Their flush may have failed for another file's sake. */
-static void make_alone(struct making *making, struct fs *fs, int dir)
+static void make_alone(struct making *making, struct fs *fs)
 {
     LIST_EACH(link, &making->tasks)
     {
         struct partition_task *task = task_of(link);
-        if (task->partition->_dir == dir && task->err == ERR_OK)
+        if (task->err == ERR_OK)
             task->err = log_prepare(fs, task->path, task->partition->topic_id, true);
     }
 }
@@ -31,17 +34,18 @@ static void make_alone(struct making *making, struct fs *fs, int dir)
 static void making_work(struct io_job *job, struct fs *fs)
 {
     struct making *making = CONTAINER_OF(job, struct making, job);
-    const struct log_dirs *dirs = making->data->context.dirs;
-    bool has[LOG_DIRS_MAX] = {false};
+    struct log_dirs *dirs = making->data->context.dirs;
     LIST_EACH(link, &making->tasks)
     {
         struct partition_task *task = task_of(link);
+        log_dirs_begin_io(dirs, making->dir);
         task->err = log_prepare(fs, task->path, task->partition->topic_id, false);
-        has[task->partition->_dir] = true;
+        log_dirs_end_io(dirs, making->dir);
     }
-    for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
-        if (has[dir] && fs_sync_all(fs, log_dirs_path(dirs, dir)) != ERR_OK)
-            make_alone(making, fs, dir);
+    log_dirs_begin_io(dirs, making->dir);
+    if (fs_sync_all(fs, log_dirs_path(dirs, making->dir)) != ERR_OK)
+        make_alone(making, fs);
+    log_dirs_end_io(dirs, making->dir);
 }
 
 static void making_done(struct io_job *job)
@@ -51,8 +55,10 @@ static void making_done(struct io_job *job)
     struct list tasks;
     list_init(&tasks);
     list_splice(&tasks, &making->tasks);
+    int dir = making->dir;
     MEM_DELETE(data->mem, making);
-    create_dirs_start(data);
+    data->creating.busy_dirs &= ~log_dirs_bit(dir);
+    start_in_dir(data, dir, data->creating.count >= TOGETHER_MIN ? TOGETHER_MAX : 0);
     for (struct list *link; (link = list_pop_front(&tasks)) != NULL;)
         task_of(link)->job.done(&task_of(link)->job);
 }
@@ -70,28 +76,42 @@ void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err)
     }
 }
 
-void create_dirs_start(struct shard_data *data)
+/* batch_max 0: each task is a job of its own, as it is without memory for a batch. */
+static void start_in_dir(struct shard_data *data, int dir, int batch_max)
 {
-    while (!list_empty(&data->creating.tasks)) {
-        struct making *making = data->creating.count < TOGETHER_MIN ? NULL : MEM_NEW(data->mem, struct making);
-        int count = making == NULL ? 1 : TOGETHER_MAX;
-        if (making != NULL) {
-            making->data = data;
-            making->job = (struct io_job){.work = making_work, .done = making_done};
+    struct making *making = NULL;
+    int count = 0;
+    LIST_EACH(link, &data->creating.tasks)
+    {
+        struct partition_task *task = task_of(link);
+        if (task->partition->_dir != dir)
+            continue;
+        list_remove(link);
+        data->creating.count--;
+        bool is_alone = batch_max == 0 || task->put_aside || task->is_newest;
+        if (!is_alone && making == NULL && (making = MEM_NEW(data->mem, struct making)) != NULL) {
+            *making = (struct making){.job = {.work = making_work, .done = making_done}, .data = data, .dir = dir};
             list_init(&making->tasks);
         }
-        for (struct list *link; count-- > 0 && (link = list_pop_front(&data->creating.tasks)) != NULL;) {
-            data->creating.count--;
-            if (making == NULL || task_of(link)->put_aside || task_of(link)->is_newest)
-                io_job_start(data->io, &task_of(link)->job);
-            else
-                list_push_back(&making->tasks, link);
-        }
-        if (making != NULL) {
-            io_job_start(data->io, &making->job);
-            return;
-        }
+        if (is_alone || making == NULL)
+            io_job_start(data->io, &task->job);
+        else
+            list_push_back(&making->tasks, link);
+        if (making != NULL && ++count == batch_max)
+            break;
     }
+    if (making == NULL)
+        return;
+    data->creating.busy_dirs |= log_dirs_bit(dir);
+    io_job_start(data->io, &making->job);
+}
+
+void create_dirs_start(struct shard_data *data)
+{
+    int batch_max = data->creating.count >= TOGETHER_MIN ? TOGETHER_MAX : 0;
+    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
+        if ((data->creating.busy_dirs & log_dirs_bit(dir)) == 0)
+            start_in_dir(data, dir, batch_max);
 }
 
 void create_dirs_add(struct shard_data *data, struct partition_task *task)

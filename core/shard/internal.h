@@ -39,7 +39,16 @@ struct shard_data {
     struct {               /* create_dirs.c */
         struct list tasks; /* of partition_task */
         int count;
+        uint64_t busy_dirs; /* a batch is being created there */
     } creating;
+    struct {                 /* stalled_dirs.c */
+        struct list awaited; /* of partition_task: the running apply waits for them */
+        struct io_timer timer;
+        struct list renames; /* of partition_task: deletions whose job has yet to start */
+        int rename_counts[LOG_DIRS_MAX]; /* those that run */
+        uint64_t deferred_dirs; /* their checkpoints still name deleted replicas */
+        bool is_probed;
+    } stalled;
     struct { /* what the shard contributes to the checkpoint files */
         struct log_dirs_report request;
         struct log_dirs_entry *entries;
@@ -99,9 +108,10 @@ extern const struct partition_listener shard_partition_listener; /* listener.c *
  * paths are no longer than they are. */
 struct partition_task {
     struct io_job job;
-    struct list link;
+    struct list link, awaited;
     struct partition *partition;
-    struct shard_data_apply *apply;
+    struct shard_data_apply *apply; /* that waits for it; NULL: none */
+    bool is_deferred;               /* one did, until the log directory stalled */
     bool put_aside; /* what is there is another topic's */
     bool is_newest; /* another log directory, which is away, may have it, too */
     int64_t wall_ms;
@@ -131,6 +141,18 @@ bool shard_unmap_partition(struct shard_data *data, struct partition *partition)
 void create_dirs_add(struct shard_data *data, struct partition_task *task);
 void create_dirs_start(struct shard_data *data);
 void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err); /* before that: those in these */
+/* stalled_dirs.c */
+void stalled_dirs_await(struct shard_data *data, struct partition_task *task, struct shard_data_apply *apply);
+void stalled_dirs_task_done(struct shard_data *data, struct partition_task *task);
+/* Few jobs run in each directory, or the deletion of a large topic on a hung drive would occupy every job thread. */
+void stalled_dirs_start_rename(struct shard_data *data, struct partition_task *task);
+void stalled_dirs_rename_done(struct shard_data *data, int dir);
+void stalled_dirs_begin_shutdown(struct shard_data *data);
+void stalled_dirs_fire(struct io_timer *timer);
+void stalled_dirs_defer_checkpoints(struct shard_data *data); /* those that the report after a deletion has left out */
+void stalled_dirs_checkpoint_ended(struct shard_data *data);
+/* True: a directory is stalled, so blocking calls have to wait. The logs in the others are fsynced and checkpointed. */
+bool stalled_dirs_delay_shutdown(struct shard_data *data);
 /* journals.c */
 void journals_open(struct io_hook *hook);
 void journals_forgo(struct shard_data *data); /* at a stop: those that are not there yet */
@@ -180,6 +202,7 @@ void shard_data_checkpoint_at_leisure(struct shard_data *data); /* the later, th
 void shard_data_checkpoint_later(struct shard_data *data); /* in a moment, with what comes meanwhile */
 /* What all partitions have, to the control shard's checkpoints; NULL: nobody waits. */
 void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data));
+void shard_data_probe_dirs(struct shard_data *data); /* a report that writes to every log directory */
 void shutdown_fire(struct io_timer *timer); /* shutdown.c */
 /* shard_data.c: one of an apply's parts is done. */
 void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply *apply);

@@ -264,6 +264,7 @@ static void create_work(struct io_job *job, struct fs *fs)
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     char stray[FS_PATH_MAX] = "";
     task->err = ERR_OK;
+    log_dirs_begin_io(task->partition->_context->dirs, task->partition->_dir);
     if (task->put_aside)
         task->err = log_dirs_put_aside(fs, task->path, task->random, stray);
     task->put_aside = task->put_aside && stray[0] != '\0';
@@ -271,6 +272,33 @@ static void create_work(struct io_job *job, struct fs *fs)
         task->err = log_prepare(fs, task->path, task->partition->topic_id, true);
     if (task->err == ERR_OK && task->is_newest)
         task->err = log_dirs_mark_newest(fs, task->path, NULL, task->wall_ms);
+    log_dirs_end_io(task->partition->_context->dirs, task->partition->_dir);
+}
+
+/* The partition was deleted while its creation was deferred. What cannot be removed is a stray at the next start. */
+static void create_undo_work(struct io_job *job, struct fs *fs)
+{
+    struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
+    char retired[FS_PATH_MAX];
+    if (task->err == ERR_OK)
+        task->err = log_dirs_retire(fs, task->path, task->random, retired);
+    if (task->err == ERR_OK && retired[0] != '\0')
+        task->err = log_dirs_remove(fs, retired);
+}
+
+static void create_undo_done(struct io_job *job)
+{
+    struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
+    struct partition *partition = task->partition;
+    struct shard_data *data = shard_of(partition);
+    if (task->err == ERR_IO)
+        log_dirs_fail(data->context.dirs, partition->_dir);
+    log_dirs_note(data->context.dirs, partition->_dir, -1);
+    data->context.jobs--;
+    stalled_dirs_task_done(data, task);
+    partition->_task = NULL;
+    shard_free_task(data, task);
+    shard_free_partition(data, partition);
 }
 
 static void create_done(struct io_job *job)
@@ -278,9 +306,14 @@ static void create_done(struct io_job *job)
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     struct partition *partition = task->partition;
     struct shard_data *data = shard_of(partition);
-    struct shard_data_apply *apply = task->apply;
+    struct shard_data_apply deferred = {0}, *apply = task->apply != NULL ? task->apply : &deferred;
     struct log_dirs_place fresh = {.clean = true};
     enum err err = task->err;
+    if (partition->state == PARTITION_DELETING) {
+        task->job = (struct io_job){.work = create_undo_work, .done = create_undo_done};
+        io_job_start(data->io, &task->job);
+        return;
+    }
     if (err == ERR_OK && task->put_aside)
         DIAG(data->io, DIAG_WARN,
              "a directory with the name of a new partition already existed and was renamed to -stray",
@@ -291,9 +324,9 @@ static void create_done(struct io_job *job)
         log_dirs_fail(data->context.dirs, partition->_dir);
     partition->_task = NULL;
     come_online(partition, apply, err);
-    shard_free_task(data, task);
     data->context.jobs--;
-    shard_data_apply_part_done(data, apply);
+    stalled_dirs_task_done(data, task);
+    shard_free_task(data, task);
 }
 
 /* The node has died between the partition's creation and that of its log: it still has the directory that the cluster
@@ -332,7 +365,8 @@ static int near_dir(struct shard_data *data, const struct image *image, const st
                                                .topic_id = partition->topic_id,
                                                .index = partition->index,
                                                .topic_partition_count = topic == NULL ? 1 : topic->partition_count};
-    return log_dirs_prefer_near(data->context.dirs, &newcomer, emptiest);
+    int near = log_dirs_prefer_near(data->context.dirs, &newcomer, emptiest);
+    return log_dirs_is_stalled(data->context.dirs, near) ? emptiest : near;
 }
 
 static enum err place_and_open(struct shard_data *data, struct partition *partition, struct shard_data_apply *apply)
@@ -359,6 +393,8 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         else if (!place.is_remembered)
             place.dir = near_dir(data, apply->image, partition, place.dir);
     }
+    if (!place.exists && log_dirs_is_stalled(data->context.dirs, place.dir))
+        return ERR_AGAIN;
     if (!log_dirs_join(data->context.dirs, place.dir, topic_of(partition), partition->index, path))
         return ERR_INVALID;
     partition->_dir = place.dir;
@@ -380,12 +416,11 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         return ERR_NO_MEMORY;
     task->job = (struct io_job){.work = create_work, .done = create_done};
     task->partition = partition;
-    task->apply = apply;
     task->put_aside = place.occupied;
     task->is_newest = log_dirs_lack_some(data->context.dirs);
     task->wall_ms = io_wall_ms(data->io);
     partition->_task = task;
-    apply->_pending++;
+    stalled_dirs_await(data, task, apply);
     data->context.jobs++;
     if (place.is_remembered) {
         log_dirs_forget(data->context.dirs, topic_of(partition), partition->index);
@@ -477,7 +512,9 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
 static void retire_work(struct io_job *job, struct fs *fs)
 {
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
+    log_dirs_begin_io(task->partition->_context->dirs, task->partition->_dir);
     task->err = log_dirs_retire(fs, task->path, task->random, task->retired);
+    log_dirs_end_io(task->partition->_context->dirs, task->partition->_dir);
     if (task->err == ERR_OK && task->newest != NULL)
         log_dirs_unmark_newest(fs, task->newest);
 }
@@ -491,9 +528,9 @@ static void retire_done(struct io_job *job)
         log_dirs_fail(data->context.dirs, partition->_dir);
     log_dirs_note(data->context.dirs, partition->_dir, -1);
     data->context.jobs--;
+    stalled_dirs_rename_done(data, partition->_dir);
     list_push_back(&data->deleting, &partition->_in_shard);
-    if (task->apply != NULL)
-        shard_data_apply_part_done(data, task->apply);
+    stalled_dirs_task_done(data, task);
     shard_sweep_deleted(data);
 }
 
@@ -521,7 +558,8 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
     partition->config = &data->context.config->topic_defaults;
     partition->image = NULL;
     if (partition->log == NULL) {
-        shard_free_partition(data, partition);
+        if (partition->_task == NULL) /* else create_done ends it */
+            shard_free_partition(data, partition);
         return true;
     }
     log_configure(partition->log, partition->config);
@@ -533,10 +571,9 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
     task->newest = newest == NULL ? NULL : mem_copy_string(data->mem, newest, strlen(newest));
     task->job = (struct io_job){.work = retire_work, .done = retire_done};
     task->partition = partition;
-    task->apply = apply;
     partition->_task = task;
     if (apply != NULL)
-        apply->_pending++;
+        stalled_dirs_await(data, task, apply);
     data->context.jobs++;
     cleaner_forget(data, partition);
     log_retire(partition->log);
@@ -552,7 +589,7 @@ void shard_retire_partition(struct partition *partition)
         log_is_cleaning(partition->log) || log_writes_by_name(partition->log))
         return;
     partition->_retire_waits = false;
-    io_job_start(partition->_context->io, &partition->_task->job);
+    stalled_dirs_start_rename(shard_of(partition), partition->_task);
 }
 
 struct removal {

@@ -146,8 +146,10 @@ static void deletions_reported(struct shard_data *data)
 {
     struct shard_data_apply *apply = first_apply(data);
     struct differ differ = {.differ = {.topic = create_topic}, .data = data, .apply = apply};
-    if (apply->_deleted)
+    if (apply->_deleted) {
         data->report.stale_dirs |= unwritten_online_dirs(data);
+        stalled_dirs_defer_checkpoints(data);
+    }
     apply->_creating = true;
     data->context.image = apply->image;
     apply->_pending = 1;
@@ -230,6 +232,7 @@ static void report_done(struct log_dirs_report *report)
     data->report.err = report->err;
     data->report.unwritten_dirs = report->unwritten_dirs;
     tiered_checkpoint_written(data); /* first, because the others may start the next report */
+    stalled_dirs_checkpoint_ended(data);
     report_resume_truncations(data);
     moves_described(data);
     checkpoint_written(data);
@@ -346,6 +349,11 @@ static void report_start(struct shard_data *data, struct log_dirs_report request
 void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data))
 {
     report_start(data, (struct log_dirs_report){0}, reported);
+}
+
+void shard_data_probe_dirs(struct shard_data *data)
+{
+    report_start(data, (struct log_dirs_report){.is_probe = true}, NULL);
 }
 
 void shard_data_checkpoint(struct shard_data *data)
@@ -577,6 +585,8 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     list_init(&data->in_order);
     list_init(&data->deleting);
     list_init(&data->creating.tasks);
+    list_init(&data->stalled.awaited);
+    list_init(&data->stalled.renames);
     list_init(&data->holes.queue);
     list_init(&data->applies);
     list_init(&data->moves.list);
@@ -590,6 +600,7 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->watermark_timer.fire = watermark_fire;
     data->deleting_timer.fire = deleting_fire;
     data->holes.timer.fire = startup_check_fire;
+    data->stalled.timer.fire = stalled_dirs_fire;
     data->stop_timer.fire = shutdown_fire;
     data->cleaner.timer.fire = cleaner_fire;
     data->cleaner.looked_ns = io_now_ns(io);
@@ -627,7 +638,7 @@ void shard_data_close(struct shard_data *data)
     struct io_timer *const timers[] = {&data->retention_timer, &data->checkpoint_timer, &data->producer_timer,
                                        &data->tick_timer,      &data->deleting_timer,   &data->stop_timer,
                                        &data->cleaner.timer,   &data->watermark_timer,  &data->holes.timer,
-                                       &data->sweep.timer};
+                                       &data->sweep.timer,     &data->stalled.timer};
     for (size_t i = 0; i < COUNT_OF(timers); i++)
         io_timer_stop(data->io, timers[i]);
     io_hook_stop(&data->apply_hook);

@@ -5,7 +5,7 @@
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
-enum { LOOK_AGAIN_NS = 2000000, SLICE_NS = 50000000, TOGETHER_MIN = 64 };
+enum { LOOK_AGAIN_NS = 2000000, STALLED_AGAIN_NS = 250000000, SLICE_NS = 50000000, TOGETHER_MIN = 64 };
 
 static bool is_quiet(struct shard_data *data)
 {
@@ -134,7 +134,9 @@ void shutdown_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, stop_timer);
     int64_t again_ns = io_now_ns(data->io);
-    if (!is_quiet(data))
+    if (data->stop->_step == SHARD_STOP_BEGIN && stalled_dirs_delay_shutdown(data))
+        again_ns += STALLED_AGAIN_NS;
+    else if (!is_quiet(data))
         again_ns += LOOK_AGAIN_NS;
     else if (!run_step(data))
         return;
@@ -149,6 +151,7 @@ bool shard_data_is_stopping(const struct shard_data *data)
 void shard_data_resign(struct shard_data *data)
 {
     data->context.resigned = true;
+    stalled_dirs_begin_shutdown(data);
     LIST_EACH(link, &data->in_order)
     if (PARTITION_OF(link)->replicas != NULL)
         partition_resign(PARTITION_OF(link));

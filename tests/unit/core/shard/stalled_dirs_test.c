@@ -1,0 +1,233 @@
+/* Goal: a log directory that hangs or is full holds up neither metadata, checkpoints nor a shutdown in the other one.
+ * Method: the calls that modify the second directory block or fail; the test takes the watch's samples itself. */
+#include "core/dirs/log_dirs_internal.h"
+#include "core/shard/internal.h"
+#include "io/reactor/backend.h"
+#include "tests/unit/core/partition/fixture.h"
+
+static const struct fs_backend *original;
+static struct fs_backend faulty;
+static atomic_bool hangs, is_full;
+static struct io_timer sampler;
+static struct image_topic successor;
+static struct image_topic *successors[] = {&successor};
+static const struct image recreated = {.topics = successors, .topic_count = 1};
+
+static enum err enter(const char *path)
+{
+    if (strncmp(path, other_directory, strlen(other_directory)) != 0)
+        return ERR_OK;
+    while (hangs)
+        usleep(1000);
+    return is_full ? ERR_NO_SPACE : ERR_OK;
+}
+
+static enum err faulty_open(struct fs *fs, const char *path, int flags, io_file *file)
+{
+    enum err err = (flags & FS_CREATE) != 0 ? enter(path) : ERR_OK;
+    return err == ERR_OK ? original->open(fs, path, flags, file) : err;
+}
+
+static enum err faulty_rename(struct fs *fs, const char *from, const char *to)
+{
+    (void)enter(from);
+    return original->rename(fs, from, to);
+}
+
+/* The first directory is never stalled, however busy the machine is. */
+static void sample(struct io_timer *timer)
+{
+    dirs->dirs[0].stall.io_ms = dirs->dirs[0].stall.writer_ms = 0;
+    if (!hangs)
+        dirs->dirs[1].stall.io_ms = dirs->dirs[1].stall.writer_ms = 0;
+    log_dirs_sample_stalls(dirs);
+    assert_int_equal(io_timer_start(io, timer, io_now_ns(io) + 2000000), ERR_OK);
+}
+
+static int set_up_two(void **state)
+{
+    directory_count = 2;
+    set_up(state);
+    assert_int_equal(shard_data_find(data, topic.id, 1)->_dir, 1);
+    successor = topic;
+    successor.id.bytes[0]++;
+    original = io_fs(io)->backend;
+    faulty = *original;
+    faulty.open = faulty_open;
+    faulty.rename = faulty_rename;
+    io_fs(io)->backend = &faulty;
+    dirs->watch.interval_ms = 1000;
+    sampler = (struct io_timer){.fire = sample};
+    sample(&sampler);
+    return 0;
+}
+
+static bool exists(const char *parent, const char *name)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", parent, name);
+    return access(path, F_OK) == 0;
+}
+
+static bool has_recovery_points(const char *parent, const char *expected)
+{
+    char path[FS_PATH_MAX], text[256] = "";
+    snprintf(path, sizeof(path), "%s/recovery-point-offset-checkpoint", parent);
+    FILE *file = fopen(path, "r");
+    if (file == NULL)
+        return false;
+    text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
+    fclose(file);
+    return strcmp(text, expected) == 0;
+}
+
+static void resume(void)
+{
+    hangs = false;
+    while (log_dirs_is_stalled(dirs, 1) || data->context.jobs > 0) {
+        shard_data_checkpoint(data);
+        machine_turn(machine, true);
+    }
+}
+
+static void expect_successor_in_first_directory(void)
+{
+    for (int i = 0; i < 2; i++) {
+        struct sent sent;
+        assert_int_equal(shard_data_find(data, successor.id, i)->_dir, 0);
+        send_batch_to(shard_data_find(data, successor.id, i), &sent, -1, -1, -1, 1);
+        await(&sent);
+        assert_int_equal(sent.append.error, KAFKA_ERROR_NONE);
+    }
+}
+
+static void a_topic_is_deleted_and_created_again_while_one_of_its_directories_hangs(void **state)
+{
+    char old[FS_PATH_MAX], new[FS_PATH_MAX];
+    hangs = true;
+    apply(&recreated);
+    assert_true(log_dirs_is_stalled(dirs, 1));
+    expect_successor_in_first_directory();
+    assert_true(log_dirs_join(dirs, 1, SLICE_LITERAL("orders"), 1, old));
+    assert_true(log_dirs_join(dirs, 0, SLICE_LITERAL("orders"), 1, new));
+    assert_true(exists(other_directory, "orders-1"));
+    assert_true(log_dirs_compare_newest(io_fs(io), new, old) > 0); /* a start would know which one counts */
+    resume();
+    assert_false(exists(other_directory, "orders-1"));
+    assert_true(has_recovery_points(other_directory, "0\n0\n"));
+}
+
+static void the_deletion_of_a_large_topic_occupies_few_threads_on_a_hung_drive(void **state)
+{
+    static struct image_partition many[20];
+    apply(&empty);
+    for (size_t i = 0; i < COUNT_OF(many); i++)
+        many[i] = partitions[0];
+    topic.partitions = many;
+    topic.partition_count = COUNT_OF(many);
+    apply(&image);
+    hangs = true;
+    apply(&empty);
+    assert_int_equal(data->stalled.rename_counts[1], 2);
+    resume();
+    for (size_t i = 0; i < COUNT_OF(many); i++) {
+        char name[32];
+        snprintf(name, sizeof(name), "orders-%zu", i);
+        assert_false(exists(directory, name) || exists(other_directory, name));
+    }
+}
+
+static void a_creation_that_hangs_finishes_later(void **state)
+{
+    apply(&empty);
+    hangs = true;
+    apply(&image);
+    assert_int_equal(shard_data_find(data, topic.id, 0)->state, PARTITION_ONLINE);
+    assert_int_equal(shard_data_find(data, topic.id, 1)->state, PARTITION_CREATING);
+    resume();
+    assert_int_equal(shard_data_find(data, topic.id, 1)->state, PARTITION_ONLINE);
+}
+
+static void a_creation_that_hangs_is_undone_if_the_topic_is_deleted(void **state)
+{
+    apply(&empty);
+    hangs = true;
+    apply(&image);
+    apply(&recreated);
+    expect_successor_in_first_directory();
+    resume();
+    assert_false(exists(other_directory, "orders-1"));
+}
+
+static void a_full_directory_does_not_keep_replicas_from_being_created_in_the_other(void **state)
+{
+    is_full = true;
+    apply(&empty);
+    assert_int_equal(data->report.unwritten_dirs, log_dirs_bit(1));
+    apply(&recreated);
+    expect_successor_in_first_directory();
+    is_full = false;
+}
+
+static void a_shutdown_flushes_and_checkpoints_the_other_directory_first(void **state)
+{
+    struct shard_data_stop stop = {.done = stop_done};
+    struct sent sent;
+    topic.config.durability = CONFIG_DURABILITY_OS;
+    send_batch(&sent, 1, -1, -1, 3);
+    await(&sent);
+    hangs = true;
+    stopped = false;
+    shard_data_stop(data, &stop);
+    while (!has_recovery_points(directory, "0\n1\norders 0 3\n"))
+        machine_turn(machine, true);
+    assert_false(stopped);
+    hangs = false;
+    while (!stopped)
+        machine_turn(machine, true);
+    assert_int_equal(stop.err, ERR_OK);
+    io_timer_stop(io, &sampler);
+    shard_data_close(data);
+    log_dirs_close(dirs, io_fs(io), true);
+    machine_close(machine);
+    open_all();
+}
+
+static void a_shutdown_does_so_while_it_still_waits_for_requests(void **state)
+{
+    struct sent sent;
+    topic.config.durability = CONFIG_DURABILITY_OS;
+    send_batch(&sent, 1, -1, -1, 3);
+    await(&sent);
+    hangs = true;
+    int64_t deadline_ns = io_now_ns(io) + (int64_t)30 * 1000000000; /* before the periodic checkpoint */
+    shard_data_resign(data);
+    while (!has_recovery_points(directory, "0\n1\norders 0 3\n")) {
+        assert_true(io_now_ns(io) < deadline_ns);
+        machine_turn(machine, true);
+    }
+    resume();
+}
+
+static int tear_down_two(void **state)
+{
+    hangs = false;
+    io_timer_stop(io, &sampler);
+    return tear_down(state);
+}
+
+#define WITH_TWO(test) cmocka_unit_test_setup_teardown(test, set_up_two, tear_down_two)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_TWO(a_topic_is_deleted_and_created_again_while_one_of_its_directories_hangs),
+        WITH_TWO(the_deletion_of_a_large_topic_occupies_few_threads_on_a_hung_drive),
+        WITH_TWO(a_creation_that_hangs_finishes_later),
+        WITH_TWO(a_creation_that_hangs_is_undone_if_the_topic_is_deleted),
+        WITH_TWO(a_full_directory_does_not_keep_replicas_from_being_created_in_the_other),
+        WITH_TWO(a_shutdown_flushes_and_checkpoints_the_other_directory_first),
+        WITH_TWO(a_shutdown_does_so_while_it_still_waits_for_requests),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
