@@ -15,6 +15,16 @@
 
 /* ---- splice ------------------------------------------------------------------------------------------------------ */
 
+/* When a user's pipes exceed fs.pipe-user-pages-soft, by default 64 MiB, new ones get only one or two pages. */
+static int uring_pipe_bytes(int shard_count)
+{
+    enum { ALL_PIPES_BYTES = 56 << 20 };
+    int bytes = URING_SENDFILE_MAX;
+    while (bytes > ALL_PIPES_BYTES / shard_count)
+        bytes /= 2;
+    return bytes;
+}
+
 enum err uring_open_pipe(struct uring *uring, char why[512])
 {
     if (uring->null_fd < 0)
@@ -24,7 +34,7 @@ enum err uring_open_pipe(struct uring *uring, char why[512])
                  strerror(errno));
         return err_from_errno(errno);
     }
-    int size = fcntl(uring->pipe[1], F_SETPIPE_SZ, URING_SENDFILE_MAX);
+    int size = fcntl(uring->pipe[1], F_SETPIPE_SZ, uring_pipe_bytes(uring->io.shard_count));
     MAYBE(size < 0); /* above the limit of a user: 64 KiB do, with more calls */
     return ERR_OK;
 }

@@ -7,6 +7,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <pthread.h>
@@ -369,6 +370,28 @@ static void closing_forgets_what_is_in_flight(void **state)
     assert_int_equal(descriptors(), before);
 }
 
+/* Both ends of a pipe report its size. */
+static int64_t pipe_bytes(void)
+{
+    int64_t sum = 0;
+    for (int fd = 0; fd < 1024; fd++) {
+        int bytes = fcntl(fd, F_GETPIPE_SZ);
+        sum += bytes > 0 ? bytes : 0;
+    }
+    return sum / 2;
+}
+
+static void the_pipes_of_many_shards_stay_below_the_default_limit_of_a_user(void **state)
+{
+    char why[512];
+    struct machine *machine;
+    struct machine_options options = {.data_shards = 70, .transport = MACHINE_SPLICE};
+    int64_t before = pipe_bytes();
+    assert_int_equal(machine_open(&options, &machine, why), ERR_OK);
+    assert_in_range(pipe_bytes() - before, 70 * 4096, 56 << 20);
+    machine_close(machine);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -378,6 +401,7 @@ int main(void)
         cmocka_unit_test(a_file_that_reaches_its_limit_is_an_error_not_the_end),
         cmocka_unit_test(a_budget_below_the_buffers_is_refused),
         cmocka_unit_test(an_idle_machine_sleeps),
+        cmocka_unit_test(the_pipes_of_many_shards_stay_below_the_default_limit_of_a_user),
         cmocka_unit_test(signals_are_counted_on_the_control_shard),
         cmocka_unit_test(closing_forgets_what_is_in_flight),
     };
