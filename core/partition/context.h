@@ -10,8 +10,8 @@
 #define RINGMAIN_CORE_PARTITION_CONTEXT_H
 
 #include "core/dirs/log_dirs.h"
+#include "core/partition/node_limits.h"
 #include "core/partition/partition.h"
-#include "core/partition/throttle.h"
 #include "io/base/hash.h"
 
 #include <stdatomic.h>
@@ -66,6 +66,7 @@ struct partition_context {
     const struct image *image; /* the newest metadata, also while it is being applied; NULL: none yet */
     struct metrics *metrics;   /* NULL: nothing is counted */
     struct log_dirs *dirs;
+    struct node_limits *limits;
     struct journal *journals[LOG_DIRS_MAX]; /* by log directory; NULL: none */
     int32_t broker_id, data_shards;
     const struct shard_map *shard_map; /* NULL: there is only one shard */

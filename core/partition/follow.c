@@ -71,8 +71,6 @@ int64_t partition_follow_wait_ns(const struct partition *partition)
     struct partition_context *context = partition->_context;
     if (!partition->_is_follower_throttled)
         return 0;
-    throttle_read_part(&context->follower_throttle, THROTTLE_TAKES, context->image, io_shard(context->io),
-                       context->data_shards);
     /* Asked also by one without a lag: a new replica has none before its first fetch, which counts at this rate. */
     int64_t wait_ns = throttle_wait_ns(&context->follower_throttle,
                                        context->config->follower_replication_throttled_rate, io_now_ns(context->io));
@@ -324,8 +322,9 @@ static bool written(struct partition_follow *follow, int count, int appended, en
     if (!partition->_is_copy)
         metrics_add(partition->_context->metrics, METRIC_REPLICATION_BYTES_IN, bytes);
     if (partition->_is_follower_throttled)
-        throttle_count(&partition->_context->follower_throttle, bytes,
-                       follow->high_watermark > log_end_offset(partition->log));
+        throttle_count(
+            &partition->_context->follower_throttle, partition->_context->config->follower_replication_throttled_rate,
+            io_now_ns(partition->_context->io), bytes, follow->high_watermark > log_end_offset(partition->log));
     if (err != ERR_OK)
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     return follow->error == KAFKA_ERROR_NONE;

@@ -225,8 +225,6 @@ bool lead_holds_back(struct partition *partition, const struct partition_read *r
     const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     if (!partition->_is_leader_throttled || replica->in_isr)
         return false;
-    throttle_read_part(&context->leader_throttle, THROTTLE_GIVES, context->image, io_shard(context->io),
-                       context->data_shards);
     return throttle_wait_ns(&context->leader_throttle, context->config->leader_replication_throttled_rate,
                             io_now_ns(context->io)) > 0;
 }

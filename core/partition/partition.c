@@ -102,7 +102,9 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
     if (replica_id >= 0 && partition->_is_leader_throttled) {
         const struct replica *replica =
             partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
-        throttle_count(&partition->_context->leader_throttle, bytes, replica == NULL || !replica->in_isr);
+        struct partition_context *context = partition->_context;
+        throttle_count(&context->leader_throttle, context->config->leader_replication_throttled_rate,
+                       io_now_ns(context->io), bytes, replica == NULL || !replica->in_isr);
     }
     if (replica_id < 0)
         partition->bytes_out += bytes;

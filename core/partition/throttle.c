@@ -1,81 +1,81 @@
 #include "core/partition/throttle.h"
 
-#include "core/partition/partition.h"
-
 #include <stdlib.h>
+#include <string.h>
 
-/* BEHIND: what a replica that is behind weighs; every shard has a little for those that fall behind next. */
-enum { SECOND_NS = 1000000000, BEHIND = 16 };
+enum { SECOND_NS = 1000000000, RESERVE_INTERVAL_NS = 10000000, RESERVE_MIN_NS = 1000000 };
+#define DEBT_MAX_NS INT64_C(1000000000000000000)
 
 const char *const throttle_keys[] = {[THROTTLE_GIVES] = "leader.replication.throttled.replicas",
                                      [THROTTLE_TAKES] = "follower.replication.throttled.replicas"};
 
-static bool has(const int32_t *list, int32_t count, int32_t id)
+static int64_t throttle_cost_ns(const struct throttle *throttle, uint64_t bytes)
 {
-    for (int32_t i = 0; i < count; i++)
-        if (list[i] == id)
-            return true;
-    return false;
+    double cost_ns = (double)bytes * SECOND_NS / (double)throttle->_rate;
+    return cost_ns < (double)DEBT_MAX_NS ? (int64_t)cost_ns : DEBT_MAX_NS;
 }
 
-/* This node has something to give, or to take, before the partition's replicas are all in sync. */
-static bool is_behind(const struct image_partition *partition, enum throttle_side side, int32_t node_id)
+/* Moves *end_ns on by the cost, but no further than most_ns from now, and returns by how much. */
+static int64_t throttle_extend(_Atomic(int64_t) *end_ns, int64_t now_ns, int64_t cost_ns, int64_t most_ns)
 {
-    if (side == THROTTLE_GIVES)
-        return partition->leader == node_id && partition->isr_count < partition->replica_count;
-    return partition->leader != node_id && has(partition->replicas, partition->replica_count, node_id) &&
-           !has(partition->isr, partition->isr_count, node_id);
+    int64_t old_ns = atomic_load(end_ns), from_ns, added_ns;
+    do {
+        from_ns = old_ns > now_ns - SECOND_NS ? old_ns : now_ns - SECOND_NS;
+        added_ns = cost_ns < now_ns + most_ns - from_ns ? cost_ns : now_ns + most_ns - from_ns;
+        if (added_ns <= 0)
+            return 0;
+    } while (!atomic_compare_exchange_weak(end_ns, &old_ns, from_ns + added_ns));
+    return added_ns;
 }
 
-void throttle_read_part(struct throttle *throttle, enum throttle_side side, const struct image *image, int shard,
-                        int shards)
+static void throttle_reserve(struct throttle *throttle, int64_t now_ns)
 {
-    int64_t own = 1, all = shards;
-    if (throttle->part_offset == image->offset + 1)
+    struct throttle_rate *shared = throttle->shared;
+    int64_t behind_ns = throttle_cost_ns(throttle, throttle->_behind_bytes);
+    if (behind_ns < RESERVE_MIN_NS && now_ns - throttle->_reserved_ns < RESERVE_INTERVAL_NS)
         return;
-    for (int32_t t = 0; t < image->topic_count; t++) {
-        const struct image_topic *topic = image->topics[t];
-        for (int32_t p = 0; p < topic->partition_count && topic->override_count > 0; p++) {
-            if (!is_behind(&topic->partitions[p], side, image->node_id) ||
-                !throttle_names(topic, throttle_keys[side], p, image->node_id))
-                continue;
-            all += BEHIND;
-            own += partition_shard(topic->id, p, shards) == shard ? BEHIND : 0;
+    int64_t in_sync_ns = throttle_extend(&shared->_in_sync_end_ns, now_ns,
+                                         throttle_cost_ns(throttle, throttle->_in_sync_bytes), SECOND_NS);
+    throttle_extend(&shared->_end_ns, now_ns, behind_ns + in_sync_ns, DEBT_MAX_NS);
+    int64_t ready_ns = atomic_load(behind_ns > 0 ? &shared->_end_ns : &shared->_in_sync_end_ns);
+    if (ready_ns > throttle->_ready_ns)
+        throttle->_ready_ns = ready_ns;
+    throttle->_reserved_ns = now_ns;
+    throttle->_behind_bytes = throttle->_in_sync_bytes = 0;
+}
+
+/* Another rate cancels all reservations. False: there is no limit. */
+static bool throttle_update(struct throttle *throttle, int64_t rate, int64_t now_ns)
+{
+    struct throttle_rate *shared = throttle->shared;
+    rate = rate > 0 ? rate : 1;
+    if (throttle->_rate != rate) {
+        *throttle = (struct throttle){.shared = shared, ._rate = rate};
+        if (atomic_exchange(&shared->_rate, rate) != rate) {
+            atomic_store(&shared->_end_ns, now_ns - SECOND_NS);
+            atomic_store(&shared->_in_sync_end_ns, now_ns - SECOND_NS);
         }
     }
-    throttle->part = (double)own / (double)all;
-    throttle->part_offset = image->offset + 1;
-}
-
-static double pace_of(const struct throttle *throttle, int64_t rate)
-{
-    return (double)(rate > 0 ? rate : 1) * (throttle->part > 0 ? throttle->part : 1);
+    if (now_ns - throttle->_reserved_ns > SECOND_NS) /* they passed too long ago to delay anybody now */
+        throttle->_in_sync_bytes = 0;
+    return rate != INT64_MAX;
 }
 
 int64_t throttle_wait_ns(struct throttle *throttle, int64_t rate, int64_t now_ns)
 {
-    double pace = pace_of(throttle, rate);
-    if (throttle->rate != rate) {
-        throttle->rate = rate;
-        throttle->at_ns = now_ns;
-        throttle->left = pace;
-    }
-    throttle->left += (double)(now_ns - throttle->at_ns) * pace / SECOND_NS;
-    throttle->at_ns = now_ns;
-    if (throttle->left > pace)
-        throttle->left = pace;
-    if (throttle->left > 0)
+    if (!throttle_update(throttle, rate, now_ns))
         return 0;
-    double wait_ns = -throttle->left / pace * SECOND_NS;
-    return wait_ns < SECOND_NS ? (int64_t)wait_ns + 1 : SECOND_NS; /* the rate may change meanwhile */
+    throttle_reserve(throttle, now_ns);
+    int64_t wait_ns = throttle->_ready_ns - now_ns;
+    return wait_ns <= 0 ? 0 : wait_ns < SECOND_NS ? wait_ns : SECOND_NS; /* the rate may change meanwhile */
 }
 
-void throttle_count(struct throttle *throttle, uint64_t bytes, bool is_behind)
+void throttle_count(struct throttle *throttle, int64_t rate, int64_t now_ns, uint64_t bytes, bool is_behind)
 {
-    double left = throttle->left - (double)bytes, least = -pace_of(throttle, throttle->rate);
-    if (!is_behind && left < least)
-        left = throttle->left < least ? throttle->left : least;
-    throttle->left = left;
+    if (!throttle_update(throttle, rate, now_ns))
+        return;
+    *(is_behind ? &throttle->_behind_bytes : &throttle->_in_sync_bytes) += bytes;
+    throttle_reserve(throttle, now_ns);
 }
 
 /* The list was checked when it was set. */

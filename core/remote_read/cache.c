@@ -95,11 +95,16 @@ static struct remote_pool *remote_pool_of(const struct remote_item *item)
     return &item->segment->reader->pools[remote_pool_of_kind(item->kind)];
 }
 
-size_t remote_pool_limit(const struct remote_reader *reader, int pool)
+static int64_t remote_pool_total(const struct remote_reader *reader, int pool)
 {
     static const size_t sixteenths[REMOTE_POOL_COUNT] = {12, 2, 1, 1};
-    size_t share = (size_t)(reader->context->config->remote_read_cache_bytes / reader->context->data_shards);
-    return size_min(share, reader->context->mem->limit / 2) / 16 * sixteenths[pool];
+    size_t bytes = size_min((size_t)reader->context->config->remote_read_cache_bytes, reader->context->mem->limit / 2);
+    return (int64_t)(bytes / 16 * sixteenths[pool]);
+}
+
+size_t remote_pool_limit(const struct remote_reader *reader, int pool)
+{
+    return (size_t)fair_account_share(&reader->pools[pool].bytes, remote_pool_total(reader, pool));
 }
 
 static void remote_item_enter(struct remote_item *item, enum remote_item_state state)
@@ -182,7 +187,7 @@ void remote_item_charge(struct remote_item *item, size_t bytes)
     struct remote_pool *pool = remote_pool_of(item);
     metrics_subtract(metrics, METRIC_REMOTE_CACHE_BYTES, item->charged_bytes);
     metrics_add(metrics, METRIC_REMOTE_CACHE_BYTES, bytes);
-    pool->used_bytes = pool->used_bytes - item->charged_bytes + bytes;
+    fair_account_add(&pool->bytes, (int64_t)bytes - (int64_t)item->charged_bytes);
     item->charged_bytes = bytes;
 }
 
@@ -293,21 +298,28 @@ static bool remote_item_was_used(const struct remote_item *item)
     return item->is_used;
 }
 
+static void remote_pool_evict(struct remote_pool *pool, int64_t most_bytes,
+                              bool (*may_evict)(const struct remote_item *item))
+{
+    LIST_EACH(link, &pool->idle)
+    {
+        struct remote_item *old = CONTAINER_OF(link, struct remote_item, link);
+        if (pool->bytes.used <= most_bytes)
+            break;
+        if (old->pins == 0 && old->state == REMOTE_READY && may_evict(old))
+            remote_item_free(old);
+    }
+}
+
 /* An empty pool takes anything, or a batch that is larger than the pool could never be read. */
 static bool remote_pool_make_room(const struct remote_item *item, size_t bytes,
                                   bool (*may_evict)(const struct remote_item *item))
 {
     struct remote_pool *pool = remote_pool_of(item);
-    size_t limit = remote_pool_limit(item->segment->reader, remote_pool_of_kind(item->kind));
-    LIST_EACH(link, &pool->idle)
-    {
-        struct remote_item *old = CONTAINER_OF(link, struct remote_item, link);
-        if (pool->used_bytes + bytes <= limit)
-            break;
-        if (old->pins == 0 && old->state == REMOTE_READY && may_evict(old))
-            remote_item_free(old);
-    }
-    return pool->used_bytes == 0 || pool->used_bytes + bytes <= limit;
+    int64_t total = remote_pool_total(item->segment->reader, remote_pool_of_kind(item->kind));
+    int64_t most_bytes = fair_account_limit(&pool->bytes, total) - (int64_t)bytes;
+    remote_pool_evict(pool, most_bytes, may_evict);
+    return pool->bytes.used == 0 || pool->bytes.used <= most_bytes;
 }
 
 static void remote_item_start(struct remote_item *item, size_t bytes)
@@ -359,11 +371,14 @@ static void remote_cache_free_empty_segments(struct remote_reader *reader)
 void remote_cache_expire(struct remote_reader *reader)
 {
     for (int i = 0; i < REMOTE_POOL_COUNT; i++) {
-        LIST_EACH(link, &reader->pools[i].idle)
+        struct remote_pool *pool = &reader->pools[i];
+        /* The limit falls when the setting is lowered, or when another shard begins to read. */
+        int64_t limit = fair_account_limit(&pool->bytes, remote_pool_total(reader, i));
+        remote_pool_evict(pool, limit, remote_item_is_spare);
+        LIST_EACH(link, &pool->idle)
         {
             struct remote_item *item = CONTAINER_OF(link, struct remote_item, link);
-            bool is_over_budget = reader->pools[i].used_bytes > remote_pool_limit(reader, i); /* it was lowered */
-            if (remote_item_idle_ns(item) < (is_over_budget ? STALE_NS : EXPIRE_NS))
+            if (remote_item_idle_ns(item) < (pool->bytes.used > limit ? STALE_NS : EXPIRE_NS))
                 break;
             if (item->pins == 0)
                 remote_item_free(item);

@@ -94,7 +94,7 @@ struct remote_item {
 
 struct remote_pool {
     struct list queued, loading, idle; /* idle: READY or FAILED, the least recently used first */
-    size_t used_bytes;
+    struct fair_account bytes;         /* of the broker's pool of this kind */
     int32_t queued_count;
 };
 

@@ -5,6 +5,8 @@
 #define STREAM_IDLE_NS (10 * REMOTE_SECOND_NS)
 #define QUOTA_BURST_NS (REMOTE_SECOND_NS / 10)
 
+_Static_assert((int)REMOTE_POOL_COUNT == (int)NODE_REMOTE_POOLS, "the broker has a limit for each pool");
+
 static void remote_reader_run(struct io_hook *hook);
 static void remote_reader_fire(struct io_timer *timer);
 
@@ -26,6 +28,7 @@ enum err remote_reader_open(struct shard_data *data, struct remote_fetch_quota *
     list_init(&reader->streams);
     list_init(&reader->finds);
     for (int i = 0; i < REMOTE_POOL_COUNT; i++) {
+        reader->pools[i].bytes.limit = &context->limits->remote_cache[i];
         list_init(&reader->pools[i].queued);
         list_init(&reader->pools[i].loading);
         list_init(&reader->pools[i].idle);

@@ -9,8 +9,8 @@
  *   partition_load_history --> history.c ---------'
  *
  * Core:    one reader for each data shard, which partitions reach through partition_context.reader.
- * Memory:  the shard's share of ringmain.remote.read.cache.bytes. Only a single batch or index that is larger than its
- *          part of that share exceeds it.
+ * Memory:  ringmain.remote.read.cache.bytes, in equal shares for the shards that have something cached. Only a single
+ *          batch or index that is larger than its part of that share exceeds it.
  * Errors:  while the store or the catalog is unavailable a fetch gets no records and no error. A missing object is
  *          KAFKA_STORAGE_ERROR and a damaged one CORRUPT_MESSAGE. A consumer is never told to reset its offset.
  */

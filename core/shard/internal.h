@@ -24,7 +24,9 @@ struct shard_data {
     struct partition_context context; /* what the partitions see of the shard */
     struct shard_data_events *events; /* NULL: nobody listens */
     struct log_budget budget;
-    int64_t default_dirty_bytes;
+    struct budget_account dirty_account; /* dirty_limit.c; without a budget if budget.limit_bytes is fixed */
+    int64_t dirty_reserve_bytes;
+    struct node_limits *own_limits;      /* NULL: context.limits are the node's */
     int64_t spared_ns; /* when the logs last closed the descriptors that they can do without */
 
     struct map partitions; /* by topic id and index */
@@ -103,6 +105,11 @@ static inline bool checkpoint_is_written(const struct shard_data *data, int dir)
 }
 
 extern const struct partition_listener shard_partition_listener; /* listener.c */
+
+/* dirty_limit.c */
+void dirty_limit_open(struct shard_data *data);
+int64_t dirty_limit_share(const struct shard_data *data); /* what each shard has when all are equally busy */
+void dirty_limit_adjust(struct shard_data *data);         /* after writes, and periodically */
 
 /* One partition's blocking work on its directory. A topic of thousands of partitions has as many of them at once: the
  * paths are no longer than they are. */

@@ -13,7 +13,7 @@ void journals_open(struct io_hook *hook)
     struct shard_data *data = CONTAINER_OF(hook, struct shard_data, journal_hook);
     struct log_dirs *dirs = data->context.dirs;
     const struct broker_config *config = data->context.config;
-    int64_t room = data->budget.limit_bytes / 2,
+    int64_t room = dirty_limit_share(data) / 2,
             bytes = config->ringmain_journal_bytes < room ? config->ringmain_journal_bytes : room;
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
         const struct journal_options options = {.directory = log_dirs_path(dirs, dir),

@@ -1,5 +1,6 @@
 /* Chooses the next partition to compact and throttles the work, like Kafka's LogCleanerManager. Each shard has one
- * cleaner and an equal share of log.cleaner.dedupe.buffer.size and log.cleaner.io.max.bytes.per.second. */
+ * cleaner and waits for its turn with log.cleaner.dedupe.buffer.size (node_limits.h). The cleaners that are running
+ * share log.cleaner.io.max.bytes.per.second equally. */
 #include "core/shard/internal.h"
 #include "io/base/interval.h"
 #include "io/reactor/diag.h"
@@ -9,6 +10,7 @@
 _Static_assert((int)LOG_CLEAN_PRODUCER_BATCHES == (int)PRODUCER_BATCHES_NEEDED, "what is needed is what stays");
 
 enum { MAP_BYTES_MIN = 1 << 20, STEP_BYTES_MIN = 64 << 10, STEP_BYTES_MAX = 8 << 20, MS = 1000000 };
+enum { QUEUE_POLL_NS = 50 * MS };
 
 static void arm(struct shard_data *data, int64_t delay_ns)
 {
@@ -112,9 +114,33 @@ static void free_producers(struct cleaner *cleaner, struct mem *mem)
 static int64_t pause_ns(struct log_clean *clean, int64_t bytes)
 {
     const struct shard_data *data = CONTAINER_OF(clean, struct shard_data, cleaner.clean);
-    double rate = data->context.config->log_cleaner_io_max_bytes_per_second / data->context.data_shards;
+    struct cleaner_queue *queue = &data->context.limits->cleaners;
+    int64_t now_ns = io_now_ns(data->io);
+    cleaner_queue_renew(queue, io_shard(data->io), now_ns);
+    int running_count = cleaner_queue_running_count(queue, now_ns);
+    double rate = data->context.config->log_cleaner_io_max_bytes_per_second / running_count;
     double pause = rate > 0 ? (double)bytes / rate * 1e9 : 0;
-    return pause < 1e12 ? (int64_t)pause : (int64_t)1e12;
+    int64_t bounded_ns = pause < 1e12 ? (int64_t)pause : (int64_t)1e12;
+    cleaner_queue_renew(queue, io_shard(data->io), now_ns + bounded_ns);
+    return bounded_ns;
+}
+
+static int64_t cleaner_buffer_bytes(const struct shard_data *data)
+{
+    int64_t bytes = data->context.config->log_cleaner_dedupe_buffer_size;
+    return bytes > MAP_BYTES_MIN ? bytes : MAP_BYTES_MIN;
+}
+
+/* Each dirty offset may have a key of its own. */
+static int64_t cleaner_map_bytes(const struct shard_data *data, const struct log_dirt *dirt, double load)
+{
+    double bytes = ((double)(dirt->below_offset - dirt->first_dirty_offset) / load + 2) * sizeof(struct clean_slot);
+    return bytes < (double)cleaner_buffer_bytes(data) ? (int64_t)bytes : cleaner_buffer_bytes(data);
+}
+
+static void cleaner_release_buffer(struct shard_data *data)
+{
+    cleaner_queue_leave(&data->context.limits->cleaners, io_shard(data->io));
 }
 
 static void tell_left_alone(struct partition *partition, const struct log_clean *clean)
@@ -137,6 +163,7 @@ static void cleaned(struct log_clean *clean)
     data->cleaner.partition = NULL;
     data->cleaner.looked_ns = io_now_ns(data->io);
     free_producers(&data->cleaner, data->mem);
+    cleaner_release_buffer(data);
     if (clean->err == ERR_OK) {
         partition->_cleaned_offset = clean->end_offset;
         metrics_add(data->context.metrics, METRIC_COMPACTIONS, 1);
@@ -154,18 +181,25 @@ static void cleaned(struct log_clean *clean)
     }
 }
 
+/* True: a partition is being compacted, or the shard waits for the buffer. */
 static bool clean_next(struct shard_data *data)
 {
     const struct broker_config *config = data->context.config;
     struct cleaner *cleaner = &data->cleaner;
     struct log_dirt dirt = {0};
-    int64_t now_ms = io_wall_ms(data->io),
-            map_bytes = config->log_cleaner_dedupe_buffer_size / data->context.data_shards;
+    int64_t now_ms = io_wall_ms(data->io);
     struct partition *partition = find_dirtiest(data, now_ms, &dirt);
     double load = config->log_cleaner_io_buffer_load_factor;
     int32_t step_bytes = config->log_cleaner_io_buffer_size;
     if (partition == NULL)
         return false;
+    load = load > 0.01 && load <= 1 ? load : 0.9;
+    int64_t map_bytes = cleaner_map_bytes(data, &dirt, load);
+    if (!cleaner_queue_enter(&data->context.limits->cleaners, io_shard(data->io), map_bytes, cleaner_buffer_bytes(data),
+                             io_now_ns(data->io))) {
+        arm(data, QUEUE_POLL_NS);
+        return true;
+    }
     cleaner->clean = (struct log_clean){
         .done = cleaned,
         .pause_ns = pause_ns,
@@ -175,8 +209,8 @@ static bool clean_next(struct shard_data *data)
         .keeps_deletions = partition->isr_count < partition->replica_count, /* docs/decisions/tombstones.md */
         .now_ms = now_ms,
         .delete_retention_ms = partition->config->delete_retention_ms,
-        .map_bytes = map_bytes > MAP_BYTES_MIN ? map_bytes : MAP_BYTES_MIN,
-        .map_load = load > 0.01 && load <= 1 ? load : 0.9,
+        .map_bytes = map_bytes,
+        .map_load = load,
         .step_bytes =
             step_bytes < STEP_BYTES_MIN ? STEP_BYTES_MIN : (step_bytes > STEP_BYTES_MAX ? STEP_BYTES_MAX : step_bytes),
     };
@@ -206,8 +240,13 @@ void cleaner_fire(struct io_timer *timer)
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, cleaner.timer);
     data->cleaner.looked_ns = io_now_ns(data->io);
     data->cleaner.awaits_flush = false;
-    if (!data->context.config->log_cleaner_enable || !clean_next(data))
+    if (cleaner_queue_must_wait(&data->context.limits->cleaners, io_shard(data->io), cleaner_buffer_bytes(data),
+                                io_now_ns(data->io))) {
+        arm(data, QUEUE_POLL_NS);
+    } else if (!data->context.config->log_cleaner_enable || !clean_next(data)) {
+        cleaner_release_buffer(data);
         arm(data, next_look_ns(data));
+    }
 }
 
 int64_t shard_data_cleaner_idle_ms(const struct shard_data *data)
@@ -226,4 +265,6 @@ void cleaner_stop(struct shard_data *data)
     io_timer_stop(data->io, &data->cleaner.timer);
     if (data->cleaner.partition != NULL)
         log_clean_stop(&data->cleaner.clean);
+    else
+        cleaner_release_buffer(data);
 }

@@ -264,7 +264,9 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
 static void appended(struct partition_follow *follow)
 {
     struct partition_move *move = CONTAINER_OF(follow, struct partition_move, follow);
-    throttle_count(&move->data->moves.throttle, move->length, true);
+    throttle_count(&move->data->moves.throttle,
+                   move->data->context.config->replica_alter_log_dirs_io_max_bytes_per_second,
+                   io_now_ns(move->data->io), move->length, true);
     move->is_near = log_end_offset(move->copy->log) >= move->read.below;
     if (log_segment_count(move->copy->log) != move->segment_count) /* whole ones need no descriptor */
         log_spare_descriptors(move->copy->log);
@@ -334,7 +336,7 @@ static void piece_found(struct log_read *read)
 static void copy_piece(struct partition_move *move)
 {
     struct shard_data *data = move->data;
-    int64_t rate = data->context.config->replica_alter_log_dirs_io_max_bytes_per_second / data->context.data_shards;
+    int64_t rate = data->context.config->replica_alter_log_dirs_io_max_bytes_per_second;
     int64_t wait_ns =
         move->partition->_is_held ? 0 : throttle_wait_ns(&data->moves.throttle, rate, io_now_ns(data->io));
     if (wait_ns > 0) {

@@ -497,6 +497,7 @@ static void tick_fire(struct io_timer *timer)
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, tick_timer);
     int64_t now_ms = io_wall_ms(data->io);
     bool is_short_of_space = shard_data_is_short_of_space(data);
+    dirty_limit_adjust(data);
     LIST_EACH(link, &data->in_order)
     {
         struct partition *partition = PARTITION_OF(link);
@@ -526,21 +527,14 @@ static void run_appends(struct io_hook *hook)
     io_measure_ns(data->io); /* where the first append begins */
     for (struct list *link; (link = list_pop_front(&data->context.appends.queued)) != NULL;)
         partition_append_queue(CONTAINER_OF(link, struct partition, _appends.link));
+    dirty_limit_adjust(data);
     spare_descriptors(data);
-}
-
-static int64_t dirty_bytes(const struct shard_data *data, const struct broker_config *config)
-{
-    enum { DEFAULT_BYTES = 64 << 20 };
-    if (config->ringmain_dirty_bytes >= 0)
-        return config->ringmain_dirty_bytes;
-    return data->default_dirty_bytes > 0 ? data->default_dirty_bytes : DEFAULT_BYTES;
 }
 
 void shard_data_configure(struct shard_data *data, const struct broker_config *config)
 {
     data->context.config = config;
-    data->budget.limit_bytes = dirty_bytes(data, config);
+    dirty_limit_adjust(data);
     hurry_timer(data, &data->retention_timer, config->log_retention_check_interval_ms);
     hurry_checkpoint(data, &data->checkpoint_timer, checkpoint_ms(config), checkpoint_ms(config));
     cleaner_configured(data);
@@ -562,6 +556,22 @@ static void shard_data_check(const struct io_check *check)
     partition_check(PARTITION_OF(link));
 }
 
+static bool shard_data_join_limits(struct shard_data *data, struct node_limits *limits)
+{
+    if (limits == NULL) {
+        limits = data->own_limits = MEM_NEW(data->mem, struct node_limits);
+        if (limits == NULL)
+            return false;
+        node_limits_init(limits, data->context.data_shards, 0, 0);
+    }
+    data->context.limits = limits;
+    data->context.leader_throttle.shared = &limits->leader_rate;
+    data->context.follower_throttle.shared = &limits->follower_rate;
+    data->moves.throttle.shared = &limits->move_rate;
+    dirty_limit_open(data);
+    return true;
+}
+
 enum err shard_data_open(struct io *io, const struct shard_data_options *options, struct shard_data **opened)
 {
     struct mem *mem = io_mem(io);
@@ -571,7 +581,6 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->io = io;
     data->mem = mem;
     data->events = options->events;
-    data->default_dirty_bytes = options->dirty_bytes;
     data->context = (struct partition_context){.io = io,
                                                .mem = mem,
                                                .listener = &shard_partition_listener,
@@ -604,7 +613,7 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->stop_timer.fire = shutdown_fire;
     data->cleaner.timer.fire = cleaner_fire;
     data->cleaner.looked_ns = io_now_ns(io);
-    if (partition_context_init(&data->context) != ERR_OK) {
+    if (partition_context_init(&data->context) != ERR_OK || !shard_data_join_limits(data, options->limits)) {
         shard_data_close(data);
         return ERR_NO_MEMORY;
     }
@@ -654,5 +663,6 @@ void shard_data_close(struct shard_data *data)
     mem_free(data->mem, data->report.entries, (size_t)data->report.capacity * sizeof(*data->report.entries));
     checkpoint_text_fini(&data->report.manifest);
     partition_context_fini(&data->context);
+    MEM_DELETE(data->mem, data->own_limits);
     MEM_DELETE(data->mem, data);
 }

@@ -27,6 +27,7 @@ struct broker_config;
 struct metrics;
 struct image;
 struct log_dirs;
+struct node_limits;
 struct shard_data;
 struct shard_map;
 
@@ -51,7 +52,7 @@ struct shard_data_options {
     int32_t broker_id;
     int32_t data_shards;
     struct shard_map *shard_map;      /* the node's; outlives this. NULL: there is only one shard */
-    int64_t dirty_bytes;              /* where ringmain.dirty.bytes leaves it open; 0: 64 MiB */
+    struct node_limits *limits;       /* the node's; outlives this. NULL: the shard has limits of its own */
     struct shard_data_events *events; /* NULL: nobody listens */
     struct metrics *metrics;          /* of this shard; NULL: nobody counts */
 };

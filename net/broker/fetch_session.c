@@ -39,10 +39,12 @@ int32_t fetch_session_next_epoch(int32_t epoch)
 /* ---- the cache ------------------------------------------------------------------------------------------------------
  */
 
-void fetch_session_cache_init(struct fetch_session_cache *cache, struct mem *mem, int32_t max_count,
-                              int64_t min_evict_ms)
+void fetch_session_cache_init(struct fetch_session_cache *cache, struct mem *mem, struct budget *slots,
+                              int64_t max_follower_count, int64_t min_evict_ms)
 {
-    *cache = (struct fetch_session_cache){.mem = mem, .max_count = max_count, .min_evict_ms = min_evict_ms};
+    *cache = (struct fetch_session_cache){
+        .mem = mem, .max_follower_count = max_follower_count, .min_evict_ms = min_evict_ms};
+    budget_account_open(&cache->slots, slots, 0);
     map_init(&cache->sessions, mem);
     list_init(&cache->by_use);
 }
@@ -56,6 +58,39 @@ void fetch_session_cache_fini(struct fetch_session_cache *cache)
         fetch_session_drop(session);
     }
     map_fini(&cache->sessions);
+}
+
+void fetch_session_cache_expire(struct fetch_session_cache *cache, int64_t now_ms)
+{
+    bool is_full = budget_available(&cache->slots) == 0;
+    LIST_EACH(link, &cache->by_use)
+    {
+        struct fetch_session *session = CONTAINER_OF(link, struct fetch_session, _by_use);
+        if (now_ms - session->last_used_ms <= cache->min_evict_ms)
+            break;
+        if (session->privileged || is_full) {
+            cache->evicted_count++;
+            fetch_session_drop(session);
+        }
+    }
+}
+
+static bool fetch_session_take_slot(struct fetch_session_cache *cache, bool privileged)
+{
+    if (!privileged)
+        return budget_take(&cache->slots, 1);
+    if (cache->follower_count >= cache->max_follower_count)
+        return false;
+    cache->follower_count++;
+    return true;
+}
+
+static void fetch_session_give_slot(struct fetch_session_cache *cache, bool privileged)
+{
+    if (privileged)
+        cache->follower_count--;
+    else
+        budget_give(&cache->slots, 1);
 }
 
 static void partition_free(struct fetch_session *session, struct fetch_session_partition *partition)
@@ -82,6 +117,7 @@ void fetch_session_drop(struct fetch_session *session)
     list_remove(&session->_by_use);
     void *removed = map_remove(&session->_cache->sessions, id_hash(session->id), id_equal, &session->id);
     ASSERT(removed == session);
+    fetch_session_give_slot(session->_cache, session->privileged);
     if (session->_pins == 0)
         session_free(session);
 }
@@ -127,31 +163,26 @@ int16_t fetch_session_find(struct fetch_session_cache *cache, int32_t id, int32_
 /* ---- a new session
  * --------------------------------------------------------------------------------------------------- */
 
-static bool worth_less(bool privileged_a, int64_t count_a, bool privileged_b, int64_t count_b)
-{
-    return privileged_a != privileged_b ? !privileged_a : count_a < count_b;
-}
-
 static bool evict_one(struct fetch_session_cache *cache, bool privileged, int32_t partition_count, int64_t now_ms)
 {
-    if (list_empty(&cache->by_use))
-        return false;
-    struct fetch_session *victim = CONTAINER_OF(cache->by_use.next, struct fetch_session, _by_use);
-    if (now_ms - victim->last_used_ms <= cache->min_evict_ms) {
-        victim = NULL;
-        LIST_EACH(link, &cache->by_use)
-        {
-            struct fetch_session *session = CONTAINER_OF(link, struct fetch_session, _by_use);
-            if (now_ms - session->created_ms <= cache->min_evict_ms)
-                continue;
-            if (victim == NULL || worth_less(session->privileged, (int64_t)session->partitions.count,
-                                             victim->privileged, (int64_t)victim->partitions.count))
-                victim = session;
+    struct fetch_session *victim = NULL;
+    size_t least_count = (size_t)partition_count;
+    LIST_EACH(link, &cache->by_use)
+    {
+        struct fetch_session *session = CONTAINER_OF(link, struct fetch_session, _by_use);
+        if (session->privileged != privileged)
+            continue;
+        if (now_ms - session->last_used_ms > cache->min_evict_ms) {
+            victim = session;
+            break;
         }
-        if (victim == NULL ||
-            !worth_less(victim->privileged, (int64_t)victim->partitions.count, privileged, partition_count))
-            return false;
+        if (now_ms - session->created_ms > cache->min_evict_ms && session->partitions.count < least_count) {
+            victim = session;
+            least_count = session->partitions.count;
+        }
     }
+    if (victim == NULL)
+        return false;
     cache->evicted_count++;
     fetch_session_drop(victim);
     return true;
@@ -169,13 +200,16 @@ static int32_t free_id(struct fetch_session_cache *cache, uint64_t random)
 struct fetch_session *fetch_session_create(struct fetch_session_cache *cache, bool privileged, bool by_topic_id,
                                            int32_t partition_count, int64_t now_ms, uint64_t random)
 {
-    if (partition_count == 0 || cache->max_count <= 0)
+    if (partition_count == 0)
         return NULL;
-    if (cache->sessions.count >= (size_t)cache->max_count && !evict_one(cache, privileged, partition_count, now_ms))
+    if (!fetch_session_take_slot(cache, privileged) &&
+        !(evict_one(cache, privileged, partition_count, now_ms) && fetch_session_take_slot(cache, privileged)))
         return NULL;
     struct fetch_session *session = MEM_NEW(cache->mem, struct fetch_session);
-    if (session == NULL)
+    if (session == NULL) {
+        fetch_session_give_slot(cache, privileged);
         return NULL;
+    }
     *session = (struct fetch_session){.id = free_id(cache, random),
                                       .epoch = fetch_session_next_epoch(FETCH_SESSION_EPOCH_INITIAL),
                                       .by_topic_id = by_topic_id,
@@ -186,6 +220,7 @@ struct fetch_session *fetch_session_create(struct fetch_session_cache *cache, bo
                                       ._cache = cache,
                                       ._pins = 1};
     if (!map_put(&cache->sessions, id_hash(session->id), session)) {
+        fetch_session_give_slot(cache, privileged);
         MEM_DELETE(cache->mem, session);
         return NULL;
     }

@@ -6,16 +6,17 @@
  * told FETCH_SESSION_ID_NOT_FOUND and begins again with a full request, which every client does by itself.
  *
  * Invariants:
- *   1. At most max_count sessions are in the cache. Beyond it one is evicted as Kafka does: first one idle for longer
- * than min_evict_ms; else, of those that exist for longer than that, the least worth (not a follower's, then fewest
- *      partitions), and only when it is worth less than the new one. Otherwise the new client gets no session (id 0).
+ *   1. Each consumer's session has one of the broker's slots. When none is free, one of this cache is evicted as Kafka
+ *      does: first one idle for longer than min_evict_ms; else, of those that exist for longer than that, the one with
+ *      the fewest partitions, if the new one has more. Otherwise the new client gets no session (id 0). A follower has
+ *      a session for each of its shards, so those take no slots; the same rules apply to them at max_follower_count.
  *   2. A session in use by a request (pinned) that is evicted or replaced stays valid until released.
  *   3. epoch is what the next request must carry; it moves when a request is accepted.
  *   4. Order of partitions: as first named; those that returned bytes go to the end, so that nobody starves.
  *   5. A follower's partition that rests (idle_followers.h) is not in that order, until it is named or woken.
  *
  * Core:    the shard of the cache.
- * Memory:  from the mem given to init; bounded by max_count, by what a request may carry, and by the mem's budget. A
+ * Memory:  from the mem given to init; bounded by those counts, by what a request may carry, and by the mem's budget. A
  * failed allocation costs the client its session, nothing else. Next:    net/handlers/data/fetch.c
  */
 #ifndef RINGMAIN_NET_BROKER_FETCH_SESSION_H
@@ -79,15 +80,19 @@ struct fetch_session_cache {
     struct mem *mem;
     struct map sessions; /* by id */
     struct list by_use;  /* least recently used first */
-    int32_t max_count;
+    struct budget_account slots;
+    int64_t follower_count, max_follower_count;
     int64_t min_evict_ms;
     int64_t partition_count; /* in all sessions, for metrics */
     uint64_t evicted_count, created_count;
 };
 
-void fetch_session_cache_init(struct fetch_session_cache *cache, struct mem *mem, int32_t max_count,
-                              int64_t min_evict_ms);
+void fetch_session_cache_init(struct fetch_session_cache *cache, struct mem *mem, struct budget *slots,
+                              int64_t max_follower_count, int64_t min_evict_ms);
 void fetch_session_cache_fini(struct fetch_session_cache *cache); /* no session may be pinned */
+/* Called periodically, because another shard cannot evict these sessions. Evicts the idle ones of followers, and those
+ * of consumers if no slot is free. */
+void fetch_session_cache_expire(struct fetch_session_cache *cache, int64_t now_ms);
 
 /* For an incremental request: the session, pinned, its epoch moved on, or Kafka's code: FETCH_SESSION_ID_NOT_FOUND,
  * INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR. */

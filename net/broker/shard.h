@@ -8,6 +8,7 @@
 #define RINGMAIN_NET_BROKER_SHARD_H
 
 #include "core/meta/image.h"
+#include "core/partition/node_limits.h"
 #include "core/partition/shard_map.h"
 #include "core/peer/peer_security.h"
 #include "core/shard/shard_data.h"
@@ -43,6 +44,7 @@ struct shard {
     struct metrics metrics;
     struct refusal_streaks refusal_streaks;
     struct fetch_session_cache fetch_sessions; /* data shards; made by the first fetch that wants a session */
+    struct io_timer fetch_session_timer;       /* runs while there are sessions */
     struct producer_ids producer_ids;          /* data shards */
     struct fetchers *fetchers;                 /* data shards: of partitions that others lead */
     struct alter_partition_manager isr;                            /* data shards: of those that this one leads */
@@ -68,6 +70,7 @@ struct broker {
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */
     struct request_hooks hooks; /* the authorizer and the quota; none by default */
+    struct node_limits limits;  /* the data shards change these at any time */
 };
 
 static inline struct shard *broker_control(struct broker *broker)

@@ -472,10 +472,10 @@ static void partition_has_moved(struct shard_data_events *events, struct partiti
 }
 
 /* Half for whoever else writes, and no more than a device takes in the seconds of a stop. */
-static int64_t dirty_share(int64_t room, int data_shards)
+static int64_t dirty_total(int64_t room)
 {
     enum { MOST = INT32_MAX };
-    return (room / 2 < MOST ? room / 2 : MOST) / data_shards;
+    return room / 2 < MOST ? room / 2 : MOST;
 }
 
 static void init_server(struct boot *boot, struct shard *shard)
@@ -509,7 +509,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
                                           .broker_id = broker->node_id,
                                           .data_shards = broker->data_shards,
                                           .shard_map = broker->shard_map,
-                                          .dirty_bytes = dirty_share(options->dirty_room, broker->data_shards),
+                                          .limits = &broker->limits,
                                           .events = &boot->data_events,
                                           .metrics = &shard->metrics};
         err = shard_data_open(shard->io, &data, &shard->data);
@@ -674,6 +674,8 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
     boot->is_led_elsewhere = options->is_led_elsewhere;
     boot->events = options->events;
     broker->data_shards = options->count - 1;
+    node_limits_init(&broker->limits, broker->data_shards, dirty_total(options->dirty_room),
+                     options->config->max_incremental_fetch_session_cache_slots);
     broker->node_id = options->config->node;
     broker->hooks.authorize = options->config->has_authorizer ? authorizer_allows : NULL;
     uint64_t high = io_random(io);
@@ -719,6 +721,7 @@ void broker_free(struct broker *broker)
         share_service_close(boot->control.share_service);
         for (int i = 0; i < broker->data_shards; i++) {
             struct shard *shard = &broker->shards[i];
+            io_timer_stop(shard->io, &shard->fetch_session_timer);
             if (shard->fetch_sessions.mem != NULL)
                 fetch_session_cache_fini(&shard->fetch_sessions);
             for (int k = 0; k < API_VERSIONS_ANSWERS; k++)

@@ -134,7 +134,8 @@ struct tier_worker {
         int running;
         struct list waiting; /* partitions that want to start one, in turn */
     } tasks[TIER_TASK_KINDS];
-    struct list unconfirmed; /* catalog_write: acknowledged, and not read back yet */
+    struct fair_account uploads; /* its running ones, among those of the broker */
+    struct list unconfirmed;     /* catalog_write: acknowledged, and not read back yet */
     struct broker_sender writer;
     struct txn_index_repair *repair; /* NULL: none is running */
     struct io_timer timer;

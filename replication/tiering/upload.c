@@ -84,6 +84,7 @@ static void upload_free(struct upload *upload)
     arena_fini(&upload->arena);
     list_remove(&upload->link);
     worker->tasks[TIER_UPLOAD].running--;
+    fair_account_add(&worker->uploads, -1);
     io_at_turn_end(worker->io, &worker->hook);
     MEM_DELETE(io_mem(worker->io), upload);
 }
@@ -186,6 +187,7 @@ static enum err upload_start(struct tier_partition *owner, struct partition *par
     list_init(&upload->write.link);
     list_push_back(upload_list(owner), &upload->link);
     worker->tasks[TIER_UPLOAD].running++;
+    fair_account_add(&worker->uploads, 1);
     bool is_sealed = log_sealed_at(partition->log, upload->replay_from, &upload->segment);
     ASSERT(is_sealed);
     upload->is_replay_only = upload->segment.end_offset <= pending_offset;

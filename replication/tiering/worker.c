@@ -108,13 +108,15 @@ static void worker_visit(struct tier_partition *owner)
 
 /* ---- the limits of tasks ---- */
 
-static bool worker_is_full(const struct tier_worker *worker, enum tier_task_kind kind)
+/* A shard may always run one upload, so it never waits for another shard. */
+static bool worker_is_full(struct tier_worker *worker, enum tier_task_kind kind)
 {
     const struct broker_config *config = worker->context->config;
-    int32_t limit = kind == TIER_UPLOAD
-                        ? (config->remote_log_manager_copier_thread_pool_size - 1) / worker->context->data_shards + 1
-                        : config->remote_log_manager_expiration_thread_pool_size;
-    return worker->tasks[kind].running >= limit;
+    int running = worker->tasks[kind].running;
+    if (kind == TIER_REMOVAL)
+        return running >= config->remote_log_manager_expiration_thread_pool_size;
+    return running > 0 &&
+           running >= fair_account_limit(&worker->uploads, config->remote_log_manager_copier_thread_pool_size);
 }
 
 static void worker_enqueue(struct tier_partition *owner, enum tier_task_kind kind)
@@ -400,6 +402,7 @@ struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data
                                    .data = data,
                                    .context = shard_data_context(data),
                                    .remote.store = s3_open(io, &tiering->settings),
+                                   .uploads.limit = &shard_data_context(data)->limits->uploads,
                                    .metadata_ns = -1,
                                    .round.settled_offset = -1,
                                    .timer.fire = worker_round,

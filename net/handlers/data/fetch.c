@@ -266,14 +266,33 @@ static struct fetch_position position_of(const struct fetch *fetch, const struct
 /* ---- sessions
  * ----------------------------------------------------------------------------------------------------------------- */
 
+static void fetch_expire_sessions(struct io_timer *timer)
+{
+    struct shard *shard = CONTAINER_OF(timer, struct shard, fetch_session_timer);
+    fetch_session_cache_expire(&shard->fetch_sessions, io_now_ns(shard->io) / 1000000);
+    if (shard->fetch_sessions.sessions.count > 0)
+        fetch_schedule_session_expiry(shard);
+}
+
+void fetch_schedule_session_expiry(struct shard *shard)
+{
+    const int64_t interval_ns = INT64_C(10000000000);
+    if (io_timer_running(&shard->fetch_session_timer))
+        return;
+    shard->fetch_session_timer.fire = fetch_expire_sessions;
+    enum err err = io_timer_start(shard->io, &shard->fetch_session_timer, io_now_ns(shard->io) + interval_ns);
+    MAYBE(err != ERR_OK); /* the next new session tries again */
+}
+
+/* The broker has room for as many followers as it has slots, even if each has the largest number of shards. */
 static struct fetch_session_cache *sessions_of(struct shard *shard)
 {
     enum { MIN_EVICT_MS = 120000 };
     struct fetch_session_cache *cache = &shard->fetch_sessions;
     if (cache->mem == NULL) {
-        int32_t slots = shard->image->config->max_incremental_fetch_session_cache_slots;
-        int32_t share = (slots + shard->broker->data_shards - 1) / shard->broker->data_shards;
-        fetch_session_cache_init(cache, io_mem(shard->io), share, MIN_EVICT_MS);
+        struct budget *slots = &shard->broker->limits.fetch_sessions;
+        fetch_session_cache_init(cache, io_mem(shard->io), slots,
+                                 budget_total(slots) * NODE_SHARDS_MAX / shard->broker->data_shards, MIN_EVICT_MS);
     }
     return cache;
 }

@@ -94,6 +94,7 @@ struct fetch {
 
 /* fetch.c. False: no memory. Parts may lie elsewhere afterwards: fetch_share_parts. */
 bool fetch_add_part(struct fetch *fetch, struct fetch_session_partition *cached) MUST_CHECK;
+void fetch_schedule_session_expiry(struct shard *shard);
 
 /* fetch_shards.c: all_home runs when every slice is back; it may run inside the call. */
 bool fetch_make_slices(struct fetch *fetch) MUST_CHECK;

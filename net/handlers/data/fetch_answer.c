@@ -129,9 +129,12 @@ static bool fill_topics(struct fetch *fetch, struct fetch_response *response)
 static void create_session(struct fetch *fetch)
 {
     struct shard *shard = fetch->request->shard;
-    fetch->session = fetch_session_create(&shard->fetch_sessions, fetch->replica_id >= 0,
+    bool is_follower = fetch->replica_id >= 0 && fetch->count > 0 &&
+                       fetch->parts[0].read.error != KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
+    fetch->session = fetch_session_create(&shard->fetch_sessions, is_follower,
                                           fetch->request->header.version >= VERSION_TOPIC_ID, fetch->count,
                                           io_now_ns(shard->io) / 1000000, io_random(shard->io));
+    fetch_schedule_session_expiry(shard);
     for (int32_t i = 0; fetch->session != NULL && i < fetch->count; i++) {
         fetch->parts[i].cached = fetch_session_put(fetch->session, &fetch->parts[i].position);
         if (fetch->parts[i].cached == NULL) {

@@ -6,6 +6,14 @@
 
 #define MINUTE_MS 60000
 
+static struct budget slots;
+
+static void open_cache(struct fetch_session_cache *cache, struct mem *mem, int32_t slot_count, int64_t min_evict_ms)
+{
+    budget_init(&slots, slot_count, 1);
+    fetch_session_cache_init(cache, mem, &slots, slot_count, min_evict_ms);
+}
+
 static struct fetch_position by_name(const char *topic, int32_t partition, int64_t offset)
 {
     return (struct fetch_position){
@@ -26,7 +34,7 @@ static void a_session_is_found_only_with_its_id_epoch_and_kind(void **state)
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
-    fetch_session_cache_init(&cache, mem, 10, 2 * MINUTE_MS);
+    open_cache(&cache, mem, 10, 2 * MINUTE_MS);
     struct fetch_session *session = session_of(&cache, 2, 0, 77), *found = NULL;
     assert_int_equal(session->id, 77);
     fetch_session_release(session);
@@ -53,7 +61,7 @@ static void a_full_cache_gives_no_session_to_an_equal_newcomer(void **state)
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
-    fetch_session_cache_init(&cache, mem, 2, 2 * MINUTE_MS);
+    open_cache(&cache, mem, 2, 2 * MINUTE_MS);
     for (uint64_t i = 1; i <= 2; i++)
         fetch_session_release(session_of(&cache, 3, 0, i));
     assert_null(session_of(&cache, 100, MINUTE_MS, 3)); /* both too young to be evicted */
@@ -68,7 +76,7 @@ static void an_idle_session_makes_room_first(void **state)
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
     struct fetch_session *found;
-    fetch_session_cache_init(&cache, mem, 2, 2 * MINUTE_MS);
+    open_cache(&cache, mem, 2, 2 * MINUTE_MS);
     fetch_session_release(session_of(&cache, 9, 0, 1));
     fetch_session_release(session_of(&cache, 1, 0, 2));
     assert_int_equal(fetch_session_find(&cache, 2, 1, false, 2 * MINUTE_MS, &found), KAFKA_ERROR_NONE);
@@ -84,12 +92,12 @@ static void an_idle_session_makes_room_first(void **state)
     assert_int_equal(mem->used, 0);
 }
 
-static void of_old_busy_sessions_the_smallest_yields_to_a_larger_or_a_followers(void **state)
+static void of_old_busy_sessions_the_smallest_yields_to_a_larger(void **state)
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
     struct fetch_session *found;
-    fetch_session_cache_init(&cache, mem, 2, 2 * MINUTE_MS);
+    open_cache(&cache, mem, 2, 2 * MINUTE_MS);
     fetch_session_release(session_of(&cache, 5, 0, 1));
     fetch_session_release(session_of(&cache, 3, 0, 2));
     int64_t now_ms = 3 * MINUTE_MS;
@@ -102,11 +110,45 @@ static void of_old_busy_sessions_the_smallest_yields_to_a_larger_or_a_followers(
     assert_non_null(larger);
     fetch_session_release(larger);
     assert_int_equal(fetch_session_find(&cache, 2, 2, false, now_ms, &found), KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND);
-    struct fetch_session *follower = fetch_session_create(&cache, true, false, 1, now_ms, 5);
-    assert_non_null(follower);
-    fetch_session_release(follower);
-    assert_int_equal(fetch_session_find(&cache, 1, 2, false, now_ms, &found), KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND);
     fetch_session_cache_fini(&cache);
+    assert_int_equal(mem->used, 0);
+}
+
+static void followers_neither_take_nor_need_the_slots_of_consumers(void **state)
+{
+    struct mem *mem = test_mem();
+    struct fetch_session_cache cache;
+    open_cache(&cache, mem, 2, 2 * MINUTE_MS);
+    for (uint64_t i = 1; i <= 4; i++) {
+        struct fetch_session *session = fetch_session_create(&cache, i % 2 == 0, false, 1, 0, i);
+        assert_non_null(session);
+        fetch_session_release(session);
+    }
+    assert_null(fetch_session_create(&cache, true, false, 1, 0, 5));
+    assert_null(session_of(&cache, 1, 0, 6));
+    assert_int_equal(cache.evicted_count, 0);
+    fetch_session_cache_fini(&cache);
+    assert_int_equal(budget_free(&slots), 2);
+    assert_int_equal(mem->used, 0);
+}
+
+static void idle_sessions_expire_when_another_shard_may_need_their_slots(void **state)
+{
+    struct mem *mem = test_mem();
+    struct fetch_session_cache cache, other;
+    open_cache(&cache, mem, 2, 2 * MINUTE_MS);
+    fetch_session_cache_init(&other, mem, &slots, 2, 2 * MINUTE_MS);
+    fetch_session_release(session_of(&cache, 1, 0, 1));
+    fetch_session_release(fetch_session_create(&cache, true, false, 1, 0, 2));
+    fetch_session_cache_expire(&cache, 3 * MINUTE_MS);
+    assert_true(cache.sessions.count == 1 && cache.follower_count == 0);
+    fetch_session_release(session_of(&cache, 1, 3 * MINUTE_MS, 3));
+    assert_null(session_of(&other, 1, 3 * MINUTE_MS, 4));
+    fetch_session_cache_expire(&cache, 3 * MINUTE_MS);
+    assert_int_equal(cache.sessions.count, 1);
+    assert_int_equal(budget_available(&other.slots), 1);
+    fetch_session_cache_fini(&cache);
+    fetch_session_cache_fini(&other);
     assert_int_equal(mem->used, 0);
 }
 
@@ -114,7 +156,7 @@ static void an_evicted_session_lives_until_its_request_is_done(void **state)
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
-    fetch_session_cache_init(&cache, mem, 1, 2 * MINUTE_MS);
+    open_cache(&cache, mem, 1, 2 * MINUTE_MS);
     struct fetch_session *pinned = session_of(&cache, 3, 0, 1);
     struct fetch_session *fresh = session_of(&cache, 1, 5 * MINUTE_MS, 2);
     assert_non_null(fresh);
@@ -129,7 +171,7 @@ static void two_sessions_never_share_an_id(void **state)
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
-    fetch_session_cache_init(&cache, mem, 10, 0);
+    open_cache(&cache, mem, 10, 0);
     struct fetch_session *a = session_of(&cache, 1, 0, INT32_MAX), *b = session_of(&cache, 1, 0, INT32_MAX);
     struct fetch_session *c = session_of(&cache, 1, 0, 0);
     assert_int_equal(a->id, INT32_MAX);
@@ -146,7 +188,7 @@ static void an_answer_names_only_what_is_new(void **state)
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
-    fetch_session_cache_init(&cache, mem, 10, 0);
+    open_cache(&cache, mem, 10, 0);
     struct fetch_session *session = session_of(&cache, 2, 0, 1);
     struct fetch_session_partition *first = FETCH_SESSION_PARTITION(session->order.next);
     struct fetch_session_answer answer = {.preferred_read_replica = -1, .high_watermark = 10};
@@ -176,7 +218,7 @@ static void partitions_are_updated_forgotten_and_kept_apart_by_id_and_name(void 
 {
     struct mem *mem = test_mem();
     struct fetch_session_cache cache;
-    fetch_session_cache_init(&cache, mem, 10, 0);
+    open_cache(&cache, mem, 10, 0);
     struct fetch_session *session = session_of(&cache, 2, 0, 1);
     struct fetch_position moved = by_name("t", 1, 500), other = by_name("u", 1, 7);
     struct fetch_session_partition *partition = fetch_session_put(session, &moved);
@@ -198,7 +240,7 @@ static void no_memory_means_no_session(void **state)
     for (long n = 1; n <= 4; n++) {
         struct mem *mem = test_mem();
         struct fetch_session_cache cache;
-        fetch_session_cache_init(&cache, mem, 10, 0);
+        open_cache(&cache, mem, 10, 0);
         test_mem_fail_at(mem, n);
         struct fetch_session *session = fetch_session_create(&cache, false, false, 1, 0, 9);
         struct fetch_position position = by_name("t", 0, 0);
@@ -222,7 +264,9 @@ int main(void)
         cmocka_unit_test(the_epoch_wraps_from_the_largest_to_one),
         cmocka_unit_test(a_full_cache_gives_no_session_to_an_equal_newcomer),
         cmocka_unit_test(an_idle_session_makes_room_first),
-        cmocka_unit_test(of_old_busy_sessions_the_smallest_yields_to_a_larger_or_a_followers),
+        cmocka_unit_test(of_old_busy_sessions_the_smallest_yields_to_a_larger),
+        cmocka_unit_test(followers_neither_take_nor_need_the_slots_of_consumers),
+        cmocka_unit_test(idle_sessions_expire_when_another_shard_may_need_their_slots),
         cmocka_unit_test(an_evicted_session_lives_until_its_request_is_done),
         cmocka_unit_test(two_sessions_never_share_an_id),
         cmocka_unit_test(an_answer_names_only_what_is_new),
