@@ -217,6 +217,10 @@ struct log_dirs_report {
     int _shard;
 };
 void log_dirs_report(struct log_dirs *dirs, struct io *io, struct log_dirs_report *report);
+/* A deleted topic and its successor of the same name may be on different shards, and one image may have both changes.
+ * Each shard says when the deletions of an image (any value that identifies it) are durable or deferred. */
+void log_dirs_note_deletions(struct log_dirs *dirs, int shard, const void *image);
+bool log_dirs_are_deletions_done(const struct log_dirs *dirs, const void *image); /* on all data shards */
 /* When a periodic report is due: delay_ms from now, rounded down to a multiple of step_ms that all shards share. */
 int64_t log_dirs_report_deadline_ns(const struct log_dirs *dirs, int64_t now_ns, int64_t delay_ms, int64_t step_ms);
 

@@ -85,6 +85,7 @@ struct log_dirs_lines {
     int32_t count;
 };
 struct log_dirs_shard {
+    _Atomic(const void *) deleted_image; /* written by that shard */
     bool has_reported;
     struct log_dirs_report *report; /* that waits; NULL: none */
     uint64_t changed_dirs, writing_dirs; /* its lines are not in their files; a running job has them */

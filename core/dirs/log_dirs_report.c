@@ -262,6 +262,19 @@ void log_dirs_report(struct log_dirs *dirs, struct io *io, struct log_dirs_repor
     io_post(io, control_of(dirs), &report->_msg);
 }
 
+void log_dirs_note_deletions(struct log_dirs *dirs, int shard, const void *image)
+{
+    dirs->shards[shard].deleted_image = image;
+}
+
+bool log_dirs_are_deletions_done(const struct log_dirs *dirs, const void *image)
+{
+    for (int s = 0; s < control_of(dirs); s++)
+        if (dirs->shards[s].deleted_image != image)
+            return false;
+    return true;
+}
+
 int64_t log_dirs_report_deadline_ns(const struct log_dirs *dirs, int64_t now_ns, int64_t delay_ms, int64_t step_ms)
 {
     int64_t deadline_ns = now_ns + interval_bound_ms(delay_ms) * 1000000;

@@ -37,6 +37,9 @@ struct shard_data {
     const struct image *image;      /* applied */
     struct list applies;            /* shard_data_apply, in order; the first one runs */
     struct shard_data_apply repair; /* the same image again, after context.must_retry */
+    bool reuses_name;               /* the running apply deletes a topic and creates one of the same name */
+    struct io_timer reuse_timer;    /* it then waits for the deletions of the other shards */
+    struct io_msg reuse_msg;
 
     struct {               /* create_dirs.c */
         struct list tasks; /* of partition_task */

@@ -142,14 +142,10 @@ static void make_logs(struct shard_data *data)
     shard_data_apply_part_done(data, first_apply(data));
 }
 
-static void deletions_reported(struct shard_data *data)
+static void create_replicas(struct shard_data *data)
 {
     struct shard_data_apply *apply = first_apply(data);
     struct differ differ = {.differ = {.topic = create_topic}, .data = data, .apply = apply};
-    if (apply->_deleted) {
-        data->report.stale_dirs |= unwritten_online_dirs(data);
-        stalled_dirs_defer_checkpoints(data);
-    }
     apply->_creating = true;
     data->context.image = apply->image;
     apply->_pending = 1;
@@ -158,6 +154,53 @@ static void deletions_reported(struct shard_data *data)
         shard_data_report(data, make_logs);
     else
         make_logs(data);
+}
+
+/* A false stops the search. */
+static bool find_reused_name(struct image_differ *image_differ, const struct image_topic *before,
+                             const struct image_topic *after)
+{
+    struct differ *differ = CONTAINER_OF(image_differ, struct differ, differ);
+    if (before == NULL && image_topic_by_name(differ->data->image, slice_of(after->name, after->name_length)) != NULL)
+        differ->data->reuses_name = true;
+    return !differ->data->reuses_name;
+}
+
+/* Another shard may still have the directory and the checkpoint entries of a topic whose name is used again. Without
+ * memory for the timer, it checks again in the next iteration. */
+static void await_deletions(struct shard_data *data)
+{
+    enum { AGAIN_NS = 2000000 };
+    if (!data->reuses_name || data->stop != NULL ||
+        log_dirs_are_deletions_done(data->context.dirs, first_apply(data)->image))
+        create_replicas(data);
+    else if (io_timer_start(data->io, &data->reuse_timer, io_now_ns(data->io) + AGAIN_NS) != ERR_OK)
+        io_post(data->io, io_shard(data->io), &data->reuse_msg);
+}
+
+static void reuse_fire(struct io_timer *timer)
+{
+    await_deletions(CONTAINER_OF(timer, struct shard_data, reuse_timer));
+}
+
+static void reuse_run(struct io_msg *msg, struct io *io)
+{
+    await_deletions(CONTAINER_OF(msg, struct shard_data, reuse_msg));
+}
+
+static void deletions_reported(struct shard_data *data)
+{
+    struct shard_data_apply *apply = first_apply(data);
+    struct differ differ = {.differ = {.topic = find_reused_name}, .data = data};
+    if (apply->_deleted) {
+        data->report.stale_dirs |= unwritten_online_dirs(data);
+        stalled_dirs_defer_checkpoints(data);
+    }
+    log_dirs_note_deletions(data->context.dirs, io_shard(data->io), apply->image);
+    data->reuses_name = false;
+    if (data->image != NULL)
+        image_diff(data->image, apply->image, &differ.differ);
+    await_deletions(data);
 }
 
 void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply *apply)
@@ -609,6 +652,8 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->watermark_timer.fire = watermark_fire;
     data->deleting_timer.fire = deleting_fire;
     data->holes.timer.fire = startup_check_fire;
+    data->reuse_timer.fire = reuse_fire;
+    data->reuse_msg.run = reuse_run;
     data->stalled.timer.fire = stalled_dirs_fire;
     data->stop_timer.fire = shutdown_fire;
     data->cleaner.timer.fire = cleaner_fire;
@@ -647,7 +692,7 @@ void shard_data_close(struct shard_data *data)
     struct io_timer *const timers[] = {&data->retention_timer, &data->checkpoint_timer, &data->producer_timer,
                                        &data->tick_timer,      &data->deleting_timer,   &data->stop_timer,
                                        &data->cleaner.timer,   &data->watermark_timer,  &data->holes.timer,
-                                       &data->sweep.timer,     &data->stalled.timer};
+                                       &data->sweep.timer,     &data->stalled.timer, &data->reuse_timer};
     for (size_t i = 0; i < COUNT_OF(timers); i++)
         io_timer_stop(data->io, timers[i]);
     io_hook_stop(&data->apply_hook);
