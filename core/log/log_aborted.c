@@ -349,16 +349,11 @@ static int64_t end_of_read(const struct log_read *read)
 {
     const struct segment *segment = read->_segment;
     int64_t end_pos = read->pos + (int64_t)read->length, end = segment->end_offset;
-    int32_t low = 0, high = segment->index_count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if ((int64_t)segment->index[middle].pos < end_pos)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    if (low < segment->index_count)
-        end = segment->base_offset + segment->index[low].relative_offset;
+    struct index_bounds bounds = {0};
+    enum err err = end_pos < segment->size ? log_seek_now(read->_log, segment, INDEX_BY_POS, end_pos, &bounds) : ERR_OK;
+    MAYBE(err != ERR_OK); /* a later end only adds transactions that the consumer does not reach */
+    if (bounds.next.pos > 0)
+        end = segment->base_offset + bounds.next.relative_offset;
     return end < read->below ? end : read->below;
 }
 

@@ -37,8 +37,8 @@ static bool must_roll(const struct log *log, const struct segment *segment, cons
         segment->first_timestamp >= 0 ? newest_ms - segment->first_timestamp : now_ms - segment->created_ms;
     return segment->size + (int64_t)header->size > config->segment_bytes ||
            last_offset - segment->base_offset > INT32_MAX || waited_ms > segment_ms(log) ||
-           (int64_t)segment->index_count * 8 >= config->segment_index_bytes ||
-           (int64_t)segment->time_count * 12 >= config->segment_index_bytes;
+           (int64_t)(segment->index_first + segment->index_count) * INDEX_ENTRY_BYTES >= config->segment_index_bytes ||
+           (int64_t)(segment->time_first + segment->time_count) * TIME_ENTRY_BYTES >= config->segment_index_bytes;
 }
 
 enum err log_roll(struct log *log)
@@ -117,6 +117,7 @@ static void take_in(struct log *log, const struct log_piece *pieces, int count)
 {
     struct segment *segment = log_active(log);
     int64_t pos = segment->size, from = log->end_offset;
+    int32_t unsaved = segment_unsaved_entries(segment);
     for (int i = 0; i < count; i++) {
         const struct batch_header *header = pieces[i].header;
         ASSERT(pieces[i].base_offset == log->end_offset ||
@@ -132,7 +133,7 @@ static void take_in(struct log *log, const struct log_piece *pieces, int count)
                                     .size = (uint32_t)header->size};
         /* Without memory for an index entry the batch is found from the entry before. */
         (void)segment_note(log->mem, segment, header, pieces[i].base_offset, segment->size,
-                           log->config->index_interval_bytes);
+segment_index_interval(segment, log->config->index_interval_bytes));
         if (pieces[i].ends_aborted)
             log_note_aborted(log, segment, &pieces[i].aborted);
         segment->size += (int64_t)header->size;
@@ -145,6 +146,8 @@ static void take_in(struct log *log, const struct log_piece *pieces, int count)
     segment->dirty = true;
     log_journal_add(log, pieces, count, from, pos);
     log_write_behind(log, segment, false);
+    if (segment_unsaved_entries(segment) / INDEX_SAVE_ENTRIES > unsaved / INDEX_SAVE_ENTRIES)
+        log_save_active_index(log);
 }
 
 /* Blocks in advance, without changing the size: a write of 128 KiB into them costs a third less than one that makes the

@@ -153,7 +153,7 @@ static void survey_done(struct io_job *job)
     }
     /* Every batch is whole: then the index has sent us to a place where none begins. */
     if (err == ERR_OK && survey->count == 0 && is_of_now)
-        segment_drop_index(log->mem, read->_segment);
+        log_discard_index(log, read->_segment);
     MEM_DELETE(log->mem, survey);
     log->surveys--;
     log_read_surveyed(read, err);

@@ -199,7 +199,8 @@ static enum err export_make_indexes(struct log_export_scan *scan, struct log *lo
         err = ERR_OK;
     }
     if (err == ERR_OK)
-        err = segment_make_image(log->mem, &scan->shadow, &image);
+        err = segment_end_time_index(log->mem, &scan->shadow) ? segment_make_image(log->mem, &scan->shadow, &image)
+                                                              : ERR_NO_MEMORY;
     if (err != ERR_OK)
         return err;
     size_t both_bytes = image.index_bytes + image.time_bytes;

@@ -192,6 +192,7 @@ bool log_has_removed(const struct log *log)
 void log_tick(struct log *log, int64_t now_ms)
 {
     enum { IDLE_NS = 60 * 1000000000LL };
+    bool is_idle = true;
     log_drop_tails(log);
     LIST_EACH(link, &log->removed)
     {
@@ -218,9 +219,10 @@ void log_tick(struct log *log, int64_t now_ms)
             segment->aborted_saved_count == segment->aborted_count && segment->aborted_count > 0)
             segment_drop_aborted(log->mem, segment);
         if (io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS && segment != log_active(log) &&
-            segment->ref.count == 0 && segment->index_loaded && !segment->index_dirty && segment->size > 0) {
-            segment_drop_index(log->mem, segment);
-            segment->index_loaded = false;
-        }
+            segment->ref.count == 0 && segment->index_loaded && !segment->index_dirty && segment->size > 0)
+            log_unload_index(log, segment);
+        is_idle &= io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS;
     }
+    if (is_idle)
+        log_free_index_blocks(log);
 }

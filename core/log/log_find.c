@@ -2,6 +2,8 @@
 #include "core/log/log_internal.h"
 #include "core/wire/batch_convert.h"
 
+#include <stdio.h>
+
 enum { FIND_BYTES = 1 << 20 };
 
 struct log_find_plan {
@@ -12,6 +14,9 @@ struct log_find_plan {
     int64_t next_offset;  /* behind the last batch that was passed */
     int64_t wanted;       /* timestamp: batches with nothing as new are passed over */
     bool found;
+    struct index_file index; /* its counts are 0 where the entries in memory were enough */
+    int64_t from_offset;
+    char directory[FS_PATH_MAX]; /* a copy, since the log may be renamed */
 };
 
 /* The record in question among those of one batch. Asked for the newest, the first of the batch's newest is the answer:
@@ -110,6 +115,14 @@ bool log_find_in_batches(struct log_find *find, struct slice batches, int64_t st
     return plan.found;
 }
 
+static void find_in_index_files(struct log_find_plan *plan, struct fs *fs)
+{
+    int64_t older = index_file_offset_before(fs, &plan->index, plan->wanted);
+    int64_t pos = index_file_floor(fs, &plan->index, older > plan->from_offset ? older : plan->from_offset);
+    if (pos > plan->pos)
+        plan->pos = pos;
+}
+
 static void find_work(struct io_job *job, struct fs *fs)
 {
     struct log_find *find = CONTAINER_OF(job, struct log_find, _job);
@@ -118,6 +131,7 @@ static void find_work(struct io_job *job, struct fs *fs)
     size_t capacity = 0, need = FIND_BYTES;
     uint8_t *bytes = NULL;
     bool more = true;
+    find_in_index_files(plan, fs);
     while (more && plan->pos < plan->size) {
         if (need > capacity) {
             mem_free(mem, bytes, capacity);
@@ -190,6 +204,25 @@ static bool find_waits(struct log *log, struct log_find *find, struct segment *s
     return true;
 }
 
+/* Entries say: up to this offset nothing is newer than this. */
+static void find_in_last_entries(const struct log *log, struct log_find_plan *plan)
+{
+    const struct segment *segment = plan->segment;
+    int64_t from = segment->base_offset;
+    snprintf(plan->directory, sizeof(plan->directory), "%s", log->directory);
+    plan->index = index_file_of(plan->directory, segment);
+    for (int32_t i = 0; i < segment->time_count && segment->times[i].timestamp < plan->wanted; i++) {
+        from = segment->base_offset + segment->times[i].relative_offset;
+        plan->index.time_count = 0;
+    }
+    if (segment->time_first == 0)
+        plan->index.time_count = 0;
+    plan->from_offset = from > log->local_start_offset ? from : log->local_start_offset;
+    plan->pos = segment->index_is_corrupt ? 0 : segment_floor(segment, plan->from_offset);
+    if (plan->pos > 0 && plan->index.time_count == 0)
+        plan->index.index_count = 0;
+}
+
 /* The next segment that may hold the answer, from `link` on. */
 static void find_next(struct log *log, struct log_find *find, struct list *link)
 {
@@ -217,11 +250,7 @@ static void find_next(struct log *log, struct log_find *find, struct list *link)
     plan->start_offset = log->local_start_offset;
     plan->next_offset = segment->base_offset;
     plan->wanted = find->at == LOG_AT_MAX ? segment->max_timestamp : find->at;
-    /* Entries say: up to this offset nothing is newer than this. */
-    int64_t from = segment->base_offset;
-    for (int32_t i = 0; i < segment->time_count && segment->times[i].timestamp < plan->wanted; i++)
-        from = segment->base_offset + segment->times[i].relative_offset;
-    plan->pos = segment_floor(segment, from > log->local_start_offset ? from : log->local_start_offset);
+    find_in_last_entries(log, plan);
     io_job_start(find->_io, &find->_job);
 }
 
@@ -230,6 +259,9 @@ static void find_done(struct io_job *job)
     struct log_find *find = CONTAINER_OF(job, struct log_find, _job);
     struct log_find_plan *plan = find->_plan;
     struct log *log = plan->segment->ref.log;
+    if (plan->segment->replaced) /* the job may have read the index of the segment that has its name now */
+        find->err = ERR_OK;
+    plan->found &= !plan->segment->replaced;
     if (find->err != ERR_OK || plan->found) {
         find_finish(find, find->err);
         return;

@@ -1,63 +1,23 @@
-/* Indexes come from files when a segment is first needed and go back to them when it has grown; both in jobs.
+/* A segment's index files are checked when it is first needed, and appended to when it has grown; both in jobs.
  *
- * What a job reads stays in the page cache, from where the shard takes it over in a moment: memory of the lane is not
- * the shard's. An index that is not there or cannot be is made again from the batches by the same job, so that the
- * shard never reads a segment through. */
+ * A load reads the files, notes the batches after their last valid entry, and writes what was missing. It works on a
+ * copy of the segment, and hands only the last entries over to the shard. */
 #include "core/log/log_internal.h"
 #include "core/log/walk.h"
 
-/* ---- from the files ------------------------------------------------------------------------------------------------
- */
-
-static void tell_damage(struct log *log, const struct segment *segment)
-{
-    for (int32_t i = 0; i < log->damage_count && log->listener != NULL && log->listener->damaged != NULL; i++)
-        if (log->damages[i].segment_offset == segment->base_offset)
-            log->listener->damaged(log->listener, &log->damages[i]);
-}
-
-/* From memory, or nearly: log_want_index has seen to it, or nobody is waiting. */
-enum err log_load_index(struct log *log, struct segment *segment)
-{
-    if (segment->index_loaded)
-        return ERR_OK;
-    struct fs *fs = io_fs(log->io);
-    enum err err = segment_read_index(fs, log->mem, log->directory, segment);
-    if (err != ERR_CORRUPT)
-        return err;
-    int64_t end_offset = segment->end_offset;
-    int32_t damages = log->damage_count;
-    segment->index_loaded = true;
-    struct log_scan scan = {.note = true,
-                            .next_offset = segment->base_offset,
-                            .damage_below = INT64_MAX,
-                            .below_offset = segment->end_offset};
-    err = log_scan_segment(log, fs, segment, &scan);
-    segment->end_offset = end_offset;
-    if (log->damage_count > damages)
-        tell_damage(log, segment);
-    return err;
-}
-
-struct log_index_load {
-    struct io_job job;
-    struct log *log;
-    struct segment *segment, shadow;
-    struct list waiters;
-    int32_t interval_bytes;
-    enum err err;
-};
+/* ---- from the files ---- */
 
 /* The entries of every batch that can be read; damage is left to whoever reads it. */
-static enum err note_batches(struct log_index_load *load, struct fs *fs, struct mem *mem)
+static enum err note_batches(struct fs *fs, struct mem *mem, const char *directory, struct segment *shadow,
+                             int32_t interval_bytes)
 {
-    struct segment *shadow = &load->shadow;
     int64_t end_offset = shadow->end_offset;
     struct batch_header header;
     int64_t pos;
     struct walk walk = {.fs = fs,
                         .file = shadow->file,
                         .size = shadow->size,
+                        .pos = shadow->index_count == 0 ? 0 : shadow->index[shadow->index_count - 1].pos,
                         .next_offset = shadow->base_offset,
                         .below_offset = end_offset,
                         .crc = true, /* what only looks like a batch must not become a place to begin at */
@@ -66,7 +26,7 @@ static enum err note_batches(struct log_index_load *load, struct fs *fs, struct 
     enum err err = walk.bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
     while (err == ERR_OK) {
         err = walk_next(&walk, &header, &pos);
-        if (err == ERR_OK && !segment_note(mem, shadow, &header, header.base_offset, pos, load->interval_bytes))
+        if (err == ERR_OK && !index_file_note(fs, mem, directory, shadow, &header, pos, interval_bytes))
             err = ERR_NO_MEMORY;
         if (err == ERR_CORRUPT)
             err = walk_resync(&walk, end_offset);
@@ -75,6 +35,88 @@ static enum err note_batches(struct log_index_load *load, struct fs *fs, struct 
     shadow->end_offset = end_offset;
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
+
+static struct segment load_shadow_of(const struct segment *segment)
+{
+    return (struct segment){.base_offset = segment->base_offset,
+                            .end_offset = segment->end_offset,
+                            .size = segment->size,
+                            .file = segment->file,
+                            .swapping = segment->swapping,
+                            .index_is_corrupt = segment->index_is_corrupt};
+}
+
+static enum err load_shadow(struct fs *fs, struct mem *mem, const char *directory, struct segment *shadow,
+                            int32_t interval_bytes)
+{
+    enum err err = index_file_load(fs, mem, directory, shadow, shadow->end_offset);
+    if (err == ERR_OK)
+        err = note_batches(fs, mem, directory, shadow, interval_bytes);
+    if (err == ERR_OK && shadow->index_dirty) {
+        enum err unwritten = index_file_complete(fs, mem, directory, shadow);
+        MAYBE(unwritten != ERR_OK); /* the entries stay in memory until a checkpoint can write them */
+    }
+    return err;
+}
+
+static enum err load_take(struct log *log, struct segment *segment, const struct segment *shadow)
+{
+    if (!segment_copy_index(log->mem, segment, shadow))
+        return ERR_NO_MEMORY;
+    segment->index_loaded = true;
+    segment->index_is_corrupt = false;
+    return ERR_OK;
+}
+
+enum err log_load_index(struct log *log, struct segment *segment)
+{
+    if (segment->index_loaded)
+        return ERR_OK;
+    enum err err = log_segment_file(log, segment);
+    struct segment shadow = load_shadow_of(segment);
+    if (err == ERR_OK)
+        err = load_shadow(io_fs(log->io), log->mem, log->directory, &shadow, log->config->index_interval_bytes);
+    if (err == ERR_OK)
+        err = load_take(log, segment, &shadow);
+    segment_drop_index(log->mem, &shadow);
+    return err;
+}
+
+void log_unload_index(struct log *log, struct segment *segment)
+{
+    log_drop_index_blocks(log, segment);
+    segment_drop_index(log->mem, segment);
+    segment->index_loaded = false;
+}
+
+void log_discard_index(struct log *log, struct segment *segment)
+{
+    segment->index_is_corrupt = true;
+    if (log->index_jobs == 0 && log->cut == NULL && !log->retired && !log->is_renamed && segment->remove_ms == 0)
+        log_unload_index(log, segment);
+}
+
+/* Compaction has replaced the segment during a job, which may have written to the files of the new one. */
+static void discard_successor(struct log *log, const struct segment *segment)
+{
+    struct segment *successor = log_segment_of(log, segment->base_offset);
+    if (segment->replaced && successor->base_offset == segment->base_offset)
+        log_discard_index(log, successor);
+}
+
+enum { LOAD_ENTRIES = INDEX_KEPT_ENTRIES + INDEX_SAVE_ENTRIES };
+
+struct log_index_load {
+    struct io_job job;
+    struct log *log;
+    struct segment *segment, shadow;
+    struct segment result; /* has its entries in the arrays below, since the job's memory ends with the job */
+    struct index_entry index[LOAD_ENTRIES];
+    struct time_entry times[LOAD_ENTRIES];
+    struct list waiters;
+    int32_t interval_bytes;
+    enum err err; /* ERR_LIMIT: the files cannot be written, and the arrays are too small */
+};
 
 /* Whoever reads committed records asks for it next. */
 static void warm(struct fs *fs, struct mem *mem, const struct log_index_load *load)
@@ -93,16 +135,27 @@ static void load_work(struct io_job *job, struct fs *fs)
     struct log_index_load *load = CONTAINER_OF(job, struct log_index_load, job);
     struct mem *mem = io_job_mem(job);
     struct segment *shadow = &load->shadow;
-    load->err = segment_read_index(fs, mem, load->log->directory, shadow);
-    if (load->err == ERR_CORRUPT) {
-        shadow->max_timestamp = shadow->first_timestamp = -1;
-        shadow->unindexed_bytes = 0;
-        load->err = note_batches(load, fs, mem);
-        if (load->err == ERR_OK && !shadow->swapping)
-            load->err = segment_write_index(fs, mem, load->log->directory, shadow);
-    }
+    load->err = load_shadow(fs, mem, load->log->directory, shadow, load->interval_bytes);
+    if (load->err == ERR_OK && (shadow->index_count > LOAD_ENTRIES || shadow->time_count > LOAD_ENTRIES))
+        load->err = ERR_LIMIT;
+    load->result = *shadow;
+    load->result.index = load->index;
+    load->result.times = load->times;
+    for (int32_t i = 0; load->err == ERR_OK && i < shadow->index_count; i++)
+        load->index[i] = shadow->index[i];
+    for (int32_t i = 0; load->err == ERR_OK && i < shadow->time_count; i++)
+        load->times[i] = shadow->times[i];
     segment_drop_index(mem, shadow);
     warm(fs, mem, load);
+}
+
+static void load_done(struct io_job *job);
+
+static void load_start(struct log_index_load *load)
+{
+    load->shadow = load_shadow_of(load->segment);
+    load->job = (struct io_job){.work = load_work, .done = load_done};
+    io_job_start(load->log->io, &load->job);
 }
 
 static void load_done(struct io_job *job)
@@ -112,9 +165,18 @@ static void load_done(struct io_job *job)
     struct segment *segment = load->segment;
     struct list waiters;
     enum err err = load->err;
-    segment->index_load = NULL;
-    if (err == ERR_OK || err == ERR_NO_SPACE) /* a disk that is full cannot keep what was found */
+    if (segment->index_loaded) {
+        err = ERR_OK;
+    } else if (segment->size != load->shadow.size || segment->index_is_corrupt != load->shadow.index_is_corrupt) {
+        load_start(load); /* it has changed meanwhile, for example by an append that was in flight */
+        return;
+    } else if (err == ERR_OK) {
+        err = load_take(log, segment, &load->result);
+    } else if (err == ERR_LIMIT) {
         err = log_load_index(log, segment);
+    }
+    discard_successor(log, segment);
+    segment->index_load = NULL;
     segment->used_ns = io_now_ns(log->io);
     list_init(&waiters);
     list_splice(&waiters, &load->waiters);
@@ -139,17 +201,11 @@ enum err log_want_index(struct log *log, struct segment *segment, struct log_ind
             return ERR_NO_MEMORY;
         load->log = log;
         load->segment = segment;
-        load->shadow = *segment;
-        load->shadow.index = NULL;
-        load->shadow.times = NULL;
-        load->shadow.index_count = load->shadow.index_capacity = 0;
-        load->shadow.time_count = load->shadow.time_capacity = 0;
         load->interval_bytes = log->config->index_interval_bytes;
         list_init(&load->waiters);
         log_hold(segment); /* and so it counts as busy */
         segment->index_load = load;
-        load->job = (struct io_job){.work = load_work, .done = load_done};
-        io_job_start(log->io, &load->job);
+        load_start(load);
     }
     if (waiter != NULL)
         list_push_back(&load->waiters, &waiter->link);
@@ -169,7 +225,7 @@ enum err log_prepare_append(struct log *log, struct log_index_waiter *waiter)
 /* ---- to the files --------------------------------------------------------------------------------------------------
  */
 
-/* One job at a time for a log: an older image must not come behind a newer one. */
+/* One job at a time for a log: each continues where the one before has ended. */
 struct log_index_save {
     struct io_job job;
     struct segment *segment;
@@ -181,8 +237,10 @@ struct log_index_save {
 static void save_work(struct io_job *job, struct fs *fs)
 {
     struct log_index_save *save = CONTAINER_OF(job, struct log_index_save, job);
-    save->err = segment_write_image(fs, save->directory, &save->image);
+    save->err = index_file_append(fs, save->directory, &save->image);
 }
+
+static void save_next(struct log *log);
 
 static void save_done(struct io_job *job)
 {
@@ -190,17 +248,22 @@ static void save_done(struct io_job *job)
     struct segment *segment = save->segment;
     struct log *log = segment->ref.log;
     /* A cache: what could not be written is tried again with the next checkpoint. */
-    bool failed = save->err != ERR_OK;
-    segment->index_dirty |= failed;
+    enum err err = save->err;
+    if (err == ERR_OK)
+        segment_image_saved(log->mem, segment, &save->image);
+    segment->index_dirty |= err != ERR_OK;
     mem_free(log->mem, save->image.bytes, save->image.size);
     MEM_DELETE(log->mem, save);
     log->index_jobs--;
+    if (err == ERR_CORRUPT)
+        log_discard_index(log, segment);
+    discard_successor(log, segment);
     log_ref_release(&segment->ref);
     log_close_removed(log);
     if (log->retired && log->listener != NULL)
         log->listener->moved(log->listener);
-    if (!failed)
-        log_save_indexes(log);
+    if (err == ERR_OK)
+        save_next(log);
 }
 
 static bool save_index(struct log *log, struct segment *segment)
@@ -214,8 +277,7 @@ static bool save_index(struct log *log, struct segment *segment)
         MEM_DELETE(log->mem, save);
         return false;
     }
-    segment->index_written_count = segment->index_count;
-    segment->index_dirty = false;
+    segment->index_dirty = segment == log_active(log); /* its largest timestamp is written last */
     log_hold(segment);
     log->index_jobs++;
     save->job = (struct io_job){.work = save_work, .done = save_done};
@@ -223,17 +285,43 @@ static bool save_index(struct log *log, struct segment *segment)
     return true;
 }
 
-void log_save_indexes(struct log *log)
+static bool save_sealed(struct log *log)
 {
     for (struct list *link = log_active(log)->link.prev; link != &log->segments; link = link->prev) {
         struct segment *segment = SEGMENT_OF(link);
-        if (log->index_jobs > 0 || log->sealed || log->retired || log->cut != NULL)
-            return;
         if (segment->end_offset <= log->local_start_offset) /* it is about to be deleted, perhaps from a full disk */
-            return;
-        if (segment->index_loaded && segment->index_dirty && !segment->swapping && save_index(log, segment))
-            return;
+            return false;
+        if (segment->index_loaded && segment->index_dirty && !segment->swapping &&
+            segment_end_time_index(log->mem, segment) && save_index(log, segment))
+            return true;
     }
+    return false;
+}
+
+static void save_next(struct log *log)
+{
+    struct segment *active = log_active(log);
+    if (log->index_jobs > 0 || log->sealed || log->retired || log->is_renamed || log->cut != NULL)
+        return;
+    if (log->has_unsaved_indexes && save_sealed(log))
+        return;
+    if (log->is_active_index_due && active->index_loaded &&
+        (segment_unsaved_entries(active) > 0 || (active->index_is_stale && active->index_saved > 0)))
+        (void)save_index(log, active);
+    log->has_unsaved_indexes = log->is_active_index_due = false;
+}
+
+void log_save_indexes(struct log *log)
+{
+    log->has_unsaved_indexes = true;
+    save_next(log);
+}
+
+void log_save_active_index(struct log *log)
+{
+    log_reserve_index_blocks(log); /* so that the fetches of a busy partition allocate nothing */
+    log->is_active_index_due = true;
+    save_next(log);
 }
 
 int64_t log_grown_bytes(const struct log *log)
@@ -243,11 +331,7 @@ int64_t log_grown_bytes(const struct log *log)
 
 void log_checkpoint_index(struct log *log)
 {
-    struct segment *segment = log_active(log);
     log->grown_bytes = 0;
+    log->is_active_index_due = true;
     log_save_indexes(log);
-    if (log->sealed || log->retired || log->cut != NULL || log->index_jobs > 0 || !segment->index_loaded ||
-        segment->index_count == segment->index_written_count)
-        return;
-    (void)save_index(log, segment);
 }

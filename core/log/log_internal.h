@@ -2,7 +2,7 @@
  *
  *   opening     log_open.c, log_manifest.c (after a clean shutdown), log_recover.c
  *   appending   log_append.c, log_dirty.c (writeback), log_flush.c (fsync), log_journal.c, log_stop.c
- *   reading     log_read.c, log_find.c (by timestamp), log_aborted.c (the transaction index)
+ *   reading     log_read.c, log_seek.c (by offset), log_find.c (by timestamp), log_aborted.c (transaction index)
  *   following   log_take.c (a leader's batches), log_truncate.c, log_replay.c
  *   corruption  log_damage.c, log_holes.c (missing offsets), log_corruption.c (or a torn write?), log_repair.c
  *   keeping     log_retain.c (retention), log_epochs.c, log_index.c, log_files.c (descriptors, deletion)
@@ -14,8 +14,8 @@
 #ifndef RINGMAIN_CORE_LOG_LOG_INTERNAL_H
 #define RINGMAIN_CORE_LOG_LOG_INTERNAL_H
 
+#include "core/log/index_file.h"
 #include "core/log/log_tiered.h"
-#include "core/log/segment.h"
 
 enum {
     LOG_RECENT = 16,            /* last batches whose place is known without a look at the disk */
@@ -118,6 +118,8 @@ struct log {
     struct log_cut *cut;        /* NULL: none is under way */
     uint32_t cuts;              /* that have made the log shorter: what was found before counts no more */
     struct log_recent *recent;  /* NULL: nothing was appended yet */
+    struct log_index_blocks *index_blocks; /* log_seek.c; NULL: none are cached */
+    bool has_unsaved_indexes, is_active_index_due; /* of sealed segments, and of the active one: log_index.c */
     uint32_t recent_next, recent_count;
     int32_t removals; /* jobs in flight that remove files */
     struct log_flush_job flush;
@@ -145,11 +147,23 @@ void log_draw_jitter(struct log *log);
 #define LOG_DAMAGED ".damaged"
 enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset) MUST_CHECK;
 void log_unmark_behind(struct log *log, int64_t offset); /* nothing from there on is in the log any more */
-/* log_index.c. At once; for what is in memory or nearly so. */
+/* log_index.c. Blocks; for callers that have not waited for log_want_index. */
 enum err log_load_index(struct log *log, struct segment *segment);
 /* By a job; waiter, which may be NULL, is called when it is there. Not loaded yet. Errors: nothing was begun. */
 enum err log_want_index(struct log *log, struct segment *segment, struct log_index_waiter *waiter) MUST_CHECK;
 void log_save_indexes(struct log *log); /* of sealed segments whose files say less, by jobs */
+void log_save_active_index(struct log *log); /* its new entries, by a job */
+void log_unload_index(struct log *log, struct segment *segment); /* not while it is being saved */
+void log_discard_index(struct log *log, struct segment *segment); /* it is wrong; the next load rebuilds it */
+/* log_seek.c. After an error the bounds are true but wide. ERR_AGAIN: the entries are not in the page cache. */
+enum err log_seek_now(struct log *log, const struct segment *segment, enum index_key key, int64_t target,
+                      struct index_bounds *bounds) MUST_CHECK;
+/* By a job, in the read's segment; log_read_sought is called. False: no memory. */
+bool log_seek(struct log_read *read, int64_t relative_offset) MUST_CHECK;
+void log_read_sought(struct log_read *read, enum err err, struct index_bounds bounds);
+void log_reserve_index_blocks(struct log *log); /* without memory, none are cached */
+void log_free_index_blocks(struct log *log);
+void log_drop_index_blocks(struct log *log, const struct segment *segment);
 void log_hold(struct segment *segment);
 /* Reads the batches of [from, segment->size) from disk: each must fit, follow the one before and (crc) match. valid_pos
  * is behind the last good one; what they say is noted in the segment when `note`. Damage in front of damage_below is

@@ -394,6 +394,7 @@ void log_close(struct log *log)
     io_timer_stop(log->io, &log->flush.again);
     close_segments(log, &log->segments);
     close_segments(log, &log->removed);
+    log_free_index_blocks(log);
     mem_free(log->mem, log->recent, log->recent_count * sizeof(*log->recent));
     mem_free(log->mem, log->damages, (size_t)log->damage_capacity * sizeof(*log->damages));
     mem_free(log->mem, log->epochs, (size_t)log->epoch_capacity * sizeof(*log->epochs));

@@ -3,6 +3,7 @@
 #include "core/log/log_internal.h"
 
 enum { STAGE_BEGIN, STAGE_END }; /* which of the two places is being looked for */
+enum { POS_UNKNOWN = -1 }; /* _scan_pos: the index has to be searched first */
 static void finish(struct log_read *read);
 
 enum { SURVEYS_MAX = 8 };        /* for one read; each finds up to 16 stretches of damage */
@@ -39,8 +40,7 @@ static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
         read->first_batch_bytes = batch_bytes;
         read->_stage = STAGE_END;
         if (read->below < segment->end_offset) {
-            read->_scan_pos = segment_floor(segment, read->below);
-            read->_scan_pos = read->_scan_pos > pos ? read->_scan_pos : pos;
+            read->_scan_pos = POS_UNKNOWN;
             return false;
         }
         pos = segment->size;
@@ -116,7 +116,7 @@ static bool pass_segment_end(struct log_read *read)
     log_hold(next);
     log_ref_release(&segment->ref);
     read->_segment = next;
-    read->_scan_pos = segment_floor(next, read->offset); /* without an index: its first batch is the one, mostly */
+    read->_scan_pos = POS_UNKNOWN; /* without an index: its first batch is the one, mostly */
     read->hot = next == log_active(log);
     return next->size == 0; /* nothing there yet */
 }
@@ -164,12 +164,9 @@ static bool scan_buffer(struct log_read *read, const uint8_t *bytes, size_t leng
     return read->_scan_pos >= read->_segment->size ? pass_segment_end(read) : false;
 }
 
-/* The log was cut while the device was asked: places that were found may not be there any more. */
-static bool begin_again(struct log_read *read)
+static void restart(struct log_read *read)
 {
     struct log *log = read->_log;
-    if (read->_cuts == log->cuts)
-        return false;
     finish(read);
     if (read->ref != NULL)
         log_ref_release(read->ref);
@@ -178,6 +175,23 @@ static bool begin_again(struct log_read *read)
     read->length = read->first_batch_bytes = 0;
     if (read->offset < log->local_start_offset || read->offset > log->end_offset || log_read(log, read))
         read->done(read);
+}
+
+/* The log was cut while the device was asked: places that were found may not be there any more. */
+static bool begin_again(struct log_read *read)
+{
+    if (read->_cuts == read->_log->cuts)
+        return false;
+    restart(read);
+    return true;
+}
+
+/* Index files are opened by name, which a segment loses when it is removed or replaced. */
+static bool begin_again_if_removed(struct log_read *read)
+{
+    if (read->_segment->remove_ms == 0)
+        return begin_again(read);
+    restart(read);
     return true;
 }
 
@@ -192,17 +206,49 @@ static void finish(struct log_read *read)
     }
 }
 
+/* Who reads on asks for the first offset of a batch: the floor of the index is the batch before it, and two places
+ * would have to be read. True: the batch at pos, that of the next entry, is the one. */
+static bool guess(struct log_read *read, int64_t pos, struct batch_header *header)
+{
+    uint8_t bytes[BATCH_HEADER_BYTES];
+    size_t got;
+    return pos > 0 && io_read_now(read->_log->io, read->_segment->file, bytes, sizeof(bytes), pos, &got) == ERR_OK &&
+           batch_read_stored(bytes, got, header) == ERR_OK && is_possible(read, header, pos) &&
+           header->base_offset <= read->offset && batch_last_offset(header) >= read->offset;
+}
+
+static int64_t relative_target(const struct log_read *read)
+{
+    return target_offset(read) - read->_segment->base_offset;
+}
+
+/* Continues with the index entries around the target. True: the read is complete. */
+static bool take_bounds(struct log_read *read, struct index_bounds bounds)
+{
+    struct batch_header header;
+    if (read->_stage == STAGE_BEGIN && guess(read, bounds.next.pos, &header))
+        return found(read, bounds.next.pos, header.size);
+    read->_scan_pos = segment_bounds_floor(bounds, relative_target(read));
+    if (read->_stage == STAGE_END && read->_scan_pos < read->pos)
+        read->_scan_pos = read->pos;
+    return false;
+}
+
 /* Looks on from _scan_pos in what the page cache has. False: the device must be asked. */
 static bool look_now(struct log_read *read)
 {
     uint8_t bytes[LOG_SCAN_BYTES];
     for (;;) {
         size_t got;
-        enum err err = io_read_now(read->_log->io, read->_segment->file, bytes, sizeof(bytes), read->_scan_pos, &got);
+        struct index_bounds bounds;
+        bool seeks = read->_scan_pos == POS_UNKNOWN;
+        enum err err =
+            seeks ? log_seek_now(read->_log, read->_segment, INDEX_BY_OFFSET, relative_target(read), &bounds)
+                  : io_read_now(read->_log->io, read->_segment->file, bytes, sizeof(bytes), read->_scan_pos, &got);
         if (err == ERR_AGAIN)
             return false;
         read->err = err;
-        if (err != ERR_OK || scan_buffer(read, bytes, got))
+        if (err != ERR_OK || (seeks ? take_bounds(read, bounds) : scan_buffer(read, bytes, got)))
             return true;
     }
 }
@@ -238,6 +284,10 @@ static bool look(struct log_read *read)
 {
     if (look_now(read))
         return settle(read);
+    if (read->_scan_pos == POS_UNKNOWN) {
+        read->err = log_seek(read, relative_target(read)) ? ERR_OK : ERR_NO_MEMORY;
+        return read->err != ERR_OK;
+    }
     if (read->_buffer == NULL)
         read->_buffer = mem_alloc(read->_log->mem, LOG_SCAN_BYTES);
     if (read->_buffer == NULL) {
@@ -249,53 +299,58 @@ static bool look(struct log_read *read)
     return false;
 }
 
+static void index_ready(struct log_index_waiter *waiter, enum err err);
+
+/* True: the index was discarded, and the read continues when it is rebuilt. Else it scans the segment if it has to. */
+static bool wait_for_rebuild(struct log_read *read)
+{
+    if (read->_segment->index_loaded || !read->_segment->index_is_corrupt || read->_surveys >= SURVEYS_MAX - 1)
+        return false;
+    read->_surveys++;
+    read->_index.ready = index_ready;
+    return log_want_index(read->_log, read->_segment, &read->_index) == ERR_OK;
+}
+
 void log_read_surveyed(struct log_read *read, enum err err)
 {
     if (begin_again(read))
         return;
     read->err = err;
     if (err == ERR_OK) {
-        int64_t floor = segment_floor(read->_segment, target_offset(read));
-        read->_scan_pos = read->_stage == STAGE_END && floor < read->pos ? read->pos : floor;
-        if (!look(read))
+        read->_scan_pos = POS_UNKNOWN;
+        if (wait_for_rebuild(read) || !look(read))
             return;
     }
     finish(read);
     read->done(read);
 }
 
-/* Who reads on asks for the first offset of a batch: the floor of the index is the batch before it, and two places
- * would have to be read. True: found, and *answered says whether that is all. */
-static bool guess(struct log_read *read, bool *answered)
+void log_read_sought(struct log_read *read, enum err err, struct index_bounds bounds)
 {
-    uint8_t bytes[BATCH_HEADER_BYTES];
-    size_t got;
-    struct batch_header header;
-    int64_t pos = segment_guess(read->_segment, read->offset);
-    if (pos < 0 || io_read_now(read->_log->io, read->_segment->file, bytes, sizeof(bytes), pos, &got) != ERR_OK ||
-        batch_read_stored(bytes, got, &header) != ERR_OK || !is_possible(read, &header, pos) ||
-        header.base_offset > read->offset || batch_last_offset(&header) < read->offset)
-        return false;
-    *answered = found(read, pos, header.size);
-    return true;
+    if (begin_again_if_removed(read))
+        return;
+    read->err = err;
+    if (err == ERR_OK && wait_for_rebuild(read))
+        return;
+    if (err == ERR_OK && !take_bounds(read, bounds) && !look(read))
+        return;
+    finish(read);
+    read->done(read);
 }
 
 /* The segment and its index are there. False: the device is asked. */
 static bool begin(struct log_read *read)
 {
     const struct log_recent *recent = read->hot ? recent_of(read->_log, read->offset) : NULL;
-    bool answered = false;
-    if (recent != NULL)
-        answered = found(read, recent->pos, recent->size);
-    else if (!guess(read, &answered))
-        read->_scan_pos = segment_floor(read->_segment, read->offset);
-    return answered || look(read);
+    read->_stage = STAGE_BEGIN;
+    read->_scan_pos = POS_UNKNOWN;
+    return (recent != NULL && found(read, recent->pos, recent->size)) || look(read);
 }
 
 static void index_ready(struct log_index_waiter *waiter, enum err err)
 {
     struct log_read *read = CONTAINER_OF(waiter, struct log_read, _index);
-    if (begin_again(read))
+    if (begin_again_if_removed(read))
         return;
     read->err = err;
     if (err == ERR_OK && !begin(read))
@@ -330,6 +385,8 @@ bool log_read(struct log *log, struct log_read *read)
     read->_segment = segment;
     read->hot = segment == log_active(log);
     read->err = log_segment_file(log, segment);
+    if (segment->index_is_corrupt && segment->index_loaded) /* it was in use when that was found */
+        log_discard_index(log, segment);
     if (read->err == ERR_OK && !segment->index_loaded) {
         read->_index.ready = index_ready;
         read->err = log_want_index(log, segment, &read->_index);

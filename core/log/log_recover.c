@@ -83,7 +83,8 @@ static enum err scan_walk(struct log *log, struct segment *segment, struct log_s
         if (err != ERR_OK)
             return err == ERR_NOT_FOUND ? ERR_OK : err;
         if (scan->note)
-            (void)segment_note(log->mem, segment, &header, header.base_offset, pos, log->config->index_interval_bytes);
+            (void)index_file_note(walk->fs, log->mem, log->directory, segment, &header, pos,
+                                  log->config->index_interval_bytes);
         err = tell(log, segment, scan, walk, &header, pos);
         if (err == ERR_OK && scan->crc)
             err = log_note_epoch(log, header.leader_epoch, header.base_offset);
@@ -120,22 +121,24 @@ enum err log_scan_segment(struct log *log, struct fs *fs, struct segment *segmen
 /* ---- recovery -----------------------------------------------------------------------------------------------------
  */
 
+static void recover_forget_index(struct log *log, struct segment *segment)
+{
+    segment_drop_index(log->mem, segment);
+    segment->max_timestamp = segment->first_timestamp = -1;
+    segment->unindexed_bytes = 0;
+}
+
 /* The indexes on disk, as far as they speak of batches below `trusted_offset`, say where to begin to look. */
 static void skip_by_index(struct log *log, struct fs *fs, struct segment *segment, struct log_scan *scan,
                           int64_t trusted_offset)
 {
-    segment->end_offset = INT64_MAX; /* not known yet: any entry may be inside */
-    if (segment_read_index(fs, log->mem, log->directory, segment) == ERR_OK)
-        segment_cut_index(segment, trusted_offset);
-    if (segment->index_count > 0) {
+    if (log_segment_file(log, segment) != ERR_OK ||
+        index_file_load(fs, log->mem, log->directory, segment, trusted_offset) != ERR_OK)
+        return;
+    if (segment->index_count > 0)
         scan->from_pos = segment->index[segment->index_count - 1].pos;
-        if (segment->index_count > 1) /* the batch there begins behind the one of the entry before */
-            scan->next_offset = segment->base_offset + segment->index[segment->index_count - 2].relative_offset + 1;
-    } else {
-        segment_drop_index(log->mem, segment);
-        segment->max_timestamp = -1;
-    }
-    segment->index_loaded = true;
+    if (segment->index_count > 1) /* the batch there begins behind the one of the entry before */
+        scan->next_offset = segment->base_offset + segment->index[segment->index_count - 2].relative_offset + 1;
 }
 
 /* Scans from where the index says; when there is no good batch there it was wrong, and all of it is looked at. */
@@ -148,9 +151,7 @@ static enum err scan_from_index(struct log *log, struct fs *fs, struct segment *
     enum err err = log_scan_segment(log, fs, segment, scan);
     if (err != ERR_CORRUPT || from_pos == 0 || scan->valid_pos > from_pos)
         return err;
-    segment_drop_index(log->mem, segment);
-    segment->max_timestamp = segment->first_timestamp = -1;
-    segment->unindexed_bytes = 0;
+    recover_forget_index(log, segment);
     *scan = whole;
     return log_scan_segment(log, fs, segment, scan);
 }
@@ -285,6 +286,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
  * anything is written: one that came back would fit behind what takes the place of the tail. */
 static enum err drop_tail(struct log *log, struct fs *fs, struct segment *last_good)
 {
+    static const char *const indexes[] = {".txnindex", ".index", ".timeindex"};
     char path[SEGMENT_PATH_MAX];
     enum err err = ERR_OK;
     bool dropped = false;
@@ -295,8 +297,9 @@ static enum err drop_tail(struct log *log, struct fs *fs, struct segment *last_g
         if (!segment_path(log->directory, segment->base_offset, ".log", path))
             return ERR_INVALID;
         err = fs_unlink(fs, path);
-        if (err == ERR_OK && segment_path(log->directory, segment->base_offset, ".txnindex", path))
-            err = fs_unlink(fs, path);
+        for (size_t i = 0; i < COUNT_OF(indexes) && (err == ERR_OK || err == ERR_NOT_FOUND); i++)
+            if (segment_path(log->directory, segment->base_offset, indexes[i], path))
+                err = fs_unlink(fs, path);
         err = err == ERR_NOT_FOUND ? ERR_OK : err;
         list_remove(&segment->link);
         log->segment_count--;

@@ -103,9 +103,13 @@ static void replay_segment(struct log_replay *replay, struct segment *segment)
     part->segment = segment;
     part->err = log_segment_file(log, segment);
     part->end_offset = segment->end_offset;
+    struct index_bounds bounds = {0};
+    int64_t target = replay->from - segment->base_offset;
+    enum err err = target > 0 ? log_seek_now(log, segment, INDEX_BY_OFFSET, target, &bounds) : ERR_OK;
+    MAYBE(err != ERR_OK); /* the job then reads the segment from its start */
     part->walk = (struct walk){.file = segment->file,
                                .size = segment->size,
-                               .pos = segment->index_loaded ? segment_floor(segment, replay->from) : 0,
+                               .pos = segment_bounds_floor(bounds, target),
                                .next_offset = segment->base_offset,
                                .capacity = WALK_BYTES};
     replay->_job = (struct io_job){.work = replay_work, .done = replay_done};

@@ -6,9 +6,8 @@ static enum err write_index(struct log *log, struct fs *fs, struct segment *segm
 {
     if (!segment->index_loaded || !segment->index_dirty)
         return ERR_OK;
-    enum err err = segment_write_index(fs, log->mem, log->directory, segment);
-    segment->index_dirty = err != ERR_OK;
-    return err;
+    enum err err = index_file_complete(fs, log->mem, log->directory, segment);
+    return err == ERR_CORRUPT ? ERR_OK : err; /* a file was removed or shortened; the next load repairs it */
 }
 
 /* `flush`: fs_sync, or fs_check_written where all of the file system has been flushed. */

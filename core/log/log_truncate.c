@@ -246,6 +246,10 @@ static void place_work(struct io_job *job, struct fs *fs)
 {
     struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
     uint8_t *bytes = mem_alloc(io_job_mem(job), WALK_BYTES);
+    if (cut->_pos == 0) { /* nothing changes the segment or its index during this stage */
+        struct index_file index = index_file_of(cut->_log->directory, cut->_segment);
+        cut->_pos = index_file_floor(fs, &index, cut->offset - 1);
+    }
     cut->err = bytes == NULL ? ERR_NO_MEMORY : walk_to(cut, fs, bytes, cut->_pos);
     if (cut->err == ERR_CORRUPT)
         cut->err = walk_to(cut, fs, bytes, 0);
@@ -405,28 +409,8 @@ static enum err shorten_indexes(struct log *log, struct segment *segment)
     enum err err = log_cut_aborted(log, io_fs(log->io), segment, segment->end_offset);
     segment->aborted_is_stale |= segment->aborted_count < aborted;
     log->has_traces |= segment->aborted_is_stale;
-    segment_cut_index(segment, segment->end_offset);
-    segment->index_dirty = true;
-    segment->index_written_count = -1;
-    segment->unindexed_bytes = 0;
-    if (segment->index_count == 0) {
-        segment_drop_index(log->mem, segment);
-        segment->max_timestamp = segment->first_timestamp = -1;
-    }
-    const struct index_entry *last = segment->index_count == 0 ? NULL : &segment->index[segment->index_count - 1];
-    struct log_scan scan = {.note = true,
-                            .from_pos = last == NULL ? 0 : last->pos,
-                            .next_offset = segment->base_offset,
-                            .damage_below = INT64_MAX,
-                            .below_offset = segment->end_offset};
-    int64_t end_offset = segment->end_offset;
-    if (err == ERR_OK && segment->size > 0)
-        err = log_scan_segment(log, io_fs(log->io), segment, &scan);
-    segment->end_offset = end_offset;
-    if (err == ERR_OK)
-        return ERR_OK;
-    segment_drop_index(log->mem, segment); /* made again by a job when it is needed */
-    segment->index_loaded = false;
+    log_unload_index(log, segment); /* the load at the end of the truncation drops the entries that are gone */
+    segment->max_timestamp = -1;
     return err == ERR_IO ? err : ERR_OK;
 }
 
@@ -611,6 +595,21 @@ static void history_step(struct log_cut *cut)
     io_job_start(cut->_log->io, &cut->_job);
 }
 
+/* After an error the index is loaded when it is next needed, which is before the next append. */
+static void reload_index_done(struct log_index_waiter *waiter, enum err err)
+{
+    cut_finish(CONTAINER_OF(waiter, struct log_cut, _index), ERR_OK);
+}
+
+/* True: a job truncates the index files of the last segment that stays. */
+static bool reload_index(struct log_cut *cut)
+{
+    struct log *log = cut->_log;
+    struct segment *last = cut->_restarts ? log_active(log) : log_segment_of(log, cut->_last_offset);
+    cut->_index.ready = reload_index_done;
+    return !last->index_loaded && !log->retired && log_want_index(log, last, &cut->_index) == ERR_OK;
+}
+
 static void keep_done(struct io_job *job)
 {
     struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
@@ -632,7 +631,8 @@ static void keep_done(struct io_job *job)
         cut_step(cut);
         return;
     }
-    cut_finish(cut, cut->err);
+    if (cut->err != ERR_OK || !reload_index(cut))
+        cut_finish(cut, cut->err);
 }
 
 static void keep(struct log_cut *cut)

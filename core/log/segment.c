@@ -33,11 +33,13 @@ void segment_drop_index(struct mem *mem, struct segment *segment)
     segment->index = NULL;
     segment->times = NULL;
     segment->index_count = segment->index_capacity = segment->time_count = segment->time_capacity = 0;
+    segment->index_first = segment->index_saved = segment->time_first = segment->time_saved = 0;
 }
 
 void segment_free(struct mem *mem, struct segment *segment)
 {
     ASSERT(segment->ref.count == 0 && segment->file == IO_NONE);
+    log_drop_index_blocks(segment->ref.log, segment);
     segment_drop_index(mem, segment);
     segment_drop_aborted(mem, segment);
     MEM_DELETE(mem, segment);
@@ -57,6 +59,25 @@ static bool grow(struct mem *mem, void **items, int32_t *capacity, int32_t count
     *items = moved;
     *capacity = larger;
     return true;
+}
+
+bool segment_end_time_index(struct mem *mem, struct segment *segment)
+{
+    if (segment->max_timestamp <= (segment->time_count == 0 ? -1 : segment->times[segment->time_count - 1].timestamp))
+        return true;
+    if (!grow(mem, (void **)&segment->times, &segment->time_capacity, segment->time_count, sizeof(*segment->times)))
+        return false;
+    segment->times[segment->time_count++] =
+        (struct time_entry){segment->max_timestamp, (uint32_t)(segment->max_timestamp_offset - segment->base_offset)};
+    return true;
+}
+
+int32_t segment_index_interval(const struct segment *segment, int32_t interval_bytes)
+{
+    enum { UNSAVED_MAX = 4096, WIDE_BYTES = 256 << 10 };
+    if (!segment->index_loaded) /* the load adds the entries */
+        return INT32_MAX;
+    return segment_unsaved_entries(segment) >= UNSAVED_MAX && interval_bytes < WIDE_BYTES ? WIDE_BYTES : interval_bytes;
 }
 
 bool segment_note(struct mem *mem, struct segment *segment, const struct batch_header *header, int64_t base_offset,
@@ -79,208 +100,139 @@ bool segment_note(struct mem *mem, struct segment *segment, const struct batch_h
     if (!due)
         return true;
     if (!grow(mem, (void **)&segment->index, &segment->index_capacity, segment->index_count, sizeof(*segment->index)) ||
-        !grow(mem, (void **)&segment->times, &segment->time_capacity, segment->time_count, sizeof(*segment->times)))
+        !segment_end_time_index(mem, segment))
         return false;
     ASSERT_SLOW(segment->index_count == 0 || segment->index[segment->index_count - 1].pos < (uint64_t)pos);
     segment->index_dirty = true;
     segment->index[segment->index_count++] =
         (struct index_entry){(uint32_t)(last_offset - segment->base_offset), (uint32_t)pos};
-    if (segment->time_count == 0 || segment->max_timestamp > segment->times[segment->time_count - 1].timestamp)
-        segment->times[segment->time_count++] = (struct time_entry){
-            segment->max_timestamp, (uint32_t)(segment->max_timestamp_offset - segment->base_offset)};
     segment->unindexed_bytes = (int64_t)header->size;
     return true;
 }
 
-/* The entries up to this offset. An entry's offset is the last of its batch. */
-static int32_t entries_until(const struct segment *segment, int64_t offset)
+bool segment_copy_index(struct mem *mem, struct segment *segment, const struct segment *from)
 {
-    int32_t low = 0, high = segment->index_count;
+    size_t index_bytes = (size_t)from->index_count * sizeof(*from->index);
+    size_t time_bytes = (size_t)from->time_count * sizeof(*from->times);
+    segment_drop_index(mem, segment);
+    if (index_bytes > 0 && (segment->index = mem_alloc(mem, index_bytes)) != NULL) {
+        memcpy(segment->index, from->index, index_bytes);
+        segment->index_count = segment->index_capacity = from->index_count;
+    }
+    if (time_bytes > 0 && (segment->times = mem_alloc(mem, time_bytes)) != NULL) {
+        memcpy(segment->times, from->times, time_bytes);
+        segment->time_count = segment->time_capacity = from->time_count;
+    }
+    if (segment->index_count < from->index_count || segment->time_count < from->time_count) {
+        segment_drop_index(mem, segment);
+        return false;
+    }
+    segment->index_first = from->index_first;
+    segment->index_saved = from->index_saved;
+    segment->time_first = from->time_first;
+    segment->time_saved = from->time_saved;
+    segment->index_dirty = from->index_dirty;
+    segment->index_is_stale = from->index_is_stale;
+    segment->unindexed_bytes = from->unindexed_bytes;
+    segment->max_timestamp = from->max_timestamp;
+    segment->max_timestamp_offset = from->max_timestamp_offset;
+    return true;
+}
+
+struct index_bounds segment_bounds(const struct index_entry *entries, int32_t count, enum index_key key, int64_t target)
+{
+    struct index_bounds bounds = {0};
+    int32_t low = 0, high = count;
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        if (segment->base_offset + segment->index[middle].relative_offset <= offset)
+        if ((key == INDEX_BY_POS ? entries[middle].pos : entries[middle].relative_offset) < target)
             low = middle + 1;
         else
             high = middle;
     }
-    return low;
+    if (low > 0)
+        bounds.below = entries[low - 1];
+    if (low < count)
+        bounds.next = entries[low];
+    return bounds;
 }
 
 int64_t segment_floor(const struct segment *segment, int64_t offset)
 {
-    int32_t count = entries_until(segment, offset);
-    return count == 0 ? 0 : segment->index[count - 1].pos;
+    int64_t target = offset - segment->base_offset;
+    return segment_bounds_floor(segment_bounds(segment->index, segment->index_count, INDEX_BY_OFFSET, target), target);
 }
 
-int64_t segment_guess(const struct segment *segment, int64_t offset)
-{
-    int32_t next = entries_until(segment, offset - 1);
-    return next == segment->index_count ? -1 : (int64_t)segment->index[next].pos;
-}
-
-/* ---- the index files
- * --------------------------------------------------------------------------------------------------- */
-
-/* Overwritten in place and cut to length: a file that is truncated first is flushed by ext4 when it is closed, which
- * makes a stop with thousands of partitions take seconds. What a crash leaves is a prefix of the same entries, or wrong
- * and found to be so. */
-static enum err write_file(struct fs *fs, const char *path, const void *data, size_t length)
-{
-    io_file file;
-    struct fs_info info;
-    enum err err = fs_open(fs, path, FS_WRITE | FS_CREATE, &file);
-    if (err != ERR_OK)
-        return err;
-    if (length > 0)
-        err = fs_write(fs, file, data, length, 0);
-    if (err == ERR_OK)
-        err = fs_file_info(fs, file, &info);
-    if (err == ERR_OK && info.size > (int64_t)length)
-        err = fs_truncate(fs, file, (int64_t)length);
-    fs_close(fs, file);
-    return err;
-}
+/* ---- saving ---- */
 
 enum err segment_make_image(struct mem *mem, const struct segment *segment, struct segment_image *image)
 {
-    size_t index_bytes = (size_t)segment->index_count * 8;
-    bool ends_behind =
-        segment->max_timestamp >= 0 &&
-        (segment->time_count == 0 || segment->times[segment->time_count - 1].timestamp < segment->max_timestamp);
-    size_t time_bytes = ((size_t)segment->time_count + ends_behind) * 12;
+    int32_t index_from = segment->index_saved - segment->index_first;
+    int32_t time_from = segment->time_saved - segment->time_first;
+    size_t index_bytes = (size_t)(segment->index_count - index_from) * INDEX_ENTRY_BYTES;
+    size_t time_bytes = (size_t)(segment->time_count - time_from) * TIME_ENTRY_BYTES;
     *image = (struct segment_image){.base_offset = segment->base_offset,
+                                    .index_pos = (int64_t)segment->index_saved * INDEX_ENTRY_BYTES,
+                                    .time_pos = (int64_t)segment->time_saved * TIME_ENTRY_BYTES,
                                     .size = size_max(index_bytes + time_bytes, 1),
                                     .index_bytes = index_bytes,
                                     .time_bytes = time_bytes};
     uint8_t *bytes = image->bytes = mem_alloc(mem, image->size);
     if (bytes == NULL)
         return ERR_NO_MEMORY;
-    for (int32_t i = 0; i < segment->index_count; i++) {
-        put_u32(bytes + i * 8, segment->index[i].relative_offset);
-        put_u32(bytes + i * 8 + 4, segment->index[i].pos);
+    for (int32_t i = index_from; i < segment->index_count; i++, bytes += INDEX_ENTRY_BYTES) {
+        put_u32(bytes, segment->index[i].relative_offset);
+        put_u32(bytes + 4, segment->index[i].pos);
     }
-    bytes += index_bytes;
-    for (int32_t i = 0; i < segment->time_count; i++) {
-        put_i64(bytes + i * 12, segment->times[i].timestamp);
-        put_u32(bytes + i * 12 + 8, segment->times[i].relative_offset);
-    }
-    if (ends_behind) { /* so that the last entry is the segment's largest timestamp */
-        put_i64(bytes + time_bytes - 12, segment->max_timestamp);
-        put_u32(bytes + time_bytes - 4, (uint32_t)(segment->max_timestamp_offset - segment->base_offset));
+    for (int32_t i = time_from; i < segment->time_count; i++, bytes += TIME_ENTRY_BYTES) {
+        put_i64(bytes, segment->times[i].timestamp);
+        put_u32(bytes + 8, segment->times[i].relative_offset);
     }
     return ERR_OK;
 }
 
-enum err segment_write_image(struct fs *fs, const char *directory, const struct segment_image *image)
+/* Removes the first `dropped` items, if that is positive, and returns how many it has removed. */
+static int32_t segment_drop_front(void *items, int32_t count, int32_t dropped, size_t size)
 {
-    char path[SEGMENT_PATH_MAX];
-    if (!segment_path(directory, image->base_offset, ".index", path))
-        return ERR_INVALID;
-    enum err err = write_file(fs, path, image->bytes, image->index_bytes);
-    if (err == ERR_OK && segment_path(directory, image->base_offset, ".timeindex", path))
-        err = write_file(fs, path, image->bytes + image->index_bytes, image->time_bytes);
-    return err;
+    if (dropped <= 0)
+        return 0;
+    memmove(items, (uint8_t *)items + (size_t)dropped * size, (size_t)(count - dropped) * size);
+    return dropped;
 }
 
-enum err segment_write_index(struct fs *fs, struct mem *mem, const char *directory, const struct segment *segment)
+static void segment_shrink(struct mem *mem, void **items, int32_t *capacity, int32_t count, size_t size)
 {
-    struct segment_image image;
-    enum err err = segment_make_image(mem, segment, &image);
-    if (err != ERR_OK)
-        return err;
-    err = segment_write_image(fs, directory, &image);
-    mem_free(mem, image.bytes, image.size);
-    return err;
-}
-
-static void know_max_timestamp(struct segment *segment)
-{
-    const struct time_entry *last = segment->time_count == 0 ? NULL : &segment->times[segment->time_count - 1];
-    segment->max_timestamp = last == NULL ? -1 : last->timestamp;
-    segment->max_timestamp_offset = segment->base_offset + (last == NULL ? 0 : last->relative_offset);
-}
-
-void segment_cut_index(struct segment *segment, int64_t below_offset)
-{
-    int64_t below = below_offset - segment->base_offset;
-    while (segment->index_count > 0 && segment->index[segment->index_count - 1].relative_offset >= below)
-        segment->index_count--;
-    /* What is kept is true of a batch that is kept. What the batches behind the last offset entry add is found again.
-     */
-    while (segment->time_count > 0 && segment->times[segment->time_count - 1].relative_offset >= below)
-        segment->time_count--;
-    know_max_timestamp(segment);
-}
-
-static enum err parse_index(struct mem *mem, struct segment *segment, const uint8_t *bytes, size_t length)
-{
-    int32_t count = (int32_t)(length / 8);
-    if (length % 8 != 0)
-        return ERR_CORRUPT;
-    if (count == 0)
-        return segment->size <= 65536 ? ERR_OK : ERR_CORRUPT; /* an index that large a segment must have */
-    segment->index = mem_alloc(mem, (size_t)count * sizeof(*segment->index));
-    if (segment->index == NULL)
-        return ERR_NO_MEMORY;
-    segment->index_count = segment->index_capacity = count;
-    for (int32_t i = 0; i < count; i++) {
-        struct index_entry entry = {get_u32(bytes + i * 8), get_u32(bytes + i * 8 + 4)};
-        if (entry.pos >= segment->size || segment->base_offset + entry.relative_offset >= segment->end_offset ||
-            (i > 0 && (entry.pos <= segment->index[i - 1].pos ||
-                       entry.relative_offset <= segment->index[i - 1].relative_offset)))
-            return ERR_CORRUPT;
-        segment->index[i] = entry;
+    int32_t smaller = 8;
+    while (smaller <= count)
+        smaller *= 2;
+    if (smaller >= *capacity)
+        return;
+    void *moved = mem_resize(mem, *items, (size_t)*capacity * size, (size_t)smaller * size);
+    if (moved != NULL) {
+        *items = moved;
+        *capacity = smaller;
     }
-    return ERR_OK;
 }
 
-static enum err parse_times(struct mem *mem, struct segment *segment, const uint8_t *bytes, size_t length)
+void segment_image_saved(struct mem *mem, struct segment *segment, const struct segment_image *image)
 {
-    int32_t count = (int32_t)(length / 12);
-    if (length % 12 != 0 || (count == 0 && segment->size > 0))
-        return ERR_CORRUPT;
-    if (count == 0)
-        return ERR_OK;
-    segment->times = mem_alloc(mem, (size_t)count * sizeof(*segment->times));
-    if (segment->times == NULL)
-        return ERR_NO_MEMORY;
-    segment->time_count = segment->time_capacity = count;
-    for (int32_t i = 0; i < count; i++) {
-        struct time_entry entry = {get_i64(bytes + i * 12), get_u32(bytes + i * 12 + 8)};
-        if (segment->base_offset + entry.relative_offset >= segment->end_offset ||
-            (i > 0 && entry.timestamp <= segment->times[i - 1].timestamp))
-            return ERR_CORRUPT;
-        segment->times[i] = entry;
-    }
-    know_max_timestamp(segment);
-    return ERR_OK;
-}
-
-enum err segment_read_index(struct fs *fs, struct mem *mem, const char *directory, struct segment *segment)
-{
-    enum { INDEX_FILE_MAX = 256 << 20 };
-    static const char *const suffixes[] = {".index", ".timeindex"}, *const swaps[] = {".index.swap", ".timeindex.swap"};
-    char path[SEGMENT_PATH_MAX];
-    segment_drop_index(mem, segment);
-    enum err err = ERR_OK;
-    for (int i = 0; i < 2 && err == ERR_OK; i++) {
-        void *bytes;
-        size_t length;
-        if (!segment_path(directory, segment->base_offset, segment->swapping ? swaps[i] : suffixes[i], path))
-            return ERR_INVALID;
-        err = fs_read_file(fs, mem, path, INDEX_FILE_MAX, &bytes, &length);
-        if (err == ERR_NOT_FOUND && segment->swapping) { /* it has just got its final name */
-            if (!segment_path(directory, segment->base_offset, suffixes[i], path))
-                return ERR_INVALID;
-            err = fs_read_file(fs, mem, path, INDEX_FILE_MAX, &bytes, &length);
-        }
-        if (err != ERR_OK)
-            break;
-        err = i == 0 ? parse_index(mem, segment, bytes, length) : parse_times(mem, segment, bytes, length);
-        mem_free(mem, bytes, length + 1);
-    }
-    if (err != ERR_OK)
-        segment_drop_index(mem, segment);
-    segment->index_loaded = err == ERR_OK;
-    return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
+    ASSERT(image->index_pos == (int64_t)segment->index_saved * INDEX_ENTRY_BYTES);
+    int32_t saved = (int32_t)(image->index_bytes / INDEX_ENTRY_BYTES);
+    segment->index_saved += saved;
+    segment->time_saved += (int32_t)(image->time_bytes / TIME_ENTRY_BYTES);
+    segment->index_is_stale = false;
+    int32_t dropped = segment->index_saved - segment->index_first - INDEX_KEPT_ENTRIES;
+    dropped = segment_drop_front(segment->index, segment->index_count, dropped, sizeof(*segment->index));
+    segment->index_first += dropped;
+    segment->index_count -= dropped;
+    dropped = segment->time_saved - segment->time_first - 1;
+    dropped = segment_drop_front(segment->times, segment->time_count, dropped, sizeof(*segment->times));
+    segment->time_first += dropped;
+    segment->time_count -= dropped;
+    if (saved >= INDEX_SAVE_ENTRIES && segment->index_capacity < 4 * INDEX_SAVE_ENTRIES)
+        return; /* a busy segment fills the arrays again */
+    segment_shrink(mem, (void **)&segment->index, &segment->index_capacity, segment->index_count,
+                   sizeof(*segment->index));
+    segment_shrink(mem, (void **)&segment->times, &segment->time_capacity, segment->time_count,
+                   sizeof(*segment->times));
 }

@@ -1,7 +1,13 @@
 /* core/log/segment.h -- inside of core/log: one segment's files and what is known of them.
  *
- * The offset and time index of the growing segment are in memory and written when it is sealed; those of sealed
- * segments are read when first needed. Both are caches: whatever is missing or does not fit is made again from the
+ * The offset index and the time index are in their files. Memory holds only their last entries: those that have not
+ * been appended to the files yet, and a few more for readers at the end of the log (docs/decisions/indexes.md).
+ *
+ *     entry  0              index_first      index_saved      index_first + index_count
+ *            |------------ .index ----------------|
+ *                                |------------ index[] ------------|
+ *
+ * Both indexes are caches: whatever is missing or does not match the segment is rebuilt from the
  * batches. Index entries are in Kafka's format: .index (relative offset u32, position u32), .timeindex (timestamp i64,
  * relative offset u32), big-endian.
  */
@@ -20,6 +26,8 @@ struct time_entry {
     int64_t timestamp;
     uint32_t relative_offset;
 };
+
+enum { INDEX_ENTRY_BYTES = 8, TIME_ENTRY_BYTES = 12 };
 
 struct log_ref {
     struct log *log;
@@ -41,8 +49,11 @@ struct segment {
     struct index_entry *index;
     struct time_entry *times;
     int32_t index_count, index_capacity, time_count, time_capacity;
-    int32_t index_written_count; /* entries in the file, of the growing segment */
-    bool index_loaded;
+    int32_t index_first, time_first; /* entries before those in memory */
+    int32_t index_saved, time_saved; /* entries in the files */
+    bool index_loaded;               /* the files were checked, and the fields above are valid */
+    bool index_is_stale;             /* the files continue with bytes that have to be truncated */
+    bool index_is_corrupt;           /* it is not used, and the next load rebuilds it */
     bool index_dirty;                  /* says more than its files */
     struct log_index_load *index_load; /* it is being read; NULL: not */
     /* Aborted transactions whose marker is in here (log_aborted.c), in order of last offset. */
@@ -76,22 +87,44 @@ bool segment_note(struct mem *mem, struct segment *segment, const struct batch_h
                   int64_t pos, int32_t interval_bytes);
 void segment_drop_index(struct mem *mem, struct segment *segment);   /* until it is needed again */
 void segment_drop_aborted(struct mem *mem, struct segment *segment); /* likewise; all of it is saved */
-/* Where to begin to look for an offset. */
+
+enum {
+    INDEX_KEPT_ENTRIES = 32, /* stay in memory after they were saved */
+    INDEX_SAVE_ENTRIES = 120, /* unsaved ones that are appended to the files without waiting for a checkpoint */
+};
+static inline int32_t segment_unsaved_entries(const struct segment *segment)
+{
+    return segment->index_first + segment->index_count - segment->index_saved;
+}
+/* The interval for segment_note: a wider one while the files cannot be written, so that memory stays bounded. */
+int32_t segment_index_interval(const struct segment *segment, int32_t interval_bytes);
+/* Adds an entry if needed, so that the last one has the segment's largest timestamp. False: no memory. */
+bool segment_end_time_index(struct mem *mem, struct segment *segment) MUST_CHECK;
+/* Replaces the segment's index with a copy of that of `from`. False: no memory, and it has none. */
+bool segment_copy_index(struct mem *mem, struct segment *segment, const struct segment *from) MUST_CHECK;
+
+enum index_key { INDEX_BY_OFFSET, INDEX_BY_POS, INDEX_BY_TIME }; /* offsets are relative */
+/* The last entry whose key is below a target, and the one after it. pos 0: there is none. */
+struct index_bounds {
+    struct index_entry below, next;
+};
+struct index_bounds segment_bounds(const struct index_entry *entries, int32_t count, enum index_key key,
+                                   int64_t target);
+/* Where the search for a relative offset begins, given its bounds. */
+static inline int64_t segment_bounds_floor(struct index_bounds bounds, int64_t relative_offset)
+{
+    return bounds.next.pos > 0 && bounds.next.relative_offset == relative_offset ? bounds.next.pos : bounds.below.pos;
+}
+/* The same from the entries in memory; 0 if the offset is before them. */
 int64_t segment_floor(const struct segment *segment, int64_t offset);
-/* Where the batch that holds it begins, if every batch from there on is indexed (they are larger than the interval): to
- * be compared with the header that is there. -1: no guess. */
-int64_t segment_guess(const struct segment *segment, int64_t offset);
-/* Blocking: writes both index files; reads them back (ERR_CORRUPT: not there or not fitting the segment). */
-struct segment_image { /* both index files as bytes */
+
+struct segment_image { /* the unsaved entries of both indexes as bytes */
     int64_t base_offset;
+    int64_t index_pos, time_pos; /* where they belong in the files */
     uint8_t *bytes;
     size_t size, index_bytes, time_bytes; /* the time index follows the offset index */
 };
 enum err segment_make_image(struct mem *mem, const struct segment *segment, struct segment_image *image) MUST_CHECK;
-enum err segment_write_image(struct fs *fs, const char *directory, const struct segment_image *image) MUST_CHECK;
-/* Keeps what the entries say of batches below an offset; a scan from the last entry kept finds the rest again. */
-void segment_cut_index(struct segment *segment, int64_t below_offset);
-enum err segment_write_index(struct fs *fs, struct mem *mem, const char *directory, const struct segment *segment);
-enum err segment_read_index(struct fs *fs, struct mem *mem, const char *directory, struct segment *segment);
+void segment_image_saved(struct mem *mem, struct segment *segment, const struct segment_image *image);
 
 #endif

@@ -197,6 +197,8 @@ static void descriptors_are_given_back_during_a_write(void **state)
     for (int i = 0; i < 100; i++)
         append(log, 3, 300, 1000);
     flush(log);
+    while (log_is_busy(log)) /* a job that writes an index holds its segment */
+        machine_turn(machine, true);
     struct log_read read;
     read_at(log, 0, 100, &read);
     assert_int_not_equal(SEGMENT_OF(log->segments.next)->file, IO_NONE);
