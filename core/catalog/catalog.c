@@ -251,6 +251,41 @@ static bool catalog_set_custom_metadata(struct catalog *catalog, struct catalog_
     return true;
 }
 
+static bool catalog_copy_segment(struct catalog *catalog, struct catalog_log *log, const struct catalog_segment *from)
+{
+    size_t bytes = catalog_segment_bytes(from->epoch_count);
+    struct catalog_segment *segment = catalog_reserve(catalog, log) ? mem_alloc(catalog->mem, bytes) : NULL;
+    if (segment == NULL)
+        return false;
+    memcpy(segment, from, bytes);
+    segment->_custom_metadata = NULL;
+    segment->_custom_metadata_bytes = 0;
+    log->segments[log->count++] = segment;
+    catalog->segment_count++;
+    return catalog_set_custom_metadata(catalog, segment,
+                                       slice_of(from->_custom_metadata, (size_t)from->_custom_metadata_bytes));
+}
+
+bool catalog_copy_log(struct catalog *catalog, const struct catalog_log *from)
+{
+    const struct object_name name = {
+        .topic = slice_from_string(from->topic), .topic_id = from->key.topic_id, .partition = from->key.partition};
+    struct catalog_log *log = catalog_map_find(&catalog->logs, from->key) ? NULL : catalog_add_log(catalog, &name);
+    if (log == NULL)
+        return false;
+    char *topic = log->topic;
+    *log = *from;
+    log->topic = topic;
+    log->segments = log->_array = NULL;
+    log->count = log->_capacity = 0;
+    for (int32_t i = 0; i < from->count; i++)
+        if (!catalog_copy_segment(catalog, log, from->segments[i])) {
+            catalog_forget(catalog, log);
+            return false;
+        }
+    return true;
+}
+
 static bool catalog_has_segment(const struct catalog_log *log, const struct object_name *name)
 {
     for (int32_t i = catalog_count_up_to(log, name->start_offset) - 1;

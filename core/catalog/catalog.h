@@ -76,6 +76,8 @@ void catalog_fini(struct catalog *catalog);
 enum err catalog_apply(struct catalog *catalog, const struct catalog_record *record, int64_t record_offset) MUST_CHECK;
 struct catalog_log *catalog_find(const struct catalog *catalog, struct uuid topic_id, int32_t partition); /* or NULL */
 void catalog_forget(struct catalog *catalog, struct catalog_log *log);                                    /* frees it */
+/* Adds a copy of another catalog's log. False, and nothing is added: no memory, or it has that partition already. */
+bool catalog_copy_log(struct catalog *catalog, const struct catalog_log *from) MUST_CHECK;
 
 /* The name points into the log and the segment. */
 struct object_name catalog_segment_name(const struct catalog_log *log, const struct catalog_segment *segment);

@@ -29,7 +29,6 @@ struct map_topic {
     struct block block;
     struct uuid id;
     int32_t count;
-    bool is_pinned; /* so are all its partitions from `count` on */
     struct assignment partitions[];
 };
 
@@ -166,9 +165,8 @@ static struct map_topic *map_reserve(struct shard_map *map, struct uuid id, int3
     topic->block.bytes = bytes;
     topic->id = id;
     topic->count = count;
-    topic->is_pinned = old != NULL && old->is_pinned;
     for (int32_t i = 0; i < count; i++) {
-        bool is_old = old != NULL && i < old->count, is_hashed = !is_old && (topic->is_pinned || i < seen_count);
+        bool is_old = old != NULL && i < old->count, is_hashed = !is_old && i < seen_count;
         int shard = is_hashed ? map_hashed_shard(map, id, i) : map_assigned_shard(old, i);
         atomic_init(&topic->partitions[i].shard, (uint8_t)shard);
         topic->partitions[i].role = is_old ? old->partitions[i].role : ROLE_NONE;
@@ -344,18 +342,6 @@ void shard_map_published(struct shard_map *map)
         map->topic_count--;
         map_push(&map->retired, &topic->block);
     }
-}
-
-bool shard_map_pin(struct shard_map *map, struct uuid topic_id, int32_t index)
-{
-    struct map_topic *topic = map_reserve(map, topic_id, 0, 0);
-    if (topic == NULL)
-        return false;
-    if (index < 0 || index >= topic->count)
-        topic->is_pinned = true;
-    else if (map_assigned_shard(topic, index) == SHARD_CHOICE_NONE)
-        map_assign(map, topic, index, map_hashed_shard(map, topic_id, index), ROLE_NONE);
-    return true;
 }
 
 /* ---- open and close ---- */

@@ -31,8 +31,4 @@ bool shard_map_apply(struct shard_map *map, const struct image *image) MUST_CHEC
 /* Every shard has applied that image. */
 void shard_map_published(struct shard_map *map);
 
-/* The partition's present shard is about to hold state that a later local replica needs, so it becomes final. The
- * topic need not be known yet. False: no memory. */
-bool shard_map_pin(struct shard_map *map, struct uuid topic_id, int32_t index) MUST_CHECK;
-
 #endif

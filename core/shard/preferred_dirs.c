@@ -49,11 +49,6 @@ bool shard_data_wish(struct shard_data *data, struct slice topic, int32_t partit
     return true;
 }
 
-int shard_data_owner(const struct shard_data *data, struct uuid topic_id, int32_t index)
-{
-    return partition_shard(topic_id, index, data->context.data_shards);
-}
-
 int preferred_dirs_find(const struct shard_data *data, const struct partition *partition)
 {
     const struct wish *wish = wish_find(data, slice_from_string(partition->topic), partition->index);

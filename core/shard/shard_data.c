@@ -2,6 +2,7 @@
  * retention and producer id expiration. */
 #include "core/log/log_tiered.h"
 #include "core/partition/follow.h"
+#include "core/partition/shard_map.h"
 #include "core/shard/internal.h"
 #include "io/base/interval.h"
 
@@ -13,6 +14,11 @@ struct io *shard_data_io(struct shard_data *data)
 struct partition_context *shard_data_context(struct shard_data *data)
 {
     return &data->context;
+}
+
+int shard_data_owner(const struct shard_data *data, struct uuid topic_id, int32_t index)
+{
+    return shard_map_find(data->context.shard_map, topic_id, index);
 }
 
 struct wait_waker *shard_data_waker(struct shard_data *data)
@@ -45,7 +51,7 @@ const struct image *shard_data_newest_image(const struct shard_data *data)
 
 static bool is_ours(const struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
-    return partition_shard(topic->id, index, data->context.data_shards) == io_shard(data->io) &&
+    return shard_data_owner(data, topic->id, index) == io_shard(data->io) &&
            image_partition_has_replica(image_partition_at(topic, index), data->context.broker_id);
 }
 
@@ -631,6 +637,7 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
                                                .metrics = options->metrics,
                                                .dirs = options->dirs,
                                                .broker_id = options->broker_id,
+                                               .shard_map = options->shard_map,
                                                .data_shards = options->data_shards};
     map_init(&data->partitions, mem);
     checkpoint_text_init(&data->report.manifest, mem);

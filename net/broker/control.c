@@ -91,15 +91,28 @@ static void say_changes(struct control *control, const struct image *image)
 
 /* ---- an image for every shard ------------------------------------------------------------------------------------ */
 
+static void control_prepared(struct tiering_preparation *preparation);
 static void publication_run(struct io_call *call);
 static void control_published(struct io_scatter *scatter);
 
 static void control_publish(struct metadata_publisher *publisher, struct metadata *metadata, const struct image *image)
 {
     struct control *control = CONTAINER_OF(publisher, struct control, publisher);
-    struct io *io = control->shard->io;
     ASSERT(control->publishing == NULL);
     control->publishing = image;
+    if (!shard_map_apply(control->shard->broker->shard_map, image))
+        DIAG(control->shard->io, DIAG_WARN,
+             "no memory to spread new partitions evenly over the shards; a restart spreads them", "offset=%lld",
+             (long long)image->offset);
+    control->preparation = (struct tiering_preparation){.done = control_prepared, .image = image};
+    tiering_prepare(control->shard->broker->tiering, &control->preparation);
+}
+
+static void control_prepared(struct tiering_preparation *preparation)
+{
+    struct control *control = CONTAINER_OF(preparation, struct control, preparation);
+    const struct image *image = preparation->image;
+    struct io *io = control->shard->io;
     control->shard->image = image;
     quotas_publish(control, image);
     io_scatter_begin(&control->publishes, control_published);
@@ -139,6 +152,7 @@ static void control_published(struct io_scatter *scatter)
     struct control *control = CONTAINER_OF(scatter, struct control, publishes);
     const struct image *image = control->publishing;
     control->publishing = NULL;
+    shard_map_published(control->shard->broker->shard_map);
     say_changes(control, image);
     control_warn_of_unenforced_acls(control, image);
     share_service_apply(control->share_service, image);

@@ -15,6 +15,7 @@
 #include "net/broker/shard.h"
 #include "net/broker/txn_ask.h"
 #include "replication/quorum/metadata.h"
+#include "replication/tiering/tiering.h"
 
 struct groups;
 struct txns;
@@ -37,6 +38,7 @@ struct control {
     struct shares *shares;               /* the share coordinator */
     struct share_service *share_service; /* owns it; net/broker/share/service.h */
     struct metadata_publisher publisher;
+    struct tiering_preparation preparation;
     const struct image *publishing;   /* NULL: none */
     struct io_scatter publishes;      /* to every shard, which keeps its call when it stops meanwhile */
     struct publication *publications; /* one per data shard */

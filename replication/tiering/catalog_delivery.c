@@ -194,6 +194,7 @@ static void delivery_done(struct io_scatter *scatter)
     tiering->delivery_count--;
     delivery_free(delivery);
     catalog_reader_resume(tiering);
+    catalog_move_resume(tiering);
 }
 
 static bool delivery_prepare_calls(struct delivery *delivery)
@@ -237,6 +238,8 @@ static bool delivery_fill(struct delivery *delivery, const struct fetch_response
 void catalog_deliver(struct tiering *tiering, const struct fetch_response_fetchable_topic_response *topic)
 {
     struct io *io = tiering->node->io;
+    if (tiering->move.request != NULL) /* the records are fetched again */
+        return;
     struct delivery *delivery = MEM_NEW(io_mem(io), struct delivery);
     if (delivery == NULL)
         return;

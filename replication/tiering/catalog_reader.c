@@ -16,7 +16,7 @@ const struct image_partition *catalog_cursor_partition(const struct tiering *tie
     return topic == NULL || index >= tiering->cursor_count ? NULL : image_partition_at(topic, index);
 }
 
-static void reader_start_over(struct tiering *tiering)
+void catalog_reader_start_over(struct tiering *tiering)
 {
     tiering->generation++;
     for (int32_t i = 0; i < tiering->cursor_capacity; i++) {
@@ -83,7 +83,7 @@ void catalog_reader_apply(struct tiering *tiering, const struct image_topic *top
         tiering->topic_id = topic->id;
         tiering->cursor_count = topic->partition_count;
         tiering->ignored_hash = ignored_hash;
-        reader_start_over(tiering);
+        catalog_reader_start_over(tiering);
     }
     catalog_reader_resume(tiering);
 }
@@ -257,7 +257,7 @@ static void reader_lose_position(struct tiering *tiering, struct catalog_cursor 
     }
     DIAG(tiering->node->io, DIAG_INFO, "reading __remote_log_metadata again, because the next record is out of range",
          "partition=%d offset=%lld", cursor->index, (long long)cursor->next_offset);
-    reader_start_over(tiering);
+    catalog_reader_start_over(tiering);
 }
 
 static void reader_take_fetched(struct tiering *tiering, struct broker_queue *queue,
@@ -318,7 +318,7 @@ void catalog_reader_stop(struct tiering *tiering)
 
 bool catalog_reader_is_idle(const struct tiering *tiering)
 {
-    return tiering->delivery_count == 0 && broker_sender_is_idle(&tiering->fetches) &&
+    return tiering->delivery_count == 0 && tiering->move.request == NULL && broker_sender_is_idle(&tiering->fetches) &&
            broker_sender_is_idle(&tiering->lookups) && broker_sender_is_idle(&tiering->trims);
 }
 

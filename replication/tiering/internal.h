@@ -5,7 +5,6 @@
 #include "core/metrics/metrics.h"
 #include "core/partition/context.h"
 #include "core/partition/remote_log.h"
-#include "core/partition/shard_map.h"
 #include "core/remote_read/remote_read.h"
 #include "core/sender/broker_sender.h"
 #include "core/shard/shard_data.h"
@@ -70,6 +69,12 @@ struct tiering {
     int32_t delivery_count;
     struct io_timer resume_timer;
     int64_t next_trim_ns;
+
+    struct {                                 /* catalog_move.c */
+        struct tiering_preparation *request; /* NULL: none is running */
+        struct io_scatter scatter;
+        bool has_failed;
+    } move;
 };
 
 struct delivered_record {
@@ -97,6 +102,7 @@ struct catalog_delivery {
 
 void catalog_reader_init(struct tiering *tiering);
 void catalog_reader_apply(struct tiering *tiering, const struct image_topic *topic); /* NULL: there is no such topic */
+void catalog_reader_start_over(struct tiering *tiering); /* catalog_reader_resume must follow */
 void catalog_reader_stop(struct tiering *tiering);
 bool catalog_reader_is_idle(const struct tiering *tiering);
 void catalog_reader_fini(struct tiering *tiering);
@@ -107,6 +113,8 @@ const struct image_partition *catalog_cursor_partition(const struct tiering *tie
 void catalog_deliver(struct tiering *tiering, const struct fetch_response_fetchable_topic_response *topic);
 void catalog_reader_resume(struct tiering *tiering);
 void catalog_cursor_pause(const struct tiering *tiering, struct catalog_cursor *cursor);
+
+void catalog_move_resume(struct tiering *tiering); /* a delivery has ended */
 
 void catalog_trim_init(struct tiering *tiering);
 bool catalog_trim_is_due(struct tiering *tiering); /* true once in each interval */
@@ -127,6 +135,13 @@ struct tier_worker {
     struct remote_shard remote;
     uint32_t generation;
     int64_t metadata_ns; /* the shard's image has all that was committed at this time */
+
+    struct { /* catalog_move.c; other shards read it between its calls */
+        struct io_call call;
+        struct catalog_offer *offers;
+        uint64_t position_hash; /* equal on shards that have folded the same records */
+        bool has_failed;
+    } move;
 
     struct map by_id;       /* of struct tier_partition */
     struct list partitions; /* the same */

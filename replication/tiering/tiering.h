@@ -3,6 +3,7 @@
  *
  *   control shard   catalog_reader.c   fetches __remote_log_metadata and delivers its records to the data shards
  *                   catalog_trim.c     deletes the records that no segment needs any more
+ *                   catalog_move.c     moves a partition's list of segments to the shard of its new replica
  *   data shards     worker.c           folds the records, and visits each partition once a second
  *                   upload.c           leader: COPY_STARTED, three objects, COPY_FINISHED
  *                   producer_chain.c   the producer snapshots that go with them
@@ -46,6 +47,13 @@ struct tiering_options {
 /* Blocking. Sends nothing before a tiered topic or __remote_log_metadata exists. */
 enum err tiering_open(const struct tiering_options *options, struct tiering **opened, char why[512]) MUST_CHECK;
 const struct s3_settings *tiering_settings(const struct tiering *tiering);
+
+/* After shard_map_apply, and before any shard gets the image. done() may run inside the call. `tiering` may be NULL. */
+struct tiering_preparation {
+    void (*done)(struct tiering_preparation *preparation);
+    const struct image *image;
+};
+void tiering_prepare(struct tiering *tiering, struct tiering_preparation *request);
 
 /* For these four `tiering` may be NULL. */
 void tiering_apply(struct tiering *tiering, const struct image *image); /* every shard has applied it */

@@ -196,6 +196,19 @@ static void check_bounds(const struct cluster *cluster, int i)
         cluster_broke(cluster, "K8: node %d has %zu bytes, %d sockets, %d files", i + 1, memory, sockets, files);
 }
 
+static void check_shards(const struct cluster *cluster, int i)
+{
+    const struct broker *broker = cluster->hosts[i].broker;
+    for (int shard = 0; cluster->hosts[i].state == HOST_READY && shard < broker->data_shards; shard++)
+        LIST_EACH(link, shard_data_partitions(broker->shards[shard].data))
+        {
+            const struct partition *partition = PARTITION_OF(link);
+            if (shard_map_find(broker->shard_map, partition->topic_id, partition->index) != shard)
+                cluster_broke(cluster, "node %d has %s-%d on shard %d, which does not own it", i + 1, partition->topic,
+                              partition->index, shard);
+        }
+}
+
 void cluster_look_inside(struct cluster *cluster)
 {
     if (cluster->inside.events == sim_event_count(cluster->sim))
@@ -213,6 +226,8 @@ void cluster_look_inside(struct cluster *cluster)
     if (sim_now_ns(cluster->sim) < cluster->inside.next_count_ns)
         return;
     cluster->inside.next_count_ns = sim_now_ns(cluster->sim) + COUNT_EVERY_MS * MS;
-    for (int i = 0; i < cluster->count; i++)
+    for (int i = 0; i < cluster->count; i++) {
         check_bounds(cluster, i);
+        check_shards(cluster, i);
+    }
 }

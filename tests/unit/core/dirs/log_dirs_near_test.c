@@ -97,12 +97,34 @@ static void most_partitions_of_a_new_topic_are_near_their_shard(void **state)
     sim_broker_close(&host);
 }
 
+static void logs_stay_near_their_shards_after_a_restart(void **state)
+{
+    int counts[2][2];
+    open_broker();
+    log_dirs_set_near(host.broker->dirs, 0, 1, 1);
+    log_dirs_set_near(host.broker->dirs, 1, 0, 1);
+    create_topic(counts);
+    for (int near_first = 0; near_first < 2; near_first++) {
+        sim_broker_stop(&host);
+        sim_broker_boot(&host);
+        log_dirs_set_near(host.broker->dirs, 0, near_first, 1);
+        log_dirs_set_near(host.broker->dirs, 1, 1 - near_first, 1);
+        while (!host.ready)
+            sim_broker_turn(&host);
+        create_topic(counts);
+        assert_int_equal(counts[near_first][0], PARTITIONS / 2);
+        assert_int_equal(counts[1 - near_first][1], PARTITIONS / 2);
+    }
+    sim_broker_close(&host);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_choice_is_near_the_shard_unless_that_directory_is_much_fuller),
         cmocka_unit_test(a_node_with_all_shards_and_half_of_the_drives_keeps_half_of_its_partitions),
         cmocka_unit_test(most_partitions_of_a_new_topic_are_near_their_shard),
+        cmocka_unit_test(logs_stay_near_their_shards_after_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -160,6 +160,8 @@ static void topics_with_one_partition_are_even_together(void **state)
     }
     restart(SHARDS);
     expect_even(ALL_TOPICS);
+    assert_in_range(shard_of(0, -1), 0, SHARDS - 1);
+    assert_in_range(shard_of(0, INT32_MAX), 0, SHARDS - 1);
 }
 
 static void added_and_reassigned_partitions_fill_the_emptiest_shards(void **state)
@@ -208,29 +210,6 @@ static void a_deleted_topic_is_found_until_every_shard_knows_and_then_costs_no_m
         used = topic == 0 ? map_mem->used : used;
         assert_int_equal(map_mem->used, used);
     }
-}
-
-static void a_pinned_partition_keeps_its_shard_also_if_its_topic_comes_later(void **state)
-{
-    int known[SHARDS], unknown[SHARDS];
-    add_topic(0, 0, 1);
-    for (int32_t i = 0; i < SHARDS; i++)
-        set_partition(0, i, ELSEWHERE);
-    publish();
-    for (int32_t i = 0; i < SHARDS; i++) {
-        known[i] = shard_of(0, i);
-        unknown[i] = shard_of(1, i);
-        assert_true(shard_map_pin(map, id_of(0), i) && shard_map_pin(map, id_of(1), i));
-        set_partition(0, i, LEADER);
-    }
-    add_topic(1, SHARDS, 1);
-    publish();
-    for (int32_t i = 0; i < SHARDS; i++) {
-        assert_int_equal(shard_of(0, i), known[i]);
-        assert_int_equal(shard_of(1, i), unknown[i]);
-    }
-    assert_in_range(shard_of(0, -1), 0, SHARDS - 1);
-    assert_in_range(shard_of(0, INT32_MAX), 0, SHARDS - 1);
 }
 
 static void a_partition_that_found_no_memory_keeps_its_shard(void **state)
@@ -292,7 +271,6 @@ int main(void)
         MAP_TEST(added_and_reassigned_partitions_fill_the_emptiest_shards),
         MAP_TEST(a_replica_that_returns_has_its_old_shard),
         MAP_TEST(a_deleted_topic_is_found_until_every_shard_knows_and_then_costs_no_memory),
-        MAP_TEST(a_pinned_partition_keeps_its_shard_also_if_its_topic_comes_later),
         MAP_TEST(a_partition_that_found_no_memory_keeps_its_shard),
         cmocka_unit_test(replicas_go_near_their_drives_as_far_as_the_counts_stay_even),
     };

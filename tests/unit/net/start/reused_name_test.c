@@ -3,9 +3,11 @@
 #include "net/broker/control.h"
 #include "tests/support/handler_test.h"
 
+#include <stdio.h>
+
 enum { PARTITIONS = 3 };
 
-static struct meta_record records[2 + PARTITIONS];
+static struct meta_record records[2 + PARTITIONS + 2];
 static struct metadata_change change;
 static bool is_applied;
 
@@ -19,6 +21,19 @@ static void replace_here(struct io_msg *msg, struct io *io)
 {
     change = (struct metadata_change){.done = replace_done, .records = records, .count = COUNT_OF(records)};
     assert_int_equal(metadata_change(broker_control(handler.host.broker)->control->metadata, &change), ERR_OK);
+}
+
+/* It is assigned first and takes a shard of the deleted topic, so that the successor's partitions get others. */
+static void add_earlier_topic(struct uuid id)
+{
+    static char name[8];
+    struct meta_record *added = &records[2 + PARTITIONS];
+    snprintf(name, sizeof name, "a%d", id.bytes[0]);
+    id.bytes[1]++;
+    added[0] = records[1];
+    added[0].topic.name = slice_from_string(name);
+    added[1] = records[2];
+    added[0].topic.topic_id = added[1].partition.topic_id = id;
 }
 
 static void replace(struct topic *topic)
@@ -41,6 +56,7 @@ static void replace(struct topic *topic)
         record->partition.replicas.count = record->partition.isr.count = 1;
         record->partition.leader = one;
     }
+    add_earlier_topic(topic->id);
     is_applied = false;
     io_post(io, io_shard(io), &msg);
     sim_node_wake(handler.host.node);
@@ -66,10 +82,14 @@ static void a_topic_that_is_replaced_within_one_image_starts_empty_and_keeps_its
     arena_init(&handler.arena, test_mem(), 64 << 20);
     struct topic topic = handler_topic("t", PARTITIONS, NULL);
     expect_next_offset(&topic, 0);
+    int moved_count = 0;
     for (int round = 0; round < 20; round++) {
+        int shard = shard_map_find(handler.host.broker->shard_map, topic.id, 0);
         replace(&topic);
+        moved_count += shard_map_find(handler.host.broker->shard_map, topic.id, 0) != shard;
         expect_next_offset(&topic, 0);
     }
+    assert_in_range(moved_count, 10, 20);
     client_close(&handler.client);
     sim_broker_stop(&handler.host);
     sim_broker_boot(&handler.host);
