@@ -7,13 +7,6 @@
 #include "core/partition/stalled_disk.h"
 #include "core/wire/error.h"
 
-int partition_shard(struct uuid topic_id, int32_t index, int data_shards)
-{
-    ASSERT(data_shards > 0);
-    return (int)(hash_bytes(topic_id.bytes, sizeof(topic_id.bytes), (uint32_t)index ^ 0x5bd1e995u) %
-                 (uint64_t)data_shards);
-}
-
 static bool has_id(const int32_t *ids, int32_t count, int32_t id)
 {
     for (int32_t i = 0; i < count; i++)

@@ -148,9 +148,6 @@ struct partition {
     bool _uncleanable;            /* compaction met what it cannot read; tried again at the next start */
 };
 
-/* The data shard that owns a partition. It is computed and never stored, so the number of shards may change. */
-int partition_shard(struct uuid topic_id, int32_t index, int data_shards);
-
 /* ---- append ----------------------------------------------------------------------------------------------------- */
 
 /* Of partition_call_roll (lead.h). */
