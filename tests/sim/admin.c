@@ -336,7 +336,7 @@ static void move_partition(struct admin *admin)
     struct alter_replica_log_dirs_request_alter_replica_log_dir_topic wanted = {
         .name = slice_from_string(topic->name), .partitions = {.items = &partition, .count = 1}};
     struct alter_replica_log_dirs_request_alter_replica_log_dir dir = {
-        .path = world_half(world) ? SLICE_LITERAL("/data0") : SLICE_LITERAL("/data1"),
+        .path = shape_dir_path(world_between(world, 0, world->dirs - 1)),
         .topics = {.items = &wanted, .count = 1}};
     struct alter_replica_log_dirs_request request = {.dirs = {.items = &dir, .count = 1}};
     world_say(world, "%s-%d: to %.*s", topic->name, partition, SLICE_ARG(dir.path));
@@ -414,9 +414,9 @@ static void do_something(struct admin *admin)
         create_topic(admin);
         return;
     }
-    if (!world->limits.admin_busy || world->quiet || !prng_chance(world->prng, world->has_dirs ? 200000 : 50000))
+    if (!world->limits.admin_busy || world->quiet || !prng_chance(world->prng, world->dirs > 1 ? 200000 : 50000))
         return;
-    switch (prng_below(world->prng, world->has_dirs ? 6 : 3)) {
+    switch (prng_below(world->prng, world->dirs > 1 ? 6 : 3)) {
     case 0:
         delete_records(admin);
         return;

@@ -318,7 +318,9 @@ static void draw(struct cluster *cluster)
     cluster->has_share = cluster->has_txns && cluster->seed % 2 == 0;
     cluster->has_members = cluster->seed % 3 == 1;
     cluster->may_lose = cluster_between(cluster, 0, 7) == 0;
-    cluster->has_dirs = cluster->sick < 0 && cluster_one_in(cluster, 2);
+    cluster->dirs = cluster->sick < 0 && cluster_one_in(cluster, 2) ? 2 : 1;
+    if (cluster->sick < 0 && cluster->shape.is_large)
+        cluster->dirs = cluster->shape.dirs;
     if (cluster->may_lose) {
         cluster_say(cluster, "unclean elections are allowed");
         cluster->deletes = false; /* a leader may end below where the log was to begin */
@@ -419,7 +421,7 @@ static void run_faults(struct cluster *cluster)
 
 void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
 {
-    enum { MOSTLY_PPM = 980000, CHECKS_EVERY = 16, SWITCHES_EVERY = 5 };
+    enum { MOSTLY_PPM = 980000, CHECKS_EVERY = 16, SWITCHES_EVERY = 5, LARGE_EVERY = 71 };
     struct cluster *cluster = calloc(1, sizeof *cluster);
     cluster->seed = plan->seed;
     cluster->inside.committed = -1;
@@ -428,6 +430,8 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
                                                   .checks_every = plan->verbose ? 0 : CHECKS_EVERY,
                                                   .print = plan->verbose ? cluster_print_line : NULL});
     prng_seed(&cluster->prng, plan->seed);
+    if (!plan->is_walk)
+        cluster->shape = shape_draw(plan->seed, plan->is_large ? 1 : LARGE_EVERY);
     draw(cluster);
     if (plan->is_tiered)
         cluster_tiered_open(cluster);

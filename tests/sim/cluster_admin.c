@@ -221,7 +221,7 @@ static void change_disk(struct admin *admin)
     admin->disk.topic = (struct alter_replica_log_dirs_request_alter_replica_log_dir_topic){
         .name = SLICE_LITERAL(TOPIC), .partitions = {.items = &admin->partition, .count = 1}};
     admin->disk.dir = (struct alter_replica_log_dirs_request_alter_replica_log_dir){
-        .path = cluster_between(cluster, 0, 1) == 0 ? SLICE_LITERAL("/data0") : SLICE_LITERAL("/data1"),
+        .path = shape_dir_path(cluster_between(cluster, 0, cluster->dirs - 1)),
         .topics = {.items = &admin->disk.topic, .count = 1}};
     admin->disk.request = (struct alter_replica_log_dirs_request){.dirs = {.items = &admin->disk.dir, .count = 1}};
     cluster_say(cluster, "partition %d on node %d: to %.*s", admin->partition, node, SLICE_ARG(admin->disk.dir.path));
@@ -288,7 +288,7 @@ bool cluster_topics_are_as_told(struct cluster *cluster)
 
 static void admin_pause(struct asker *asker)
 {
-    asker_pause(asker, asker->cluster->has_dirs ? 800 : 2000);
+    asker_pause(asker, asker->cluster->dirs > 1 ? 800 : 2000);
     asker->next_ns += MS;
 }
 
@@ -300,7 +300,7 @@ static void admin_step(struct asker *asker)
     if (!cluster->is_stormy)
         return;
     admin->partition = cluster_between(cluster, 0, PARTITIONS - 1);
-    int what = cluster_between(cluster, 0, cluster->has_dirs ? 8 : 3);
+    int what = cluster_between(cluster, 0, cluster->dirs > 1 ? 8 : 3);
     if (cluster->makes_topics && cluster_one_in(cluster, 3))
         change_spare(admin);
     else if (what <= 1 && cluster->moves)

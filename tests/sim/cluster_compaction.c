@@ -191,8 +191,10 @@ static void compaction_restored(struct compaction *run, int i)
     struct fs_info info;
     void *backup;
     size_t length;
-    bool is_second = fs_info(fs, "/data1/" COMPACTED "-0", &info) == ERR_OK;
-    snprintf(directory, sizeof directory, "/data%d/" COMPACTED "-0", is_second);
+    int dir = cluster->dirs;
+    do
+        snprintf(directory, sizeof directory, "/data%d/" COMPACTED "-0", --dir);
+    while (dir > 0 && fs_info(fs, directory, &info) != ERR_OK);
     snprintf(path, sizeof path, "%s/" FIRST_SEGMENT, directory);
     if (fs_read_file(fs, host->mem, path, SEGMENT_BYTES_MAX, &backup, &length) != ERR_OK)
         cluster_broke(cluster, "compaction: %s cannot be read", path);

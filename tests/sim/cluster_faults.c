@@ -255,7 +255,8 @@ void cluster_lose_ends(struct cluster *cluster, int i)
     while (cluster->hosts[i].state != HOST_OFF)
         cluster_pass(cluster);
     for (int k = 0; k < PARTITIONS; k++)
-        for (int dir = 0; dir < 2 && cluster->parts[k].replica_count > 2; dir++) /* else it may be elected */
+        for (int dir = 0; dir < cluster->dirs && cluster->parts[k].replica_count > 2;
+             dir++) /* else it may be elected */
             shorten_log(cluster, sim_disk_fs(sim_node_disk(cluster->hosts[i].node)), dir, k);
     cluster->down_until_ns[i] = 0;
     cluster_wait_ms(cluster, cluster_between(cluster, 0, MENDING_MS));

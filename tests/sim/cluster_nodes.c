@@ -99,22 +99,28 @@ void cluster_format_node(struct cluster *cluster, int i)
     char identity[SETTING_BYTES];
     int length = snprintf(identity, sizeof identity, "version=1\ncluster.id=simulated\nnode.id=%d\n", i + 1);
     struct fs *fs = sim_disk_fs(sim_node_disk(cluster->hosts[i].node));
-    if (fs_make_directories(fs, "/data0") != ERR_OK || fs_make_directories(fs, "/data1") != ERR_OK ||
-        fs_write_file(fs, "/data0/meta.properties", identity, (size_t)length) != ERR_OK ||
-        fs_write_file(fs, "/data1/meta.properties", identity, (size_t)length) != ERR_OK)
-        cluster_broke(cluster, "no disk");
+    for (int dir = 0; dir < cluster->dirs; dir++) {
+        char directory[SETTING_BYTES], path[FS_PATH_MAX];
+        snprintf(directory, sizeof directory, "/data%d", dir);
+        snprintf(path, sizeof path, "%s/meta.properties", directory);
+        if (fs_make_directories(fs, directory) != ERR_OK || fs_write_file(fs, path, identity, (size_t)length) != ERR_OK)
+            cluster_broke(cluster, "no disk");
+    }
 }
 
 void cluster_open_node(struct cluster *cluster, int i)
 {
+    const struct shape *shape = &cluster->shape;
     struct settings settings = {.count = 0};
-    struct sim_node_options options = {.memory_bytes = (size_t)512 << 20};
+    struct sim_node_options options = {.memory_bytes = shape->is_large ? shape->memory_bytes : (size_t)512 << 20};
+    char log_dirs[SHAPE_SETTING_BYTES];
+    shape_log_dirs_setting(cluster->dirs, log_dirs);
     set(&settings, "node.id=%d", i + 1);
     set_listeners(cluster, &settings, i);
     set_paces(cluster, &settings);
     if (cluster->tiered != NULL)
         set_tiering(cluster, &settings);
-    set(&settings, cluster->has_dirs ? "log.dirs=/data0,/data1" : "log.dirs=/data0");
+    set(&settings, "%s", log_dirs);
     set(&settings, "log.message.timestamp.after.max.ms=%" PRId64, INT64_MAX); /* clocks jump */
     set(&settings, "offsets.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
     set(&settings, "transaction.state.log.num.partitions=%d", COORDINATOR_PARTITIONS);
@@ -126,17 +132,19 @@ void cluster_open_node(struct cluster *cluster, int i)
         set(&settings, "share.coordinator.state.topic.prune.interval.ms=1500");
         set(&settings, "share.coordinator.cold.partition.snapshot.interval.ms=4000");
     }
-    set(&settings, "ringmain.journal.bytes=%d", cluster_between(cluster, 0, 1) << 20);
+    set(&settings, "ringmain.journal.bytes=%d",
+        cluster_between(cluster, 0, 1) * (shape->is_large ? SHAPE_JOURNAL_BYTES : 1 << 20));
     set(&settings, "replica.lag.time.max.ms=%d",
         cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));
     set(&settings, "replica.fetch.backoff.ms=%d", cluster_between(cluster, 10, 1000));
     set(&settings, "leader.replication.throttled.rate=%d", cluster_between(cluster, 2, 20) * 500000);
     set(&settings, "follower.replication.throttled.rate=%d", cluster_between(cluster, 2, 20) * 500000);
-    if (cluster->has_dirs && cluster_one_in(cluster, 2)) /* copies that live long enough to see their log cut */
+    if (cluster->dirs > 1 && cluster_one_in(cluster, 2)) /* copies that live long enough to see their log cut */
         set(&settings, "replica.alter.log.dirs.io.max.bytes.per.second=%d", cluster_between(cluster, 1, 50) * 1000);
     if (cluster_one_in(cluster, 2))
         set(&settings, "replica.fetch.max.bytes=%d", cluster_between(cluster, 1, 5000));
     host_open(&cluster->hosts[i], cluster->sim, &options, settings.pointers, settings.count);
+    cluster->hosts[i].kernel_dirty_bytes = shape->kernel_dirty_bytes;
     cluster_format_node(cluster, i);
 }
 
@@ -164,9 +172,11 @@ void cluster_stop_node(struct cluster *cluster, int i)
 
 static void start_node(struct cluster *cluster, int i)
 {
-    cluster_say(cluster, "node %d starts", i + 1);
+    int shards =
+        cluster->shape.is_large ? shape_next_shards(&cluster->shape) : cluster_between(cluster, 1, cluster->shards);
+    cluster_say(cluster, "node %d starts with %d data shards and %d log directories", i + 1, shards, cluster->dirs);
     cluster->inside.nodes[i] = (struct inside_node){.committed = -1, .image_offset = -1};
-    if (host_start(&cluster->hosts[i], cluster_between(cluster, 1, cluster->shards)))
+    if (host_start(&cluster->hosts[i], shards))
         return;
     if (i != cluster->sick)
         cluster_broke(cluster, "node %d does not start: %s", i + 1, cluster->hosts[i].why);

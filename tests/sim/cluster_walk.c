@@ -65,7 +65,8 @@ void cluster_walk_open(struct cluster *cluster, const struct cluster_plan *plan)
     cluster->cuts = true;
     cluster->sick = cluster->rotting = -1;
     cluster->may_lose = cluster->has_txns = cluster->has_share = cluster->has_members = false;
-    cluster->clocks = cluster->snapshots = cluster->compacts = cluster->has_dirs = false;
+    cluster->clocks = cluster->snapshots = cluster->compacts = false;
+    cluster->dirs = 1;
 }
 
 void cluster_walk_close(struct cluster *cluster)

@@ -33,6 +33,7 @@
 #include "tests/sim/cluster_share.h"
 #include "tests/sim/cluster_txns.h"
 #include "tests/sim/host.h"
+#include "tests/sim/shape.h"
 
 #define MS    ((int64_t)1000000) /* in nanoseconds */
 #define TOPIC "t"
@@ -198,9 +199,10 @@ struct cluster {
     struct host hosts[NODES_MAX];
     int64_t down_until_ns[NODES_MAX]; /* of a node that is off */
     int count, shards;
-    int voters;  /* the first nodes are controllers as well */
-    int sick;    /* the node whose disk fails now and then; -1: none */
-    int rotting; /* the one whose metadata log has a flipped bit after a crash; -1: none */
+    struct shape shape; /* of every node */
+    int voters;         /* the first nodes are controllers as well */
+    int sick;           /* the node whose disk fails now and then; -1: none */
+    int rotting;        /* the one whose metadata log has a flipped bit after a crash; -1: none */
     struct sim_node *client_node;
     struct asker own; /* for cluster_ask */
     struct watcher watcher;
@@ -227,7 +229,7 @@ struct cluster {
     int64_t next_tick_ns, next_trouble_ns, right_by_ns;
     int trouble_every_ms;
     bool cuts, blocks, stalls, stops, clocks, moves, deletes, snapshots, compacts, makes_topics, replaces_disk;
-    bool has_dirs; /* every node has two log directories, between which replicas move */
+    int dirs; /* log directories of every node; replicas move between them */
     struct cluster_network {
         bool has_names;
         int floating[NODES_MAX]; /* the node has the address 10.0.1.N */

@@ -63,8 +63,12 @@ bool host_start(struct host *host, int data_shards)
     int count = sim_node_shards(host->node);
     for (int i = 0; i < count; i++)
         ios[i] = sim_node_io(host->node, i);
-    struct broker_options options = {
-        .ios = ios, .count = count, .settings = &host->settings, .config = host->config, .events = &host->events};
+    struct broker_options options = {.ios = ios,
+                                     .count = count,
+                                     .settings = &host->settings,
+                                     .config = host->config,
+                                     .dirty_room = host->kernel_dirty_bytes,
+                                     .events = &host->events};
     host->state = HOST_STARTING;
     if (broker_boot(&options, &host->broker, host->why) != ERR_OK) {
         host_crash(host, SIM_KILL);

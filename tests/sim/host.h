@@ -20,6 +20,7 @@ struct host {
     struct arena arena;
     struct config_settings settings;
     const struct broker_config *config;
+    int64_t kernel_dirty_bytes; /* 0: the broker does not know the limit */
     char why[512];
 };
 

@@ -101,6 +101,8 @@ static void crash_after_fault(struct world *world)
 void world_start_host(struct world *world)
 {
     int shards = prng_chance(world->prng, 300000) ? world_between(world, 1, 4) : world->limits.shards;
+    if (world->shape.is_large)
+        shards = shape_next_shards(&world->shape);
     world_say(world, "start with %d data shards", shards);
     world->started_on_full_disk = world->shortage == SHORTAGE_SPACE || world->shortage == SHORTAGE_INODES;
     if (host_start(&world->host, shards))
@@ -133,10 +135,11 @@ static void check_bounds(struct world *world)
         segments = world->segments_before;
     if (segments < world->segments_now)
         segments = world->segments_now;
-    if (world->has_dirs) /* and of their copies */
+    if (world->dirs > 1) /* and of their copies */
         segments *= 2;
     int files = sim_node_open_files(host->node), sockets = sim_node_open_sockets(host->node);
-    if (files > FILES_BESIDE + segments)
+    int journals = world->shape.is_large ? host->broker->data_shards * world->dirs : 0;
+    if (files > FILES_BESIDE + journals + segments)
         world_fail(world, "K8: %d open files for %d segments", files, segments);
     if (sockets > 40 * CLIENTS_MAX)
         world_fail(world, "K8: %d sockets for %d clients", sockets, CLIENTS_MAX);

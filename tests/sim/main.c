@@ -1,6 +1,7 @@
 /* sim [--seeds N] [--first SEED]: that many seeds of the whole-broker simulation, over all cores.
  * sim --seed SEED: one of them, with what it did.
  * --cluster with either: several brokers, cluster.h. --tiered too: their topic uses tiered storage.
+ * --large with any of these: every seed has a large machine, shape.h.
  * sim --walk cuts|io|allocations|quorum|tiering [--workers N] [--compacts] [--moves] [--every N] [--first SEED]:
  * walk.c; every N-th step of it, or --step N --variant N. docs/simulation.md says how to read a failure. */
 #include "tests/sim/cluster.h"
@@ -41,7 +42,7 @@ static struct cluster_plan plan_of(uint64_t number)
 static uint64_t run_seed(uint64_t seed, bool verbose, char *report, size_t report_size)
 {
     if (!is_cluster)
-        return scenario_run(seed, verbose, report, report_size);
+        return scenario_run(seed, plan.is_large, verbose, report, report_size);
     struct cluster_plan chosen = plan_of(seed);
     struct cluster_result result;
     chosen.verbose = verbose;
@@ -57,8 +58,8 @@ static void print_failure(uint64_t seed, const char *program)
         printf("FAIL step %" PRIu64 "; again: %s --walk tiering --first %" PRIu64 " --step %" PRIu64 " --variant %d\n",
                failed.cut_step, program, failed.seed, failed.cut_step, failed.cuts_all);
     else
-        printf("FAIL seed %" PRIu64 "; again: %s%s%s --seed %" PRIu64 "\n", seed, program,
-               is_cluster ? " --cluster" : "", plan.is_tiered ? " --tiered" : "", seed);
+        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s --seed %" PRIu64 "\n", seed, program,
+               is_cluster ? " --cluster" : "", plan.is_tiered ? " --tiered" : "", plan.is_large ? " --large" : "", seed);
 }
 
 static void run_one(uint64_t seed)
@@ -174,6 +175,7 @@ int main(int argc, char **argv)
         }
     is_cluster = is_given(argc, argv, "--cluster");
     plan.is_tiered = is_given(argc, argv, "--tiered");
+    plan.is_large = is_given(argc, argv, "--large");
     if (seed == 0)
         return run_many(first, number_of(argc, argv, "--seeds", 100), argv[0]);
     char report[REPORT_SIZE];

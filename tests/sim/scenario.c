@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SETTINGS_DRAWN = 18 };
+enum { SETTINGS_DRAWN = 18, LARGE_EVERY = 41 };
 
 /* ---- draws
  * -------------------------------------------------------------------------------------------------------------- */
@@ -125,6 +125,23 @@ static void draw_disk(struct world *world)
     faults->name_ppm = (uint32_t)world_between(world, 0, 2000);
 }
 
+static void draw_shape(struct world *world, bool is_large)
+{
+    world->shape = shape_draw(world->seed, is_large ? 1 : LARGE_EVERY);
+    if (world->shape.is_large)
+        world->limits.shards = world->shape.shards;
+}
+
+/* The model does not know offline directories, so a seed with disk faults or bit flips has only one. */
+static int draw_dirs(struct world *world)
+{
+    if (world->limits.rots || world->limits.disk_faults)
+        return 1;
+    if (world->shape.is_large)
+        return world->shape.dirs;
+    return world_half(world) ? 2 : 1;
+}
+
 static void open_host(struct world *world)
 {
     struct sim_node_options node = {
@@ -133,8 +150,10 @@ static void open_host(struct world *world)
         .stall_ppm = world_half(world) ? (uint32_t)world_between(world, 0, 2000) : 0,
         .stall_max_ns = world_between(world, 1, 100) * MS,
     };
-    char drawn[SETTINGS_DRAWN][80];
-    const char *settings[SETTINGS_DRAWN + 2] = {"log.dirs=/data0", "group.min.session.timeout.ms=100"};
+    if (world->shape.is_large)
+        node.memory_bytes = world->shape.memory_bytes;
+    char drawn[SETTINGS_DRAWN][80], log_dirs[SHAPE_SETTING_BYTES];
+    const char *settings[SETTINGS_DRAWN + 2] = {log_dirs, "group.min.session.timeout.ms=100"};
     int count = 0;
     snprintf(drawn[count++], 80, "log.retention.check.interval.ms=%d", world_between(world, 20, 2000));
     snprintf(drawn[count++], 80, "log.flush.offset.checkpoint.interval.ms=%d", world_between(world, 20, 5000));
@@ -153,10 +172,14 @@ static void open_host(struct world *world)
     if (prng_chance(world->prng, 300000))
         snprintf(drawn[count++], 80, "log.cleaner.io.max.bytes.per.second=%d", world_between(world, 20000, 2000000));
     bool journal = prng_chance(world->prng, 700000); /* with room for hardly anything, or for all */
-    snprintf(drawn[count++], 80, "ringmain.journal.bytes=%d", journal ? 32768 << world_between(world, 1, 7) : 0);
-    world->has_dirs = !world->limits.rots && !world->limits.disk_faults && world_half(world);
-    if (world->has_dirs) {
-        settings[0] = "log.dirs=/data0,/data1";
+    int journal_bytes = SHAPE_JOURNAL_BYTES;
+    if (journal && !world->shape.is_large)
+        journal_bytes = 32768 << world_between(world, 1, 7);
+    snprintf(drawn[count++], 80, "ringmain.journal.bytes=%d", journal ? journal_bytes : 0);
+    world->dirs = draw_dirs(world);
+    shape_log_dirs_setting(world->dirs, log_dirs);
+    world_say(world, "%s, %zu MiB of memory", log_dirs, node.memory_bytes >> 20);
+    if (world->dirs > 1) {
         world->limits.admin_busy = true;
         if (world_half(world))
             snprintf(drawn[count++], 80, "replica.alter.log.dirs.io.max.bytes.per.second=%d",
@@ -166,6 +189,7 @@ static void open_host(struct world *world)
     for (int i = 0; i < count; i++)
         settings[i + 2] = drawn[i];
     host_open(&world->host, world->sim, &node, settings, count + 2);
+    world->host.kernel_dirty_bytes = world->shape.kernel_dirty_bytes;
 }
 
 static void crash(struct world *world)
@@ -244,7 +268,7 @@ static void make_trouble(struct world *world)
         sim_node_jump_clock(world->host.node, world_between(world, -5000, 5000));
 }
 
-uint64_t scenario_run(uint64_t seed, bool verbose, char *report, size_t report_size)
+uint64_t scenario_run(uint64_t seed, bool is_large, bool verbose, char *report, size_t report_size)
 {
     struct world *world = calloc(1, sizeof *world);
     world->seed = seed;
@@ -253,6 +277,7 @@ uint64_t scenario_run(uint64_t seed, bool verbose, char *report, size_t report_s
         &(struct sim_options){.seed = seed, .print = verbose ? cluster_print_line : NULL});
     world->prng = sim_prng(world->sim);
     draw_limits(world);
+    draw_shape(world, is_large);
     draw_topics(world);
     draw_group(world);
     open_host(world);

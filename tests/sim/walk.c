@@ -153,7 +153,7 @@ static void open_world(struct walk *walk, const struct walk_options *options)
     };
     struct world *world = &walk->world;
     world->seed = options->seed;
-    world->has_dirs = options->moves;
+    world->dirs = options->moves ? 2 : 1;
     world->sim = sim_open(
         &(struct sim_options){.seed = options->seed, .print = options->step > 0 ? cluster_print_line : NULL});
     world->prng = sim_prng(world->sim);

@@ -9,6 +9,7 @@
 
 #include "tests/sim/host.h"
 #include "tests/sim/link.h"
+#include "tests/sim/shape.h"
 
 #define MS ((int64_t)1000000) /* in nanoseconds */
 
@@ -101,6 +102,7 @@ struct world {
     struct prng *prng;
     struct host host;
     struct limits limits;
+    struct shape shape;
     struct rot rot;
     struct topic topics[TOPICS_MAX + 1];
     int topic_count; /* with the output of the group */
@@ -120,7 +122,7 @@ struct world {
     int64_t shortage_until_ns;
     bool started_on_full_disk;
     bool topics_made;
-    bool has_dirs; /* two log directories, between which partitions are moved */
+    int dirs;      /* log directories; partitions are moved between them */
     bool has_zstd; /* somewhere: old versions cannot carry it */
     bool silent;   /* workers have left without a word */
     bool quiet;    /* producers finish what they have and begin nothing new */
@@ -236,7 +238,7 @@ bool fingerprint_is_whole(const struct host *host); /* all logs are there, the c
 void world_rot(struct world *world);
 
 /* scenario.c */
-uint64_t scenario_run(uint64_t seed, bool verbose, char *report, size_t report_size);
+uint64_t scenario_run(uint64_t seed, bool is_large, bool verbose, char *report, size_t report_size);
 
 /* walk.c. Non-zero: something did not come right. */
 struct walk_options {
