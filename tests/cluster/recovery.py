@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 from tests.harness import programs
-from tests.harness.nodes import LATE_FENCING, Cluster, Node, Plan, wait_for
+from tests.harness.nodes import LATE_FENCING, MANY_SHARDS, Cluster, Node, Plan, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.topics import produce, records
 
@@ -85,7 +85,7 @@ def the_log_of_the_previous_release_is_compared(cluster: Cluster) -> list[str]:
     return restore_the_last_leader(cluster)
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc")
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=MANY_SHARDS)
 def two_of_three_lead_after_a_power_failure(cluster: Cluster) -> list[str]:
     create(cluster, 3, 1, 2)
     write(cluster, 1, 100)
@@ -131,7 +131,7 @@ def an_unclean_election_takes_the_longest_log_and_the_rest_is_set_aside(cluster:
     return problems + [f"the controller does not log: {event}" for event in events if event not in cluster.node(1).log()]
 
 
-@scenario(Tier.CI, nodes="Rbc")
+@scenario(Tier.CI, nodes="Rbc", settings=MANY_SHARDS)
 def internal_topics_grow_when_brokers_join(cluster: Cluster) -> list[str]:
     cluster.create("t", replicas=1)
     if not produce(cluster, "t", "x\n", "--transactional-id", "a") or cluster.run("consume", "t", "--group", "g", "--exit").returncode:

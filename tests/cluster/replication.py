@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from tests.harness.load import Load
-from tests.harness.nodes import LATE_FENCING, Cluster, Plan, wait_for
+from tests.harness.nodes import LATE_FENCING, MANY_SHARDS, Cluster, Plan, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
 from tests.harness.topics import compare, produce, records, try_create
 
@@ -297,7 +297,7 @@ def leader_paused_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "paused")
 
 
-@scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], settings=MANY_SHARDS)
 def rolling_restart_under_load(cluster: Cluster) -> list[str]:
     """In good order each node leads its partitions elsewhere before it goes."""
     cluster.create("rolling", "--config", "min.insync.replicas=2", partitions=20)

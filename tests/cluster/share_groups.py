@@ -23,7 +23,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tests.cluster.migration import compile_java
 from tests.harness import topics
-from tests.harness.nodes import JAVA, TOP, Cluster, Node
+from tests.harness.nodes import JAVA, MANY_SHARDS, TOP, Cluster, Node
 from tests.harness.programs import python_with
 from tests.harness.scenario import Need, Tier, scenario
 
@@ -133,7 +133,7 @@ def consume(cluster: Cluster, name: str, count: int) -> list[int]:
     return [int(line) for line in done.stdout.split()]
 
 
-@scenario(Tier.CI, settings=SETTINGS)
+@scenario(Tier.CI, settings=SETTINGS | MANY_SHARDS)
 def a_share_group_goes_on_without_the_node_that_held_its_state(cluster: Cluster) -> list[str]:
     make_queue(cluster, "jobs", partitions=3)
     for partition in range(3):

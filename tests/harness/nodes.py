@@ -33,6 +33,8 @@ START_SECONDS = 180
 QUERY_SECONDS = 3
 # A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it about three seconds.
 LATE_FENCING = {"ringmain.session.timeout.ms": "9000"}
+# The shards of a server with 64 CPUs. Small journals preallocate less, and so many threads on a few CPUs may stall.
+MANY_SHARDS = {"ringmain.shards": "52", "ringmain.journal.bytes": "262144", "ringmain.pin.threads": "false", **LATE_FENCING}
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
 
 

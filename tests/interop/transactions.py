@@ -159,7 +159,8 @@ def with_command(broker):
     check("ringmain txn find-hanging: none", said.returncode == 0, said.stdout + said.stderr)
 
 def undisturbed():
-    broker = Broker(ringmain, "group.initial.rebalance.delay.ms=0")
+    """With the shards of a server with 64 CPUs. Small journals preallocate less."""
+    broker = Broker(ringmain, "group.initial.rebalance.delay.ms=0", "ringmain.shards=52", "ringmain.journal.bytes=262144")
     in_parallel([(with_command, broker)] + [(with_client, broker, client) for client in clients])
     if "java" in clients:
         in_parallel([(with_tools, broker)])
