@@ -33,9 +33,12 @@ static bool remote_download_needs_second_buffer(const struct remote_item *item)
     return item->kind == REMOTE_RANGE && !manifest_is_plain(remote_download_manifest(item));
 }
 
+/* An index is smaller than its segment. A producer snapshot has no such bound. */
 static bool remote_download_is_too_large(const struct remote_item *item)
 {
-    return item->kind < MANIFEST_INDEX_COUNT && item->span.stored.length > INDEX_MAX_BYTES;
+    int64_t bytes = item->span.stored.length;
+    return item->kind < MANIFEST_INDEX_COUNT && item->kind != MANIFEST_PRODUCER_SNAPSHOT && bytes > INDEX_MAX_BYTES &&
+           bytes > item->segment->extent.size_bytes;
 }
 
 bool remote_download_may_start_early(const struct remote_segment *segment, int kind)
@@ -168,7 +171,7 @@ void remote_download_start(struct remote_item *item)
     }
     enum err err = remote_download_is_too_large(item) ? ERR_CORRUPT : remote_download_send(item);
     if (err != ERR_OK) {
-        remote_download_fail(item, err, err == ERR_CORRUPT ? "the index is larger than 64 MiB" : err_text(err));
+        remote_download_fail(item, err, err == ERR_CORRUPT ? "the index is larger than its segment" : err_text(err));
         return;
     }
     remote_download_count(item, METRIC_REMOTE_FETCH_REQUESTS);
