@@ -59,7 +59,7 @@ struct index_file index_file_of(const char *directory, const struct segment *seg
 
 /* ---- appending ---- */
 
-static enum err index_append_at(struct fs *fs, const char *path, int64_t pos, struct slice entries)
+static enum err index_append_at(struct fs *fs, const char *path, int64_t pos, struct slice entries, bool flushes)
 {
     io_file file;
     struct fs_info info;
@@ -76,6 +76,8 @@ static enum err index_append_at(struct fs *fs, const char *path, int64_t pos, st
     }
     if (err == ERR_OK && entries.length > 0)
         err = fs_write(fs, file, entries.data, entries.length, pos);
+    if (err == ERR_OK && flushes)
+        err = fs_sync(fs, file);
     fs_close(fs, file);
     return err;
 }
@@ -86,10 +88,10 @@ enum err index_file_append(struct fs *fs, const char *directory, const struct se
     char path[SEGMENT_PATH_MAX];
     if (!segment_path(directory, image->base_offset, ".timeindex", path))
         return ERR_INVALID;
-    enum err err =
-        index_append_at(fs, path, image->time_pos, slice_of(image->bytes + image->index_bytes, image->time_bytes));
+    struct slice times = slice_of(image->bytes + image->index_bytes, image->time_bytes);
+    enum err err = index_append_at(fs, path, image->time_pos, times, image->flushed_timestamp != 0);
     if (err == ERR_OK && segment_path(directory, image->base_offset, ".index", path))
-        err = index_append_at(fs, path, image->index_pos, slice_of(image->bytes, image->index_bytes));
+        err = index_append_at(fs, path, image->index_pos, slice_of(image->bytes, image->index_bytes), false);
     return err;
 }
 

@@ -1,6 +1,6 @@
 /* core/log/index_file.h -- inside of core/log: appending to, checking and searching .index and .timeindex.
  *
- * Invariants: the files only grow by appends, which are not flushed. Entries that are no longer true are truncated,
+ * Invariants: the files only grow by appends, mostly unflushed. Entries that are no longer true are truncated,
  * durably, before others take their place. So a crash leaves true entries, followed by a torn append at worst.
  * Core: any thread that owns the segment or a copy of it. Calls block unless they say otherwise, and leave no file
  * open. Errors: ERR_CORRUPT if a file is missing, shorter than what was saved, or out of order; else the device's.

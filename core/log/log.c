@@ -54,7 +54,7 @@ void log_retire(struct log *log)
 
 bool log_writes_by_name(const struct log *log)
 {
-    return log->flush.running || log->index_jobs > 0 || log->cut != NULL;
+    return log->flush.running || log->index_jobs > 0 || log->index_loads > 0 || log->cut != NULL;
 }
 
 bool log_is_flushing(const struct log *log)

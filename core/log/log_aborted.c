@@ -7,7 +7,8 @@
 
 #include <stdio.h>
 
-enum { FILE_MAX = 256 << 20, VERSION = 0, NAME_LENGTH = 29 };
+enum { FILE_MAX = 1 << 30 }; /* a segment has at most 2 GiB, and an entry is less than half as large as its marker */
+enum { VERSION = 0, NAME_LENGTH = 29 };
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
 

@@ -162,13 +162,12 @@ bool log_epochs_path(const struct log *log, const char *suffix, char path[FS_PAT
  * the epochs of the batches behind the recovery point are added anyway. */
 enum err log_read_epochs(struct log *log, struct fs *fs)
 {
-    enum { EPOCHS_FILE_MAX = 4 << 20 };
     char path[FS_PATH_MAX];
     void *data;
     size_t length;
     if (!log_epochs_path(log, "", path))
         return ERR_INVALID;
-    enum err err = fs_read_file(fs, log->mem, path, EPOCHS_FILE_MAX, &data, &length);
+    enum err err = fs_read_file(fs, log->mem, path, SIZE_MAX, &data, &length);
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     struct checkpoint_reader reader;

@@ -182,6 +182,9 @@ static void load_done(struct io_job *job)
     list_splice(&waiters, &load->waiters);
     log_ref_release(&segment->ref);
     MEM_DELETE(log->mem, load);
+    log->index_loads--;
+    if (log->retired && log->listener != NULL)
+        log->listener->moved(log->listener);
     for (struct list *link; (link = list_pop_front(&waiters)) != NULL;) {
         struct log_index_waiter *waiter = CONTAINER_OF(link, struct log_index_waiter, link);
         waiter->ready(waiter, err);
@@ -193,7 +196,8 @@ enum err log_want_index(struct log *log, struct segment *segment, struct log_ind
     ASSERT(!segment->index_loaded);
     struct log_index_load *load = segment->index_load;
     if (load == NULL) {
-        enum err err = log_segment_file(log, segment);
+        /* A load may write the files, and a new topic may have the name of a retired log by then. */
+        enum err err = log->retired ? ERR_NOT_FOUND : log_segment_file(log, segment);
         if (err != ERR_OK)
             return err;
         load = MEM_NEW(log->mem, struct log_index_load);
@@ -205,6 +209,7 @@ enum err log_want_index(struct log *log, struct segment *segment, struct log_ind
         list_init(&load->waiters);
         log_hold(segment); /* and so it counts as busy */
         segment->index_load = load;
+        log->index_loads++;
         load_start(load);
     }
     if (waiter != NULL)

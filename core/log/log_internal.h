@@ -78,7 +78,7 @@ struct log {
     const struct topic_config *config;
     struct list segments; /* by base offset; the last one grows */
     struct list removed;  /* out of the log, files still there */
-    int32_t segment_count, index_jobs;
+    int32_t segment_count, index_jobs, index_loads;
     int64_t start_offset, local_start_offset, end_offset, durable_offset;
     int64_t expendable_offset; /* segments that end at or below it are in remote storage and may be deleted */
     int64_t saved_start_offset, saving_start_offset; /* in the checkpoint file; in the one that is being written */

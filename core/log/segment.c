@@ -34,6 +34,7 @@ void segment_drop_index(struct mem *mem, struct segment *segment)
     segment->times = NULL;
     segment->index_count = segment->index_capacity = segment->time_count = segment->time_capacity = 0;
     segment->index_first = segment->index_saved = segment->time_first = segment->time_saved = 0;
+    segment->hidden_timestamp = segment->flushed_timestamp = 0;
 }
 
 void segment_free(struct mem *mem, struct segment *segment)
@@ -80,6 +81,14 @@ int32_t segment_index_interval(const struct segment *segment, int32_t interval_b
     return segment_unsaved_entries(segment) >= UNSAVED_MAX && interval_bytes < WIDE_BYTES ? WIDE_BYTES : interval_bytes;
 }
 
+/* A load notices that a power cut has shortened .timeindex because the last indexed batch is newer than the last time
+ * entry. An older batch would hide that. Small differences are common between producers, and are not worth a flush. */
+static bool segment_hides_timestamp(const struct segment *segment, const struct batch_header *header)
+{
+    enum { TOLERATED_MS = 60000 };
+    return header->record_count == 0 || header->max_timestamp < segment->max_timestamp - TOLERATED_MS;
+}
+
 bool segment_note(struct mem *mem, struct segment *segment, const struct batch_header *header, int64_t base_offset,
                   int64_t pos, int32_t interval_bytes)
 {
@@ -103,6 +112,8 @@ bool segment_note(struct mem *mem, struct segment *segment, const struct batch_h
         !segment_end_time_index(mem, segment))
         return false;
     ASSERT_SLOW(segment->index_count == 0 || segment->index[segment->index_count - 1].pos < (uint64_t)pos);
+    if (segment_hides_timestamp(segment, header))
+        segment->hidden_timestamp = segment->max_timestamp;
     segment->index_dirty = true;
     segment->index[segment->index_count++] =
         (struct index_entry){(uint32_t)(last_offset - segment->base_offset), (uint32_t)pos};
@@ -134,6 +145,8 @@ bool segment_copy_index(struct mem *mem, struct segment *segment, const struct s
     segment->index_dirty = from->index_dirty;
     segment->index_is_stale = from->index_is_stale;
     segment->unindexed_bytes = from->unindexed_bytes;
+    segment->hidden_timestamp = from->hidden_timestamp;
+    segment->flushed_timestamp = from->flushed_timestamp;
     segment->max_timestamp = from->max_timestamp;
     segment->max_timestamp_offset = from->max_timestamp_offset;
     return true;
@@ -177,6 +190,8 @@ enum err segment_make_image(struct mem *mem, const struct segment *segment, stru
                                     .size = size_max(index_bytes + time_bytes, 1),
                                     .index_bytes = index_bytes,
                                     .time_bytes = time_bytes};
+    if (segment->hidden_timestamp > segment->flushed_timestamp)
+        image->flushed_timestamp = segment->hidden_timestamp;
     uint8_t *bytes = image->bytes = mem_alloc(mem, image->size);
     if (bytes == NULL)
         return ERR_NO_MEMORY;
@@ -221,6 +236,8 @@ void segment_image_saved(struct mem *mem, struct segment *segment, const struct 
     segment->index_saved += saved;
     segment->time_saved += (int32_t)(image->time_bytes / TIME_ENTRY_BYTES);
     segment->index_is_stale = false;
+    if (image->flushed_timestamp != 0)
+        segment->flushed_timestamp = image->flushed_timestamp;
     int32_t dropped = segment->index_saved - segment->index_first - INDEX_KEPT_ENTRIES;
     dropped = segment_drop_front(segment->index, segment->index_count, dropped, sizeof(*segment->index));
     segment->index_first += dropped;

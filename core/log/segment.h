@@ -46,6 +46,8 @@ struct segment {
     int64_t settled_pos;          /* the device has been told of what lies below */
     int64_t allocated_pos;        /* blocks were asked for below; 0: never */
     int64_t unindexed_bytes;
+    int64_t hidden_timestamp;  /* max_timestamp when a much older batch last got an offset entry; 0: never */
+    int64_t flushed_timestamp; /* .timeindex is durable up to it */
     struct index_entry *index;
     struct time_entry *times;
     int32_t index_count, index_capacity, time_count, time_capacity;
@@ -121,6 +123,7 @@ int64_t segment_floor(const struct segment *segment, int64_t offset);
 struct segment_image { /* the unsaved entries of both indexes as bytes */
     int64_t base_offset;
     int64_t index_pos, time_pos; /* where they belong in the files */
+    int64_t flushed_timestamp;   /* not 0: .timeindex is flushed before .index is written */
     uint8_t *bytes;
     size_t size, index_bytes, time_bytes; /* the time index follows the offset index */
 };

@@ -219,6 +219,79 @@ static void unsaved_entries_are_bounded_while_no_job_completes(void **state)
     close_log(log);
 }
 
+static int moved_count;
+static void count_moved(struct log_listener *listener)
+{
+    moved_count++;
+}
+
+/* Otherwise a rebuild could overwrite the index of a new topic that has the same name. */
+static void a_retired_log_keeps_its_name_until_its_index_is_loaded(void **state)
+{
+    struct log_listener listener = {.moved = count_moved};
+    struct log *log = open_log(true, 0, NULL);
+    struct segment *first = log_active(log);
+    append(log, PER_BATCH, 1, time_of(0));
+    assert_int_equal(log_roll(log), ERR_OK);
+    flush(log);
+    wait_for_jobs(log);
+    log_listen(log, &listener);
+    log_discard_index(log, first);
+    assert_int_equal(log_want_index(log, first, NULL), ERR_OK);
+    log_retire(log);
+    assert_true(log_writes_by_name(log));
+    wait_for_jobs(log);
+    assert_false(log_writes_by_name(log));
+    assert_int_equal(moved_count, 1);
+    log_unload_index(log, first);
+    assert_int_equal(log_want_index(log, first, NULL), ERR_NOT_FOUND);
+    close_log(log);
+}
+
+static bool append_needs_flush(struct log *log, int64_t timestamp)
+{
+    struct segment_image image;
+    append(log, 1, 1, timestamp);
+    assert_int_equal(segment_make_image(io_mem(io), log_active(log), &image), ERR_OK);
+    mem_free(io_mem(io), image.bytes, image.size);
+    log_checkpoint_index(log);
+    wait_for_jobs(log);
+    return image.flushed_timestamp != 0;
+}
+
+static void the_time_index_is_flushed_before_a_much_older_batch_is_indexed(void **state)
+{
+    enum { HOUR_MS = 3600000 };
+    config.index_interval_bytes = 0;
+    struct log *log = open_log(true, 0, NULL);
+    assert_false(append_needs_flush(log, HOUR_MS));
+    assert_false(append_needs_flush(log, 2 * HOUR_MS));
+    assert_false(append_needs_flush(log, 2 * HOUR_MS - 1000));
+    assert_true(append_needs_flush(log, HOUR_MS));
+    assert_false(append_needs_flush(log, HOUR_MS)); /* it has not grown */
+    assert_false(append_needs_flush(log, 3 * HOUR_MS));
+    assert_true(append_needs_flush(log, HOUR_MS));
+    close_log(log);
+}
+
+static void a_leader_epoch_file_of_any_size_is_read(void **state)
+{
+    enum { EPOCHS = 320000 };
+    char path[FS_PATH_MAX];
+    struct log *log = open_log(true, 0, NULL);
+    assert_true(log_epochs_path(log, "", path));
+    FILE *file = fopen(path, "w");
+    assert_non_null(file);
+    fprintf(file, "0\n%d\n", EPOCHS);
+    for (int i = 0; i < EPOCHS; i++)
+        fprintf(file, "%d %d\n", i, 1000000 + i);
+    assert_true(ftell(file) > 4 << 20);
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(log_read_epochs(log, io_fs(io)), ERR_OK);
+    assert_int_equal(log->epoch_count, EPOCHS);
+    close_log(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +301,9 @@ int main(void)
         ON_DISK(files_that_a_power_cut_has_left_incomplete_are_repaired),
         ON_DISK(files_that_are_removed_from_an_open_log_are_rebuilt),
         ON_DISK(unsaved_entries_are_bounded_while_no_job_completes),
+        ON_DISK(a_retired_log_keeps_its_name_until_its_index_is_loaded),
+        ON_DISK(the_time_index_is_flushed_before_a_much_older_batch_is_indexed),
+        ON_DISK(a_leader_epoch_file_of_any_size_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
