@@ -129,6 +129,13 @@ static bool is_possible(const struct log_read *read, const struct batch_header *
            (int64_t)header->size <= segment->size - pos;
 }
 
+/* The index has no checksum. A search never begins after its offset, unless it has passed damage. */
+static bool is_beyond_target(const struct log_read *read, const struct batch_header *header)
+{
+    return header->base_offset > read->offset && read->_stage == STAGE_BEGIN && read->_scan_pos > 0 &&
+           read->_passed_offset == 0 && read->_log->damage_count == 0;
+}
+
 /* Goes through the headers in a buffer that begins at _scan_pos. True: the read is answered. */
 static bool scan_buffer(struct log_read *read, const uint8_t *bytes, size_t length)
 {
@@ -142,7 +149,7 @@ static bool scan_buffer(struct log_read *read, const uint8_t *bytes, size_t leng
     const struct log_damage *damage = log_damage_behind(read->_log, read->_segment, read->_scan_pos);
     int64_t limit = damage == NULL ? read->_segment->size : damage->pos;
     while (read->_scan_pos + (int64_t)at < limit && batch_read_stored(bytes + at, length - at, &header) == ERR_OK) {
-        if (!is_possible(read, &header, read->_scan_pos + (int64_t)at))
+        if (!is_possible(read, &header, read->_scan_pos + (int64_t)at) || is_beyond_target(read, &header))
             break;
         if (batch_last_offset(&header) >= target_offset(read)) {
             int64_t pos = read->_scan_pos + (int64_t)at;

@@ -219,6 +219,21 @@ static void unsaved_entries_are_bounded_while_no_job_completes(void **state)
     close_log(log);
 }
 
+/* Entry 100 gets the position of entry 101, and so on, which leaves the file in order. */
+static void an_entry_that_points_too_far_hides_no_records(void **state)
+{
+    void *bytes;
+    size_t length;
+    struct log_read read;
+    struct log *log = open_filled();
+    assert_int_equal(fs_read_file(io_fs(io), io_mem(io), path_of(".index"), 1 << 24, &bytes, &length), ERR_OK);
+    for (int i = 100; i < 1000; i++)
+        overwrite(".index", i * INDEX_ENTRY_BYTES + 4, (uint8_t *)bytes + (i + 1) * INDEX_ENTRY_BYTES + 4, 4);
+    mem_free(io_mem(io), bytes, length + 1);
+    assert_int_equal(read_at(log, 300 * PER_BATCH + 1, 1, &read).base_offset, 300 * PER_BATCH);
+    assert_files_are_complete(log, BATCHES);
+}
+
 static int moved_count;
 static void count_moved(struct log_listener *listener)
 {
@@ -301,6 +316,7 @@ int main(void)
         ON_DISK(files_that_a_power_cut_has_left_incomplete_are_repaired),
         ON_DISK(files_that_are_removed_from_an_open_log_are_rebuilt),
         ON_DISK(unsaved_entries_are_bounded_while_no_job_completes),
+        ON_DISK(an_entry_that_points_too_far_hides_no_records),
         ON_DISK(a_retired_log_keeps_its_name_until_its_index_is_loaded),
         ON_DISK(the_time_index_is_flushed_before_a_much_older_batch_is_indexed),
         ON_DISK(a_leader_epoch_file_of_any_size_is_read),
