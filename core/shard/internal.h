@@ -26,8 +26,9 @@ struct shard_data {
     struct log_budget budget;
     struct budget_account dirty_account; /* dirty_limit.c; without a budget if budget.limit_bytes is fixed */
     int64_t dirty_reserve_bytes;
-    struct node_limits *own_limits;      /* NULL: context.limits are the node's */
-    int64_t spared_ns; /* when the logs last closed the descriptors that they can do without */
+    struct node_limits *own_limits; /* NULL: context.limits are the node's */
+    int64_t spared_ns;              /* when the logs last closed the descriptors that they can do without */
+    uint32_t descriptor_shortages;  /* the node's count at that time */
 
     struct map partitions; /* by topic id and index */
     struct list in_order;  /* of partition._in_shard */
@@ -49,9 +50,9 @@ struct shard_data {
     struct {                 /* stalled_dirs.c */
         struct list awaited; /* of partition_task: the running apply waits for them */
         struct io_timer timer;
-        struct list renames; /* of partition_task: deletions whose job has yet to start */
+        struct list renames;             /* of partition_task: deletions whose job has yet to start */
         int rename_counts[LOG_DIRS_MAX]; /* those that run */
-        uint64_t deferred_dirs; /* their checkpoints still name deleted replicas */
+        uint64_t deferred_dirs;          /* their checkpoints still name deleted replicas */
         bool is_probed;
     } stalled;
     struct { /* what the shard contributes to the checkpoint files */
@@ -60,10 +61,10 @@ struct shard_data {
         int32_t capacity;
         struct checkpoint_text manifest; /* at a shutdown: for each open log a length i32 and its description */
         enum err err;                    /* of the last report */
-        uint64_t unwritten_dirs; /* to which that applies */
+        uint64_t unwritten_dirs;         /* to which that applies */
         uint64_t stale_dirs; /* their files may name deleted logs: no log is created there until they are rewritten */
         bool is_running;
-        bool drops_local;     /* some tiered partition waits for a checkpoint to delete local segments */
+        bool drops_local; /* some tiered partition waits for a checkpoint to delete local segments */
         void (*done)(struct shard_data *data);      /* after the running report; NULL: nobody waits */
         void (*next_done)(struct shard_data *data); /* after the one that follows it */
     } report;
@@ -122,8 +123,8 @@ struct partition_task {
     struct partition *partition;
     struct shard_data_apply *apply; /* that waits for it; NULL: none */
     bool is_deferred;               /* one did, until the log directory stalled */
-    bool put_aside; /* what is there is another topic's */
-    bool is_newest; /* another log directory, which is away, may have it, too */
+    bool put_aside;                 /* what is there is another topic's */
+    bool is_newest;                 /* another log directory, which is away, may have it, too */
     int64_t wall_ms;
     uint64_t random[2];
     char *path;
@@ -134,7 +135,7 @@ struct partition_task {
 
 /* lifecycle.c: opening, deleting. */
 void shard_create_partition(struct shard_data *data, struct shard_data_apply *apply, const struct image_topic *topic,
-                 int32_t index);
+                            int32_t index);
 /* Harmless when it is open, offline, or on its way. */
 void shard_open_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition);
 void shard_delete_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition);
@@ -142,7 +143,7 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
 /* Ends it with its log and the log's directory; it is in no map and no list. newest: see partition_task. False: the
  * directory stays. */
 bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition,
-                  const char *newest);
+                             const char *newest);
 void shard_sweep_deleted(struct shard_data *data); /* removes what nobody holds any more */
 void shard_free_partition(struct shard_data *data, struct partition *partition);
 void shard_free_task(struct shard_data *data, struct partition_task *task);
@@ -187,7 +188,7 @@ void move_configured(struct partition *partition);               /* the image ha
 void move_resume(struct partition *partition);                   /* it is open: a start has found an unfinished copy */
 void move_end(struct partition *partition, struct shard_data_apply *apply); /* it is deleted */
 void moves_tick(struct shard_data *data, int64_t now_ms);
-void moves_look(struct shard_data *data);                                   /* whose turn it is */
+void moves_look(struct shard_data *data); /* whose turn it is */
 int32_t moves_count(const struct shard_data *data);
 int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries); /* for the checkpoints */
 void moves_described(struct shard_data *data);
@@ -207,13 +208,13 @@ void shard_describe_partition(struct shard_data *data, const struct partition *p
 /* lifecycle.c: the directory of a deleted partition goes when nobody writes into it any more. */
 void shard_retire_partition(struct partition *partition);
 /* shard_data.c */
-void shard_data_checkpoint(struct shard_data *data); /* soon */
+void shard_data_checkpoint(struct shard_data *data);            /* soon */
 void shard_data_checkpoint_at_leisure(struct shard_data *data); /* the later, the more partitions it has to name */
-void shard_data_checkpoint_later(struct shard_data *data); /* in a moment, with what comes meanwhile */
+void shard_data_checkpoint_later(struct shard_data *data);      /* in a moment, with what comes meanwhile */
 /* What all partitions have, to the control shard's checkpoints; NULL: nobody waits. */
 void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data));
 void shard_data_probe_dirs(struct shard_data *data); /* a report that writes to every log directory */
-void shutdown_fire(struct io_timer *timer); /* shutdown.c */
+void shutdown_fire(struct io_timer *timer);          /* shutdown.c */
 /* shard_data.c: one of an apply's parts is done. */
 void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply *apply);
 
@@ -222,7 +223,7 @@ void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply
 /* True: the topic uses tiered storage but this broker does not, so the partition is now offline. */
 bool tiered_keep_offline(struct partition *partition);
 void tiered_note_config(struct partition *partition, const struct topic_config *next); /* before it takes effect */
-void tiered_note_election(struct partition *partition); /* this broker leads it in a new epoch */
+void tiered_note_election(struct partition *partition);  /* this broker leads it in a new epoch */
 void tiered_checkpoint_written(struct shard_data *data); /* for partition_request_checkpoint() */
 void tiered_answer_deletions(struct shard_data *data);   /* those that waited for the checkpoint */
 void tiered_checkpoint_pursue(struct shard_data *data);  /* starts another one if one is still awaited */

@@ -7,6 +7,20 @@ enum {
     DELAY_MS = 100, /* writing the space takes longer than all else that a start does */
 };
 
+/* A journal keeps its file open. With a low limit, those of many shards would leave no descriptors for the logs. */
+static bool journals_fit_descriptors(const struct shard_data *data)
+{
+    int64_t count = (int64_t)data->context.data_shards * log_dirs_count(data->context.dirs);
+    int64_t limit = data->context.limits->descriptors;
+    if (limit == 0 || count <= limit / 2)
+        return true;
+    if (io_shard(data->io) == 0)
+        DIAG(data->io, DIAG_WARN,
+             "too few file descriptors for journals; each partition is fsynced separately, which is slower",
+             "journals=%lld limit=%lld raise=\"ulimit -n, LimitNOFILE=\"", (long long)count, (long long)limit);
+    return false;
+}
+
 /* In the shard's first turn, before it has a log. What lies in the journal lies in the page cache, too. */
 void journals_open(struct io_hook *hook)
 {
@@ -15,6 +29,8 @@ void journals_open(struct io_hook *hook)
     const struct broker_config *config = data->context.config;
     int64_t room = dirty_limit_share(data) / 2,
             bytes = config->ringmain_journal_bytes < room ? config->ringmain_journal_bytes : room;
+    if (bytes == 0 || !journals_fit_descriptors(data))
+        return;
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
         const struct journal_options options = {.directory = log_dirs_path(dirs, dir),
                                                 .directory_id = log_dirs_id(dirs, dir),
@@ -22,7 +38,7 @@ void journals_open(struct io_hook *hook)
                                                 .delay_ns = DELAY_MS * MS,
                                                 .age_ns =
                                                     (int64_t)config->log_flush_offset_checkpoint_interval_ms * MS};
-        if (options.bytes == 0 || log_dirs_is_offline(dirs, dir))
+        if (log_dirs_is_offline(dirs, dir))
             continue;
         if (journal_open(data->io, &options, &data->context.journals[dir]) != ERR_OK)
             DIAG(data->io, DIAG_WARN, "no memory for a journal; each partition is fsynced separately",

@@ -347,15 +347,15 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         partition->_checkpoint.recovery_point =
             partition->_checkpoint.recovery_point > point ? partition->_checkpoint.recovery_point : point;
         data->report.entries[(*count)++] = (struct log_dirs_entry){.topic = slice_from_string(partition->topic),
-                                                            .partition = partition->index,
-                                                            .dir = partition->_dir,
-                                                            .recovery_point = point,
-                                                            .start_offset = start,
-                                                            .high_watermark = partition->high_watermark,
-                                                            .cleaned_offset = partition->_cleaned_offset,
-                                                            .description = description,
-                                                            .topic_id = partition->topic_id,
-                                                            .modified_ms = info.modified_ms};
+                                                                   .partition = partition->index,
+                                                                   .dir = partition->_dir,
+                                                                   .recovery_point = point,
+                                                                   .start_offset = start,
+                                                                   .high_watermark = partition->high_watermark,
+                                                                   .cleaned_offset = partition->_cleaned_offset,
+                                                                   .description = description,
+                                                                   .topic_id = partition->topic_id,
+                                                                   .modified_ms = info.modified_ms};
     }
     if (needed > 0) /* else there may be no array */
         *count += moves_describe(data, data->report.entries + *count);
@@ -468,13 +468,20 @@ static int64_t checkpoint_ms(const struct broker_config *config)
     return recovery_ms < start_ms ? recovery_ms : start_ms;
 }
 
-/* Whoever was refused asks again in a moment. */
+/* The refused request is retried. The descriptors may all belong to other shards, so those close theirs too. */
 static void spare_descriptors(struct shard_data *data)
 {
     enum { SOON_NS = 50000000 };
     int64_t now_ns = io_now_ns(data->io);
-    if (!data->budget.lacks_descriptors || now_ns - data->spared_ns < SOON_NS)
+    _Atomic(uint32_t) *shortages = &data->context.limits->descriptor_shortages;
+    uint32_t count = atomic_load_explicit(shortages, memory_order_relaxed);
+    if ((!data->budget.lacks_descriptors && count == data->descriptor_shortages) || now_ns - data->spared_ns < SOON_NS)
         return;
+    if (data->budget.lacks_descriptors)
+        count = atomic_fetch_add_explicit(shortages, 1, memory_order_relaxed) + 1;
+    else
+        data->budget.lacked_ns = now_ns;
+    data->descriptor_shortages = count;
     data->spared_ns = now_ns;
     data->budget.lacks_descriptors = false;
     LIST_EACH(link, &data->in_order)
@@ -699,7 +706,7 @@ void shard_data_close(struct shard_data *data)
     struct io_timer *const timers[] = {&data->retention_timer, &data->checkpoint_timer, &data->producer_timer,
                                        &data->tick_timer,      &data->deleting_timer,   &data->stop_timer,
                                        &data->cleaner.timer,   &data->watermark_timer,  &data->holes.timer,
-                                       &data->sweep.timer,     &data->stalled.timer, &data->reuse_timer};
+                                       &data->sweep.timer,     &data->stalled.timer,    &data->reuse_timer};
     for (size_t i = 0; i < COUNT_OF(timers); i++)
         io_timer_stop(data->io, timers[i]);
     io_hook_stop(&data->apply_hook);

@@ -676,6 +676,7 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
     broker->data_shards = options->count - 1;
     node_limits_init(&broker->limits, broker->data_shards, dirty_total(options->dirty_room),
                      options->config->max_incremental_fetch_session_cache_slots);
+    broker->limits.descriptors = options->descriptors;
     broker->node_id = options->config->node;
     broker->hooks.authorize = options->config->has_authorizer ? authorizer_allows : NULL;
     uint64_t high = io_random(io);

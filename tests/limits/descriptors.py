@@ -76,6 +76,17 @@ def try_logs(checks: Results, broker: Broker) -> None:
         checks.check("others are served then", wait_for(lambda: is_served(broker), 20), broker.log_tail())
 
 
+def try_many_shards(checks: Results) -> None:
+    """The journals of 12 shards in 10 directories would take all descriptors that the shards leave."""
+    folder = Path(sys.argv[2]) / "shards"
+    directories = ",".join(str(folder / str(number)) for number in range(10))
+    with Broker(sys.argv[1], folder, "ringmain.shards=12", f"log.dirs={directories}", descriptors=LIMIT) as broker:
+        checks.check("the journals are left out", wait_for(lambda: broker.logged("descriptors for journals"), 10), broker.log_tail())
+        with broker.connect() as client:
+            frames.create_topic(client, "many", LIMIT)
+            checks.check("many shards share the descriptors", all_are_written(client, "many", LIMIT), broker.log_tail())
+
+
 def main() -> None:
     checks = Results("descriptors")
     broker = Broker(sys.argv[1], Path(sys.argv[2]), "ringmain.shards=1",
@@ -87,6 +98,7 @@ def main() -> None:
         checks.check("the stop is clean", broker.stop(), broker.log_tail())
     finally:
         broker.kill()
+    try_many_shards(checks)
     sys.exit(checks.finish())
 
 
