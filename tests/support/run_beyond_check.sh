@@ -7,7 +7,7 @@ build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
 ci="tidy restarts sanitizers faults conformance clusters packaging tuning peers instrumented benchmark"
-rest="more_conformance more_clusters more_packaging more_peers chaos fuzz suites mutations old_kernel"
+rest="more_conformance more_clusters more_packaging more_peers aged chaos fuzz suites mutations old_kernel"
 
 part_tidy() { step clang-tidy 600 tests/lint/tidy.sh; }
 
@@ -87,6 +87,7 @@ part_more_conformance() {
 part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
 part_more_packaging() { run "packaging, the rest" 2400 python3 tests/packaging/run.py "$binary" --tier all; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
+part_aged() { run "aged log directories" 3600 python3 tests/limits/aged.py "$binary"; }
 part_fuzz() { run fuzz 3600 tests/fuzz/run.sh "${FUZZ_SECONDS:-60}"; }
 part_mutations() { run mutations 43200 python3 tests/mutation/run.py; }
 
