@@ -11,6 +11,7 @@ import consumer_groups
 import curves
 import durability
 import gateway
+import large_server
 import queries
 import replicated
 import resting
@@ -180,10 +181,11 @@ def many_shards(bench, found, number):
 
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
-         "consumer-groups": consumer_groups.run, "share": share.run,
+         "consumer-groups": consumer_groups.run, "share": share.run, "large-server": large_server.run,
          "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 600}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 600,
+        "large-server": 300}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -200,6 +202,7 @@ ROWS = {
     **queries.ROWS,
     **gateway.ROWS,
     **tiered.ROWS,
+    **large_server.ROWS,
     "parts-few-rate": ("16 partitions, 16 KiB", "MB/s", None, None),
     "parts-many-rate": ("5,000 partitions, 16 KiB, same rate", "MB/s", None, None),
     "parts-few-p99": ("16 partitions, 16 KiB", "p99, us", None, None),
@@ -225,10 +228,11 @@ ROWS = {
 }
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
 ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **cluster_lines.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
+            **large_server.ABSOLUTE,
             "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}
-RELATIVE = {**durability.RELATIVE,
+RELATIVE = {**durability.RELATIVE, **large_server.RELATIVE,
             "parts-many-rate": ("parts-few-rate", ">=", 0.9, 0), "shards-32-cpu": ("shards-few-cpu", "<=", 1.2, 0),
             "shards-2-produce": ("shards-1-produce", ">=", 1.8, 0), "shards-2-fetch": ("shards-1-fetch", ">=", 1.8, 0)}
 
