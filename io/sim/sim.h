@@ -147,6 +147,7 @@ void sim_disk_set_free(struct sim_disk *disk, int64_t bytes);
 
 /* Every call that may change the disk or fail counts as one operation, in the order in which they take effect. */
 uint64_t sim_disk_operations(const struct sim_disk *disk);
+int64_t sim_disk_written_bytes(const struct sim_disk *disk); /* since it was made */
 /* The n-th operation from now, counted from 1, fails with err (a write after some of its bytes); 0: none. */
 void sim_disk_fail(struct sim_disk *disk, uint64_t n, enum err err, bool again);
 

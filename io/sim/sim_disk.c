@@ -375,6 +375,7 @@ size_t sim_disk_put(struct sim_disk *disk, struct sim_inode *inode, const void *
     int64_t end = pos + (int64_t)length;
     make_room(inode, end);
     memcpy(inode->data + pos, data, length);
+    disk->written_bytes += (int64_t)length;
     if (pos > inode->size) /* a hole */
         set_dirty(inode, inode->size, pos);
     set_dirty(inode, pos, end);

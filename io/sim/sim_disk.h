@@ -52,7 +52,7 @@ struct sim_disk {
     size_t inode_count, inode_capacity, sweep_at;
     struct sim_inode **handles;
     int handle_count;
-    int64_t capacity, used;
+    int64_t capacity, used, written_bytes;
     struct sim_disk_faults faults;
     struct sim_disk_watch *watch;
     uint64_t operations, fails_at;

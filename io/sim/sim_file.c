@@ -377,6 +377,11 @@ struct sim_disk_faults *sim_disk_faults(struct sim_disk *disk)
 {
     return &disk->faults;
 }
+int64_t sim_disk_written_bytes(const struct sim_disk *disk)
+{
+    return disk->written_bytes;
+}
+
 uint64_t sim_disk_operations(const struct sim_disk *disk)
 {
     return disk->operations;
