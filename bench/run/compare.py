@@ -27,7 +27,7 @@ def parse():
     parser.add_argument("--seconds", type=float, default=1.0)
     parser.add_argument("--directory", default="/var/tmp")
     options = parser.parse_args()
-    options.fill, options.pause, options.peer = 128e6, 0, "none"
+    options.fill, options.pause, options.peer, options.smoke = 128e6, 0, "none", False
     return options
 
 
