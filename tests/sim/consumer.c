@@ -101,7 +101,9 @@ static void take_records(struct place *place, const struct fetch_response_partit
         next = step_over(place);
     if (next > data->high_watermark && part_of(place)->rotten > 0) /* compacted: any gap is right */
         next = data->high_watermark;
-    if (next > data->high_watermark || data->log_start_offset > data->high_watermark)
+    /* After a power cut, new records may reach the position before the high watermark does. Kafka also returns none. */
+    bool waits_ahead = world->cuts > 0 && data->records.data.length == 0;
+    if ((next > data->high_watermark && !waits_ahead) || data->log_start_offset > data->high_watermark)
         world_fail(world, "K7: %s-%d: read to %" PRId64 ", high watermark %" PRId64 ", start %" PRId64,
                    topic_of(place)->name, place->partition, next, data->high_watermark, data->log_start_offset);
     place->position = next;
