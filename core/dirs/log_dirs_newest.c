@@ -6,33 +6,56 @@
 /* A file in the partition's directory with a number: the larger one counts. Kafka does not look at it. */
 static const char newest_name[] = "ringmain-newest";
 
+/* Follows the number if the log that a move replaces had a mark itself. An even older copy may then exist, whose
+ * removal failed or whose drive is offline, so the mark must stay when the replaced log is removed. */
+static const char keep_suffix[] = " keep";
+
+enum { MARK_BYTES = 32 };
+
+static enum err read_mark_text(struct fs *fs, const char *path, char text[MARK_BYTES])
+{
+    char file_path[FS_PATH_MAX];
+    io_file file;
+    size_t length = 0;
+    memset(text, 0, MARK_BYTES);
+    enum err err =
+        log_dirs_path_of(path, newest_name, file_path) ? fs_open(fs, file_path, FS_READ, &file) : ERR_INVALID;
+    if (err != ERR_OK)
+        return err;
+    err = fs_read(fs, file, text, MARK_BYTES - 1, 0, &length);
+    fs_close(fs, file);
+    return err;
+}
+
+static int64_t parse_mark(const char *text)
+{
+    long long number = 0;
+    return sscanf(text, "%lld", &number) == 1 && number > 0 ? number : 0;
+}
+
 /* 0: there is no mark, or it is not readable. */
 static int64_t read_mark(struct fs *fs, const char *path)
 {
-    char file_path[FS_PATH_MAX], text[32] = "";
-    io_file file;
-    size_t length = 0;
-    long long number = 0;
-    if (!log_dirs_path_of(path, newest_name, file_path) || fs_open(fs, file_path, FS_READ, &file) != ERR_OK)
-        return 0;
-    enum err err = fs_read(fs, file, text, sizeof(text) - 1, 0, &length);
-    fs_close(fs, file);
-    return err == ERR_OK && sscanf(text, "%lld", &number) == 1 && number > 0 ? number : 0;
+    char text[MARK_BYTES];
+    return read_mark_text(fs, path, text) == ERR_OK ? parse_mark(text) : 0;
 }
 
 enum err log_dirs_mark_newest(struct fs *fs, const char *path, const char *over, int64_t wall_ms)
 {
-    char file_path[FS_PATH_MAX], text[32];
-    int64_t other = over == NULL ? 0 : read_mark(fs, over); /* clocks go back */
-    int length = snprintf(text, sizeof(text), "%lld\n", (long long)(wall_ms > other ? wall_ms : other + 1));
+    char file_path[FS_PATH_MAX], text[MARK_BYTES];
+    enum err err = over == NULL ? ERR_NOT_FOUND : read_mark_text(fs, over, text);
+    int64_t other = err == ERR_OK ? parse_mark(text) : 0; /* clocks go back */
+    int length = snprintf(text, sizeof(text), "%lld%s\n", (long long)(wall_ms > other ? wall_ms : other + 1),
+                          err == ERR_NOT_FOUND ? "" : keep_suffix);
     return log_dirs_path_of(path, newest_name, file_path) ? fs_write_file(fs, file_path, text, (size_t)length)
                                                           : ERR_INVALID;
 }
 
 void log_dirs_unmark_newest(struct fs *fs, const char *path)
 {
-    char file_path[FS_PATH_MAX];
-    if (!log_dirs_path_of(path, newest_name, file_path))
+    char file_path[FS_PATH_MAX], text[MARK_BYTES];
+    if (read_mark_text(fs, path, text) != ERR_OK || strstr(text, keep_suffix) != NULL ||
+        !log_dirs_path_of(path, newest_name, file_path))
         return;
     enum err ignored = fs_unlink(fs, file_path);
     MAYBE(ignored == ERR_OK);

@@ -186,6 +186,44 @@ static void of_two_directories_with_a_partition_the_marked_one_counts(void **sta
     log_dirs_close(dirs, tree->fs, false);
 }
 
+/* The calls of a move. If the old log cannot be removed, it stays and the new one is not unmarked. */
+static void move_partition(struct tree *tree, const char *from, const char *to, bool removes_old)
+{
+    char old_path[FS_PATH_MAX], new_path[FS_PATH_MAX];
+    add_partition(tree, to);
+    tree_path(tree, from, old_path);
+    tree_path(tree, to, new_path);
+    assert_int_equal(log_dirs_mark_newest(tree->fs, new_path, old_path, 5000), ERR_OK);
+    if (!removes_old)
+        return;
+    assert_int_equal(log_dirs_remove(tree->fs, old_path), ERR_OK);
+    log_dirs_unmark_newest(tree->fs, new_path);
+}
+
+static void a_log_that_an_earlier_move_left_behind_loses_after_later_moves(void **state)
+{
+    struct tree *tree = *state;
+    struct log_dirs_place place;
+    struct fs_info info;
+    char mark[FS_PATH_MAX];
+    add_partition(tree, "c/events-0");
+    move_partition(tree, "c/events-0", "a/events-0", true);
+    tree_path(tree, "a/events-0/ringmain-newest", mark);
+    assert_int_equal(fs_info(tree->fs, mark, &info), ERR_NOT_FOUND);
+    move_partition(tree, "a/events-0", "c/events-0", false); /* leaves an unmarked log */
+    move_partition(tree, "c/events-0", "b/events-0", true);
+    add_partition(tree, "d/events-12");
+    move_partition(tree, "d/events-12", "a/events-12", false);
+    move_partition(tree, "a/events-12", "c/events-12", false); /* leaves a marked log */
+    move_partition(tree, "c/events-12", "b/events-12", true);
+    struct log_dirs *dirs = open_ok(tree, two, 2);
+    assert_int_equal(log_dirs_find(dirs, EVENTS, 0, topic_id(), false, &place), ERR_OK);
+    assert_true(place.exists && place.dir == 1);
+    assert_int_equal(log_dirs_find(dirs, EVENTS, 12, topic_id(), false, &place), ERR_OK);
+    assert_true(place.exists && place.dir == 1);
+    log_dirs_close(dirs, tree->fs, false);
+}
+
 static void an_unfinished_copy_is_removed_where_its_partition_is(void **state)
 {
     struct tree *tree = *state;
@@ -423,6 +461,7 @@ int main(void)
         IN_TREE(partitions_are_found_with_their_checkpoints),
         IN_TREE(a_partition_in_two_directories_stops_the_start),
         IN_TREE(of_two_directories_with_a_partition_the_marked_one_counts),
+        IN_TREE(a_log_that_an_earlier_move_left_behind_loses_after_later_moves),
         IN_TREE(an_unfinished_copy_is_removed_where_its_partition_is),
         IN_TREE(new_partitions_spread_over_the_directories_that_are_online),
         IN_TREE(an_unusable_directory_goes_offline_alone),
