@@ -366,6 +366,7 @@ enum err log_open(struct io *io, struct fs *fs, const struct log_options *option
     if (log->directory != NULL)
         err = open_contents(log, fs, options);
     if (err != ERR_OK) {
+        log->budget = NULL; /* its bytes were never counted as dirty */
         log_close(log);
         return err;
     }

@@ -13,6 +13,23 @@ static void every_offset_is_found_in_its_batch(struct log *log, int per_batch)
     }
 }
 
+static void an_open_that_fails_leaves_the_count_of_dirty_bytes_alone(void **state)
+{
+    config.segment_bytes = 4000;
+    struct log *log = open_log(true, 0, NULL);
+    for (int i = 0; i < 20; i++)
+        append(log, 3, 300, 1000 + i);
+    close_log(log);
+    struct log_budget budget = {0};
+    struct log_options options = {.directory = directory, .topic_id = {{1}}, .config = &config, .budget = &budget};
+    struct mem *mem = io_mem(io);
+    size_t limit = mem->limit;
+    mem->limit = mem->used + 16384; /* enough for the segments, but not for their recovery */
+    assert_int_equal(log_open(io, io_fs(io), &options, &log), ERR_NO_MEMORY);
+    mem->limit = limit;
+    assert_int_equal(budget.dirty_bytes, 0);
+}
+
 static void what_is_appended_is_read_back_at_every_offset_over_several_segments(void **state)
 {
     config.segment_bytes = 40000;
@@ -535,6 +552,7 @@ int main(void)
         ON_DISK(leader_epochs_are_kept_over_a_restart),
         ON_DISK(an_index_is_read_or_made_anew_by_a_job),
         ON_DISK(an_index_that_nobody_uses_leaves_memory),
+        ON_DISK(an_open_that_fails_leaves_the_count_of_dirty_bytes_alone),
         ON_DISK(a_file_stays_open_until_it_is_on_the_device),
         ON_DISK(a_preallocated_segment_has_all_its_blocks_until_it_is_rolled),
         ON_DISK(a_segment_without_timestamps_rolls_by_its_age),
