@@ -95,8 +95,12 @@ bool sql_keys_check(struct sql_query *query)
         enum sql_encoding other = sql_encodings_usual(&match->others, &other_count);
         int one_in =
             key == SQL_ENCODING_2_BYTES || other == SQL_ENCODING_2_BYTES ? SQL_RARE_SHORT_ONE_IN : SQL_RARE_ONE_IN;
-        if (keys->counts[other] * one_in < key_count && match->others.counts[key] * one_in < other_count)
-            return sql_keys_fail(query, match->column, key > other ? key : other);
+        if (keys->counts[other] * one_in >= key_count || match->others.counts[key] * one_in >= other_count)
+            continue;
+        if (key == SQL_ENCODING_PLAIN && other == SQL_ENCODING_JSON_STRING)
+            return sql_fail(query, "The keys are compared with JSON strings, which have quotation marks. Write ->> "
+                                   "instead of ->, or key->>'$' for the content of another topic's key.");
+        return sql_keys_fail(query, match->column, key > other ? key : other);
     }
     return true;
 }

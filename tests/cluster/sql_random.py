@@ -54,7 +54,10 @@ class Queries:
         operator = rng.choice(["=", "<", "<=", ">", ">=", "!="])
         if rng.random() < 0.25:
             other = rng.choice(["7", "'7'", "'a'", "1", "2.5", "CAST(7 AS TEXT)", f"{table}key", f"{table}offset"])
-            return f"{rng.choice(FIELDS).format(table)} {rng.choice(['=', operator])} {other}"
+            field = rng.choice(FIELDS)
+            if other == f"{table}key" and field in ("{}value->'s'", "{}value->>'o'"):  # JSON never equals a plain key: an error
+                other = "'a'"
+            return f"{field.format(table)} {rng.choice(['=', operator])} {other}"
         column = rng.choice(["partition", "offset", "timestamp"])
         return rng.choice(
             [
