@@ -35,6 +35,7 @@ struct log_dir {
         struct io_job job;
         struct log_dirs *dirs;
         bool is_running;
+        _Atomic(bool) is_locked; /* by the thread that measures: the job's, or a shard that shuts down */
     } space;
     char *path;
     struct uuid id;
@@ -52,7 +53,7 @@ struct log_dir {
     _Atomic(bool) offline, full, cordoned;
     _Atomic(bool) exhausted;    /* log_dirs_room.c: the room was given back */
     _Atomic(bool) was_refused;  /* a write has found no space since the watch looked last */
-    bool has_room, gave_room;   /* the start, then the watch's job */
+    bool has_room, gave_room;   /* the start, then whoever has space.is_locked */
     bool said_offline, said_full, said_exhausted; /* control shard */
     _Atomic(int64_t) total_bytes, free_bytes;
     _Atomic(int32_t) partition_count;

@@ -1,4 +1,6 @@
 /* Free space against the reserve, and the remains of deleted topics. */
+#include "core/dirs/log_dirs_watch.h"
+
 #include "core/dirs/log_dirs_internal.h"
 #include "io/reactor/diag.h"
 
@@ -110,6 +112,22 @@ static void measure(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir)
     atomic_store_explicit(&dir->full, exhausted || left < dirs->watch.reserve_bytes, memory_order_relaxed);
 }
 
+bool log_dirs_recheck_space(struct log_dirs *dirs, struct fs *fs)
+{
+    for (int i = 0; i < dirs->count; i++) {
+        struct log_dir *dir = &dirs->dirs[i];
+        if (dir->offline || (!dir->was_refused && !dir->exhausted))
+            continue;
+        if (atomic_exchange(&dir->space.is_locked, true))
+            return false;
+        if (dir->was_refused) /* this measurement only releases the reserved files */
+            measure(dirs, fs, dir);
+        measure(dirs, fs, dir);
+        dir->space.is_locked = false;
+    }
+    return true;
+}
+
 /* One in each interval, because removing is slow. */
 static void remove_one(struct log_dirs *dirs, struct fs *fs)
 {
@@ -204,8 +222,10 @@ static void space_work(struct io_job *job, struct fs *fs)
 {
     struct log_dir *dir = CONTAINER_OF(job, struct log_dir, space.job);
     dir->stall.active_count++;
-    if (!dir->offline)
+    if (!dir->offline && !atomic_exchange(&dir->space.is_locked, true)) {
         measure(dir->space.dirs, fs, dir);
+        dir->space.is_locked = false;
+    }
     dir->stall.active_count--;
 }
 

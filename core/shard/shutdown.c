@@ -2,6 +2,7 @@
  * checkpoint files. No client is served any more, so these calls block; the event loop keeps running only so that a
  * shutdown that takes too long can be aborted. A few logs are flushed one by one, with three fsyncs each. Many are
  * flushed together with two calls of syncfs, which saves half a minute for 10,000 logs at 1 ms per fsync. */
+#include "core/dirs/log_dirs_watch.h"
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
@@ -136,7 +137,8 @@ void shutdown_fire(struct io_timer *timer)
     int64_t again_ns = io_now_ns(data->io);
     if (data->stop->_step == SHARD_STOP_BEGIN && stalled_dirs_delay_shutdown(data))
         again_ns += STALLED_AGAIN_NS;
-    else if (!is_quiet(data))
+    else if (!is_quiet(data) ||
+             (data->stop->_step == SHARD_STOP_BEGIN && !log_dirs_recheck_space(data->context.dirs, io_fs(data->io))))
         again_ns += LOOK_AGAIN_NS;
     else if (!run_step(data))
         return;

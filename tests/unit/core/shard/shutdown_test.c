@@ -1,4 +1,5 @@
 /* The clean stop of many partitions at once: how often it flushes, what is there afterwards, and when a flush fails. */
+#include "core/dirs/log_dirs_internal.h"
 #include "io/reactor/backend.h"
 #include "tests/unit/core/partition/fixture.h"
 
@@ -11,6 +12,7 @@ static struct image_partition many_partitions[MANY];
 static struct image_topic many;
 static struct image_topic *both[] = {&many, &topic};
 static struct image wide;
+static bool is_full;
 
 static enum err counting_sync(struct fs *fs, io_file file)
 {
@@ -32,6 +34,13 @@ static enum err counting_sync_directory(struct fs *fs, const char *path)
 static enum err counting_sync_all(struct fs *fs, const char *path)
 {
     return ++whole_flushes == whole_fails_at ? ERR_IO : real_fs->sync_all(fs, path);
+}
+
+static enum err counting_space(struct fs *fs, const char *path, int64_t *total_bytes, int64_t *free_bytes)
+{
+    enum err err = real_fs->space(fs, path, total_bytes, free_bytes);
+    *free_bytes = is_full ? 0 : *free_bytes;
+    return err;
 }
 
 static struct partition *nth(int index)
@@ -72,6 +81,7 @@ static enum err stop_counted(void)
     counting.check_written = counting_check_written;
     counting.sync_directory = counting_sync_directory;
     counting.sync_all = counting_sync_all;
+    counting.space = counting_space;
     io_fs(io)->backend = &counting;
     stopped = false;
     shard_data_stop(data, &stop);
@@ -145,6 +155,20 @@ static void bytes_of_one_file_that_did_not_reach_the_device_make_the_stop_unclea
         assert_true(log_end_offset(nth(i)->log) >= 3);
 }
 
+static void a_shutdown_is_clean_as_soon_as_a_full_file_system_has_space_again(void **state)
+{
+    whole_fails_at = 0;
+    wide = image;
+    for (int round = 0; round < 2; round++) {
+        log_dirs_tend_room(io_fs(io), &dirs->dirs[0], 0);
+        log_dirs_note_no_space(dirs, 0);
+        assert_true(log_dirs_is_exhausted(dirs, 0));
+        is_full = round == 0;
+        assert_int_equal(stop_counted(), is_full ? ERR_NO_SPACE : ERR_OK);
+        start_again(!is_full);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +176,7 @@ int main(void)
         ON_DISK(few_partitions_leave_the_rest_of_the_file_system_alone),
         ON_DISK(bytes_of_one_file_that_did_not_reach_the_device_make_the_stop_unclean),
         ON_DISK(a_flush_that_fails_makes_the_stop_unclean_and_takes_the_directory_offline),
+        ON_DISK(a_shutdown_is_clean_as_soon_as_a_full_file_system_has_space_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
