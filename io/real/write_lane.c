@@ -11,7 +11,7 @@ void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(st
     lane->io = io;
     lane->finished = finished;
     lane->cpus = (struct cpus){0};
-    lane->started = lane->idle = 0;
+    lane->started = lane->unfinished = 0;
     lane->closing = false;
     atomic_init(&lane->waiting, 0);
     list_init(&lane->queue);
@@ -45,9 +45,7 @@ static void *write_lane_run(void *argument)
     while (!lane->closing) {
         struct list *link = list_pop_front(&lane->queue);
         if (link == NULL) {
-            lane->idle++;
             pthread_cond_wait(&lane->wake, &lane->mutex);
-            lane->idle--;
             continue;
         }
         struct io_op *op = CONTAINER_OF(link, struct io_op, _link);
@@ -55,6 +53,7 @@ static void *write_lane_run(void *argument)
         op->err = write_whole(op);
         op->result = (int64_t)op->_private[4];
         pthread_mutex_lock(&lane->mutex);
+        lane->unfinished--;
         list_push_back(&lane->done, &op->_link);
         atomic_store(&lane->waiting, 1);
         pthread_mutex_unlock(&lane->mutex);
@@ -78,10 +77,10 @@ static void start_thread(struct write_lane *lane)
 bool write_lane_submit(struct write_lane *lane, struct io_op *op)
 {
     pthread_mutex_lock(&lane->mutex);
-    bool is_busy = lane->idle == 0 || !list_empty(&lane->queue);
-    if (is_busy && lane->started < WRITE_LANE_THREADS)
+    if (lane->unfinished >= lane->started && lane->started < WRITE_LANE_THREADS)
         start_thread(lane);
     bool is_taken = lane->started > 0;
+    lane->unfinished += is_taken;
     if (is_taken)
         list_push_back(&lane->queue, &op->_link);
     pthread_mutex_unlock(&lane->mutex);

@@ -18,7 +18,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-enum { WRITE_LANE_THREADS = 3 }; /* as many as core/journal has on their way */
+/* Each write in flight has a thread, so none waits behind a hung drive. A journal has at most three in flight, and a
+ * shard has a journal in each of at most 64 log directories. */
+enum { WRITE_LANE_THREADS = 3 * 64 };
 
 struct write_lane {
     struct io *io;
@@ -30,7 +32,7 @@ struct write_lane {
     struct list queue, done;   /* io_op */
     _Atomic(uint32_t) waiting; /* done is not empty */
     pthread_t threads[WRITE_LANE_THREADS];
-    int started, idle;
+    int started, unfinished; /* threads; writes that are queued or running */
     bool closing;
 };
 
