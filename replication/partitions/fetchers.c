@@ -13,7 +13,17 @@ enum {
     REPEATED_ERROR_MS = 10000,    /* shorter runs of errors are normal while a leader changes */
 };
 
-/* ---- partitions ------ ------------------------------------------------------------------------------------------- */
+static void fetch_memory_release(struct mem *mem, struct fetch_memory **used)
+{
+    struct fetch_memory *memory = *used;
+    *used = NULL;
+    if (memory == NULL || --memory->users > 0)
+        return;
+    arena_fini(&memory->arena);
+    MEM_DELETE(mem, memory);
+}
+
+/* ---- partitions ------------------------------------------------------------------------------------------------- */
 
 struct key {
     struct uuid topic_id;
@@ -76,7 +86,7 @@ static void leader_free(struct leader *leader)
     free_following(CONTAINER_OF(at, struct following, link));
     node_link_fini(&leader->node);
     arena_fini(&leader->asked);
-    arena_fini(&leader->answer);
+    fetch_memory_release(fetchers->mem, &leader->memory);
     arena_fini(&leader->nudged);
     MEM_DELETE(fetchers->mem, leader);
 }
@@ -111,7 +121,6 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     list_init(&leader->settled);
     list_init(&leader->seeks);
     arena_init(&leader->asked, fetchers->mem, FETCHERS_ARENA_BYTES);
-    arena_init(&leader->answer, fetchers->mem, FETCHERS_ARENA_BYTES);
     arena_init(&leader->nudged, fetchers->mem, FETCHERS_ARENA_BYTES);
     node_link_init(&leader->node, fetchers->io);
     snprintf(leader->client_id, sizeof leader->client_id, "broker-%d-fetcher-%d", fetchers->options.node_id,
@@ -164,8 +173,10 @@ static void fetchers_follow(struct fetchers *fetchers, struct partition *partiti
             seek_give_up(following);
         if (following->leader != NULL && following->is_busy) { /* it is counted there */
             following->leader->busy_count--;
+            following->leader->left_out_count -= following->is_left_out;
             leader_look(following->leader);
             leader->busy_count++;
+            leader->left_out_count += following->is_left_out;
         }
         following->leader = leader;
         following->in_session = following->is_asked = false;
@@ -208,8 +219,12 @@ static void following_pause(struct following *following, int32_t limit_ms)
 
 void following_done(struct following *following, bool pauses)
 {
-    following->is_busy = false;
-    following->leader->busy_count--;
+    struct leader *leader = following->leader;
+    leader->busy_count--;
+    leader->left_out_count -= following->is_left_out;
+    leader->has_news |= following->is_left_out;
+    following->is_busy = following->is_left_out = false;
+    fetch_memory_release(leader->fetchers->mem, &following->memory);
     if (pauses)
         following_pause(following, INT32_MAX);
     else
@@ -295,6 +310,8 @@ static void following_apply_response(struct following *following, const struct f
                                                   .high_watermark = data->high_watermark,
                                                   .log_start_offset = data->log_start_offset};
     if (data->diverging_epoch.epoch < 0) {
+        following->memory = following->leader->memory;
+        following->memory->users++;
         partition_follow_append(partition, &following->follow);
         return;
     }
@@ -328,6 +345,7 @@ static void leader_fetch_done(struct node_call *call)
     struct leader *leader = CONTAINER_OF(call, struct leader, call);
     struct fetch_response response;
     leader->is_asking = false;
+    leader->response_ns = io_now_ns(leader->fetchers->io);
     if (call->err != ERR_OK || peer_decode(&call->got, &response) != ERR_OK) {
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         if (call->err != ERR_CANCELED) /* at another address: at once */
@@ -404,6 +422,48 @@ static void leader_interrupt_fetch(struct leader *leader)
     node_link_ask(&leader->node, &leader->nudge);
 }
 
+/* The next fetch waits until all partitions have stored the last response. With several log directories it does so
+ * only for a short time, so that a hung drive does not stop the replicas on the others. */
+static bool leader_waits_for_partitions(struct leader *leader)
+{
+    enum { WAIT_MAX_MS = 500 };
+    struct fetchers *fetchers = leader->fetchers;
+    int64_t until_ns = leader->response_ns + WAIT_MAX_MS * MS;
+    if (leader->busy_count == leader->left_out_count)
+        return false;
+    if (log_dirs_count(shard_data_context(fetchers->options.data)->dirs) == 1)
+        return true;
+    if (io_now_ns(fetchers->io) < until_ns) {
+        if (!io_timer_running(&leader->timer) || leader->timer.deadline_ns > until_ns)
+            (void)!io_timer_start(fetchers->io, &leader->timer, until_ns); /* without memory it waits for them */
+        return true;
+    }
+    list_splice(&leader->due, &leader->settled);
+    LIST_EACH(link, &leader->due)
+    {
+        struct following *following = CONTAINER_OF(link, struct following, link);
+        following->is_left_out = following->is_busy;
+    }
+    leader->left_out_count = leader->busy_count;
+    return false;
+}
+
+static bool leader_prepare_memory(struct leader *leader)
+{
+    struct mem *mem = leader->fetchers->mem;
+    if (leader->memory != NULL && leader->memory->users == 1) {
+        arena_reset(&leader->memory->arena);
+        return true;
+    }
+    fetch_memory_release(mem, &leader->memory);
+    leader->memory = MEM_NEW(mem, struct fetch_memory);
+    if (leader->memory == NULL)
+        return false;
+    leader->memory->users = 1;
+    arena_init(&leader->memory->arena, mem, FETCHERS_ARENA_BYTES);
+    return true;
+}
+
 static void leader_send_fetch(struct io_hook *hook)
 {
     struct leader *leader = CONTAINER_OF(hook, struct leader, hook);
@@ -414,13 +474,12 @@ static void leader_send_fetch(struct io_hook *hook)
     leader_set_target(leader);
     if (leader->is_asking && leader->has_news && !leader->is_nudging)
         leader_interrupt_fetch(leader);
-    if (leader->is_asking || leader->busy_count > 0)
+    if (leader->is_asking || leader_waits_for_partitions(leader))
         return;
     if (leader->wants_session)
         leader->session_epoch = 0;
     leader->has_news = leader->wants_session = false;
-    arena_reset(&leader->answer);
-    int ready = plan_fetch(leader, &pause_until_ns);
+    int ready = leader_prepare_memory(leader) ? plan_fetch(leader, &pause_until_ns) : -1;
     leader_free_removed(leader);
     if (ready < 0) {
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
@@ -442,7 +501,7 @@ static void leader_send_fetch(struct io_hook *hook)
                                       .version_max = fetch_version(fetchers_image(fetchers)),
                                       .timeout_ms = fetchers_image(fetchers)->config->replica_socket_timeout_ms,
                                       .request = &leader->request,
-                                      .arena = &leader->answer};
+                                      .arena = &leader->memory->arena};
     node_link_ask(&leader->node, &leader->call);
 }
 

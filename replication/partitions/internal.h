@@ -11,6 +11,12 @@
 
 struct leader;
 
+/* The memory of a Fetch response. It outlives the next fetch while a thread may still be writing records from it. */
+struct fetch_memory {
+    struct arena arena;
+    int users; /* the leader until it has another, and each following that appends from it */
+};
+
 /* A partition that another broker leads. */
 struct following {
     struct list link; /* in one of the leader's lists */
@@ -26,6 +32,8 @@ struct following {
     struct partition_position sent; /* as the session knows it */
     bool in_session, is_asked;      /* is_asked: the request that is open names it */
     bool is_busy;                   /* `follow` or `seek` is under way */
+    bool is_left_out;               /* it has been busy for so long that fetches do not wait for it */
+    struct fetch_memory *memory;    /* of the records in `follow`; NULL: none */
     struct partition_follow follow;
     struct {                               /* remote_restart.c */
         int64_t start_offset, last_offset; /* the records that the replica is about to skip */
@@ -51,8 +59,10 @@ struct leader {
     bool is_asking, wants_session;
     bool has_news, is_nudging; /* the fetch that is open lacks a partition; `nudge` is on its way */
     int busy_count;            /* partitions that have not done with the answer */
-    struct arena asked;        /* the request; after it the answer, until all are done with it */
-    struct arena answer;
+    int left_out_count;        /* of those */
+    int64_t response_ns;       /* when the last response came */
+    struct arena asked;        /* the request */
+    struct fetch_memory *memory;
     struct node_call call, nudge;
     struct arena nudged; /* its answer */
     struct fetch_request request;

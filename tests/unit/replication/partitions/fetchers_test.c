@@ -1,6 +1,7 @@
 /* Goal: a follower asks its leader for what it does not have, and does what the answers say.
  * Method: a whole simulated broker, 1, that follows three partitions; their leader, 2, is a script. */
-#include "core/shard/shard_data.h"
+#include "core/shard/internal.h"
+#include "io/reactor/backend.h"
 #include "net/broker/control.h"
 #include "replication/partitions/internal.h"
 #include "tests/support/handler_test.h"
@@ -385,6 +386,52 @@ static void the_fetcher_of_an_unregistered_broker_is_freed(void **state)
     assert_ptr_equal(fetchers->leaders.next, fetchers->leaders.prev);
 }
 
+static const struct io_backend *real_backend;
+static struct held_write {
+    struct io_op *op;
+    io_file file;
+    struct slice bytes;
+    int64_t pos;
+} held;
+
+static void hold_write(struct io *io, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos)
+{
+    held = (struct held_write){op, file, slice_of(buffer, length), pos};
+    io->backend = real_backend;
+}
+
+static void records_stay_in_memory_while_they_are_written_and_the_leader_changes(void **state)
+{
+    static struct io_backend holding;
+    uint8_t records[256];
+    const struct shard_map *map = handler.host.broker->shard_map; /* two of three are on one of two */
+    int32_t shard = shard_map_find(map, topic.id, 0), second = shard_map_find(map, topic.id, 1) == shard ? 1 : 2;
+    int32_t first = shard_map_find(map, topic.id, second) == shard ? 0 : 1;
+    struct shard_data *data = CONTAINER_OF(follower(first)->_context, struct shard_data, context);
+    real_backend = data->io->backend;
+    holding = *real_backend;
+    holding.write = hold_write;
+    data->io->backend = &holding;
+    data->budget.dirty_bytes += INT64_C(1) << 40;
+    register_far(NOBODY);
+    due(first, KAFKA_ERROR_NONE, 0);
+    lead(first, FAR);
+    pass(200);
+    data->budget.dirty_bytes -= INT64_C(1) << 40;
+    assert_non_null(held.op);
+    assert_true(held.bytes.length <= sizeof records);
+    memcpy(records, held.bytes.data, held.bytes.length);
+    due(second, KAFKA_ERROR_NONE, 5);
+    lead(second, FAR);
+    lead(first, NOBODY);
+    pass(200);
+    assert_int_equal(partition_log_end(follower(second)), 6);
+    assert_memory_equal(held.bytes.data, records, held.bytes.length);
+    real_backend->write(data->io, held.op, held.file, held.bytes.data, held.bytes.length, held.pos);
+    pass(50);
+    assert_int_equal(partition_log_end(follower(first)), 1);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -400,6 +447,7 @@ int main(void)
         TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
         TEST(a_new_leader_is_asked_while_the_old_one_owes_its_end),
         TEST(what_retention_has_taken_is_told),
+        TEST(records_stay_in_memory_while_they_are_written_and_the_leader_changes),
         TEST(the_fetcher_of_an_unregistered_broker_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
