@@ -92,8 +92,6 @@ enum err log_open(struct io *io, struct fs *fs, const struct log_options *option
 /* Before log_open: ERR_CORRUPT when the aborted index of a segment cannot be what was written: everything has to be
  * replayed, then it is made anew. */
 enum err log_check_aborted(struct fs *fs, struct mem *mem, const char *directory) MUST_CHECK;
-/* The same after a crash. It first truncates a torn append; the replay restores those entries. */
-enum err log_recover_aborted(struct fs *fs, struct mem *mem, const char *directory, int64_t recovery_point) MUST_CHECK;
 void log_close(struct log *log); /* no references, no operation in flight */
 /* Asserts the invariants above, between two turns. A few comparisons for each segment. */
 void log_check(const struct log *log);
@@ -166,7 +164,7 @@ struct log_index_waiter {
 bool log_can_append(const struct log *log);
 enum err log_prepare_append(struct log *log, struct log_index_waiter *waiter) MUST_CHECK;
 
-/* The same through the ring, for when the budget is used up: an inline write might now be made to wait by the kernel.
+/* The same by a thread, for when an inline write might block: the budget is used up, or the drive may hang.
  * Nothing of it is in the log before it is written; until done(), which is never called inside, the log takes no other
  * append. pieces and what they point to stay untouched until then. */
 struct log_write {

@@ -3,7 +3,7 @@
  *   partition_append, for each batch that came in this turn: into the partition's queue, no more
  *   ~~~ end of the turn: the shard's hook, run_appends in shard_data.c ~~~
  *   partition_append_queue -> add_to_group: the producer's sequence -> write_group -> log_append, one pwritev2
- *     over the budget of dirty bytes: log_write through the ring; what comes meanwhile waits in the queue
+ *     or log_write by a thread (write_queue.h); what comes meanwhile waits in the queue
  *   -> finish_group: high watermark, readers wake -> acknowledge -> done()
  *     acks=all on a topic that is flushed: into _append_waiters, until the log says that it is durable
  *     ~~~ one flush at a time, those of a turn joined: flush.c ~~~ partition_log_moved -> answer_durable -> done()
@@ -210,12 +210,13 @@ struct append_group {
     struct log_piece pieces[GROUP_MAX];
     struct producer_entry before[GROUP_MAX]; /* of producers; id -1: none */
     int count;
+    enum write_path path;
     uint64_t bytes;
     int64_t next_offset, now_ms;
     struct list queued; /* appends of this turn that are not in the group yet */
 };
 
-/* A group on its way through the ring; the partition's other appends wait behind it. */
+/* A group that a thread is writing; the partition's other appends wait behind it. */
 struct partition_write {
     struct log_write write;
     struct partition *partition;
@@ -399,10 +400,12 @@ static void finish_group(struct partition *partition, struct append_group *group
         partition_offline(partition);
 }
 
-static void ring_write_done(struct log_write *log_write)
+static void thread_write_done(struct log_write *log_write)
 {
     struct partition_write *write = CONTAINER_OF(log_write, struct partition_write, write);
     struct partition *partition = write->partition;
+    struct partition_context *context = partition->_context;
+    metrics_time(context->metrics, METRIC_TIME_APPEND, write_queue_end(context, partition->_dir));
     partition->_write = NULL;
     /* Gone or lost meanwhile: what is in the log is not said to be, and comes again if its client wants it to. */
     int16_t error = partition_check_access(partition, -1);
@@ -420,21 +423,21 @@ static void ring_write_done(struct log_write *log_write)
         partition_run_later(partition);
 }
 
-/* Over the shard's budget of dirty bytes. False: no memory; then it is written inline all the same. */
-static bool write_by_ring(struct partition *partition, struct append_group *group)
+/* False: no memory; then it is written inline all the same. */
+static bool write_by_thread(struct partition *partition, struct append_group *group)
 {
     struct partition_write *write = mem_alloc(partition->_context->mem, sizeof(*write));
     if (write == NULL)
         return false;
     write->partition = partition;
     write->group = *group;
-    write->write = (struct log_write){.done = ring_write_done,
+    write->write = (struct log_write){.done = thread_write_done,
                                       .pieces = write->group.pieces,
                                       .count = group->count,
                                       .leader_epoch = partition->leader_epoch};
     group->count = 0;
     partition->_write = write;
-    metrics_add(partition->_context->metrics, METRIC_RING_APPENDS, 1);
+    write_queue_begin(partition);
     log_write(partition->log, &write->write);
     return true;
 }
@@ -444,7 +447,7 @@ static void write_group(struct partition *partition, struct append_group *group)
     int appended = 0;
     if (group->count == 0)
         return;
-    if (log_is_over_budget(partition->log) && write_by_ring(partition, group))
+    if (group->path == WRITE_BY_THREAD && write_by_thread(partition, group))
         return;
     struct io *io = partition->_context->io;
     int64_t begin_ns = io_recent_ns(io);
@@ -496,24 +499,40 @@ static int16_t check_replicas(const struct partition *partition, struct partitio
     return is_enough ? KAFKA_ERROR_NONE : KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
 }
 
+/* False: the queued appends wait, and whatever they wait for runs them again. */
+static bool choose_path(struct partition *partition, enum write_path *path)
+{
+    bool is_online = partition->state == PARTITION_ONLINE;
+    *path = WRITE_REJECTED;
+    if (list_empty(&partition->_appends.queued))
+        return false;
+    if (partition->_dir >= 0 && partition->_context->writes.dirs[partition->_dir].is_blocked)
+        return true;
+    if (partition->_write != NULL || partition->_follow != NULL || partition->_is_held || wait_for_index(partition))
+        return false;
+    if (is_online)
+        *path = write_queue_choose(partition);
+    return *path != WRITE_LATER;
+}
+
 /* The shard's turn-end hook calls it for every partition that got appends in this turn. */
 void partition_append_queue(struct partition *partition)
 {
     struct append_group *group = partition->_context->appends.group;
     group->count = 0;
-    if (partition->_write != NULL || partition->_follow != NULL || partition->_is_held ||
-        wait_for_index(partition)) /* its end calls again */
+    if (!choose_path(partition, &group->path))
         return;
     group->now_ms = io_wall_ms(partition->_context->io);
     list_init(&group->queued);
     list_splice(&group->queued, &partition->_appends.queued);
-    for (struct list *link; partition->_write == NULL && (link = list_pop_front(&group->queued)) != NULL;) {
-        struct partition_append *append = CONTAINER_OF(link, struct partition_append, link);
+    bool is_rejected = group->path == WRITE_REJECTED;
+    while (!list_empty(&group->queued) && (partition->_write == NULL || is_rejected)) {
+        struct partition_append *append = CONTAINER_OF(list_pop_front(&group->queued), struct partition_append, link);
         int16_t error = partition_check_access(partition, -1);
         if (error == KAFKA_ERROR_NONE && partition->_context->is_stopping)
             error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* what the stop has written says where the log ends */
-        if (error == KAFKA_ERROR_NONE && !has_room_for(partition, append))
-            error = KAFKA_ERROR_KAFKA_STORAGE_ERROR; /* ringmain.disk.reserve.bytes; goes on when space is back */
+        if (error == KAFKA_ERROR_NONE && (is_rejected || !has_room_for(partition, append)))
+            error = KAFKA_ERROR_KAFKA_STORAGE_ERROR; /* until the drive responds, or has space again */
         if (error == KAFKA_ERROR_NONE)
             error = check_replicas(partition, append);
         if (error != KAFKA_ERROR_NONE) {

@@ -36,7 +36,7 @@ void partition_check(const struct partition *partition)
     ASSERT(partition->state != PARTITION_CREATING || partition->log == NULL);
     ASSERT(list_empty(&partition->_appends.queued) || !list_empty(&partition->_appends.link) ||
            partition->_write != NULL || partition->_waits_for_index || partition->_follow != NULL ||
-           partition->_is_held);
+           partition->_is_held || !list_empty(&partition->_write_link));
     idle_followers_check(partition);
     if (partition->log != NULL)
         log_check(partition->log);

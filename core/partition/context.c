@@ -8,6 +8,7 @@ enum err partition_context_init(struct partition_context *context)
 {
     wait_waker_init(&context->waker, context->io);
     list_init(&context->appends.queued);
+    write_queues_init(&context->writes);
     list_init(&context->flush.unflushed);
     list_init(&context->flush.hasty);
     list_init(&context->flush.flushing);
@@ -25,6 +26,7 @@ void partition_context_fini(struct partition_context *context)
 {
     io_timer_stop(context->io, &context->flush.timer);
     io_timer_stop(context->io, &context->stalls.timer);
+    io_timer_stop(context->io, &context->writes.timer);
     io_hook_stop(&context->appends.hook);
     if (context->follows.room != NULL)
         mem_free(context->mem, context->follows.room, follow_room_bytes());
@@ -51,6 +53,7 @@ struct partition *partition_new(struct partition_context *context, struct slice 
     producer_state_init(&partition->producers, context->mem);
     list_init(&partition->_appends.queued);
     list_init(&partition->_appends.link);
+    list_init(&partition->_write_link);
     list_init(&partition->_waiting.appends);
     list_init(&partition->_waiting.deletions);
     list_init(&partition->_waiting.leadership_checks);
@@ -66,6 +69,7 @@ void partition_free(struct partition *partition)
     ASSERT(partition->log == NULL && partition->_task == NULL);
     list_remove(&partition->_in_shard);
     list_remove(&partition->_appends.link);
+    list_remove(&partition->_write_link);
     partition_flush_forget(partition);
     partition_forget_role(partition);
     list_remove(&partition->_unlooked);

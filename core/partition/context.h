@@ -12,6 +12,7 @@
 #include "core/dirs/log_dirs.h"
 #include "core/partition/node_limits.h"
 #include "core/partition/partition.h"
+#include "core/partition/write_queue.h"
 #include "io/base/hash.h"
 
 #include <stdatomic.h>
@@ -85,6 +86,7 @@ struct partition_context {
         struct append_group *group;            /* scratch buffer */
         int64_t uncounted_bytes[LOG_DIRS_MAX]; /* written, and not yet reported to log_dirs */
     } appends;
+    struct write_queues writes;
     struct {                                    /* flush.c */
         struct list unflushed, hasty, flushing; /* partitions with bytes that are not durable */
         int flushing_count;

@@ -1,7 +1,6 @@
 /* A follower's log: what its leader has sent goes in, what the leader has not goes out.
  *
- *   append     begin -> take_batches -> admit (producers) -> log_append, or log_write through the ring -> ... ->
- *   follow_end
+ *   append     begin -> take_batches -> admit (producers) -> log_append, or log_write by a thread -> ...
  *              -> at level `flushed` until the device has it (follow_log_moved) -> done()
  *   truncate,  begin -> REPORT: the checkpoints forget what will be cut (promise 1 of log_follow.h)
  *   restart    -> TRIM: producer snapshots above go, by a job -> CUT -> REPLAY: producers are made anew -> done()
@@ -15,7 +14,7 @@
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
-enum { FOLLOW_APPEND, FOLLOW_FLUSH, FOLLOW_TRUNCATE, FOLLOW_REPORT, FOLLOW_CUT };
+enum { FOLLOW_APPEND, FOLLOW_QUEUED, FOLLOW_FLUSH, FOLLOW_TRUNCATE, FOLLOW_REPORT, FOLLOW_CUT };
 enum { SOON_NS = 1000000, LATER_NS = 100000000 };
 
 struct follow_room {
@@ -330,9 +329,10 @@ static bool written(struct partition_follow *follow, int count, int appended, en
     return follow->error == KAFKA_ERROR_NONE;
 }
 
-static void ring_write_done(struct log_write *write)
+static void thread_write_done(struct log_write *write)
 {
     struct partition_follow *follow = CONTAINER_OF(write, struct partition_follow, _write);
+    (void)write_queue_end(follow->_partition->_context, follow->_partition->_dir);
     if (written(follow, write->count, write->appended, write->err))
         append_step(follow);
     else
@@ -422,6 +422,15 @@ static void append_step(struct partition_follow *follow)
     struct log_batches *batches = &follow->_room->batches;
     for (;;) {
         int appended = 0;
+        enum write_path path = follow->records.length > 0 ? write_queue_choose(partition) : WRITE_INLINE;
+        if (path == WRITE_LATER) {
+            follow->_stage = FOLLOW_QUEUED;
+            return;
+        }
+        if (path == WRITE_REJECTED) {
+            follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+            break;
+        }
         enum err err =
             log_take_batches(&follow->records, log_end_offset(partition->log), follow->leader_epoch, batches);
         if (err == ERR_INVALID && begins_below(follow)) {
@@ -433,8 +442,9 @@ static void append_step(struct partition_follow *follow)
         int count = admit(follow);
         if (count == 0)
             break;
-        if (log_is_over_budget(partition->log)) {
-            follow->_write = (struct log_write){.done = ring_write_done, .pieces = batches->pieces, .count = count};
+        if (path == WRITE_BY_THREAD) {
+            follow->_write = (struct log_write){.done = thread_write_done, .pieces = batches->pieces, .count = count};
+            write_queue_begin(partition);
             log_write(partition->log, &follow->_write);
             return;
         }
@@ -443,6 +453,16 @@ static void append_step(struct partition_follow *follow)
             break;
     }
     append_end(follow);
+}
+
+bool follow_resume_append(struct partition *partition)
+{
+    struct partition_follow *follow = partition->_follow;
+    if (follow == NULL || follow->_stage != FOLLOW_QUEUED)
+        return false;
+    follow->_stage = FOLLOW_APPEND;
+    append_step(follow);
+    return true;
 }
 
 /* ---- truncate, restart ------------------------------------------------------------------------------------------- */

@@ -82,6 +82,7 @@ size_t follow_room_bytes(void);
 bool follow_is_calm(const struct partition *partition);  /* the producer state matches the log */
 bool follow_restarts(const struct partition *partition); /* the log is being emptied, to start at another offset */
 void follow_log_moved(struct partition *partition);      /* the durable offset has advanced */
+bool follow_resume_append(struct partition *partition);  /* false: no append of a follower waits for a thread */
 void follow_reported(struct partition_context *context, enum err err);     /* the checkpoint files were written */
 void partition_set_watermark(struct partition *partition, int64_t offset); /* of a follower; may go down */
 

@@ -95,7 +95,8 @@ struct partition {
         struct list queued; /* from this iteration of the event loop */
         struct list link;   /* in the context's list of partitions that have some */
     } _appends;
-    struct partition_write *_write; /* appends being written through the ring; later ones stay queued */
+    struct partition_write *_write; /* appends being written by a thread; later ones stay queued */
+    struct list _write_link;        /* waits for a thread (write_queue.h) */
     struct log_index_waiter _index;
     struct {                           /* requests that wait for the followers or the disk */
         struct list appends;           /* acks=all, by ascending offset */

@@ -80,6 +80,9 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
         struct stalled_disk *disk = &disks[dir];
         if (disk->_oldest_ns > limit_ns / 4 * 3 && disk->_oldest_ns >= SLOWER_BY * disk->_follower_latency_ns)
             disk->waited_ns = disk->_oldest_ns;
+        if (limit_ns > 0 && context->writes.dirs[dir].is_blocked && write_queue_blocked_ns(context, dir) >= limit_ns)
+            disk->waited_ns = write_queue_blocked_ns(context, dir);
+        has_dirty |= context->writes.dirs[dir].running > 0;
     }
     return has_dirty;
 }

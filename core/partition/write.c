@@ -47,6 +47,7 @@ uint64_t partition_written(struct partition *partition, const struct log_piece *
     if (err == ERR_NO_SPACE)
         log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
     write_count_space(partition, bytes);
+    write_queue_count(partition->_context, bytes);
     partition_flush_later(partition, bytes);
     return bytes;
 }

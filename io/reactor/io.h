@@ -130,7 +130,7 @@ enum err io_allocate_now(struct io *io, io_file file, int64_t pos, int64_t lengt
 enum err io_open_now(struct io *io, const char *path, int flags, io_file *file); /* FS_* flags of fs.h */
 void io_close_now(struct io *io, io_file file); /* must not be the last reference of an unlinked file */
 
-/* Through the ring; op->result is the byte count. A short read means end of file; writes are whole or failed. */
+/* Off the event loop; op->result is the byte count. A short read means end of file; writes are whole or failed. */
 void io_read(struct io *io, struct io_op *op, io_file file, void *buffer, size_t length, int64_t pos);
 void io_write(struct io *io, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos);
 /* One write that is on the device when done() says so, without a flush of anything else. The file was opened with

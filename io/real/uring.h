@@ -2,7 +2,7 @@
  *
  * Files: uring_ring.c (set-up, feature probe, turn), uring_wait.c (sleeping), uring_file.c, uring_socket.c (listening,
  * connecting, receiving), uring_send.c (the send machine), uring_transport.c (its ways other than sendfile), machine.c
- * (threads, signals, memory). Durable writes go around the ring: write_lane.h.
+ * (threads, signals, memory). Writes go around the ring: write_lane.h.
  *
  * An operation in the ring is an io_op: _kind says what it is, _private holds its arguments, so that it can be put into
  * the ring again after a short transfer, or wait in `backlog` when the submission queue is full before the shard's
@@ -36,7 +36,7 @@ enum {
     URING_SENDFILE_MIN = 32 * 1024,    /* below, reading and sending is cheaper */
     URING_SENDFILE_MAX = 1024 * 1024,  /* per call, so that a wrong guess about residency costs little */
     URING_SEND_TURN = 2 * 1024 * 1024, /* bytes per socket and turn, then the others get theirs */
-    URING_WORKERS_BOUNDED = 8,         /* io-wq threads of a shard: fdatasync, punted reads and writes */
+    URING_WORKERS_BOUNDED = 8,         /* io-wq threads of a shard for files, unless all are blocked */
     URING_WORKERS_UNBOUNDED = 4,
 };
 
@@ -98,6 +98,11 @@ struct uring {
 
     struct list backlog; /* io_op that found the submission queue full before the shard ran */
     uint32_t in_flight;
+    struct {                      /* uring_workers.c */
+        unsigned limit, file_ops; /* of io-wq; in flight */
+        bool has_progress;        /* one has ended since the timer was started */
+        struct io_timer timer;
+    } workers;
 
     _Atomic(uint32_t) sleeping;
     int wake_fd;
@@ -155,6 +160,11 @@ void uring_wake_for_lane(struct io *io); /* the same: a job or a durable write h
 void uring_submit(struct uring *uring, struct io_op *op, enum uring_kind kind); /* starts op with its _private */
 struct io_uring_sqe *uring_sqe(struct uring *uring);
 void uring_cancel(struct uring *uring, struct io_op *op);
+
+/* uring_workers.c */
+void uring_workers_open(struct uring *uring);
+void uring_workers_begin(struct uring *uring); /* around each file operation in the ring */
+void uring_workers_end(struct uring *uring);
 
 /* uring_wait.c */
 enum uring_wait uring_wait_probe(struct io_uring *ring, uint32_t without); /* on a ring that is closed afterwards */

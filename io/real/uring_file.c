@@ -118,7 +118,17 @@ static void start(struct io *io, struct io_op *op, enum uring_kind kind, io_file
                   int64_t length, int64_t pos)
 {
     describe(op, file, buffer, length, pos);
+    uring_workers_begin(uring_of(io));
     uring_submit(uring_of(io), op, kind);
+}
+
+static void start_write(struct io *io, struct io_op *op, enum uring_kind kind, io_file file, struct slice bytes,
+                        int64_t pos)
+{
+    describe(op, file, bytes.data, (int64_t)bytes.length, pos);
+    op->_private[5] = kind == URING_WRITE_DURABLE ? RWF_DSYNC : 0;
+    if (!write_lane_submit(&uring_of(io)->write_lane, op))
+        start(io, op, kind, file, bytes.data, (int64_t)bytes.length, pos);
 }
 
 void uring_read(struct io *io, struct io_op *op, io_file file, void *buffer, size_t length, int64_t pos)
@@ -128,14 +138,12 @@ void uring_read(struct io *io, struct io_op *op, io_file file, void *buffer, siz
 
 void uring_write(struct io *io, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos)
 {
-    start(io, op, URING_WRITE, file, buffer, (int64_t)length, pos);
+    start_write(io, op, URING_WRITE, file, slice_of(buffer, length), pos);
 }
 
 void uring_write_durable(struct io *io, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos)
 {
-    describe(op, file, buffer, (int64_t)length, pos);
-    if (!write_lane_submit(&uring_of(io)->write_lane, op))
-        uring_submit(uring_of(io), op, URING_WRITE_DURABLE);
+    start_write(io, op, URING_WRITE_DURABLE, file, slice_of(buffer, length), pos);
 }
 
 void uring_sync(struct io *io, struct io_op *op, io_file file)
@@ -179,8 +187,9 @@ void uring_file_prepare(struct io_uring_sqe *sqe, struct io_op *op)
     }
 }
 
-static void finish(struct io_op *op, enum err err)
+static void finish(struct uring *uring, struct io_op *op, enum err err)
 {
+    uring_workers_end(uring);
     op->err = err;
     op->result = (int64_t)op->_private[4];
     op->done(op);
@@ -193,11 +202,11 @@ void uring_file_done(struct uring *uring, struct io_op *op, int result)
         return;
     }
     if (result < 0) {
-        finish(op, err_from_errno(-result));
+        finish(uring, op, err_from_errno(-result));
         return;
     }
     if (op->_kind == URING_SYNC || op->_kind == URING_WRITEBACK) {
-        finish(op, ERR_OK);
+        finish(uring, op, ERR_OK);
         return;
     }
     op->_private[1] += (unsigned)result;
@@ -205,9 +214,9 @@ void uring_file_done(struct uring *uring, struct io_op *op, int result)
     op->_private[3] += (unsigned)result;
     op->_private[4] += (unsigned)result;
     if (op->_private[2] == 0)
-        finish(op, ERR_OK);
+        finish(uring, op, ERR_OK);
     else if (result == 0)
-        finish(op, op->_kind == URING_READ ? ERR_OK : ERR_IO); /* the end of the file; a write never stops short */
+        finish(uring, op, op->_kind == URING_READ ? ERR_OK : ERR_IO); /* a read has met the end of the file */
     else
         uring_submit(uring, op, op->_kind);
 }

@@ -1,5 +1,4 @@
 /* The ring of one shard: set-up, what the kernel has, one turn of the loop. */
-#include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
 #include "io/real/http_lane.h"
 #include "io/real/mem_real.h"
@@ -310,19 +309,6 @@ void uring_close(struct uring *uring)
     mem_free(mem, uring->scratch, URING_SCRATCH_BYTES);
 }
 
-/* io-wq is the slow lane of the ring: few threads, away from the data shards. Failure costs only their placement. */
-static void bound_workers(struct uring *uring)
-{
-    unsigned limits[2] = {URING_WORKERS_BOUNDED, URING_WORKERS_UNBOUNDED};
-    int result = io_uring_register_iowq_max_workers(&uring->ring, limits);
-    MAYBE(result < 0);
-    if (cpus_count(uring->helper_cpus) > 0) {
-        cpu_set_t cpus = affinity_mask(uring->helper_cpus);
-        result = io_uring_register_iowq_aff(&uring->ring, sizeof(cpus), &cpus);
-        MAYBE(result < 0);
-    }
-}
-
 void uring_enable(struct uring *uring)
 {
     ASSERT(!uring->running);
@@ -334,7 +320,7 @@ void uring_enable(struct uring *uring)
     if (uring_uses(uring, FEATURE_REGISTERED_RING))
         uring->is_ring_registered = io_uring_register_ring_fd(&uring->ring) == 1;
     if (uring_uses(uring, FEATURE_WORKER_LIMITS))
-        bound_workers(uring);
+        uring_workers_open(uring);
     uring_submit(uring, &uring->wake_op, URING_WAKE);
     if (uring->signal_fd >= 0)
         uring_submit(uring, &uring->signal_op, URING_SIGNAL);

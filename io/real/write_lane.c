@@ -25,7 +25,7 @@ static enum err write_whole(struct io_op *op)
     uint64_t *left = &op->_private[2], *pos = &op->_private[3], *written = &op->_private[4];
     while (*left > 0) {
         struct iovec piece = {.iov_base = (uint8_t *)(uintptr_t)op->_private[1] + *written, .iov_len = *left};
-        ssize_t result = pwritev2((int)(uint32_t)op->_private[0], &piece, 1, (off_t)*pos, RWF_DSYNC);
+        ssize_t result = pwritev2((int)(uint32_t)op->_private[0], &piece, 1, (off_t)*pos, (int)op->_private[5]);
         if (result < 0 && errno == EINTR)
             continue;
         if (result <= 0)

@@ -1,10 +1,11 @@
-/* io/real/write_lane.h -- durable writes of one shard, by threads of its own.
+/* io/real/write_lane.h -- the writes of one shard that may block, by threads of its own.
  *
  * A durable O_DIRECT write through the ring ends in a worker of the kernel's, on the core where the device's interrupt
  * came, behind whatever computes there: 8 ms at the 90th percentile beside one busy loop, where the device takes 0.4.
- * pwritev2 wakes the thread that waits, at once, with the priority of this process.
+ * pwritev2 wakes the thread that waits, at once, with the priority of this process. Buffered writes come here too,
+ * because the kernel's workers serialize them by a hash of the inode: one that hangs would hold up other drives.
  *
- *   write_lane_submit -> queue -> a thread: pwritev2(RWF_DSYNC) -> done -> finished(io) -> write_lane_take
+ *   write_lane_submit -> queue -> a thread: pwritev2 -> done -> finished(io) -> write_lane_take
  *
  * Core:    submit, take and close: the shard's thread. Threads are started with the writes that need them.
  * Errors:  write_lane_submit says false when no thread could be had: then the ring has to do.
@@ -18,9 +19,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* Each write in flight has a thread, so none waits behind a hung drive. A journal has at most three in flight, and a
- * shard has a journal in each of at most 64 log directories. */
-enum { WRITE_LANE_THREADS = 3 * 64 };
+/* Each write in flight has a thread, so none waits behind a hung drive. A shard has at most three writes of a
+ * journal and one append in flight in each of at most 64 log directories. */
+enum { WRITE_LANE_THREADS = 4 * 64 };
 
 struct write_lane {
     struct io *io;
@@ -39,7 +40,7 @@ struct write_lane {
 void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(struct io *io));
 /* What has begun is written to its end, what waits is forgotten. Harmless when done twice. */
 void write_lane_close(struct write_lane *lane);
-/* _private of op: file, buffer, bytes left, position, bytes done. */
+/* _private of op: file, buffer, bytes left, position, bytes done, flags of pwritev2. */
 bool write_lane_submit(struct write_lane *lane, struct io_op *op);
 bool write_lane_waiting(const struct write_lane *lane);
 void write_lane_take(struct write_lane *lane, struct list *ops); /* those that have ended, with err */

@@ -1,0 +1,147 @@
+#include "core/partition/write_queue.h"
+
+#include "core/partition/internal.h"
+
+enum {
+    THREADS_OF_ONLY_DIR = 8, /* each of several directories has one */
+    WINDOW_NS = 100000000,
+    /* A load is heavy from 40 MB/s or 2,500 writes per second. Below that, threads cost a few percent of a core. */
+    HEAVY_COST = 4 << 20,
+    COST_OF_WRITE = 16 << 10,
+    SLOW_NS = 100000000,
+    CHECK_NS = 250000000,
+    BLOCKED_NS = 2000000000,
+};
+
+static bool has_several_dirs(const struct partition_context *context)
+{
+    return log_dirs_count(context->dirs) > 1;
+}
+
+static bool has_free_thread(const struct partition_context *context, const struct write_queue *queue)
+{
+    return queue->running < (has_several_dirs(context) ? 1 : THREADS_OF_ONLY_DIR);
+}
+
+int64_t write_queue_blocked_ns(const struct partition_context *context, int dir)
+{
+    const struct write_queue *queue = &context->writes.dirs[dir];
+    return queue->running > 0 && has_several_dirs(context) ? io_now_ns(context->io) - queue->began_ns : 0;
+}
+
+/* ---- choosing ---------------------------------------------------------------------------------------------------- */
+
+static void write_queue_advance_window(struct write_queues *queues, int64_t now_ns)
+{
+    int64_t passed_ns = now_ns - queues->window_ns;
+    if (passed_ns < WINDOW_NS)
+        return;
+    queues->is_heavy = queues->window_cost >= HEAVY_COST && passed_ns < 2 * WINDOW_NS;
+    queues->window_ns = now_ns;
+    queues->window_cost = 0;
+}
+
+void write_queue_count(struct partition_context *context, uint64_t bytes)
+{
+    struct write_queues *queues = &context->writes;
+    queues->window_cost += bytes > COST_OF_WRITE ? (int64_t)bytes : COST_OF_WRITE;
+    queues->is_heavy |= queues->window_cost >= HEAVY_COST;
+}
+
+static bool write_queue_allows_inline(struct partition_context *context, int dir)
+{
+    if (!has_several_dirs(context))
+        return true;
+    write_queue_advance_window(&context->writes, io_now_ns(context->io));
+    return context->writes.is_heavy && write_queue_blocked_ns(context, dir) < SLOW_NS &&
+           !log_dirs_is_stalled(context->dirs, dir);
+}
+
+enum write_path write_queue_choose(struct partition *partition)
+{
+    struct partition_context *context = partition->_context;
+    struct write_queue *queue = &context->writes.dirs[partition->_dir];
+    if (queue->is_blocked)
+        return WRITE_REJECTED;
+    if (!log_is_over_budget(partition->log) && write_queue_allows_inline(context, partition->_dir))
+        return WRITE_INLINE;
+    if (has_free_thread(context, queue))
+        return WRITE_BY_THREAD;
+    if (list_empty(&partition->_write_link))
+        list_push_back(&queue->waiting, &partition->_write_link);
+    return WRITE_LATER;
+}
+
+/* ---- writes by threads ------------------------------------------------------------------------------------------- */
+
+static void write_queue_run(struct partition_context *context, struct write_queue *queue)
+{
+    while (!list_empty(&queue->waiting) && (queue->is_blocked || has_free_thread(context, queue))) {
+        struct partition *partition = CONTAINER_OF(list_pop_front(&queue->waiting), struct partition, _write_link);
+        if (!follow_resume_append(partition))
+            partition_append_queue(partition);
+    }
+}
+
+/* Without memory for the timer, the directory's next checkpoint finds the stall. */
+static void write_queue_check_later(struct partition_context *context)
+{
+    if (has_several_dirs(context) && !io_timer_running(&context->writes.timer))
+        (void)!io_timer_start(context->io, &context->writes.timer, io_now_ns(context->io) + CHECK_NS);
+}
+
+void write_queue_begin(struct partition *partition)
+{
+    struct partition_context *context = partition->_context;
+    struct write_queue *queue = &context->writes.dirs[partition->_dir];
+    ASSERT(has_free_thread(context, queue));
+    queue->running++;
+    queue->began_ns = io_recent_ns(context->io);
+    queue->checks = 0;
+    queue->writer = partition;
+    metrics_add(context->metrics, METRIC_RING_APPENDS, 1);
+    write_queue_check_later(context);
+}
+
+int64_t write_queue_end(struct partition_context *context, int dir)
+{
+    struct write_queue *queue = &context->writes.dirs[dir];
+    int64_t taken_ns = io_recent_ns(context->io) - queue->began_ns;
+    ASSERT(queue->running > 0);
+    queue->running--;
+    if (queue->checks >= 2)
+        log_dirs_end_io(context->dirs, dir);
+    queue->checks = 0;
+    queue->is_blocked = false;
+    write_queue_run(context, queue);
+    return taken_ns;
+}
+
+/* Time is counted in checks, so that a pause of the process does not count. Appends that wait hold request memory,
+ * which the other directories need, so they are rejected once the directory is blocked. */
+static void write_queue_check(struct io_timer *timer)
+{
+    struct partition_context *context = CONTAINER_OF(timer, struct partition_context, writes.timer);
+    for (int dir = 0; dir < log_dirs_count(context->dirs); dir++) {
+        struct write_queue *queue = &context->writes.dirs[dir];
+        if (queue->running == 0)
+            continue;
+        write_queue_check_later(context);
+        if (queue->is_blocked)
+            continue;
+        if (++queue->checks == 2)
+            log_dirs_begin_io(context->dirs, dir);
+        if (queue->checks <= BLOCKED_NS / CHECK_NS)
+            continue;
+        queue->is_blocked = true;
+        partition_run_later(queue->writer);
+        write_queue_run(context, queue);
+    }
+}
+
+void write_queues_init(struct write_queues *queues)
+{
+    for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
+        list_init(&queues->dirs[dir].waiting);
+    queues->timer.fire = write_queue_check;
+}
