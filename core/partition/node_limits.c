@@ -17,10 +17,17 @@ void node_limits_init(struct node_limits *limits, int data_shards, int64_t dirty
 
 /* ---- equal shares of the shards that use a limit ----------------------------------------------------------------- */
 
+static bool fair_account_is_user(const struct fair_account *account)
+{
+    return account->used > 0 && !account->_is_idle;
+}
+
 int64_t fair_account_limit(struct fair_account *account, int64_t total)
 {
-    account->_other_count = atomic_load(&account->limit->_user_count) - (account->used > 0);
-    int64_t share = fair_account_share(account, total);
+    account->_other_count = atomic_load(&account->limit->_user_count) - fair_account_is_user(account);
+    if (account->_is_idle && account->_other_count > 0)
+        total /= 2;
+    int64_t share = account->_is_idle ? total : fair_account_share(account, total);
     int64_t left = total - (atomic_load(&account->limit->_used) - account->used);
     return left < 0 ? 0 : left < share ? left : share;
 }
@@ -34,12 +41,19 @@ void fair_account_add(struct fair_account *account, int64_t amount)
 {
     if (amount == 0)
         return;
-    bool was_user = account->used > 0;
+    bool was_user = fair_account_is_user(account);
     account->used += amount;
     ASSERT(account->used >= 0);
     atomic_fetch_add(&account->limit->_used, amount);
-    if (was_user != (account->used > 0))
+    if (was_user != fair_account_is_user(account))
         atomic_fetch_add(&account->limit->_user_count, was_user ? -1 : 1);
+}
+
+void fair_account_set_idle(struct fair_account *account, bool is_idle)
+{
+    if (account->_is_idle != is_idle && account->used > 0)
+        atomic_fetch_add(&account->limit->_user_count, is_idle ? -1 : 1);
+    account->_is_idle = is_idle;
 }
 
 /* ---- the cleaner's buffer ---------------------------------------------------------------------------------------- */

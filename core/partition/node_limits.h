@@ -25,6 +25,7 @@ struct fair_account { /* zero-initialize, and set `limit` */
     struct fair_limit *limit;
     int64_t used;
     int _other_count; /* of users, at the last fair_account_limit() */
+    bool _is_idle;
 };
 
 /* The most that the account may use now: its share, or less while other shards still use more than theirs. */
@@ -32,6 +33,8 @@ int64_t fair_account_limit(struct fair_account *account, int64_t total);
 /* Its share as of the last fair_account_limit(). This reads nothing that is shared. */
 int64_t fair_account_share(const struct fair_account *account, int64_t total);
 void fair_account_add(struct fair_account *account, int64_t amount); /* negative: returns it */
+/* An idle account has no share. While others are active, it may keep only what fits into half of the total. */
+void fair_account_set_idle(struct fair_account *account, bool is_idle);
 
 /* Shards get the cleaner's buffer in the order of their requests, and several at once if their offset maps fit. */
 struct cleaner_queue {

@@ -5,6 +5,7 @@
 #include "core/remote_read/internal.h"
 
 #define RETRY_NS  REMOTE_SECOND_NS
+#define IDLE_NS   REMOTE_SECOND_NS
 #define STALE_NS  (5 * REMOTE_SECOND_NS) /* its reader has probably gone */
 #define EXPIRE_NS (30 * REMOTE_SECOND_NS)
 
@@ -111,6 +112,7 @@ static void remote_item_enter(struct remote_item *item, enum remote_item_state s
 {
     struct remote_pool *pool = remote_pool_of(item);
     pool->queued_count += (state == REMOTE_QUEUED) - (item->state == REMOTE_QUEUED);
+    fair_account_set_idle(&pool->bytes, false);
     item->state = state;
     item->touched_ns = io_now_ns(item->segment->reader->context->io);
     list_remove(&item->link);
@@ -368,8 +370,18 @@ static void remote_cache_free_empty_segments(struct remote_reader *reader)
     }
 }
 
+/* Ranges that were left behind must not reduce the share, and so the read-ahead, of the shards that are reading. */
+static bool remote_cache_ranges_are_idle(struct remote_reader *reader)
+{
+    struct remote_pool *pool = &reader->pools[REMOTE_POOL_RANGES];
+    return reader->sequential_count == 0 && list_empty(&pool->queued) && list_empty(&pool->loading) &&
+           !list_empty(&pool->idle) &&
+           remote_item_idle_ns(CONTAINER_OF(pool->idle.prev, struct remote_item, link)) >= IDLE_NS;
+}
+
 void remote_cache_expire(struct remote_reader *reader)
 {
+    fair_account_set_idle(&reader->pools[REMOTE_POOL_RANGES].bytes, remote_cache_ranges_are_idle(reader));
     for (int i = 0; i < REMOTE_POOL_COUNT; i++) {
         struct remote_pool *pool = &reader->pools[i];
         /* The limit falls when the setting is lowered, or when another shard begins to read. */

@@ -143,6 +143,10 @@ static void remote_stream_note(const struct remote_fetch *fetch, const struct re
     stream->has_finished_range = item->is_finished;
     stream->last_bytes = fetch->read->length;
     stream->has_waited = false;
+    if (stream->next_offset >= fetch->below) { /* nothing is left to read ahead, so the others get its window */
+        reader->sequential_count -= stream->run_bytes > 0;
+        stream->run_bytes = 0;
+    }
     remote_stream_touch(reader, stream);
     remote_fetch_forget_streams(reader, INT64_MIN);
 }

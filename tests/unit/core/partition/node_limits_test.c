@@ -64,6 +64,21 @@ static void a_fair_limit_is_divided_among_those_that_use_it(void **state)
     assert_int_equal(fair_account_limit(&second, TOTAL), TOTAL);
 }
 
+static void an_idle_account_has_no_share_and_leaves_half_to_the_active_ones(void **state)
+{
+    struct fair_limit limit = {0};
+    struct fair_account idle = {.limit = &limit}, active = {.limit = &limit};
+    fair_account_add(&idle, 90);
+    fair_account_set_idle(&idle, true);
+    assert_int_equal(fair_account_limit(&idle, TOTAL), TOTAL);
+    fair_account_add(&active, 10);
+    assert_int_equal(fair_account_limit(&idle, TOTAL), 40);
+    fair_account_add(&idle, -60);
+    assert_int_equal(fair_account_limit(&active, TOTAL), 70);
+    fair_account_set_idle(&idle, false);
+    assert_int_equal(fair_account_limit(&active, TOTAL), 50);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -71,6 +86,7 @@ int main(void)
         cmocka_unit_test(small_maps_do_not_overtake_a_large_one),
         cmocka_unit_test(a_cleaner_on_a_hung_drive_delays_the_others_for_a_minute),
         cmocka_unit_test(a_fair_limit_is_divided_among_those_that_use_it),
+        cmocka_unit_test(an_idle_account_has_no_share_and_leaves_half_to_the_active_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -88,6 +88,25 @@ static void a_slow_reader_gets_a_small_window_and_leaves_nothing_behind_unless_a
     }
 }
 
+static void a_shard_whose_consumers_have_caught_up_leaves_the_cache_to_other_shards(void **state)
+{
+    enum { CACHE_BYTES = 16 << 20, RANGES_BYTES = CACHE_BYTES / 4 * 3 };
+    fixture_open(14);
+    config.remote_read_cache_bytes = CACHE_BYTES;
+    write_segments(3, 256, 16000);
+    fetch_all(1 << 20);
+    struct fair_account other_shard = {.limit = &shard_data_context(data)->limits->remote_cache[0]};
+    run_for(2 * SECOND_NS);
+    assert_true(metrics.values[METRIC_REMOTE_CACHE_BYTES] > RANGES_BYTES / 4 * 3); /* nobody else needs it */
+    fair_account_add(&other_shard, RANGES_BYTES / 2);
+    run_for(SECOND_NS / 2);
+    assert_int_equal(fair_account_limit(&other_shard, RANGES_BYTES), RANGES_BYTES);
+    consumer_check(fetch(0, 1 << 20));
+    assert_int_equal(fair_account_limit(&other_shard, RANGES_BYTES), RANGES_BYTES / 2);
+    fair_account_add(&other_shard, -RANGES_BYTES / 2);
+    fixture_close();
+}
+
 static void a_cold_read_takes_two_round_trips_or_three_with_an_unusually_dense_index(void **state)
 {
     for (int round_trips = 2; round_trips <= 3; round_trips++) {
@@ -586,6 +605,7 @@ int main(void)
         cmocka_unit_test(any_offset_is_read_whatever_the_batches_indexes_gaps_and_faults),
         cmocka_unit_test(a_sequential_reader_downloads_each_byte_once_and_does_not_wait_for_each_range),
         cmocka_unit_test(a_slow_reader_gets_a_small_window_and_leaves_nothing_behind_unless_another_follows),
+        cmocka_unit_test(a_shard_whose_consumers_have_caught_up_leaves_the_cache_to_other_shards),
         cmocka_unit_test(a_cold_read_takes_two_round_trips_or_three_with_an_unusually_dense_index),
         cmocka_unit_test(twenty_readers_of_one_cold_offset_share_three_requests),
         cmocka_unit_test(a_thousand_random_readers_all_advance_within_the_budget),
