@@ -2,14 +2,20 @@
 limit of open files, and after another crash with 1,024. Prints the time, memory and descriptors that this takes.
 
 A sealed segment has one record. An active segment is nearly 1 GiB long and sparse: it has records at its start and at its end, and
-its indexes have entries for the hole too. Most have an entry for each MiB, since an entry for each 4 KiB takes 5 MiB of disk."""
+its indexes have entries for the hole too. Most have an entry for each MiB, since an entry for each 4 KiB takes 5 MiB of disk.
+
+The files of sealed segments are hard links to one set of originals, because allocating, flushing and freeing a block for each of them
+would take most of the time. The broker only reads them, which is checked. TMPDIR chooses the file system."""
 
 from __future__ import annotations
 
 import argparse
+import contextlib
 import functools
 import operator
+import os
 import re
+import shutil
 import socket
 import struct
 import sys
@@ -17,6 +23,7 @@ import tempfile
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
@@ -33,6 +40,7 @@ OUT_OF_ORDER_SEQUENCE_NUMBER = 45
 NO_RECORDS, WRONG_RECORDS = -100, -101
 RETRIABLE = {6, 56, NO_RECORDS}  # NOT_LEADER_OR_FOLLOWER and KAFKA_STORAGE_ERROR, while descriptors are short
 PATIENCE_SECONDS = 600
+FILE_THREADS = 32  # they mostly wait for the drive, above all on a file system that discards freed blocks
 
 
 def producer_id(partition: int, number: int) -> int:
@@ -50,6 +58,10 @@ class History:
         self.readable = [*range(segments), *range(self.tail, self.end)]
         self.batches = {offset: self.stored_batch(offset) for offset in self.readable}
         self.indexes = {is_full: self.active_indexes(1 if is_full else 256) for is_full in (False, True)}
+        self.sealed_files: dict[str, bytes] = {}
+        for offset in range(self.active):
+            contents = {"log": self.batches[offset], "index": b"", "timeindex": struct.pack(">qi", self.timestamp(offset), 0)}
+            self.sealed_files |= {f"{offset:020}.{suffix}": content for suffix, content in contents.items()}
 
     def stored_batch(self, offset: int) -> bytes:
         batch = bytearray(frames.batch(b"record %d" % offset))
@@ -72,10 +84,15 @@ class History:
             b"".join(struct.pack(">qi", self.timestamp(self.active + entry), entry) for entry in entries),
         )
 
-    def snapshot_body(self, partition: int) -> bytes:
+    @functools.cached_property
+    def producer_tails(self) -> list[bytes]:
+        """What follows the upper half of each producer id in a snapshot."""
         state = struct.pack(">hiqiqiq", 0, 0, self.tail, 0, self.timestamp(self.tail), -1, -1)
-        ids = (producer_id(partition, number).to_bytes(8, "big") + state for number in range(self.producers))
-        return struct.pack(">i", self.producers) + b"".join(ids)
+        return [number.to_bytes(4, "big") + state for number in range(self.producers)]
+
+    def snapshot_body(self, partition: int) -> bytes:
+        upper_half = producer_id(partition, 0).to_bytes(8, "big")[:4]
+        return upper_half.join([struct.pack(">i", self.producers), *self.producer_tails])
 
     @functools.cached_property
     def snapshot_crcs(self) -> list[int]:
@@ -87,15 +104,15 @@ class History:
         crc = functools.reduce(operator.xor, (crc ^ zero for bit, crc in enumerate(of_bit) if partition >> bit & 1), zero)
         return struct.pack(">hI", 1, crc) + self.snapshot_body(partition)
 
-    def write(self, folder: Path, partition: int, has_full_indexes: bool) -> None:
+    def write(self, folder: Path, originals: Path, partition: int, has_full_indexes: bool) -> None:
         def put(offset: int, suffix: str, content: bytes) -> None:
             with open(f"{folder}/{offset:020}.{suffix}", "wb", buffering=0) as file:
                 file.write(content)
 
-        for offset in range(self.active):
-            put(offset, "log", self.batches[offset])
-            put(offset, "index", b"")
-            put(offset, "timeindex", struct.pack(">qi", self.timestamp(offset), 0))
+        for created in folder.glob("0*"):
+            created.unlink()
+        for name in self.sealed_files:
+            os.link(f"{originals}/{name}", f"{folder}/{name}")
         with open(f"{folder}/{self.active:020}.log", "wb") as file:
             file.write(self.batches[self.active])
             file.seek(TAIL_POSITION)
@@ -167,10 +184,14 @@ def generate(broker: Broker, history: History, options: argparse.Namespace) -> N
         broker.run(*command, seconds=PATIENCE_SECONDS).check_returncode()
         if not wait_for_end(broker, options.partitions, 0):
             raise RuntimeError("the partitions were not created" + broker.log_tail())
+    originals = broker.folder / "originals"
+    originals.mkdir()
+    for name, content in history.sealed_files.items():
+        (originals / name).write_bytes(content)
     for directory in broker.folder.glob("data-*"):
         folders = {int(folder.name.rsplit("-", 1)[1]): folder for folder in directory.glob(f"{TOPIC}-*")}
         for partition, folder in folders.items():
-            history.write(folder, partition, partition < options.full_indexes)
+            history.write(folder, originals, partition, partition < options.full_indexes)
         lines = "".join(f"{TOPIC} {partition} {history.recovery_point}\n" for partition in folders)
         for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
             (directory / name).write_text(f"0\n{len(folders)}\n{lines}")
@@ -210,6 +231,20 @@ def open_and_use(broker: Broker, history: History, partitions: int, results: Res
     results.check("no error is logged", not errors, errors[:3])
 
 
+@contextlib.contextmanager
+def timed(what: str) -> Iterator[None]:
+    began = time.monotonic()
+    yield
+    print(f"{what}: {time.monotonic() - began:.1f} s", flush=True)
+
+
+def remove(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary")
@@ -225,7 +260,8 @@ def main() -> int:
         directories = ",".join(f"{folder}/data-{number}" for number in range(options.directories))
         settings = [f"log.dirs={directories}", f"ringmain.shards={options.shards}", f"ringmain.memory.bytes={1 << 30}"]
         broker = Broker(options.binary, folder, *settings, "ringmain.metrics.partitions=false")
-        generate(broker, history, options)
+        with timed("generated"):
+            generate(broker, history, options)
         written: list[bytes] = []
         for broker.descriptors in (0, 1024):
             print(f"after a crash, with {broker.descriptors or 'the inherited limit of'} open files:", flush=True)
@@ -233,6 +269,10 @@ def main() -> int:
                 open_and_use(broker, history, options.partitions, results, written)
             finally:
                 broker.kill()
+        changed = [name for name, content in history.sealed_files.items() if Path(folder, "originals", name).read_bytes() != content]
+        results.check("no file of a sealed segment was written to", not changed, changed)
+        with timed("removed"), ThreadPoolExecutor(FILE_THREADS) as pool:
+            list(pool.map(remove, list(Path(folder).glob("data-*/*"))))
     return results.finish()
 
 
