@@ -43,7 +43,7 @@ static void mailbox_run(void *context, uint64_t rounds)
     while (rounds-- > 0) {
         for (int64_t i = 0; i < state->count; i++)
             mailbox_put(state->mailbox, 0, 1, &state->messages[i]);
-        mailbox_publish(state->mailbox, 0, 1);
+        mailbox_publish_next(state->mailbox, 0);
         struct io_chain chain = {NULL, NULL};
         mailbox_take(state->mailbox, 1, &chain);
         ASSERT(chain.last == &state->messages[state->count - 1]);

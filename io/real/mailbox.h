@@ -7,6 +7,8 @@
  * chain hangs on one atomic pointer. Publishing onto a chain that has not been taken yet takes it back first and joins,
  * so a lane has no capacity, needs no memory of its own and never makes a sender wait (docs/decisions/mailbox.md).
  *
+ * No call visits all lanes: a sender lists those that it has filled, and sets its bit in the receiver's `senders`.
+ *
  * Invariants: only shard a touches `out` and `last` of lane a -> b; `first` is exchanged by both. Order is kept per
  * lane. The doorbell is not here: a sender that published must look whether the peer sleeps, after publishing; a
  * receiver that wants to sleep must say so first and then ask mailbox_waiting. Both use sequentially consistent
@@ -22,8 +24,8 @@ struct mailbox;
 struct mailbox *mailbox_open(struct mem *mem, int shards) MUST_CHECK; /* NULL: no memory */
 void mailbox_close(struct mailbox *mailbox);                          /* messages still in it are forgotten */
 void mailbox_put(struct mailbox *mailbox, int from, int to, struct io_msg *msg);
-bool mailbox_pending(const struct mailbox *mailbox, int from, int to); /* put but not published */
-void mailbox_publish(struct mailbox *mailbox, int from, int to);
+/* Publishes what was put for one receiver, and returns that shard; -1 if nothing is left. */
+int mailbox_publish_next(struct mailbox *mailbox, int from);
 bool mailbox_waiting(struct mailbox *mailbox, int to);                      /* published by anybody for `to` */
 void mailbox_take(struct mailbox *mailbox, int to, struct io_chain *chain); /* all lanes, in order of the senders */
 

@@ -447,12 +447,8 @@ static void ring_doorbell(struct uring *uring, struct uring *peer)
 
 static void publish_messages(struct uring *uring)
 {
-    for (int to = 0; to < uring->io.shard_count; to++) {
-        if (!mailbox_pending(uring->mailbox, uring->io.shard, to))
-            continue;
-        mailbox_publish(uring->mailbox, uring->io.shard, to);
+    for (int to; (to = mailbox_publish_next(uring->mailbox, uring->io.shard)) >= 0;)
         ring_doorbell(uring, uring->peers[to]);
-    }
 }
 
 static void post(struct io *io, int target_shard, struct io_msg *msg)
