@@ -467,10 +467,12 @@ static void job_start(struct io *io, struct io_job *job)
     slow_lane_submit(uring_of(io)->slow_lane, job);
 }
 
+/* A multishot poll completes at every write to the eventfd. Only ppoll needs its counter to be reset. */
 static void drain_eventfd(struct uring *uring, bool more)
 {
     eventfd_t ignored;
-    eventfd_read(uring->wake_fd, &ignored);
+    if (uring->idle_fd >= 0 || !more)
+        eventfd_read(uring->wake_fd, &ignored);
     if (!more)
         uring_submit(uring, &uring->wake_op, URING_WAKE);
 }

@@ -11,13 +11,11 @@ void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(st
     lane->io = io;
     lane->finished = finished;
     lane->cpus = (struct cpus){0};
-    lane->started = lane->unfinished = 0;
-    lane->closing = false;
-    atomic_init(&lane->waiting, 0);
+    lane->started = 0;
+    lane->idle = NULL;
+    atomic_init(&lane->done, NULL);
+    atomic_init(&lane->closing, false);
     list_init(&lane->queue);
-    list_init(&lane->done);
-    pthread_mutex_init(&lane->mutex, NULL);
-    pthread_cond_init(&lane->wake, NULL);
 }
 
 static enum err write_whole(struct io_op *op)
@@ -39,76 +37,88 @@ static enum err write_whole(struct io_op *op)
 
 static void *write_lane_run(void *argument)
 {
-    struct write_lane *lane = argument;
+    struct write_lane_thread *thread = argument;
+    struct write_lane *lane = thread->lane;
     pthread_setname_np(pthread_self(), "write-lane");
-    pthread_mutex_lock(&lane->mutex);
-    while (!lane->closing) {
-        struct list *link = list_pop_front(&lane->queue);
-        if (link == NULL) {
-            pthread_cond_wait(&lane->wake, &lane->mutex);
+    for (;;) {
+        if (sem_wait(&thread->wake) != 0)
             continue;
-        }
-        struct io_op *op = CONTAINER_OF(link, struct io_op, _link);
-        pthread_mutex_unlock(&lane->mutex);
+        if (atomic_load(&lane->closing))
+            return NULL;
+        struct io_op *op = thread->op;
         op->err = write_whole(op);
         op->result = (int64_t)op->_private[4];
-        pthread_mutex_lock(&lane->mutex);
-        lane->unfinished--;
-        list_push_back(&lane->done, &op->_link);
-        atomic_store(&lane->waiting, 1);
-        pthread_mutex_unlock(&lane->mutex);
+        struct write_lane_thread *first = atomic_load(&lane->done);
+        do
+            thread->next = first;
+        while (!atomic_compare_exchange_weak(&lane->done, &first, thread));
         lane->finished(lane->io);
-        pthread_mutex_lock(&lane->mutex);
     }
-    pthread_mutex_unlock(&lane->mutex);
-    return NULL;
 }
 
 static void start_thread(struct write_lane *lane)
 {
+    struct write_lane_thread *thread = &lane->threads[lane->started];
     pthread_attr_t attributes;
+    thread->lane = lane;
+    thread->next = NULL;
+    sem_init(&thread->wake, 0, 0);
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, 128 * 1024);
     affinity_set(&attributes, &lane->cpus);
-    lane->started += pthread_create(&lane->threads[lane->started], &attributes, write_lane_run, lane) == 0;
+    if (pthread_create(&thread->thread, &attributes, write_lane_run, thread) == 0) {
+        lane->started++;
+        lane->idle = thread;
+    }
     pthread_attr_destroy(&attributes);
+}
+
+static void write_lane_dispatch(struct write_lane *lane)
+{
+    while (lane->idle != NULL && !list_empty(&lane->queue)) {
+        struct write_lane_thread *thread = lane->idle;
+        lane->idle = thread->next;
+        thread->op = CONTAINER_OF(list_pop_front(&lane->queue), struct io_op, _link);
+        sem_post(&thread->wake);
+    }
 }
 
 bool write_lane_submit(struct write_lane *lane, struct io_op *op)
 {
-    pthread_mutex_lock(&lane->mutex);
-    if (lane->unfinished >= lane->started && lane->started < WRITE_LANE_THREADS)
+    if (lane->idle == NULL && lane->started < WRITE_LANE_THREADS)
         start_thread(lane);
-    bool is_taken = lane->started > 0;
-    lane->unfinished += is_taken;
-    if (is_taken)
-        list_push_back(&lane->queue, &op->_link);
-    pthread_mutex_unlock(&lane->mutex);
-    pthread_cond_signal(&lane->wake); /* outside of the lock: on a shared core the thread runs at once, and needs it */
-    return is_taken;
+    if (lane->started == 0)
+        return false;
+    list_push_back(&lane->queue, &op->_link);
+    write_lane_dispatch(lane);
+    return true;
 }
 
 bool write_lane_waiting(const struct write_lane *lane)
 {
-    return atomic_load(&lane->waiting) != 0;
+    return atomic_load(&lane->done) != NULL;
 }
 
 void write_lane_take(struct write_lane *lane, struct list *ops)
 {
     if (!write_lane_waiting(lane))
         return;
-    pthread_mutex_lock(&lane->mutex);
-    atomic_store(&lane->waiting, 0);
-    list_splice(ops, &lane->done);
-    pthread_mutex_unlock(&lane->mutex);
+    struct list *last = ops->prev;
+    for (struct write_lane_thread *thread = atomic_exchange(&lane->done, NULL), *next; thread != NULL; thread = next) {
+        next = thread->next;
+        list_insert(last, &thread->op->_link);
+        thread->next = lane->idle;
+        lane->idle = thread;
+    }
+    write_lane_dispatch(lane);
 }
 
 void write_lane_close(struct write_lane *lane)
 {
-    pthread_mutex_lock(&lane->mutex);
-    lane->closing = true;
-    pthread_cond_broadcast(&lane->wake);
-    pthread_mutex_unlock(&lane->mutex);
+    atomic_store(&lane->closing, true);
+    for (int i = 0; i < lane->started; i++)
+        sem_post(&lane->threads[i].wake);
     for (; lane->started > 0; lane->started--)
-        pthread_join(lane->threads[lane->started - 1], NULL);
+        pthread_join(lane->threads[lane->started - 1].thread, NULL);
+    lane->idle = NULL;
 }

@@ -5,7 +5,7 @@
  * pwritev2 wakes the thread that waits, at once, with the priority of this process. Buffered writes come here too,
  * because the kernel's workers serialize them by a hash of the inode: one that hangs would hold up other drives.
  *
- *   write_lane_submit -> queue -> a thread: pwritev2 -> done -> finished(io) -> write_lane_take
+ *   write_lane_submit -> an idle thread: pwritev2 -> done -> finished(io) -> write_lane_take
  *
  * Core:    submit, take and close: the shard's thread. Threads are started with the writes that need them.
  * Errors:  write_lane_submit says false when no thread could be had: then the ring has to do.
@@ -17,24 +17,32 @@
 #include "io/reactor/io.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 /* Each write in flight has a thread, so none waits behind a hung drive. A shard has at most three writes of a
  * journal and one append in flight in each of at most 64 log directories. */
 enum { WRITE_LANE_THREADS = 4 * 64 };
 
+struct write_lane_thread {
+    struct write_lane *lane;
+    struct write_lane_thread *next; /* in `idle` or `done` */
+    struct io_op *op;
+    sem_t wake;
+    pthread_t thread;
+};
+
 struct write_lane {
     struct io *io;
     void (*finished)(struct io *io); /* on a thread of the lane */
     struct cpus cpus;                /* of its threads; none: anywhere */
-    /* Private: */
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    struct list queue, done;   /* io_op */
-    _Atomic(uint32_t) waiting; /* done is not empty */
-    pthread_t threads[WRITE_LANE_THREADS];
-    int started, unfinished; /* threads; writes that are queued or running */
-    bool closing;
+    /* Private. Only `done` and `closing` are shared with the threads, so there is no lock. */
+    struct list queue;              /* io_op that found all threads busy */
+    struct write_lane_thread *idle; /* the most recently used first, whose stack is still cached */
+    _Atomic(struct write_lane_thread *) done;
+    _Atomic(bool) closing;
+    int started;
+    struct write_lane_thread threads[WRITE_LANE_THREADS];
 };
 
 void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(struct io *io));
