@@ -108,6 +108,8 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
     for (int i = 0; i < dirs->count; i++) {
         dirs->dirs[i].lock = IO_NONE;
         dirs->dirs[i].epoch = -1;
+        checkpoint_text_init(&dirs->dirs[i].cleanup.strays, dirs->mem);
+        checkpoint_text_init(&dirs->dirs[i].cleanup.deleted, dirs->mem);
         dirs->dirs[i].total_bytes = -1;
         dirs->dirs[i].free_bytes = -1;
     }
@@ -147,6 +149,37 @@ void log_dirs_close_untouched(struct log_dirs *dirs, struct fs *fs)
     log_dirs_close(dirs, fs, false);
 }
 
+static void log_dirs_mark_clean(struct log_dirs *dirs, struct fs *fs, int dir, int64_t epoch)
+{
+    if (dirs->dirs[dir].lock == IO_NONE || log_dirs_is_offline(dirs, dir))
+        return;
+    enum err ignored = log_dirs_mark_journal(dirs, fs, dir, false);
+    MAYBE(ignored == ERR_OK); /* Ringmain reads it all the same */
+    ignored = log_dirs_write_manifest(dirs, fs, dir);
+    MAYBE(ignored == ERR_OK);
+    if (!log_dirs_holds_unrecovered(dirs, dir))
+        write_marker(&dirs->dirs[dir], fs, epoch);
+}
+
+/* These markers have no broker epoch. With one, the next registration would claim that no replica has lost records, if
+ * the stalled directory has been removed from log.dirs by then. */
+void log_dirs_close_early(struct log_dirs *dirs)
+{
+    uint64_t closed_dirs = dirs->shards[0].closed_dirs;
+    for (int s = 1; s < dirs->shard_count - 1 && closed_dirs != 0; s++)
+        closed_dirs &= dirs->shards[s].closed_dirs;
+    uint64_t stalled_dirs = closed_dirs == 0 ? 0 : log_dirs_stalled(dirs);
+    for (int i = 0; i < dirs->count && stalled_dirs != 0; i++) {
+        struct log_dir *dir = &dirs->dirs[i];
+        if ((closed_dirs & ~stalled_dirs & log_dirs_bit(i)) == 0 || dir->is_closed_early || dir->writer.is_running ||
+            dir->writer.changed != 0 || log_dirs_is_offline(dirs, i))
+            continue;
+        dir->is_closed_early = true;
+        log_dirs_mark_clean(dirs, io_fs(dirs->io), i, -1);
+        DIAG(dirs->io, DIAG_INFO, "a log directory is shut down; waiting for a stalled one", "path=%s", dir->path);
+    }
+}
+
 void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
 {
     ASSERT(dirs->watch.job_count == 0);
@@ -154,14 +187,10 @@ void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
     for (int i = 0; i < dirs->count; i++) {
         struct log_dir *dir = &dirs->dirs[i];
         ASSERT(!dir->writer.is_running);
-        if (clean && dir->lock != IO_NONE && !log_dirs_is_offline(dirs, i)) {
-            enum err ignored = log_dirs_mark_journal(dirs, fs, i, false);
-            MAYBE(ignored == ERR_OK); /* Ringmain reads it all the same */
-            ignored = log_dirs_write_manifest(dirs, fs, i);
-            MAYBE(ignored == ERR_OK);
-            if (!log_dirs_holds_unrecovered(dirs, i))
-                write_marker(dir, fs, dirs->epoch);
-        }
+        if (clean)
+            log_dirs_mark_clean(dirs, fs, i, dirs->epoch);
+        checkpoint_text_fini(&dir->cleanup.strays);
+        checkpoint_text_fini(&dir->cleanup.deleted);
         if (dir->lock != IO_NONE)
             fs_close(fs, dir->lock);
         log_dirs_drop_manifest(dirs, i);

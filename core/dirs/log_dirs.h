@@ -15,7 +15,7 @@
  * Invariants:
  *   1. What was found at open (places of partitions, their offsets) never changes afterwards: any shard may read it.
  *   2. The marker of a clean stop is gone, durably, before log_dirs_open returns; it is written again only by
- *      log_dirs_close(clean).
+ *      log_dirs_close(clean), or when every shard has closed the directory while another one is stalled.
  *   3. A directory that failed is offline for good: nothing is written into it, the others go on.
  *   4. Checkpoint files hold the entries of every shard: one that has not reported since the start is there as found.
  *   5. Nothing in here depends on the number of shards.
@@ -101,6 +101,9 @@ void log_dirs_fail(struct log_dirs *dirs, int dir);
 /* A directory is stalled while a job has been blocked in it for two seconds, and until what was deferred meanwhile is
  * done. It gets no new replicas, and nothing that other directories need waits for it (log_dirs_stall.c). */
 bool log_dirs_is_stalled(const struct log_dirs *dirs, int dir);
+uint64_t log_dirs_stalled(const struct log_dirs *dirs); /* all of those */
+/* True while a job is blocked in it. For log_watch_stall. */
+const _Atomic(bool) *log_dirs_blocked_flag(const struct log_dirs *dirs, int dir);
 /* In a job's work(), around calls that modify the directory. */
 void log_dirs_begin_io(struct log_dirs *dirs, int dir);
 void log_dirs_end_io(struct log_dirs *dirs, int dir);
@@ -210,6 +213,8 @@ struct log_dirs_report {
     bool is_periodic; /* it waits briefly for those of the other shards, so that a file is written once for all */
     bool is_probe;    /* a shutdown begins: one file is replaced in every directory, once for all shards */
     bool is_last;     /* of a shutdown: it also waits for stalled directories */
+    uint64_t suspect_dirs; /* one file is replaced in each of them, which shows whether its drive responds */
+    uint64_t closed_dirs;  /* the shard has shut down its logs and its journal there, and writes nothing more */
     enum err err;            /* ERR_AGAIN: a directory is stalled */
     uint64_t unwritten_dirs; /* those to which err applies; the files of all others have the entries */
     struct io_msg _msg;

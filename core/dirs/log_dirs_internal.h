@@ -28,7 +28,18 @@ struct log_dir_stall {
     int64_t io_ms, writer_ms; /* for how long no job has ended, and the checkpoint job has run */
 };
 
+/* The job that renames a directory's strays and removes its -delete directories. It has the lists while it runs. */
+struct log_dir_cleanup {
+    struct io_job job;
+    struct log_dirs *dirs;
+    bool is_running;
+    struct checkpoint_text strays, deleted; /* paths, NUL-terminated each */
+    uint64_t random[2];                     /* for the names of strays */
+    int32_t renamed_count;
+};
+
 struct log_dir {
+    struct log_dir_cleanup cleanup;
     struct log_dir_writer writer;
     struct log_dir_stall stall;
     struct { /* the job that measures free space */
@@ -44,6 +55,7 @@ struct log_dir {
     bool is_blank;  /* no meta.properties: new, or a drive is missing */
     bool was_added; /* new at this start, in a node that was there before */
     bool clean, flushed;
+    bool is_closed_early; /* log_dirs_close_early */
     int near_first_shard, near_shard_count; /* log_dirs_near.h */
     int64_t epoch; /* the broker's, as the marker of a clean stop says; -1: none */
     bool has_journal; /* meta.properties says that one may have to be replayed */
@@ -90,6 +102,7 @@ struct log_dirs_shard {
     bool has_reported;
     struct log_dirs_report *report; /* that waits; NULL: none */
     uint64_t changed_dirs, writing_dirs; /* its lines are not in their files; a running job has them */
+    uint64_t closed_dirs;                /* as of its last report */
     struct log_dirs_lines *lines;     /* [dir * CHECKPOINT_KINDS + kind] */
     struct log_dirs_lines *described; /* [dir]: entries of the manifest */
 };
@@ -104,11 +117,8 @@ struct log_dirs_reports {
 
 struct log_dirs_watch {
     struct io_timer timer;
-    struct io_job job; /* renames strays and removes what was deleted */
-    bool running, wants_strays;
-    int job_count; /* that one, and those that measure free space */
+    int job_count; /* of all directories: cleanup and free space */
     int64_t interval_ms, reserve_bytes;
-    uint64_t random[2]; /* for the names of strays */
     struct log_dirs_unwatch *unwatch;
 };
 
@@ -131,7 +141,6 @@ struct log_dirs {
     struct checkpoint_text deleted; /* paths of -delete directories, NUL-terminated each */
     struct checkpoint_text futures;         /* paths of copies that a crash has left, NUL-terminated each */
     struct checkpoint_text strays;  /* paths of partitions that nobody has claimed, likewise */
-    int32_t stray_count;            /* put away since; written by the watch's job, said when it is done */
     struct log_dirs_shard *shards;
     int shard_count;
     struct log_dirs_reports reports;
@@ -139,6 +148,9 @@ struct log_dirs {
 };
 
 #define LOG_DIRS_CLEAN_MARKER ".kafka_cleanshutdown"
+
+/* log_dirs.c: during a shutdown, writes the markers of the directories that need not wait for a stalled one. Blocks. */
+void log_dirs_close_early(struct log_dirs *dirs);
 
 /* log_dirs_scan.c */
 enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[512]) MUST_CHECK; /* blocks */

@@ -184,6 +184,7 @@ static uint64_t report_needs(const struct log_dirs_shard *shard)
 void log_dirs_finish_reports(struct log_dirs *dirs)
 {
     uint64_t blocked_dirs = 0;
+    log_dirs_close_early(dirs);
     for (int dir = 0; dir < dirs->count; dir++)
         blocked_dirs |= dirs->dirs[dir].stall.is_blocked && dirs->dirs[dir].writer.is_running ? log_dirs_bit(dir) : 0;
     for (int s = 0; s < dirs->shard_count; s++) {
@@ -225,10 +226,11 @@ static void reports_gathered(struct io_timer *timer)
 }
 
 /* A drive that hangs is noticed only by a write. The cleaner's checkpoint is the smallest file. */
-static void reports_probe(struct log_dirs *dirs)
+static void reports_probe(struct log_dirs *dirs, uint64_t probed_dirs)
 {
-    dirs->reports.is_probed = true;
     for (int dir = 0; dir < dirs->count; dir++) {
+        if ((probed_dirs & log_dirs_bit(dir)) == 0)
+            continue;
         dirs->dirs[dir].writer.changed |= 1 << CHECKPOINT_CLEANED;
         for (int s = 0; s < dirs->shard_count; s++)
             dirs->shards[s].changed_dirs |= log_dirs_bit(dir);
@@ -242,9 +244,10 @@ static void report_arrived(struct io_msg *msg, struct io *io)
     struct log_dirs_shard *shard = &dirs->shards[report->_shard];
     ASSERT(shard->report == NULL);
     shard->report = report;
-    if (report->is_probe && !dirs->reports.is_probed)
-        reports_probe(dirs);
+    reports_probe(dirs, report->is_probe && !dirs->reports.is_probed ? UINT64_MAX : report->suspect_dirs);
+    dirs->reports.is_probed |= report->is_probe;
     enum err err = keep_entries(dirs, report);
+    shard->closed_dirs = err == ERR_OK ? report->closed_dirs : 0;
     if (err != ERR_OK)
         report_fail(report, UINT64_MAX, err);
     if (report->is_periodic && report_needs(shard) != 0 && !io_timer_running(&dirs->reports.gather))

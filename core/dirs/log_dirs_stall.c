@@ -27,6 +27,19 @@ bool log_dirs_is_stalled(const struct log_dirs *dirs, int dir)
     return dirs->dirs[dir].stall.is_blocked || dirs->dirs[dir].stall.deferred_count > 0;
 }
 
+uint64_t log_dirs_stalled(const struct log_dirs *dirs)
+{
+    uint64_t stalled_dirs = 0;
+    for (int dir = 0; dir < dirs->count; dir++)
+        stalled_dirs |= log_dirs_is_stalled(dirs, dir) ? log_dirs_bit(dir) : 0;
+    return stalled_dirs;
+}
+
+const _Atomic(bool) *log_dirs_blocked_flag(const struct log_dirs *dirs, int dir)
+{
+    return &dirs->dirs[dir].stall.is_blocked;
+}
+
 static void stall_sample(struct log_dirs *dirs, struct log_dir *dir)
 {
     struct log_dir_stall *stall = &dir->stall;

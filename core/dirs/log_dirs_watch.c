@@ -41,14 +41,18 @@ enum err log_dirs_put_aside(struct fs *fs, const char *path, const uint64_t rand
     return rename_away(fs, path, random, "stray", stray);
 }
 
-static void put_strays_away(struct log_dirs *dirs, struct fs *fs)
+static void cleanup_rename_strays(struct log_dir *dir, struct fs *fs)
 {
     char stray[FS_PATH_MAX];
-    struct checkpoint_text *strays = &dirs->strays;
+    struct log_dir_cleanup *cleanup = &dir->cleanup;
+    struct checkpoint_text *strays = &cleanup->strays;
+    int index = (int)(dir - cleanup->dirs->dirs);
     for (size_t at = 0; at < strays->length; at += strlen(strays->data + at) + 1) {
-        dirs->watch.random[1]++;
-        if (rename_away(fs, strays->data + at, dirs->watch.random, "stray", stray) == ERR_OK && stray[0] != '\0')
-            dirs->stray_count++;
+        cleanup->random[1]++;
+        log_dirs_begin_io(cleanup->dirs, index);
+        if (rename_away(fs, strays->data + at, cleanup->random, "stray", stray) == ERR_OK && stray[0] != '\0')
+            cleanup->renamed_count++;
+        log_dirs_end_io(cleanup->dirs, index);
     }
     strays->length = 0;
 }
@@ -116,7 +120,7 @@ bool log_dirs_recheck_space(struct log_dirs *dirs, struct fs *fs)
 {
     for (int i = 0; i < dirs->count; i++) {
         struct log_dir *dir = &dirs->dirs[i];
-        if (dir->offline || (!dir->was_refused && !dir->exhausted))
+        if (dir->offline || log_dirs_is_stalled(dirs, i) || (!dir->was_refused && !dir->exhausted))
             continue;
         if (atomic_exchange(&dir->space.is_locked, true))
             return false;
@@ -129,9 +133,8 @@ bool log_dirs_recheck_space(struct log_dirs *dirs, struct fs *fs)
 }
 
 /* One in each interval, because removing is slow. */
-static void remove_one(struct log_dirs *dirs, struct fs *fs)
+static void cleanup_remove_one(struct checkpoint_text *deleted, struct fs *fs)
 {
-    struct checkpoint_text *deleted = &dirs->deleted;
     if (deleted->length == 0)
         return;
     size_t last = deleted->length - 1;
@@ -143,11 +146,11 @@ static void remove_one(struct log_dirs *dirs, struct fs *fs)
     deleted->length = last;
 }
 
-static void watch_work(struct io_job *job, struct fs *fs)
+static void cleanup_work(struct io_job *job, struct fs *fs)
 {
-    struct log_dirs *dirs = CONTAINER_OF(job, struct log_dirs, watch.job);
-    put_strays_away(dirs, fs);
-    remove_one(dirs, fs);
+    struct log_dir *dir = CONTAINER_OF(job, struct log_dir, cleanup.job);
+    cleanup_rename_strays(dir, fs);
+    cleanup_remove_one(&dir->cleanup.deleted, fs);
 }
 
 static void watch_ended(struct io_msg *msg, struct io *io)
@@ -195,26 +198,58 @@ static void watch_job_ended(struct log_dirs *dirs)
     watch->unwatch = NULL;
 }
 
-static void watch_done(struct io_job *job)
+/* Moves the paths that are in `directory`. Those for which there is no memory are found again at the next start. */
+static void cleanup_take(struct checkpoint_text *from, const char *directory, struct checkpoint_text *to)
 {
-    struct log_dirs *dirs = CONTAINER_OF(job, struct log_dirs, watch.job);
-    struct log_dirs_watch *watch = &dirs->watch;
-    watch->running = false;
-    if (dirs->stray_count > 0)
-        DIAG(dirs->io, DIAG_WARN, "renamed the directories of partitions that are not assigned to this broker",
-             "count=%d suffix=-stray", dirs->stray_count);
-    dirs->stray_count = 0;
-    if (watch->unwatch == NULL && watch->wants_strays)
-        log_dirs_put_away_strays(dirs);
-    watch_job_ended(dirs);
+    size_t kept = 0, length = strlen(directory);
+    for (size_t at = 0, size; at < from->length; at += size) {
+        const char *path = from->data + at;
+        size = strlen(path) + 1;
+        if (strncmp(path, directory, length) == 0 && strrchr(path, '/') == path + length) {
+            checkpoint_add(to, slice_of(path, size));
+        } else {
+            memmove(from->data + kept, path, size);
+            kept += size;
+        }
+    }
+    from->length = kept;
+    to->failed = false;
 }
 
-static void watch_start(struct log_dirs *dirs)
+static void cleanup_done(struct io_job *job);
+
+static void cleanup_start(struct log_dirs *dirs, struct log_dir *dir)
 {
-    dirs->watch.running = true;
+    struct log_dir_cleanup *cleanup = &dir->cleanup;
+    if (cleanup->is_running)
+        return;
+    cleanup_take(&dirs->strays, dir->path, &cleanup->strays);
+    cleanup_take(&dirs->deleted, dir->path, &cleanup->deleted);
+    if (cleanup->strays.length == 0 && cleanup->deleted.length == 0)
+        return;
+    cleanup->random[0] = io_random(dirs->io);
+    cleanup->random[1] = io_random(dirs->io);
+    cleanup->dirs = dirs;
+    cleanup->is_running = true;
     dirs->watch.job_count++;
-    dirs->watch.job = (struct io_job){.work = watch_work, .done = watch_done};
-    io_job_start(dirs->io, &dirs->watch.job);
+    cleanup->job = (struct io_job){.work = cleanup_work, .done = cleanup_done};
+    io_job_start(dirs->io, &cleanup->job);
+}
+
+static void cleanup_done(struct io_job *job)
+{
+    struct log_dir *dir = CONTAINER_OF(job, struct log_dir, cleanup.job);
+    struct log_dir_cleanup *cleanup = &dir->cleanup;
+    struct log_dirs *dirs = cleanup->dirs;
+    cleanup->is_running = false;
+    if (cleanup->renamed_count > 0)
+        DIAG(dirs->io, DIAG_WARN, "renamed the directories of partitions that are not assigned to this broker",
+             "count=%d suffix=-stray path=%s", cleanup->renamed_count, dir->path);
+    cleanup->renamed_count = 0;
+    cleanup_take(&dirs->strays, dir->path, &cleanup->strays);
+    if (dirs->watch.unwatch == NULL && cleanup->strays.length > 0) /* before their names are needed again */
+        cleanup_start(dirs, dir);
+    watch_job_ended(dirs);
 }
 
 /* Its end is no sign of progress: statfs also succeeds on a drive that hangs. */
@@ -255,9 +290,6 @@ static void space_start(struct log_dirs *dirs, struct log_dir *dir)
 void log_dirs_put_away_strays(struct log_dirs *dirs)
 {
     char path[FS_PATH_MAX];
-    dirs->watch.wants_strays = dirs->watch.running; /* the job has the list */
-    if (dirs->watch.running)
-        return;
     MAP_EACH(i, &dirs->found)
     {
         struct log_dirs_found *found = dirs->found.entries[i].value;
@@ -272,11 +304,8 @@ void log_dirs_put_away_strays(struct log_dirs *dirs)
         }
     }
     dirs->strays.failed = false; /* without memory for all of them: the others at the next start */
-    if (dirs->strays.length == 0)
-        return;
-    dirs->watch.random[0] = io_random(dirs->io);
-    dirs->watch.random[1] = io_random(dirs->io);
-    watch_start(dirs);
+    for (int i = 0; i < dirs->count && dirs->strays.length > 0; i++)
+        cleanup_start(dirs, &dirs->dirs[i]);
 }
 
 static void watch_fire(struct io_timer *timer)
@@ -290,14 +319,14 @@ static void watch_fire(struct io_timer *timer)
         space_start(dirs, &dirs->dirs[i]);
     if (dirs->metadata.path != NULL)
         space_start(dirs, &dirs->metadata);
-    if (!dirs->watch.running && (dirs->strays.length > 0 || dirs->deleted.length > 0))
-        watch_start(dirs);
+    for (int i = 0; i < dirs->count; i++)
+        cleanup_start(dirs, &dirs->dirs[i]);
 }
 
 enum err log_dirs_watch(struct log_dirs *dirs, int64_t interval_ms, int64_t reserve_bytes)
 {
     struct log_dirs_watch *watch = &dirs->watch;
-    ASSERT(interval_ms > 0 && !watch->running);
+    ASSERT(interval_ms > 0);
     watch->interval_ms = interval_ms;
     watch->reserve_bytes = reserve_bytes;
     watch->timer.fire = watch_fire;

@@ -79,6 +79,8 @@ enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segmen
     segment->used_ns = io_now_ns(log->io);
     if (segment->aborted_loaded)
         return ERR_OK;
+    if (log_is_stalled(log))
+        return ERR_AGAIN;
     if (!segment_path(log->directory, segment->base_offset, ".txnindex", path))
         return ERR_INVALID;
     enum err err = read_lines(fs, log->mem, path, segment->base_offset, &segment->aborted, &segment->aborted_count);

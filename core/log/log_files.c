@@ -30,8 +30,20 @@ static void take_size(struct log *log, struct segment *segment)
         segment->settled_pos = segment->size;
 }
 
+void log_watch_stall(struct log *log, const _Atomic(bool) *is_stalled)
+{
+    log->is_stalled = is_stalled;
+}
+
+bool log_is_stalled(const struct log *log)
+{
+    return log->is_stalled != NULL && *log->is_stalled;
+}
+
 enum err log_open_file(struct log *log, const char *path, int flags, io_file *file)
 {
+    if (log_is_stalled(log))
+        return ERR_AGAIN;
     enum err err = io_open_now(log->io, path, flags, file);
     if (err == ERR_NO_DESCRIPTOR && log->budget != NULL) {
         log->budget->lacked_ns = io_now_ns(log->io);
@@ -194,6 +206,8 @@ void log_tick(struct log *log, int64_t now_ms)
     enum { IDLE_NS = 60 * 1000000000LL };
     bool is_idle = true;
     log_drop_tails(log);
+    if (log->has_deferred_drop)
+        log_drop_waiting(log);
     LIST_EACH(link, &log->removed)
     {
         struct segment *segment = SEGMENT_OF(link);

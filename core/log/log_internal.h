@@ -15,6 +15,7 @@
 #define RINGMAIN_CORE_LOG_LOG_INTERNAL_H
 
 #include "core/log/index_file.h"
+#include "core/log/log_stall.h"
 #include "core/log/log_tiered.h"
 
 enum {
@@ -110,6 +111,8 @@ struct log {
     int32_t epoch_count, epoch_capacity;
     struct log_listener *listener;
     struct log_budget *budget;
+    const _Atomic(bool) *is_stalled; /* log_stall.h; NULL: never */
+    bool has_deferred_drop;          /* segments below the start have stayed because of it */
     struct log_write *writing;  /* through the ring; NULL: none */
     struct log_damage *damages; /* by offset */
     int32_t damage_count, damage_capacity;

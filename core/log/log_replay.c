@@ -8,8 +8,10 @@ enum { PART_BATCHES = 256, MARKER_BYTES = 160 };
 struct log_replay_part {
     struct segment *segment;
     struct walk walk;
-    int64_t end_offset; /* of the segment */
-    enum err err;       /* its file could not be opened */
+    int64_t end_offset;    /* of the segment */
+    enum err err;          /* its file could not be opened */
+    struct io_timer timer; /* while the log directory is stalled */
+    struct log_replay *replay;
     int count;
     struct batch_header headers[PART_BATCHES];
     uint8_t markers[PART_BATCHES][MARKER_BYTES]; /* of control batches */
@@ -93,8 +95,15 @@ static void replay_done(struct io_job *job)
         replay_segment(replay, SEGMENT_OF(next));
 }
 
+static void replay_retry(struct io_timer *timer)
+{
+    struct log_replay_part *part = CONTAINER_OF(timer, struct log_replay_part, timer);
+    replay_segment(part->replay, part->segment);
+}
+
 static void replay_segment(struct log_replay *replay, struct segment *segment)
 {
+    enum { STALLED_AGAIN_NS = 100000000 };
     struct log_replay_part *part = replay->_part;
     struct log *log = replay->_log;
     log_hold(segment);
@@ -102,6 +111,11 @@ static void replay_segment(struct log_replay *replay, struct segment *segment)
         log_ref_release(&part->segment->ref);
     part->segment = segment;
     part->err = log_segment_file(log, segment);
+    part->replay = replay;
+    part->timer.fire = replay_retry;
+    if (part->err == ERR_AGAIN &&
+        io_timer_start(log->io, &part->timer, io_now_ns(log->io) + STALLED_AGAIN_NS) == ERR_OK)
+        return;
     part->end_offset = segment->end_offset;
     struct index_bounds bounds = {0};
     int64_t target = replay->from - segment->base_offset;

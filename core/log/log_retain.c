@@ -17,10 +17,12 @@ static bool waits_for_checkpoint(const struct log *log, const struct segment *se
 static enum err drop_below_start(struct log *log)
 {
     enum err err = ERR_OK;
+    log->has_deferred_drop = false;
     while (err == ERR_OK && log->segment_count > 1 &&
            SEGMENT_OF(log->segments.next)->end_offset <= log->local_start_offset) {
         struct segment *oldest = SEGMENT_OF(log->segments.next);
-        if (log_clean_holds(log, oldest) || waits_for_checkpoint(log, oldest))
+        log->has_deferred_drop = log_is_stalled(log);
+        if (log->has_deferred_drop || log_clean_holds(log, oldest) || waits_for_checkpoint(log, oldest))
             break;
         if (!SEGMENT_OF(oldest->link.next)->named) {
             log->directory_dirty = true;
@@ -105,8 +107,8 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
     const struct topic_config *config = log->config;
     int64_t start = log->start_offset, excess_bytes = log->size_bytes - config->retention_bytes;
     int passed = 0;
-    log->retain_waits = false;
-    if (log->sealed || log->cut != NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
+    log->retain_waits = log_is_stalled(log);
+    if (log->retain_waits || log->sealed || log->cut != NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
         return 0;
     if (log->start_offset < log->local_start_offset) /* the oldest records are remote, and expire first */
         return 0;

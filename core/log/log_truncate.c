@@ -656,6 +656,8 @@ static void cut_step(struct log_cut *cut)
     const struct log *log = cut->_log;
     if (log->sealed || log->retired)
         cut_finish(cut, ERR_SEALED);
+    else if (log_is_stalled(log))
+        cut_again(cut, LATER_NS);
     else if (cut->_stage == CUT_QUIET)
         quiet_step(cut);
     else if (cut->_stage == CUT_SHORTEN)

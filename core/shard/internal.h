@@ -5,17 +5,24 @@
 #include "core/partition/internal.h"
 #include "core/shard/shard_data.h"
 
+struct compaction {
+    struct list link;
+    struct log_clean clean;
+    struct partition *partition;
+    struct log_clean_producer *producers;
+    size_t producer_capacity;
+    int64_t due_ns; /* of its next step */
+};
+
 /* Compaction: one partition at a time, the dirtiest first (log_cleaner.c). */
 struct cleaner {
     struct io_timer timer;
-    struct partition *partition; /* NULL: none */
+    struct compaction *current; /* it has the buffer; NULL: none */
+    struct list compactions;    /* that one, and at most one in each directory that has stalled under it */
     int64_t looked_ns;           /* when it last looked for one, or was done with one */
     double bytes_per_second;     /* that the pauses were measured by */
     bool awaits_flush;           /* of something that may have to be cleaned then */
     int early_looks;             /* for it, one after the other */
-    struct log_clean clean;
-    struct log_clean_producer *producers;
-    size_t producer_capacity;
 };
 
 struct shard_data {
@@ -167,8 +174,8 @@ bool stalled_dirs_delay_shutdown(struct shard_data *data);
 /* journals.c */
 void journals_open(struct io_hook *hook);
 void journals_forgo(struct shard_data *data); /* at a stop: those that are not there yet */
-bool journals_are_busy(const struct shard_data *data);
-enum err journals_clear(struct shard_data *data) MUST_CHECK; /* blocking: every log is flushed */
+uint64_t journals_busy_dirs(const struct shard_data *data);
+enum err journals_clear(struct shard_data *data, uint64_t dirs) MUST_CHECK; /* blocking: their logs are flushed */
 void journals_close(struct shard_data *data);                /* every log is closed */
 /* shard_data.c */
 void shard_data_watermark_moved(struct shard_data *data);
@@ -193,7 +200,7 @@ int32_t moves_count(const struct shard_data *data);
 int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries); /* for the checkpoints */
 void moves_described(struct shard_data *data);
 void moves_stop(struct shard_data *data);
-bool moves_are_busy(const struct shard_data *data);
+uint64_t moves_busy_dirs(const struct shard_data *data);
 void moves_close(struct shard_data *data);
 /* preferred_dirs.c */
 int preferred_dirs_find(const struct shard_data *data, const struct partition *partition); /* -1: none is online */
@@ -214,6 +221,7 @@ void shard_data_checkpoint_later(struct shard_data *data);      /* in a moment, 
 /* What all partitions have, to the control shard's checkpoints; NULL: nobody waits. */
 void shard_data_report(struct shard_data *data, void (*reported)(struct shard_data *data));
 void shard_data_probe_dirs(struct shard_data *data); /* a report that writes to every log directory */
+void shard_data_probe_dir(struct shard_data *data, int dir); /* nothing while a report is running */
 void shutdown_fire(struct io_timer *timer);          /* shutdown.c */
 /* shard_data.c: one of an apply's parts is done. */
 void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply *apply);

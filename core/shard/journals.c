@@ -53,19 +53,21 @@ void journals_forgo(struct shard_data *data)
             journal_forgo(data->context.journals[dir]);
 }
 
-bool journals_are_busy(const struct shard_data *data)
+uint64_t journals_busy_dirs(const struct shard_data *data)
 {
+    uint64_t dirs = 0;
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
         if (data->context.journals[dir] != NULL && journal_is_busy(data->context.journals[dir]))
-            return true;
-    return false;
+            dirs |= log_dirs_bit(dir);
+    return dirs;
 }
 
-enum err journals_clear(struct shard_data *data)
+enum err journals_clear(struct shard_data *data, uint64_t dirs)
 {
     enum err first = ERR_OK;
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++) {
-        if (data->context.journals[dir] == NULL || log_dirs_is_offline(data->context.dirs, dir))
+        if (data->context.journals[dir] == NULL || (dirs & log_dirs_bit(dir)) == 0 ||
+            log_dirs_is_offline(data->context.dirs, dir))
             continue;
         enum err err = journal_clear(data->context.journals[dir], io_fs(data->io));
         first = first == ERR_OK ? err : first;

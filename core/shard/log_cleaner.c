@@ -1,6 +1,8 @@
 /* Chooses the next partition to compact and throttles the work, like Kafka's LogCleanerManager. Each shard has one
  * cleaner and waits for its turn with log.cleaner.dedupe.buffer.size (node_limits.h). The cleaners that are running
- * share log.cleaner.io.max.bytes.per.second equally. */
+ * share log.cleaner.io.max.bytes.per.second equally.
+ *
+ * A compaction whose log directory stalls gives up its turn and the buffer, and finishes when the drive responds. */
 #include "core/shard/internal.h"
 #include "io/base/interval.h"
 #include "io/reactor/diag.h"
@@ -10,11 +12,11 @@
 _Static_assert((int)LOG_CLEAN_PRODUCER_BATCHES == (int)PRODUCER_BATCHES_NEEDED, "what is needed is what stays");
 
 enum { MAP_BYTES_MIN = 1 << 20, STEP_BYTES_MIN = 64 << 10, STEP_BYTES_MAX = 8 << 20, MS = 1000000 };
-enum { QUEUE_POLL_NS = 50 * MS };
+enum { QUEUE_POLL_NS = 50 * MS, WATCH_NS = 500 * MS, OVERDUE_NS = 2000 * MS };
 
 static void arm(struct shard_data *data, int64_t delay_ns)
 {
-    if (data->stop == NULL && data->cleaner.partition == NULL)
+    if (data->stop == NULL && data->cleaner.current == NULL)
         (void)!io_timer_start(data->io, &data->cleaner.timer, io_now_ns(data->io) + delay_ns);
 }
 
@@ -30,8 +32,8 @@ void cleaner_configured(struct shard_data *data)
     double rate = data->context.config->log_cleaner_io_max_bytes_per_second;
     if (!io_timer_running(timer) || timer->deadline_ns > io_now_ns(data->io) + backoff_ns(data))
         arm(data, backoff_ns(data));
-    if (cleaner->partition != NULL && cleaner->bytes_per_second != rate)
-        log_clean_change_pace(&cleaner->clean);
+    if (cleaner->current != NULL && cleaner->bytes_per_second != rate)
+        log_clean_change_pace(&cleaner->current->clean);
     cleaner->bytes_per_second = rate;
 }
 
@@ -61,9 +63,14 @@ static struct partition *find_dirtiest(struct shard_data *data, int64_t now_ms, 
 {
     struct partition *best = NULL;
     double best_ratio = -1;
+    uint64_t excluded_dirs = log_dirs_stalled(data->context.dirs);
+    LIST_EACH(link, &data->cleaner.compactions)
+    excluded_dirs |= log_dirs_bit(CONTAINER_OF(link, struct compaction, link)->partition->_dir);
     LIST_EACH(link, &data->in_order)
     {
         struct log_dirt dirt = {0};
+        if (PARTITION_OF(link)->_dir < 0 || (excluded_dirs & log_dirs_bit(PARTITION_OF(link)->_dir)) != 0)
+            continue;
         double ratio = dirtiness(PARTITION_OF(link), now_ms, &dirt);
         data->cleaner.awaits_flush |= dirt.is_being_flushed;
         if (ratio <= best_ratio)
@@ -83,45 +90,50 @@ static int by_id(const void *one, const void *other)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-static bool collect_producers(struct cleaner *cleaner, const struct partition *partition, struct mem *mem)
+static bool collect_producers(struct compaction *compaction, const struct partition *partition, struct mem *mem)
 {
     const struct map *entries = &partition->producers.entries;
-    cleaner->producers = NULL;
-    cleaner->producer_capacity = entries->count;
-    cleaner->clean.producer_count = 0;
+    compaction->producers = NULL;
+    compaction->producer_capacity = entries->count;
+    compaction->clean.producer_count = 0;
     if (entries->count == 0)
         return true;
-    cleaner->producers = mem_alloc(mem, entries->count * sizeof(*cleaner->producers));
-    if (cleaner->producers == NULL)
+    compaction->producers = mem_alloc(mem, entries->count * sizeof(*compaction->producers));
+    if (compaction->producers == NULL)
         return false;
     MAP_EACH(i, entries)
     {
         const struct producer_entry *entry = entries->entries[i].value;
-        struct log_clean_producer *producer = &cleaner->producers[cleaner->clean.producer_count++];
+        struct log_clean_producer *producer = &compaction->producers[compaction->clean.producer_count++];
         *producer = (struct log_clean_producer){.id = entry->id, .epoch = entry->epoch};
         producer->count = (uint8_t)producer_needed_offsets(entry, producer->offsets);
     }
-    qsort(cleaner->producers, (size_t)cleaner->clean.producer_count, sizeof(*cleaner->producers), by_id);
+    qsort(compaction->producers, (size_t)compaction->clean.producer_count, sizeof(*compaction->producers), by_id);
     return true;
 }
 
-static void free_producers(struct cleaner *cleaner, struct mem *mem)
+static void compaction_free(struct compaction *compaction, struct mem *mem)
 {
-    mem_free(mem, cleaner->producers, cleaner->producer_capacity * sizeof(*cleaner->producers));
-    cleaner->producers = NULL;
+    mem_free(mem, compaction->producers, compaction->producer_capacity * sizeof(*compaction->producers));
+    MEM_DELETE(mem, compaction);
 }
 
 static int64_t pause_ns(struct log_clean *clean, int64_t bytes)
 {
-    const struct shard_data *data = CONTAINER_OF(clean, struct shard_data, cleaner.clean);
+    struct compaction *compaction = CONTAINER_OF(clean, struct compaction, clean);
+    const struct shard_data *data = shard_of(compaction->partition);
     struct cleaner_queue *queue = &data->context.limits->cleaners;
     int64_t now_ns = io_now_ns(data->io);
-    cleaner_queue_renew(queue, io_shard(data->io), now_ns);
+    bool is_current = compaction == data->cleaner.current;
+    if (is_current)
+        cleaner_queue_renew(queue, io_shard(data->io), now_ns);
     int running_count = cleaner_queue_running_count(queue, now_ns);
     double rate = data->context.config->log_cleaner_io_max_bytes_per_second / running_count;
     double pause = rate > 0 ? (double)bytes / rate * 1e9 : 0;
     int64_t bounded_ns = pause < 1e12 ? (int64_t)pause : (int64_t)1e12;
-    cleaner_queue_renew(queue, io_shard(data->io), now_ns + bounded_ns);
+    compaction->due_ns = now_ns + bounded_ns;
+    if (is_current)
+        cleaner_queue_renew(queue, io_shard(data->io), compaction->due_ns);
     return bounded_ns;
 }
 
@@ -156,29 +168,53 @@ static void tell_left_alone(struct partition *partition, const struct log_clean 
          "topic=%s partition=%d messages=%lld", partition->topic, partition->index, (long long)clean->old_messages);
 }
 
+static void cleaner_end_turn(struct shard_data *data)
+{
+    data->cleaner.current = NULL;
+    data->cleaner.looked_ns = io_now_ns(data->io);
+    cleaner_release_buffer(data);
+}
+
 static void cleaned(struct log_clean *clean)
 {
-    struct shard_data *data = CONTAINER_OF(clean, struct shard_data, cleaner.clean);
-    struct partition *partition = data->cleaner.partition;
-    data->cleaner.partition = NULL;
-    data->cleaner.looked_ns = io_now_ns(data->io);
-    free_producers(&data->cleaner, data->mem);
-    cleaner_release_buffer(data);
-    if (clean->err == ERR_OK) {
+    struct compaction *compaction = CONTAINER_OF(clean, struct compaction, clean);
+    struct partition *partition = compaction->partition;
+    struct shard_data *data = shard_of(partition);
+    bool has_succeeded = clean->err == ERR_OK;
+    list_remove(&compaction->link);
+    if (compaction == data->cleaner.current)
+        cleaner_end_turn(data);
+    if (has_succeeded) {
         partition->_cleaned_offset = clean->end_offset;
         metrics_add(data->context.metrics, METRIC_COMPACTIONS, 1);
     }
     tell_left_alone(partition, clean);
     partition->_uncleanable |= clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT;
+    compaction_free(compaction, data->mem);
     shard_retire_partition(partition);
     if (data->stop != NULL)
         return;
-    if (clean->err == ERR_OK) {
+    if (has_succeeded)
         shard_data_checkpoint(data);
+    arm(data, has_succeeded ? 0 : backoff_ns(data));
+}
+
+/* A long step may be a large fsync or a hung drive; a checkpoint in that directory shows which. */
+static void cleaner_watch(struct shard_data *data)
+{
+    struct compaction *compaction = data->cleaner.current;
+    int64_t now_ns = io_now_ns(data->io);
+    if (log_dirs_is_stalled(data->context.dirs, compaction->partition->_dir)) {
+        cleaner_end_turn(data);
         arm(data, 0);
-    } else {
-        arm(data, backoff_ns(data));
+        return;
     }
+    if (now_ns - compaction->due_ns > OVERDUE_NS) {
+        compaction->due_ns = now_ns;
+        shard_data_probe_dir(data, compaction->partition->_dir);
+    }
+    if (log_dirs_count(data->context.dirs) > 1)
+        (void)!io_timer_start(data->io, &data->cleaner.timer, now_ns + WATCH_NS);
 }
 
 /* True: a partition is being compacted, or the shard waits for the buffer. */
@@ -200,7 +236,12 @@ static bool clean_next(struct shard_data *data)
         arm(data, QUEUE_POLL_NS);
         return true;
     }
-    cleaner->clean = (struct log_clean){
+    struct compaction *compaction = MEM_NEW(data->mem, struct compaction);
+    if (compaction == NULL)
+        return false;
+    compaction->partition = partition;
+    compaction->due_ns = io_now_ns(data->io);
+    compaction->clean = (struct log_clean){
         .done = cleaned,
         .pause_ns = pause_ns,
         .first_dirty_offset = dirt.first_dirty_offset,
@@ -214,13 +255,15 @@ static bool clean_next(struct shard_data *data)
         .step_bytes =
             step_bytes < STEP_BYTES_MIN ? STEP_BYTES_MIN : (step_bytes > STEP_BYTES_MAX ? STEP_BYTES_MAX : step_bytes),
     };
-    bool ready = collect_producers(cleaner, partition, data->mem);
-    cleaner->clean.producers = cleaner->producers;
-    if (!ready || log_clean(partition->log, &cleaner->clean) != ERR_OK) {
-        free_producers(cleaner, data->mem);
+    bool ready = collect_producers(compaction, partition, data->mem);
+    compaction->clean.producers = compaction->producers;
+    if (!ready || log_clean(partition->log, &compaction->clean) != ERR_OK) {
+        compaction_free(compaction, data->mem);
         return false; /* memory is short, or a file cannot be read: tried again later */
     }
-    cleaner->partition = partition;
+    list_push_back(&cleaner->compactions, &compaction->link);
+    cleaner->current = compaction;
+    cleaner_watch(data);
     return true;
 }
 
@@ -238,6 +281,10 @@ static int64_t next_look_ns(struct shard_data *data)
 void cleaner_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, cleaner.timer);
+    if (data->cleaner.current != NULL) {
+        cleaner_watch(data);
+        return;
+    }
     data->cleaner.looked_ns = io_now_ns(data->io);
     data->cleaner.awaits_flush = false;
     if (cleaner_queue_must_wait(&data->context.limits->cleaners, io_shard(data->io), cleaner_buffer_bytes(data),
@@ -251,20 +298,21 @@ void cleaner_fire(struct io_timer *timer)
 
 int64_t shard_data_cleaner_idle_ms(const struct shard_data *data)
 {
-    return data->cleaner.partition != NULL ? 0 : (io_now_ns(data->io) - data->cleaner.looked_ns) / MS;
+    return data->cleaner.current != NULL ? 0 : (io_now_ns(data->io) - data->cleaner.looked_ns) / MS;
 }
 
 void cleaner_forget(struct shard_data *data, const struct partition *partition)
 {
-    if (data->cleaner.partition == partition)
-        log_clean_stop(&data->cleaner.clean);
+    LIST_EACH(link, &data->cleaner.compactions)
+    if (CONTAINER_OF(link, struct compaction, link)->partition == partition)
+        log_clean_stop(&CONTAINER_OF(link, struct compaction, link)->clean);
 }
 
 void cleaner_stop(struct shard_data *data)
 {
     io_timer_stop(data->io, &data->cleaner.timer);
-    if (data->cleaner.partition != NULL)
-        log_clean_stop(&data->cleaner.clean);
-    else
+    LIST_EACH(link, &data->cleaner.compactions)
+    log_clean_stop(&CONTAINER_OF(link, struct compaction, link)->clean);
+    if (data->cleaner.current == NULL)
         cleaner_release_buffer(data);
 }

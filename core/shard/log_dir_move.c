@@ -7,6 +7,7 @@
 #include "core/shard/log_dir_move.h"
 
 #include "core/log/log_move.h"
+#include "core/log/log_stall.h"
 #include "core/shard/log_dir_move_internal.h"
 #include "core/shard/log_dir_move_rules.h"
 #include "core/wire/error.h"
@@ -192,6 +193,7 @@ static enum err open_copy(struct partition_move *move)
         return err;
     copy->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_damaged};
     log_listen(copy->log, &copy->_listener);
+    log_watch_stall(copy->log, log_dirs_blocked_flag(data->context.dirs, copy->_dir));
     copy->_snapshots_known = true;
     copy->state = PARTITION_ONLINE;
     return ERR_OK;
@@ -482,6 +484,14 @@ void move_leave(struct partition_move *move)
     struct partition *copy = move->copy;
     char *newest = move->is_over ? move->path : NULL;
     bool is_kept = move->is_kept;
+    struct partition_task *deletion = copy->_task; /* see move_end */
+    struct shard_data_apply *apply = deletion != NULL ? deletion->apply : move->apply;
+    bool is_deferred = deletion != NULL && deletion->is_deferred;
+    int dir = copy->_dir;
+    if (deletion != NULL && apply != NULL)
+        list_remove(&deletion->awaited);
+    MEM_DELETE(data->mem, deletion);
+    copy->_task = NULL;
     if (newest != NULL)
         move->path = NULL;
     move_free(move);
@@ -493,11 +503,16 @@ void move_leave(struct partition_move *move)
         log_retire(copy->log);
         list_push_back(&data->deleting, &copy->_in_shard);
         shard_sweep_deleted(data);
-    } else {
-        (void)shard_discard_partition(data, NULL, copy, newest); /* a start removes what stays */
+    } else if (shard_discard_partition(data, apply, copy, newest) && is_deferred) { /* a start removes what stays */
+        copy->_task->is_deferred = true; /* the directory remains stalled until the partition's name is free there */
+        is_deferred = false;
     }
+    if (is_deferred)
+        log_dirs_defer(data->context.dirs, dir, -1);
     mem_free_string(data->mem, newest);
     moves_look(data);
+    if (apply != NULL)
+        shard_data_apply_part_done(data, apply);
 }
 
 /* Reads that began before know the old log's files by their names. */
@@ -519,8 +534,14 @@ void move_end(struct partition *partition, struct shard_data_apply *apply)
     move->partition = NULL; /* the topic may come again under its name */
     partition->_move = NULL;
     move_release(partition);
-    move->apply = apply;
-    apply->_pending++;
+    struct partition_task *deletion = move->copy->_task = MEM_NEW(move->data->mem, struct partition_task);
+    if (deletion == NULL) { /* then the image waits for the rename even if the drive hangs */
+        move->apply = apply;
+        apply->_pending++;
+        return;
+    }
+    deletion->partition = move->copy;
+    stalled_dirs_await(move->data, deletion, apply);
 }
 
 void move_configured(struct partition *partition)
@@ -694,15 +715,18 @@ void moves_stop(struct shard_data *data)
     put_down(CONTAINER_OF(link, struct partition_move, link));
 }
 
-bool moves_are_busy(const struct shard_data *data)
+uint64_t moves_busy_dirs(const struct shard_data *data)
 {
+    uint64_t dirs = 0;
     LIST_EACH(link, &data->moves.list)
     {
         const struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         if (move->is_busy || move->is_over || (move->copy->log != NULL && log_is_busy(move->copy->log)))
-            return true;
+            dirs |= log_dirs_bit(move->copy->_dir);
+        if (move->is_naming && move->partition != NULL) /* the old log is deleted afterwards */
+            dirs |= log_dirs_bit(move->partition->_dir);
     }
-    return false;
+    return dirs;
 }
 
 void moves_close(struct shard_data *data)

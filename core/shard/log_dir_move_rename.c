@@ -41,9 +41,8 @@ static enum err give_name(struct partition_move *move, struct fs *fs)
     return err;
 }
 
-static void name_work(struct io_job *job, struct fs *fs)
+static void name_durably(struct partition_move *move, struct fs *fs)
 {
-    struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     move->err = move->is_named ? ERR_OK : give_name(move, fs);
     if (move->err != ERR_OK || (move->err = sync_place(move, fs)) == ERR_OK || err_is_shortage(move->err))
         return;
@@ -52,6 +51,14 @@ static void name_work(struct io_job *job, struct fs *fs)
     if (fs_rename(fs, move->place, move->path) != ERR_OK)
         move->err = ERR_SEALED;
     move->is_named = false;
+}
+
+static void name_work(struct io_job *job, struct fs *fs)
+{
+    struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
+    log_dirs_begin_io(move->data->context.dirs, move->copy->_dir);
+    name_durably(move, fs);
+    log_dirs_end_io(move->data->context.dirs, move->copy->_dir);
 }
 
 static void take_place(struct partition_move *move);
@@ -79,7 +86,6 @@ static void name_done(struct io_job *job)
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     struct shard_data *data = move->data;
     struct partition *partition = move->partition, *copy = move->copy;
-    struct shard_data_apply *apply = move->apply;
     if (must_go_on(move))
         return;
     data->context.jobs--;
@@ -90,7 +96,6 @@ static void name_done(struct io_job *job)
         move->place = NULL;
     if (partition == NULL) { /* deleted meanwhile */
         move_leave(move);
-        shard_data_apply_part_done(data, apply);
         return;
     }
     if (move->err == ERR_OK) {

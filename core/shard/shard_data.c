@@ -333,7 +333,8 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         struct partition *partition = PARTITION_OF(link);
         if (partition->log == NULL)
             continue;
-        struct slice description = next_description(data, &described);
+        bool is_described = data->stop != NULL && (data->stop->_closed_dirs & log_dirs_bit(partition->_dir)) != 0;
+        struct slice description = is_described ? next_description(data, &described) : slice_of(NULL, 0);
         struct fs_info info = {0};
         if (description.length > 0 && fs_info(io_fs(data->io), log_directory(partition->log), &info) != ERR_OK)
             description = slice_of(NULL, 0);
@@ -391,6 +392,7 @@ static void report_start(struct shard_data *data, struct log_dirs_report request
     request.count = count;
     request.is_partial = data->image == NULL;
     request.is_last = data->stop != NULL && reported != NULL && list_empty(&data->applies);
+    request.closed_dirs = data->stop != NULL && data->stop->may_close_early ? data->stop->_closed_dirs : 0;
     data->report.request = request;
     log_dirs_report(data->context.dirs, data->io, &data->report.request);
 }
@@ -403,6 +405,11 @@ void shard_data_report(struct shard_data *data, void (*reported)(struct shard_da
 void shard_data_probe_dirs(struct shard_data *data)
 {
     report_start(data, (struct log_dirs_report){.is_probe = true}, NULL);
+}
+
+void shard_data_probe_dir(struct shard_data *data, int dir)
+{
+    report_start(data, (struct log_dirs_report){.suspect_dirs = log_dirs_bit(dir)}, NULL);
 }
 
 void shard_data_checkpoint(struct shard_data *data)
@@ -655,6 +662,7 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     list_init(&data->stalled.renames);
     list_init(&data->holes.queue);
     list_init(&data->applies);
+    list_init(&data->cleaner.compactions);
     list_init(&data->moves.list);
     list_init(&data->preferred_dirs.list);
     data->context.appends.hook.run = run_appends;

@@ -88,8 +88,14 @@ void shard_data_configure(struct shard_data *data, const struct broker_config *c
 enum shard_stop_step { SHARD_STOP_BEGIN, SHARD_STOP_WRITE, SHARD_STOP_EACH, SHARD_STOP_END };
 struct shard_data_stop {
     void (*done)(struct shard_data_stop *stop);
+    /* Every log that the start has found was opened or is known as a stray. While a log directory is stalled, the
+     * others may then get their markers before done(). */
+    bool may_close_early;
     enum err err;
     enum shard_stop_step _step;
+    uint64_t _dirs;        /* that the steps apply to */
+    uint64_t _closed_dirs; /* those that have been through them without an error */
+    bool _is_early;        /* the steps run again for the remaining directories */
     bool _together;
     struct list *_next; /* the partition that the step comes to */
 };

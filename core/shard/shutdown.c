@@ -1,7 +1,10 @@
 /* The clean shutdown of a shard's partitions: flushes the logs, then writes producer snapshots, the manifest and the
  * checkpoint files. No client is served any more, so these calls block; the event loop keeps running only so that a
  * shutdown that takes too long can be aborted. A few logs are flushed one by one, with three fsyncs each. Many are
- * flushed together with two calls of syncfs, which saves half a minute for 10,000 logs at 1 ms per fsync. */
+ * flushed together with two calls of syncfs, which saves half a minute for 10,000 logs at 1 ms per fsync.
+ *
+ * While a log directory is stalled, the steps run early for the others, which then get their clean-shutdown markers
+ * (log_dirs_close_early). Nothing is written to those afterwards. */
 #include "core/dirs/log_dirs_watch.h"
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
@@ -11,7 +14,7 @@ enum { LOOK_AGAIN_NS = 2000000, STALLED_AGAIN_NS = 250000000, SLICE_NS = 5000000
 static bool is_quiet(struct shard_data *data)
 {
     if (data->context.jobs > 0 || data->context.follows.count > 0 || data->report.is_running ||
-        journals_are_busy(data) || moves_are_busy(data) || !list_empty(&data->applies) ||
+        journals_busy_dirs(data) != 0 || moves_busy_dirs(data) != 0 || !list_empty(&data->applies) ||
         !list_empty(&data->context.appends.queued))
         return false;
     LIST_EACH(link, &data->in_order)
@@ -20,11 +23,41 @@ static bool is_quiet(struct shard_data *data)
     return true;
 }
 
+static bool shutdown_is_partition_busy(const struct partition *partition)
+{
+    return partition->state == PARTITION_CREATING || partition->_snapshot_running || partition->_follow != NULL ||
+           partition->_write != NULL || !list_empty(&partition->_appends.queued) ||
+           (partition->log != NULL && log_is_busy(partition->log));
+}
+
+/* The directories that are not stalled, and in which the shard has nothing in progress. */
+static uint64_t shutdown_quiet_dirs(struct shard_data *data)
+{
+    struct log_dirs *dirs = data->context.dirs;
+    uint64_t quiet_dirs = 0;
+    if (data->report.is_running || !list_empty(&data->applies))
+        return 0;
+    for (int dir = 0; dir < log_dirs_count(dirs); dir++)
+        if (data->stalled.rename_counts[dir] == 0)
+            quiet_dirs |= log_dirs_bit(dir);
+    LIST_EACH(link, &data->in_order)
+    if (PARTITION_OF(link)->_dir >= 0 && shutdown_is_partition_busy(PARTITION_OF(link)))
+        quiet_dirs &= ~log_dirs_bit(PARTITION_OF(link)->_dir);
+    return quiet_dirs & ~(log_dirs_stalled(dirs) | journals_busy_dirs(data) | moves_busy_dirs(data));
+}
+
+/* One that has no directory is left to the last run of the steps. */
+static bool shutdown_includes(const struct shard_data_stop *stop, const struct partition *partition)
+{
+    return partition->_dir < 0 ? !stop->_is_early : (stop->_dirs & log_dirs_bit(partition->_dir)) != 0;
+}
+
 static bool is_many(const struct shard_data *data)
 {
     int unflushed = 0;
     LIST_EACH(link, &data->in_order)
-    unflushed += PARTITION_OF(link)->state == PARTITION_ONLINE && log_has_unflushed(PARTITION_OF(link)->log);
+    unflushed += shutdown_includes(data->stop, PARTITION_OF(link)) && PARTITION_OF(link)->state == PARTITION_ONLINE &&
+                 log_has_unflushed(PARTITION_OF(link)->log);
     return unflushed >= TOGETHER_MIN;
 }
 
@@ -51,7 +84,9 @@ static void flush_directories(struct shard_data *data)
 {
     struct log_dirs *dirs = data->context.dirs;
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
-        enum err err = log_dirs_is_offline(dirs, dir) ? ERR_OK : fs_sync_all(io_fs(data->io), log_dirs_path(dirs, dir));
+        if ((data->stop->_dirs & log_dirs_bit(dir)) == 0 || log_dirs_is_offline(dirs, dir))
+            continue;
+        enum err err = fs_sync_all(io_fs(data->io), log_dirs_path(dirs, dir));
         if (err != ERR_OK)
             log_dirs_fail(dirs, dir);
         note(data, err);
@@ -90,10 +125,22 @@ static bool walk(struct shard_data *data, void (*visit)(struct shard_data *data,
     for (; stop->_next != &data->in_order; stop->_next = stop->_next->next) {
         if (io_measure_ns(data->io) > until_ns)
             return false;
-        visit(data, PARTITION_OF(stop->_next));
+        if (shutdown_includes(stop, PARTITION_OF(stop->_next)))
+            visit(data, PARTITION_OF(stop->_next));
     }
     stop->_next = data->in_order.next;
     return true;
+}
+
+/* After everything else that is written into the directories. The reports take the descriptions in the same order. */
+static void shutdown_describe(struct shard_data *data)
+{
+    struct shard_data_stop *stop = data->stop;
+    stop->_closed_dirs |= stop->_dirs;
+    data->report.manifest.length = 0;
+    LIST_EACH(link, &data->in_order)
+    if (PARTITION_OF(link)->log != NULL && (stop->_closed_dirs & log_dirs_bit(PARTITION_OF(link)->_dir)) != 0)
+        shard_describe_partition(data, PARTITION_OF(link));
 }
 
 /* True: another turn, then the next step. */
@@ -122,23 +169,48 @@ static bool run_step(struct shard_data *data)
     if (stop->_together || stop->err == ERR_NO_SPACE)
         flush_directories(data);
     if (stop->err == ERR_OK)
-        note(data, journals_clear(data));
-    /* Behind everything that is written into the directories. */
-    LIST_EACH(link, &data->in_order)
+        note(data, journals_clear(data, stop->_dirs));
     if (stop->err == ERR_OK)
-        shard_describe_partition(data, PARTITION_OF(link));
-    shard_data_report(data, reported);
-    return false;
+        shutdown_describe(data);
+    stop->_step = SHARD_STOP_BEGIN;
+    bool is_early = stop->_is_early;
+    shard_data_report(data, is_early ? NULL : reported);
+    return is_early;
+}
+
+/* Sets the directories for the next run of the steps. False: a directory is stalled, and no other one is ready. */
+static bool shutdown_choose_dirs(struct shard_data *data)
+{
+    struct shard_data_stop *stop = data->stop;
+    stop->_is_early = stop->may_close_early && stop->err == ERR_OK && log_dirs_stalled(data->context.dirs) != 0 &&
+                      data->stalled.is_probed;
+    stop->_dirs = stop->_is_early ? shutdown_quiet_dirs(data) & ~stop->_closed_dirs : 0;
+    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
+        if (log_dirs_is_offline(data->context.dirs, dir))
+            stop->_dirs &= ~log_dirs_bit(dir);
+    if (stop->_dirs != 0)
+        return true;
+    stop->_is_early = false;
+    stop->_dirs = ~stop->_closed_dirs;
+    return !stalled_dirs_delay_shutdown(data);
+}
+
+static bool shutdown_may_step(struct shard_data *data)
+{
+    const struct shard_data_stop *stop = data->stop;
+    if (stop->_is_early ? (stop->_dirs & ~shutdown_quiet_dirs(data)) != 0 : !is_quiet(data))
+        return false;
+    return stop->_step != SHARD_STOP_BEGIN || log_dirs_recheck_space(data->context.dirs, io_fs(data->io));
 }
 
 void shutdown_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, stop_timer);
+    struct shard_data_stop *stop = data->stop;
     int64_t again_ns = io_now_ns(data->io);
-    if (data->stop->_step == SHARD_STOP_BEGIN && stalled_dirs_delay_shutdown(data))
+    if (stop->_step == SHARD_STOP_BEGIN && !shutdown_choose_dirs(data))
         again_ns += STALLED_AGAIN_NS;
-    else if (!is_quiet(data) ||
-             (data->stop->_step == SHARD_STOP_BEGIN && !log_dirs_recheck_space(data->context.dirs, io_fs(data->io))))
+    else if (!shutdown_may_step(data))
         again_ns += LOOK_AGAIN_NS;
     else if (!run_step(data))
         return;
@@ -164,6 +236,7 @@ void shard_data_stop(struct shard_data *data, struct shard_data_stop *stop)
     ASSERT(data->stop == NULL);
     stop->err = ERR_OK;
     stop->_step = SHARD_STOP_BEGIN;
+    stop->_closed_dirs = 0;
     data->stop = stop;
     data->context.is_stopping = true;
     io_timer_stop(data->io, &data->retention_timer);

@@ -134,14 +134,11 @@ void stalled_dirs_begin_shutdown(struct shard_data *data)
 bool stalled_dirs_delay_shutdown(struct shard_data *data)
 {
     struct log_dirs *dirs = data->context.dirs;
-    bool has_stalled = false;
     if (log_dirs_count(dirs) > 1 && !data->stalled.is_probed && !data->report.is_running) {
         data->stalled.is_probed = true;
         shard_data_probe_dirs(data);
     }
-    for (int dir = 0; dir < log_dirs_count(dirs); dir++)
-        has_stalled |= log_dirs_is_stalled(dirs, dir);
-    if (!has_stalled)
+    if (log_dirs_stalled(dirs) == 0)
         return false;
     LIST_EACH(link, &data->in_order)
     {

@@ -34,6 +34,9 @@ struct errand {
     struct boot *boot;
     struct shard *shard;
     struct shard_data_stop stop;
+    struct io_timer stall_timer; /* while the shutdown waits for the fetchers */
+    bool has_fetchers;           /* they have not stopped yet */
+    bool are_logs_stopped;
     enum err err;
 };
 

@@ -95,13 +95,16 @@ static void logs_stopped(struct shard_data_stop *stop)
 {
     struct errand *errand = CONTAINER_OF(stop, struct errand, stop);
     errand->err = stop->err;
-    io_call_release(&errand->call);
+    errand->are_logs_stopped = true;
+    if (!errand->has_fetchers)
+        io_call_release(&errand->call);
 }
 
 static void stop_logs_here(struct io_call *call)
 {
     struct errand *errand = CONTAINER_OF(call, struct errand, call);
-    errand->stop = (struct shard_data_stop){.done = logs_stopped};
+    errand->stop =
+        (struct shard_data_stop){.done = logs_stopped, .may_close_early = boot_of(errand->shard->broker)->is_loaded};
     shard_data_stop(errand->shard->data, &errand->stop);
 }
 
@@ -145,14 +148,37 @@ static void stop_logs(struct boot *boot)
 
 static void fetchers_stopped(void *context)
 {
-    io_call_release(&((struct errand *)context)->call);
+    struct errand *errand = context;
+    bool is_awaited = errand->stall_timer.fire != NULL || errand->are_logs_stopped;
+    io_timer_stop(errand->shard->io, &errand->stall_timer);
+    errand->has_fetchers = false;
+    if (is_awaited)
+        io_call_release(&errand->call);
+}
+
+/* A fetcher may wait for an fsync on a hung drive. The logs then stop without it, and refuse what it still appends. */
+static void check_for_stall(struct io_timer *timer)
+{
+    enum { CHECK_NS = 500000000 };
+    struct errand *errand = CONTAINER_OF(timer, struct errand, stall_timer);
+    struct io *io = errand->shard->io;
+    if (log_dirs_stalled(errand->shard->broker->dirs) == 0) {
+        (void)!io_timer_start(io, timer, io_now_ns(io) + CHECK_NS);
+        return;
+    }
+    timer->fire = NULL;
+    io_call_release(&errand->call);
 }
 
 static void connections_stopped(struct conn_server *server)
 {
     struct shard *shard = server->shard;
+    struct errand *errand = &boot_of(shard->broker)->errands[shard->index];
     alter_partition_stop(&shard->isr);
-    fetchers_stop(shard->fetchers, fetchers_stopped, &boot_of(shard->broker)->errands[shard->index]);
+    errand->has_fetchers = true;
+    errand->stall_timer.fire = check_for_stall;
+    fetchers_stop(shard->fetchers, fetchers_stopped, errand);
+    check_for_stall(&errand->stall_timer);
 }
 
 static void stop_connections_here(struct io_call *call)

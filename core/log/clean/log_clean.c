@@ -382,7 +382,7 @@ static struct segment *make_segment(struct log_clean *clean)
     made->swapping = true;
     if (copy_kept_aborted(clean, made) != ERR_OK ||
         !log_marked_path(log->directory, made->base_offset, ".log", ".swap", path) ||
-        io_open_now(log->io, path, FS_READ | FS_WRITE, &made->file) != ERR_OK) {
+        log_open_file(log, path, FS_READ | FS_WRITE, &made->file) != ERR_OK) {
         segment_drop_aborted(log->mem, made);
         segment_free(log->mem, made);
         return NULL;
@@ -500,9 +500,25 @@ static void step(struct log_clean *clean)
         swap(clean);
 }
 
-static void waited(struct io_timer *timer)
+/* True: the log directory is stalled, and the timer is running. Opening a file would fail the whole compaction. */
+static bool clean_awaits_drive(struct log_clean *clean)
 {
-    step(CONTAINER_OF(timer, struct log_clean, _timer));
+    enum { AGAIN_NS = 100000000 };
+    struct io *io = clean->_log->io;
+    return !clean->_stop && clean->err == ERR_OK && log_is_stalled(clean->_log) &&
+           io_timer_start(io, &clean->_timer, io_now_ns(io) + AGAIN_NS) == ERR_OK;
+}
+
+static void clean_resume(struct io_timer *timer)
+{
+    struct log_clean *clean = CONTAINER_OF(timer, struct log_clean, _timer);
+    timer->fire = clean_resume;
+    if (clean_awaits_drive(clean))
+        return;
+    if (clean->_stage == STAGE_RENAME)
+        renamed(clean);
+    else
+        step(clean);
 }
 
 static void step_done(struct io_job *job)
@@ -514,14 +530,14 @@ static void step_done(struct io_job *job)
         return;
     }
     if (clean->_stage == STAGE_RENAME) {
-        renamed(clean);
+        clean_resume(&clean->_timer);
         return;
     }
     int64_t pause_ns = clean->pause_ns == NULL ? 0 : clean->pause_ns(clean, clean->_step_bytes_done);
-    clean->_timer.fire = waited;
+    clean->_timer.fire = clean_resume;
     if (clean->err != ERR_OK || clean->_stop || pause_ns <= 0 ||
         io_timer_start(log->io, &clean->_timer, io_now_ns(log->io) + pause_ns) != ERR_OK)
-        step(clean);
+        clean_resume(&clean->_timer);
 }
 
 enum err log_clean(struct log *log, struct log_clean *clean)

@@ -175,9 +175,9 @@ static void its_pace_is_limited(void **state)
     fill(400); /* about 120 KiB, read twice */
     broker.log_cleaner_io_max_bytes_per_second = 1000000;
     int64_t began_ns = io_now_ns(io);
-    while (data->cleaner.partition == NULL)
+    while (data->cleaner.current == NULL)
         machine_turn(machine, true);
-    struct log_clean *clean = &data->cleaner.clean;
+    struct log_clean *clean = &data->cleaner.current->clean;
     assert_int_equal(clean->pause_ns(clean, 250000), 250000000);
     assert_int_equal(clean->pause_ns(clean, 0), 0);
     while (first()->_cleaned_offset == 0)
@@ -205,7 +205,7 @@ static void a_damaged_log_is_tried_once(void **state)
         machine_turn(machine, true);
     assert_true(first()->_uncleanable);
     for (int64_t end_ns = io_now_ns(io) + 60000000; io_now_ns(io) < end_ns;) {
-        assert_null(data->cleaner.partition);
+        assert_null(data->cleaner.current);
         machine_turn(machine, true);
     }
     assert_int_equal(first()->_cleaned_offset, 0);

@@ -2,12 +2,13 @@
  * Method: the calls that modify the second directory block or fail; the test takes the watch's samples itself. */
 #include "core/dirs/log_dirs_internal.h"
 #include "core/shard/internal.h"
+#include "core/shard/log_dir_move.h"
 #include "io/reactor/backend.h"
 #include "tests/unit/core/partition/fixture.h"
 
 static const struct fs_backend *original;
 static struct fs_backend faulty;
-static atomic_bool hangs, is_full;
+static atomic_bool hangs, is_full, hangs_at_final_rename;
 static struct io_timer sampler;
 static struct image_topic successor;
 static struct image_topic *successors[] = {&successor};
@@ -30,6 +31,9 @@ static enum err faulty_open(struct fs *fs, const char *path, int flags, io_file 
 
 static enum err faulty_rename(struct fs *fs, const char *from, const char *to)
 {
+    const char *future = strstr(from, LOG_DIRS_FUTURE);
+    if (future != NULL && strcmp(future, LOG_DIRS_FUTURE) == 0 && atomic_exchange(&hangs_at_final_rename, false))
+        hangs = true;
     (void)enter(from);
     return original->rename(fs, from, to);
 }
@@ -209,6 +213,143 @@ static void a_shutdown_does_so_while_it_still_waits_for_requests(void **state)
     resume();
 }
 
+#define TURN_UNTIL(condition)                                                                                          \
+    for (int64_t until_ns = io_now_ns(io) + (int64_t)30 * 1000000000; !(condition); machine_turn(machine, true))       \
+    assert_true(io_now_ns(io) < until_ns)
+
+static void the_other_directory_gets_its_marker_but_without_the_broker_epoch(void **state)
+{
+    struct shard_data_stop stop = {.done = stop_done, .may_close_early = true};
+    struct sent sent;
+    struct log_dirs *alone;
+    struct log_dirs_place place;
+    char command[1300], path[FS_PATH_MAX], why[512];
+    send_batch(&sent, -1, 5, 0, 3);
+    await(&sent);
+    log_dirs_set_epoch(dirs, 77);
+    hangs = true;
+    stopped = false;
+    shard_data_stop(data, &stop);
+    TURN_UNTIL(exists(directory, LOG_DIRS_CLEAN_MARKER));
+    assert_false(stopped || exists(other_directory, LOG_DIRS_CLEAN_MARKER));
+    /* What a start would find if the process were killed now, and the hung drive were removed from log.dirs. */
+    snprintf(path, sizeof(path), "%s-copy", directory);
+    snprintf(command, sizeof(command), "cp -a '%s' '%s'", directory, path);
+    assert_int_equal(system(command), 0);
+    const struct log_dirs_options options = {.paths = (const char *[]){path}, .count = 1, .node_id = 1};
+    assert_int_equal(log_dirs_open(io, io_fs(io), &options, &alone, why), ERR_OK);
+    assert_int_equal(log_dirs_find(alone, SLICE_LITERAL("orders"), 0, topic.id, false, &place), ERR_OK);
+    assert_true(place.clean && place.description.length > 0);
+    assert_int_equal(place.recovery_point, 3);
+    assert_int_equal(log_dirs_previous_epoch(alone), -1);
+    log_dirs_close(alone, io_fs(io), false);
+    snprintf(command, sizeof(command), "rm -r '%s'", path);
+    assert_int_equal(system(command), 0);
+    hangs = false;
+    TURN_UNTIL(stopped);
+    assert_int_equal(stop.err, ERR_OK);
+    io_timer_stop(io, &sampler);
+    shard_data_close(data);
+    log_dirs_close(dirs, io_fs(io), true);
+    machine_close(machine);
+    open_all();
+    assert_int_equal(log_dirs_previous_epoch(dirs), 77);
+    apply(&image);
+    assert_int_equal(partition_log_end(shard_data_find(data, topic.id, 0)), 3);
+}
+
+static void fill_with_one_key(struct partition *partition)
+{
+    for (int i = 0; i < 12; i++) {
+        struct sent sent = {0};
+        struct batch_builder builder;
+        static const char value[300];
+        batch_builder_init(&builder, sent.bytes, sizeof(sent.bytes));
+        assert_true(
+            batch_builder_add(&builder, 1000, SLICE_LITERAL("k"), slice_of(value, sizeof value), SLICE_NULL, 0));
+        sent.append = (struct partition_append){.done = sent_done, .records = sent.bytes, .acks = -1};
+        sent.append.length = batch_builder_finish(&builder, NULL).length;
+        partition_prepare(&sent.append, sent.bytes, sent.append.length);
+        partition_append(partition, &sent.append);
+        await(&sent);
+        assert_int_equal(sent.append.error, KAFKA_ERROR_NONE);
+    }
+}
+
+/* Only the compaction writes to the hung drive, so the cleaner has to find out by itself that it hangs. */
+static void a_compaction_that_hangs_delays_no_other_and_finishes_later(void **state)
+{
+    struct partition *healthy = shard_data_find(data, topic.id, 0), *hung = shard_data_find(data, topic.id, 1);
+    topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    topic.config.segment_bytes = 1000;
+    topic.config.max_compaction_lag_ms = INT64_MAX;
+    broker.log_cleaner_backoff_ms = 10;
+    broker.log_cleaner_io_max_bytes_per_second = 1e300;
+    fill_with_one_key(hung);
+    TURN_UNTIL(data->context.jobs == 0 && !log_is_busy(hung->log) && !data->report.is_running);
+    io_timer_stop(io, &data->watermark_timer);
+    hangs = true;
+    broker.log_cleaner_enable = true;
+    shard_data_configure(data, &broker);
+    TURN_UNTIL(log_is_cleaning(hung->log));
+    struct compaction *compaction = data->cleaner.current;
+    TURN_UNTIL((compaction->due_ns = 0, log_dirs_is_stalled(dirs, 1))); /* it is overdue without the wait */
+    fill_with_one_key(healthy);
+    TURN_UNTIL(healthy->_cleaned_offset > 0);
+    assert_true(log_is_cleaning(hung->log));
+    broker.log_cleaner_enable = false;
+    resume();
+    TURN_UNTIL(hung->_cleaned_offset > 0);
+}
+
+static void add_leftover(struct checkpoint_text *paths, const char *parent, const char *name)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", parent, name);
+    assert_int_equal(fs_make_directory(io_fs(io), path), ERR_OK);
+    checkpoint_add(paths, slice_of(path, strlen(path) + 1));
+}
+
+static void unwatched(struct log_dirs_unwatch *unwatch)
+{
+    unwatch->done = NULL;
+}
+
+static void leftovers_of_an_earlier_run_are_cleaned_up_in_the_other_directory(void **state)
+{
+    struct log_dirs_unwatch unwatch = {.done = unwatched};
+    add_leftover(&dirs->strays, other_directory, "foreign-1");
+    add_leftover(&dirs->strays, directory, "foreign-0");
+    add_leftover(&dirs->deleted, directory, "old-0.00-delete");
+    add_leftover(&dirs->deleted, directory, "old-2.00-delete");
+    add_leftover(&dirs->deleted, other_directory, "old-1.00-delete");
+    hangs = true;
+    assert_int_equal(log_dirs_watch(dirs, 5, 0), ERR_OK);
+    TURN_UNTIL(!exists(directory, "foreign-0") && !exists(directory, "old-0.00-delete") &&
+               !exists(directory, "old-2.00-delete"));
+    assert_true(exists(other_directory, "foreign-1"));
+    hangs = false;
+    TURN_UNTIL(!exists(other_directory, "foreign-1") && !exists(other_directory, "old-1.00-delete"));
+    log_dirs_unwatch(dirs, &unwatch);
+    TURN_UNTIL(unwatch.done == NULL);
+}
+
+static void a_topic_is_deleted_and_created_again_while_the_final_rename_of_a_move_hangs(void **state)
+{
+    struct shard_data_apply change = {.done = apply_done, .image = &recreated};
+    hangs_at_final_rename = true;
+    assert_int_equal(partition_move(shard_data_find(data, topic.id, 0), 1), KAFKA_ERROR_NONE);
+    TURN_UNTIL(hangs);
+    applied = false;
+    shard_data_apply(data, &change);
+    TURN_UNTIL(applied);
+    expect_successor_in_first_directory();
+    hangs = false;
+    TURN_UNTIL(!log_dirs_is_stalled(dirs, 1));
+    assert_false(exists(other_directory, "orders-0")); /* or a new replica could collide with the copy */
+    assert_true(list_empty(&data->moves.list));
+}
+
 static int tear_down_two(void **state)
 {
     hangs = false;
@@ -228,6 +369,10 @@ int main(void)
         WITH_TWO(a_full_directory_does_not_keep_replicas_from_being_created_in_the_other),
         WITH_TWO(a_shutdown_flushes_and_checkpoints_the_other_directory_first),
         WITH_TWO(a_shutdown_does_so_while_it_still_waits_for_requests),
+        WITH_TWO(the_other_directory_gets_its_marker_but_without_the_broker_epoch),
+        WITH_TWO(a_compaction_that_hangs_delays_no_other_and_finishes_later),
+        WITH_TWO(leftovers_of_an_earlier_run_are_cleaned_up_in_the_other_directory),
+        WITH_TWO(a_topic_is_deleted_and_created_again_while_the_final_rename_of_a_move_hangs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
