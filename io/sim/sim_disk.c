@@ -298,6 +298,7 @@ enum err sim_disk_open(struct sim_disk *disk, const char *path, int flags, io_fi
         change_directory(parent, "", name, inode);
     if ((flags & FS_TRUNCATE) != 0)
         sim_disk_cut_size(disk, inode, 0);
+    inode->drive = sim_drive_of(path);
     *file = new_handle(disk, inode);
     return ERR_OK;
 }

@@ -2,6 +2,7 @@
 #ifndef RINGMAIN_IO_SIM_SIM_DISK_H
 #define RINGMAIN_IO_SIM_SIM_DISK_H
 
+#include "io/sim/sim_drive.h"
 #include "io/sim/sim_inner.h"
 
 enum { SIM_NAME_SIZE = 256 };
@@ -28,6 +29,7 @@ struct sim_inode {
     bool is_directory, marked;
     io_file lock; /* the handle that holds it */
     int64_t modified_ms;
+    uint64_t drive; /* of a file that is open: sim_drive_of */
     /* file: data and stored have `capacity` bytes each; beyond the size they are zero */
     int64_t size, stored_size, capacity;
     int64_t reserved; /* space behind the size that is allocated */
@@ -55,6 +57,8 @@ struct sim_disk {
     int64_t capacity, used, written_bytes;
     struct sim_disk_faults faults;
     struct sim_disk_watch *watch;
+    struct sim_hang *hang;     /* NULL: every drive responds */
+    struct sim_thread *thread; /* of the job that is running during a hang */
     uint64_t operations, fails_at;
     enum err failure;
     bool fails_on;

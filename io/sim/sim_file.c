@@ -121,6 +121,18 @@ int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim)
 /* ---- the table
  * ----------------------------------------------------------------------------------------------------------- */
 
+static void enter_path(struct fs *fs, const char *call, const char *path)
+{
+    if (fs_of(fs)->counted)
+        sim_drive_enter_path(disk_of(fs), call, path);
+}
+
+static void enter_file(struct fs *fs, const char *call, io_file file)
+{
+    if (fs_of(fs)->counted)
+        sim_drive_enter_file(disk_of(fs), call, file);
+}
+
 static enum err take_descriptor(struct fs *fs)
 {
     return fs_of(fs)->counted && disk_of(fs)->faults.no_descriptors ? ERR_NO_DESCRIPTOR : ERR_OK;
@@ -135,6 +147,7 @@ static enum err take_inode(struct fs *fs, const char *path)
 
 static enum err file_open(struct fs *fs, const char *path, int flags, io_file *file)
 {
+    enter_path(fs, "open", path);
     struct sim_disk *disk = disk_of(fs);
     enum err err = (flags & FS_CREATE) != 0 ? count_if(fs, disk->faults.name_ppm) : ERR_OK;
     if (err == ERR_OK)
@@ -156,6 +169,7 @@ static void file_close(struct fs *fs, io_file file)
 
 static enum err file_read(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos, size_t *got)
 {
+    enter_file(fs, "read", file);
     if (fs_of(fs)->counted)
         return sim_disk_read(disk_of(fs), file, buffer, length, pos, got);
     *got = sim_disk_get(sim_disk_handle(disk_of(fs), file), buffer, length, pos);
@@ -164,6 +178,7 @@ static enum err file_read(struct fs *fs, io_file file, void *buffer, size_t leng
 
 static enum err file_write(struct fs *fs, io_file file, const void *buffer, size_t length, int64_t pos)
 {
+    enter_file(fs, "write", file);
     size_t written;
     if (fs_of(fs)->counted)
         return sim_disk_write(disk_of(fs), file, buffer, length, pos, &written);
@@ -173,6 +188,7 @@ static enum err file_write(struct fs *fs, io_file file, const void *buffer, size
 
 static enum err file_sync(struct fs *fs, io_file file)
 {
+    enter_file(fs, "fsync", file);
     if (fs_of(fs)->counted)
         return sim_disk_sync(disk_of(fs), file);
     sim_disk_keep(sim_disk_handle(disk_of(fs), file));
@@ -187,6 +203,7 @@ static enum err file_drop_cache(struct fs *fs, io_file file, int64_t pos)
 
 static enum err file_truncate(struct fs *fs, io_file file, int64_t size)
 {
+    enter_file(fs, "ftruncate", file);
     struct sim_disk *disk = disk_of(fs);
     note(disk, 'u', (uint64_t)file, (uint64_t)size);
     enum err err = count_if(fs, disk->faults.write_ppm);
@@ -225,6 +242,7 @@ static enum err file_file_info(struct fs *fs, io_file file, struct fs_info *info
 
 static enum err file_info(struct fs *fs, const char *path, struct fs_info *info)
 {
+    enter_path(fs, "stat", path);
     struct sim_inode *inode;
     enum err err = sim_disk_find(disk_of(fs), path, &inode);
     if (err == ERR_OK)
@@ -234,18 +252,21 @@ static enum err file_info(struct fs *fs, const char *path, struct fs_info *info)
 
 static enum err file_unlink(struct fs *fs, const char *path)
 {
+    enter_path(fs, "unlink", path);
     enum err err = count_if(fs, disk_of(fs)->faults.name_ppm);
     return err == ERR_OK ? sim_disk_remove(disk_of(fs), path, false) : err;
 }
 
 static enum err file_rename(struct fs *fs, const char *from, const char *to)
 {
+    enter_path(fs, "rename", from);
     enum err err = count_if(fs, disk_of(fs)->faults.name_ppm);
     return err == ERR_OK ? sim_disk_rename(disk_of(fs), from, to) : err;
 }
 
 static enum err file_make_directory(struct fs *fs, const char *path)
 {
+    enter_path(fs, "mkdir", path);
     enum err err = count_if(fs, disk_of(fs)->faults.name_ppm);
     if (err == ERR_OK)
         err = take_inode(fs, path);
@@ -254,12 +275,14 @@ static enum err file_make_directory(struct fs *fs, const char *path)
 
 static enum err file_remove_directory(struct fs *fs, const char *path)
 {
+    enter_path(fs, "rmdir", path);
     enum err err = count_if(fs, disk_of(fs)->faults.name_ppm);
     return err == ERR_OK ? sim_disk_remove(disk_of(fs), path, true) : err;
 }
 
 static enum err file_sync_directory(struct fs *fs, const char *path)
 {
+    enter_path(fs, "fsync", path);
     struct sim_inode *inode;
     enum err err = take_descriptor(fs);
     if (err == ERR_OK)
@@ -278,6 +301,7 @@ static enum err file_check_written(struct fs *fs, io_file file)
 
 static enum err file_sync_all(struct fs *fs, const char *path)
 {
+    enter_path(fs, "syncfs", path);
     if (take_descriptor(fs) != ERR_OK)
         return ERR_NO_DESCRIPTOR;
     enum err err = count_if(fs, disk_of(fs)->faults.sync_ppm);
@@ -304,6 +328,7 @@ static enum err file_space(struct fs *fs, const char *path, int64_t *total_bytes
 
 static enum err file_list(struct fs *fs, const char *path, fs_visit visit, void *context)
 {
+    enter_path(fs, "getdents", path);
     struct sim_inode *inode;
     enum err err = take_descriptor(fs);
     if (err == ERR_OK)

@@ -1,4 +1,5 @@
 /* The simulated room: nodes, turns of their shards, messages, jobs, clocks. */
+#include "io/sim/sim_drive.h"
 #include "io/sim/sim_inner.h"
 #include "io/sim/sim_store.h"
 
@@ -12,6 +13,7 @@ enum {
     MESSAGE_MAX_NS = 30000,
     JOB_MIN_NS = 2000,
     JOB_MAX_NS = 400000,
+    HUNG_AGAIN_NS = 200000000,
     WORKERS = 2,
 };
 static const int64_t default_wall_ms = 1767225600000; /* 2026-01-01 */
@@ -189,7 +191,16 @@ static void post(struct io *io, int target_shard, struct io_msg *msg)
 struct job_event {
     struct sim_event event;
     struct io_job *job;
+    struct sim_thread *thread; /* it is blocked on a hung drive */
 };
+
+static void drop_job(struct sim_event *event)
+{
+    struct job_event *work = CONTAINER_OF(event, struct job_event, event);
+    if (work->thread != NULL)
+        sim_drive_kill_job(work->thread);
+    free(work);
+}
 
 static void start_jobs(struct sim_node *node);
 
@@ -209,9 +220,13 @@ static void run_job(struct sim_event *event)
     struct sim_node *node = event->node;
     struct sim *sim = node->sim;
     sim_note(sim, 'j', (uint64_t)node->index, (uint64_t)job->_io->shard);
-    job->work(job, job->_io->fs);
-    node->busy_workers--;
+    node->busy_workers -= work->thread == NULL;
+    bool is_done = sim_drive_run_job(node->disk, job, &work->thread);
     start_jobs(node);
+    if (!is_done) {
+        sim_event_at(sim, event, sim_delay(sim, 0, HUNG_AGAIN_NS));
+        return;
+    }
     event->run = finish_job;
     sim_event_at(sim, event, sim_delay(sim, 0, MESSAGE_MAX_NS));
 }
@@ -223,7 +238,7 @@ static void start_jobs(struct sim_node *node)
     while (node->busy_workers < workers && !list_empty(&node->jobs)) {
         struct job_event *work = sim_new(sizeof(*work));
         work->job = CONTAINER_OF(list_pop_front(&node->jobs), struct io_job, _link);
-        work->event = (struct sim_event){.node = node, .run = run_job, .drop = drop_event};
+        work->event = (struct sim_event){.node = node, .run = run_job, .drop = drop_job};
         node->busy_workers++;
         int64_t time_ns = sim_disk_delay(node->disk, sim) + prng_between(&sim->machine, JOB_MIN_NS, JOB_MAX_NS);
         sim_event_at(sim, &work->event, time_ns > node->stalled_until_ns ? time_ns : node->stalled_until_ns);
@@ -318,6 +333,10 @@ static void run_file(struct sim_event *event)
 {
     struct file_event *file = CONTAINER_OF(event, struct file_event, event);
     size_t done = 0;
+    if (sim_drive_holds_up(event->node->disk, file->file)) {
+        sim_event_at(event->node->sim, event, sim_delay(event->node->sim, 0, HUNG_AGAIN_NS));
+        return;
+    }
     enum err err = take_effect(file, &done);
     if (file->call == FILE_WRITE_DURABLE && err == ERR_OK) { /* between the two a power cut leaves any of its sectors */
         start_file(&file->shard->io, file->op, FILE_KEEP, file->file, file->buffer, file->length, file->pos);
@@ -498,6 +517,7 @@ static size_t take_shards(struct sim_node *node)
 {
     size_t left = 0;
     node->life++;
+    sim_drive_hang(node->disk, NULL);
     sim_net_node_gone(node);
     sim_lookups_free(node);
     list_init(&node->jobs);

@@ -19,6 +19,9 @@ struct admin {
     int made;  /* topics */
     int extra; /* topics of its own, so far */
     bool extra_exists;
+    enum admin_order order;
+    const char *ordered_topic;
+    int32_t ordered_partition_count;
     int link_crashes; /* before the connection was made */
 };
 
@@ -367,26 +370,24 @@ static void extra_deleted(struct admin_call *call, struct slice body, struct are
         check(call, "DeleteTopics", response.responses.items[0].error_code);
 }
 
-static void change_extra(struct admin *admin)
+static void create_extra(struct admin *admin, const char *name, int32_t partition_count)
+{
+    struct create_topics_request_creatable_topic wanted;
+    struct create_topics_request request;
+    wire_set_defaults(&create_topics_request_creatable_topic_struct, &wanted);
+    WIRE_DEFAULTS(create_topics_request_schema, &request);
+    wanted.name = slice_from_string(name);
+    wanted.num_partitions = partition_count;
+    wanted.replication_factor = 1;
+    request.topics.items = &wanted;
+    request.topics.count = 1;
+    call(admin, (struct admin_call){.take = extra_created}, API_CREATE_TOPICS,
+         (int16_t)prng_between(admin->world->prng, 2, 7), &request);
+}
+
+static void delete_extra(struct admin *admin, const char *name)
 {
     struct prng *prng = admin->world->prng;
-    char name[TEXT];
-    snprintf(name, sizeof name, "extra-%d", admin->extra);
-    admin->extra_exists = !admin->extra_exists;
-    if (admin->extra_exists) {
-        struct create_topics_request_creatable_topic wanted;
-        struct create_topics_request request;
-        wire_set_defaults(&create_topics_request_creatable_topic_struct, &wanted);
-        WIRE_DEFAULTS(create_topics_request_schema, &request);
-        wanted.name = slice_from_string(name);
-        wanted.num_partitions = (int32_t)prng_between(prng, 1, prng_chance(prng, 200000) ? 60 : 8);
-        wanted.replication_factor = 1;
-        request.topics.items = &wanted;
-        request.topics.count = 1;
-        call(admin, (struct admin_call){.take = extra_created}, API_CREATE_TOPICS, (int16_t)prng_between(prng, 2, 7),
-             &request);
-        return;
-    }
     struct delete_topics_request_delete_topic_state state;
     struct slice names[1] = {slice_from_string(name)};
     struct delete_topics_request request;
@@ -398,9 +399,34 @@ static void change_extra(struct admin *admin)
     request.topic_names.items = names;
     request.topic_names.count = 1;
     request.timeout_ms = 1000;
-    admin->extra++;
     call(admin, (struct admin_call){.take = extra_deleted}, API_DELETE_TOPICS, (int16_t)prng_between(prng, 1, 6),
          &request);
+}
+
+static void change_extra(struct admin *admin)
+{
+    struct prng *prng = admin->world->prng;
+    char name[TEXT];
+    snprintf(name, sizeof name, "extra-%d", admin->extra);
+    admin->extra_exists = !admin->extra_exists;
+    if (admin->extra_exists) {
+        create_extra(admin, name, (int32_t)prng_between(prng, 1, prng_chance(prng, 200000) ? 60 : 8));
+        return;
+    }
+    admin->extra++;
+    delete_extra(admin, name);
+}
+
+bool client_admin_is_connected(const struct admin *admin)
+{
+    return admin->link.state == PEER_UP;
+}
+
+void client_admin_order(struct admin *admin, enum admin_order order, const char *topic, int32_t partition_count)
+{
+    admin->order = order;
+    admin->ordered_topic = topic;
+    admin->ordered_partition_count = partition_count;
 }
 
 /* ---- time
@@ -414,7 +440,11 @@ static void do_something(struct admin *admin)
         create_topic(admin);
         return;
     }
-    if (!world->limits.admin_busy || world->quiet || !prng_chance(world->prng, world->dirs > 1 ? 200000 : 50000))
+    if (admin->order == ADMIN_CREATE)
+        create_extra(admin, admin->ordered_topic, admin->ordered_partition_count);
+    if (admin->order == ADMIN_DELETE)
+        delete_extra(admin, admin->ordered_topic);
+    if (admin->order != ADMIN_FREE || !world->limits.admin_busy || world->quiet || !prng_chance(world->prng, world->dirs > 1 ? 200000 : 50000))
         return;
     switch (prng_below(world->prng, world->dirs > 1 ? 6 : 3)) {
     case 0:

@@ -3,6 +3,7 @@
 
 #include "net/broker/control.h"
 #include "tests/sim/cluster_compaction.h"
+#include "tests/sim/cluster_hung_drive.h"
 #include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_power.h"
 #include "tests/sim/cluster_replaced.h"
@@ -413,6 +414,8 @@ static void run_faults(struct cluster *cluster)
         jump_clocks_in_peace(cluster);
     if (!cluster->is_short && cluster_one_in(cluster, 6))
         cluster_fail_gray(cluster);
+    else if (cluster->shape.is_large && cluster->dirs > 1 && cluster->tiered == NULL)
+        cluster_hang_drive(cluster);
     storm(cluster, cluster_between(cluster, STORM_MIN_MS, cluster->is_short ? SHORT_STORM_MAX_MS : STORM_MAX_MS));
     cluster_await_recovery(cluster);
     try_rare_failures(cluster);

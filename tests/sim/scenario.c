@@ -291,6 +291,8 @@ uint64_t scenario_run(uint64_t seed, bool is_large, bool verbose, char *report, 
         world_run_ms(world, TICK_MS);
     }
     world_heal(world);
+    if (world->shape.is_large && world->dirs > 1)
+        world_hang_drive(world);
     world_come_right(world);
     if (world->limits.rots)
         world_rot(world);

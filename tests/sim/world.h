@@ -228,11 +228,18 @@ bool client_worker_is_idle(const struct worker *worker);
 void client_worker_tell(const struct worker *worker); /* where it stands */
 void client_worker_close(struct worker *worker);
 struct admin *client_admin_open(struct world *world, struct sim_node *node);
+/* For hung_drive.c. The administrator repeats the order, and does nothing else, until it gets another one. */
+enum admin_order { ADMIN_FREE, ADMIN_CREATE, ADMIN_DELETE };
+void client_admin_order(struct admin *admin, enum admin_order order, const char *topic, int32_t partition_count);
+bool client_admin_is_connected(const struct admin *admin);
 void client_admin_close(struct admin *admin);
 
 /* fingerprint.c: what must be the same before a stop and after the next start; freed with free. */
 char *fingerprint(const struct host *host);
 bool fingerprint_is_whole(const struct host *host); /* all logs are there, the coordinators have loaded */
+
+/* hung_drive.c: one log directory hangs for some seconds, while the clients go on. */
+void world_hang_drive(struct world *world);
 
 /* rot.c: stops the broker, flips bits on its disk, and reads everything again. */
 void world_rot(struct world *world);
