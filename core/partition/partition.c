@@ -151,6 +151,8 @@ static bool wants_aborted(const struct partition_read *read)
 static void take_over(struct partition_read *read)
 {
     const struct log_read *found = &read->_log_read;
+    if (found->err == ERR_NO_DESCRIPTOR) /* that hook also closes idle files, so that the client's retry succeeds */
+        io_at_turn_end(read->partition->_context->io, &read->partition->_context->appends.hook);
     if (found->err != ERR_OK) {
         refuse(read, found->err == ERR_CORRUPT ? KAFKA_ERROR_CORRUPT_MESSAGE : KAFKA_ERROR_KAFKA_STORAGE_ERROR);
         return;

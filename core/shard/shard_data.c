@@ -556,7 +556,7 @@ static bool shard_data_is_short_of_space(struct shard_data *data)
 /* With a full log directory, neither log.retention.check.interval.ms nor file.delete.delay.ms is waited for. */
 static void tick_fire(struct io_timer *timer)
 {
-    enum { INTERVAL_MS = 5000, SHORT_OF_SPACE_INTERVAL_MS = 1000 };
+    enum { INTERVAL_MS = 5000, SHORT_OF_SPACE_INTERVAL_MS = 1000, SHORT_OF_DESCRIPTORS_INTERVAL_MS = 200 };
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, tick_timer);
     int64_t now_ms = io_wall_ms(data->io);
     bool is_short_of_space = shard_data_is_short_of_space(data);
@@ -576,7 +576,11 @@ static void tick_fire(struct io_timer *timer)
     idle_followers_expire(&data->context);
     spare_descriptors(data);
     repair(data);
-    start_timer(data, timer, is_short_of_space ? SHORT_OF_SPACE_INTERVAL_MS : INTERVAL_MS);
+    /* A shard without requests learns only here that another one needs its descriptors again. */
+    if (data->spared_ns > 0 && io_now_ns(data->io) - data->spared_ns < (int64_t)INTERVAL_MS * 1000000)
+        start_timer(data, timer, SHORT_OF_DESCRIPTORS_INTERVAL_MS);
+    else
+        start_timer(data, timer, is_short_of_space ? SHORT_OF_SPACE_INTERVAL_MS : INTERVAL_MS);
 }
 
 static void deleting_fire(struct io_timer *timer)

@@ -1,6 +1,8 @@
 /* Partitions on the real machine: group append, producers, waits for the device, reads, deletion, restart. */
 #include "tests/unit/core/partition/fixture.h"
 
+#include <sys/resource.h>
+
 static void one_turns_batches_go_out_together_and_all_wait_for_the_device(void **state)
 {
     static struct sent sent[20];
@@ -189,6 +191,48 @@ static void a_partition_that_comes_back_begins_anew(void **state)
     assert_int_equal(sent.append.base_offset, 0);
 }
 
+static int16_t read_error_at(int64_t offset)
+{
+    struct partition_read read = {.fetch_offset = offset,
+                                  .max_bytes = 1 << 20,
+                                  .current_leader_epoch = -1,
+                                  .last_fetched_epoch = -1,
+                                  .replica_id = -1};
+    read_partition(shard_data_find(data, topic.id, 0), &read);
+    partition_release_read(&read);
+    return read.error;
+}
+
+static void a_read_that_gets_no_descriptor_makes_the_shard_close_its_idle_files(void **state)
+{
+    struct sent sent;
+    struct rlimit usual;
+    topic.config.segment_bytes = 100; /* one batch */
+    for (int i = 0; i < 3; i++) {
+        send_batch(&sent, -1, -1, -1, 1);
+        await(&sent);
+    }
+    close_all();
+    open_all();
+    apply(&image);
+    struct log *log = shard_data_find(data, topic.id, 0)->log;
+    assert_int_equal(read_error_at(1), KAFKA_ERROR_NONE); /* loads its index */
+    while (log_is_busy(log))
+        machine_turn(machine, true);
+    log_spare_descriptors(log);
+    assert_int_equal(read_error_at(0), KAFKA_ERROR_NONE);
+    int lowest_free = dup(STDERR_FILENO);
+    close(lowest_free);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)lowest_free, usual.rlim_max}), 0);
+    int16_t first_error = read_error_at(1);
+    machine_turn(machine, false);
+    int16_t second_error = read_error_at(1);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(first_error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(second_error, KAFKA_ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -201,6 +245,7 @@ int main(void)
         ON_DISK(a_directory_with_another_topics_id_is_put_aside_and_kept),
         ON_DISK(a_silent_producer_is_forgotten_at_the_configured_interval),
         ON_DISK(a_log_that_opens_late_does_not_begin_in_the_middle),
+        ON_DISK(a_read_that_gets_no_descriptor_makes_the_shard_close_its_idle_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
