@@ -307,16 +307,26 @@ static int choose(const struct log_dirs *dirs)
     return best;
 }
 
-void log_dirs_claim(struct log_dirs *dirs, struct slice topic, int32_t partition)
+void log_dirs_note_leftover(struct log_dirs *dirs)
 {
-    struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
+    dirs->has_leftovers = true;
+}
+
+bool log_dirs_have_leftovers(const struct log_dirs *dirs)
+{
+    return dirs->has_leftovers;
+}
+
+void log_dirs_claim(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
+{
+    struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
     if (found != NULL)
         atomic_store_explicit(&found->claimed, true, memory_order_relaxed);
 }
 
 void log_dirs_leave(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
 {
-    struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
+    struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
     if (found != NULL && (found->is_nameless || uuid_equal(found->topic_id, topic_id)))
         atomic_store_explicit(&found->has_left, true, memory_order_relaxed);
 }
@@ -337,7 +347,7 @@ static bool had_records(const struct log_dirs_found *found, struct uuid topic_id
 
 bool log_dirs_is_lost(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
 {
-    const struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
+    const struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
     if (is_the_one(found, topic_id))
         return log_dirs_is_offline(dirs, found->dir);
     return dirs->incomplete || had_records(found, topic_id);
@@ -358,13 +368,22 @@ bool log_dirs_lack_some(const struct log_dirs *dirs)
 
 bool log_dirs_has(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
 {
-    return is_the_one(log_dirs_lookup(dirs, topic, partition), topic_id);
+    return is_the_one(log_dirs_lookup_topic(dirs, topic, partition, topic_id), topic_id);
+}
+
+bool log_dirs_await_stray(const struct log_dirs *dirs, int dir, struct slice topic, int32_t partition)
+{
+    for (struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition); found != NULL; found = found->namesake)
+        if ((found->dir == dir && !found->claimed && !found->is_gone && !found->has_left) ||
+            (found->stray_dirs & log_dirs_bit(dir)) != 0)
+            return true;
+    return false;
 }
 
 enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id, bool is_new,
                        struct log_dirs_place *place)
 {
-    struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
+    struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
     if (found != NULL) /* also when it is another topic's: its name is wanted, and it is put aside */
         atomic_store_explicit(&found->claimed, true, memory_order_relaxed);
     *place = (struct log_dirs_place){.dir = -1};

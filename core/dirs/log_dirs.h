@@ -131,7 +131,8 @@ struct log_dirs_place {
     struct slice description; /* at the start after a clean stop: what the shard said of it then; empty: nothing */
 };
 /* is_new: the partition came into being after the start. One that should exist is not made anew: ERR_NOT_FOUND where
- * log_dirs_is_lost. ERR_SEALED: its directory is offline, or all are. */
+ * log_dirs_is_lost. ERR_SEALED: its directory is offline, or all are. Of several logs with this name, the one with
+ * this topic id is used. */
 enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id, bool is_new,
                        struct log_dirs_place *place) MUST_CHECK;
 /* A partition of before the start that cannot be served: it lies in a directory that is offline or missing, or had
@@ -146,6 +147,12 @@ void log_dirs_leave(struct log_dirs *dirs, struct slice topic, int32_t partition
 /* The log that the start has found is not opened. Its checkpoint entries are kept as they are; and if its directory
  * was not shut down cleanly, it gets no clean-shutdown marker, because this log still needs recovery. */
 void log_dirs_hold(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
+/* A log that is not used any more still has its partition's name. From now on a new replica has to check whether its
+ * name is taken, and is marked as the newest copy. */
+void log_dirs_note_leftover(struct log_dirs *dirs);
+bool log_dirs_have_leftovers(const struct log_dirs *dirs);
+/* The watch has yet to rename this log to -stray. It renames by path, so no other log may take the name there. */
+bool log_dirs_await_stray(const struct log_dirs *dirs, int dir, struct slice topic, int32_t partition);
 /* Another log gets this name: from the next report on, the checkpoints say nothing of what the start has found. */
 void log_dirs_forget(struct log_dirs *dirs, struct slice topic, int32_t partition);
 /* Where a partition lay at the start, by its id: between sort and forget. False: not in this directory. */
@@ -169,7 +176,7 @@ bool log_dirs_join(const struct log_dirs *dirs, int dir, struct slice topic, int
 void log_dirs_note(struct log_dirs *dirs, int dir, int change);
 
 /* Blocking, for jobs. Renames a partition's directory to its -delete name, durably: it is gone from then on.
- * ERR_OK with an empty `retired` when it is not there. */
+ * ERR_OK with an empty `retired` when it is not there. After a failure it may be repeated with the same `random`. */
 enum err log_dirs_retire(struct fs *fs, const char *path, const uint64_t random[2],
                          char retired[FS_PATH_MAX]) MUST_CHECK;
 /* The same with its -stray name: nothing of it is removed. */
@@ -239,7 +246,7 @@ enum err log_dirs_watch(struct log_dirs *dirs, int64_t interval_ms, int64_t rese
  * and left alone from then on (LogManager, KIP-858). Nothing of them is removed. */
 void log_dirs_put_away_strays(struct log_dirs *dirs);
 /* Before that: this broker has a replica of the partition. A shard that had no memory to open it will ask later. */
-void log_dirs_claim(struct log_dirs *dirs, struct slice topic, int32_t partition);
+void log_dirs_claim(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 struct log_dirs_unwatch {
     void (*done)(struct log_dirs_unwatch *unwatch); /* never inside the call */
     struct io_msg _msg;

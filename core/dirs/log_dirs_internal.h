@@ -73,6 +73,8 @@ struct log_dir {
 
 /* A partition's directory as it was found. Read-only after open, but for what is atomic. */
 struct log_dirs_found {
+    struct log_dirs_found *namesake; /* the next with this name: in another directory, with another topic id */
+    bool is_namesake;                /* not the first of that list */
     struct uuid topic_id;
     int dir;
     int32_t partition;
@@ -86,6 +88,7 @@ struct log_dirs_found {
     _Atomic(bool) claimed;    /* a shard has asked for it: it is of the cluster as this node knows it */
     _Atomic(bool) is_held;    /* log_dirs_hold */
     _Atomic(bool) has_left;   /* since the start: what was found is another log's, or nobody's */
+    _Atomic(uint64_t) stray_dirs; /* in these, a log with this name is waiting to be renamed -stray */
     struct slice description; /* in the manifest; empty: none */
     int64_t modified_ms;
     uint16_t topic_length;
@@ -141,6 +144,7 @@ struct log_dirs {
     struct checkpoint_text deleted; /* paths of -delete directories, NUL-terminated each */
     struct checkpoint_text futures;         /* paths of copies that a crash has left, NUL-terminated each */
     struct checkpoint_text strays;  /* paths of partitions that nobody has claimed, likewise */
+    _Atomic(bool) has_leftovers;    /* log_dirs_note_leftover */
     struct log_dirs_shard *shards;
     int shard_count;
     struct log_dirs_reports reports;
@@ -199,7 +203,11 @@ enum err log_dirs_write_meta(struct log_dirs *dirs, struct fs *fs, struct log_di
 enum err log_dirs_settle(struct log_dirs *dirs, int dir, enum err err, const char why[512], char first[512]) MUST_CHECK;
 bool log_dirs_path_of(const char *directory, const char *name, char path[FS_PATH_MAX]) MUST_CHECK;
 
+/* The first with this name. NULL: there is none. */
 struct log_dirs_found *log_dirs_lookup(const struct log_dirs *dirs, struct slice topic, int32_t partition);
+/* The one with this name and topic id; otherwise one with this name, preferably in a directory that is online. */
+struct log_dirs_found *log_dirs_lookup_topic(const struct log_dirs *dirs, struct slice topic, int32_t partition,
+                                             struct uuid topic_id);
 
 bool log_dirs_holds_unrecovered(const struct log_dirs *dirs, int dir); /* see log_dirs_hold */
 

@@ -47,6 +47,6 @@ struct log_dirs_shards log_dirs_near_log(const struct log_dirs *dirs, struct sli
 {
     if (dirs == NULL || !log_dirs_has(dirs, topic, partition, topic_id))
         return (struct log_dirs_shards){0};
-    const struct log_dir *dir = &dirs->dirs[log_dirs_lookup(dirs, topic, partition)->dir];
+    const struct log_dir *dir = &dirs->dirs[log_dirs_lookup_topic(dirs, topic, partition, topic_id)->dir];
     return (struct log_dirs_shards){dir->near_first_shard, dir->near_shard_count};
 }

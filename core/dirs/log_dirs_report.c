@@ -75,15 +75,14 @@ static enum err lines_replace(struct log_dirs *dirs, struct log_dirs_lines *kept
 
 void log_dirs_forget(struct log_dirs *dirs, struct slice topic, int32_t partition)
 {
-    struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
-    if (found != NULL)
+    for (struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition); found != NULL; found = found->namesake)
         atomic_store_explicit(&found->reported, true, memory_order_relaxed);
 }
 
 void log_dirs_hold(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
 {
     if (log_dirs_has(dirs, topic, partition, topic_id))
-        atomic_store_explicit(&log_dirs_lookup(dirs, topic, partition)->is_held, true, memory_order_relaxed);
+        log_dirs_lookup_topic(dirs, topic, partition, topic_id)->is_held = true;
 }
 
 static bool found_is_held(const struct log_dirs_found *found)

@@ -25,7 +25,7 @@ static bool found_equal(const void *value, const void *key)
 {
     const struct log_dirs_found *found = value;
     const struct found_key *wanted = key;
-    return found->partition == wanted->partition &&
+    return !found->is_namesake && found->partition == wanted->partition &&
            slice_equal(slice_of(found->topic, found->topic_length), wanted->topic);
 }
 
@@ -33,6 +33,19 @@ struct log_dirs_found *log_dirs_lookup(const struct log_dirs *dirs, struct slice
 {
     const struct found_key key = {topic, partition};
     return map_find(&dirs->found, found_hash(topic, partition), found_equal, &key);
+}
+
+struct log_dirs_found *log_dirs_lookup_topic(const struct log_dirs *dirs, struct slice topic, int32_t partition,
+                                             struct uuid topic_id)
+{
+    struct log_dirs_found *best = log_dirs_lookup(dirs, topic, partition);
+    for (struct log_dirs_found *found = best; found != NULL; found = found->namesake) {
+        if (uuid_equal(found->topic_id, topic_id))
+            return found;
+        if (log_dirs_is_offline(dirs, best->dir))
+            best = found;
+    }
+    return best;
 }
 
 static size_t found_size(size_t topic_length)
@@ -51,10 +64,18 @@ static enum err found_add(struct log_dirs *dirs, int dir, struct slice topic, in
     found->partition = partition;
     found->topic_length = (uint16_t)topic.length;
     memcpy(found->topic, topic.data, topic.length);
-    if (map_put(&dirs->found, found_hash(topic, partition), found))
-        return ERR_OK;
-    mem_free(dirs->mem, found, found_size(topic.length));
-    return ERR_NO_MEMORY;
+    struct log_dirs_found *first = log_dirs_lookup(dirs, topic, partition);
+    found->is_namesake = first != NULL;
+    if (!map_put(&dirs->found, found_hash(topic, partition), found)) {
+        mem_free(dirs->mem, found, found_size(topic.length));
+        return ERR_NO_MEMORY;
+    }
+    if (first != NULL) {
+        found->namesake = first->namesake;
+        first->namesake = found;
+        log_dirs_note_leftover(dirs);
+    }
+    return ERR_OK;
 }
 
 /* ---- reading one directory --------------------------------------------------------------------------------------- */
@@ -145,11 +166,11 @@ static enum err look_at_topic_id(struct log_dirs *dirs, struct fs *fs, const cha
 }
 
 /* Without its topic's id a directory was being made when the node died, or has lost the file with it. Records tell. */
-static enum err look_for_records(struct fs *fs, const char *path, struct log_dirs_found *found)
+static enum err look_for_records(struct fs *fs, const char *path, struct uuid topic_id, bool *is_nameless)
 {
     struct has_records has = {.fs = fs, .directory = path};
-    enum err err = uuid_is_zero(found->topic_id) ? fs_list(fs, path, note_records, &has) : ERR_OK;
-    found->is_nameless = has.any;
+    enum err err = uuid_is_zero(topic_id) ? fs_list(fs, path, note_records, &has) : ERR_OK;
+    *is_nameless = has.any;
     return err;
 }
 
@@ -173,7 +194,7 @@ static enum err confirm(struct log_dirs *dirs, struct fs *fs, const char *path, 
         err = look_at_topic_id(dirs, fs, path, &found->topic_id, why);
     }
     if (err == ERR_OK)
-        err = look_for_records(fs, path, found);
+        err = look_for_records(fs, path, found->topic_id, &found->is_nameless);
     if (err == ERR_OK)
         note_listed(dirs, found);
     return err;
@@ -205,11 +226,23 @@ static enum err choose_newest(struct log_dirs *dirs, struct fs *fs, struct log_d
     DIAG(dirs->io, DIAG_WARN, "a partition exists in two log directories; renaming the older copy to -stray",
          "counts=\"%s\" older=\"%s\"", order > 0 ? first : path, aside);
     checkpoint_add(&dirs->strays, slice_of(aside, strlen(aside) + 1));
+    found->stray_dirs |= log_dirs_bit(order > 0 ? dir : found->dir);
+    log_dirs_note_leftover(dirs);
     if (order < 0) {
         found->is_gone = true;
         log_dirs_note(dirs, found->dir, -1);
     }
     return dirs->strays.failed ? ERR_NO_MEMORY : ERR_OK;
+}
+
+/* The entry that may be a copy of the same log. NULL: all belong to other topics. Which of several topics with one name
+ * still exists is known only from the metadata, so all are kept until then, as with isStray in Kafka's loadLog. */
+static struct log_dirs_found *find_same_topic(struct log_dirs_found *first, struct uuid topic_id, bool is_nameless)
+{
+    for (struct log_dirs_found *found = first; found != NULL; found = found->namesake)
+        if (found->is_gone || found->is_nameless || is_nameless || uuid_equal(found->topic_id, topic_id))
+            return found;
+    return NULL;
 }
 
 static enum err add_partition(struct log_dirs *dirs, struct fs *fs, int dir, const char *name, char why[512])
@@ -225,23 +258,29 @@ static enum err add_partition(struct log_dirs *dirs, struct fs *fs, int dir, con
         return ERR_INVALID;
     if (other != NULL && other->dir == dir && !other->listed)
         return confirm(dirs, fs, path, other, why);
+    bool is_nameless = false;
+    enum err err = look_at_topic_id(dirs, fs, path, &topic_id, why);
+    if (err == ERR_OK)
+        err = look_for_records(fs, path, topic_id, &is_nameless);
+    if (err != ERR_OK)
+        return err;
+    other = find_same_topic(other, topic_id, is_nameless);
     if (other != NULL && !other->is_gone) {
-        enum err err = choose_newest(dirs, fs, other, dir, path, why);
+        err = choose_newest(dirs, fs, other, dir, path, why);
         if (err != ERR_OK || !other->is_gone)
             return err;
     }
-    enum err err = look_at_topic_id(dirs, fs, path, &topic_id, why);
     struct log_dirs_found *found = other;
-    if (err == ERR_OK && other == NULL)
+    if (other == NULL)
         err = found_add(dirs, dir, topic, partition, topic_id, &found);
     if (err != ERR_OK)
         return err;
     if (other != NULL) /* it was moved here from another directory */
         forget_gone(found, dir, topic_id);
     found->was_changed = dirs->dirs[dir].manifest != NULL;
-    err = look_for_records(fs, path, found);
+    found->is_nameless = is_nameless;
     note_listed(dirs, found);
-    return err;
+    return ERR_OK;
 }
 
 /* What the manifest describes, before the listing says what of it is there. */
@@ -300,8 +339,9 @@ static bool take_offset(struct log_dirs *dirs, int dir, enum checkpoint_kind kin
             return false;
         found->is_gone = true;
     }
-    if (found != NULL && found->dir == dir)
-        found->offsets[kind] = entry->offset;
+    for (; found != NULL; found = found->namesake)
+        if (found->dir == dir)
+            found->offsets[kind] = entry->offset;
     return true;
 }
 

@@ -24,6 +24,9 @@ static enum err rename_away(struct fs *fs, const char *path, const uint64_t rand
     if (length <= 0 || length >= FS_PATH_MAX)
         return ERR_INVALID;
     enum err err = fs_rename(fs, path, retired);
+    struct fs_info info;
+    if (err == ERR_NOT_FOUND) /* an earlier call may have failed after the rename */
+        err = fs_info(fs, retired, &info);
     if (err == ERR_NOT_FOUND) {
         retired[0] = '\0';
         return ERR_OK;
@@ -41,6 +44,16 @@ enum err log_dirs_put_aside(struct fs *fs, const char *path, const uint64_t rand
     return rename_away(fs, path, random, "stray", stray);
 }
 
+static void cleanup_release_name(struct log_dirs *dirs, int dir, const char *path)
+{
+    struct slice topic;
+    int32_t partition;
+    bool is_partition = checkpoint_split_name(strrchr(path, '/') + 1, &topic, &partition);
+    ASSERT(is_partition);
+    for (struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition); found != NULL; found = found->namesake)
+        found->stray_dirs &= ~log_dirs_bit(dir);
+}
+
 static void cleanup_rename_strays(struct log_dir *dir, struct fs *fs)
 {
     char stray[FS_PATH_MAX];
@@ -50,8 +63,11 @@ static void cleanup_rename_strays(struct log_dir *dir, struct fs *fs)
     for (size_t at = 0; at < strays->length; at += strlen(strays->data + at) + 1) {
         cleanup->random[1]++;
         log_dirs_begin_io(cleanup->dirs, index);
-        if (rename_away(fs, strays->data + at, cleanup->random, "stray", stray) == ERR_OK && stray[0] != '\0')
+        if (rename_away(fs, strays->data + at, cleanup->random, "stray", stray) != ERR_OK)
+            log_dirs_note_leftover(cleanup->dirs);
+        else if (stray[0] != '\0')
             cleanup->renamed_count++;
+        cleanup_release_name(cleanup->dirs, index, strays->data + at);
         log_dirs_end_io(cleanup->dirs, index);
     }
     strays->length = 0;
@@ -198,16 +214,17 @@ static void watch_job_ended(struct log_dirs *dirs)
     watch->unwatch = NULL;
 }
 
-/* Moves the paths that are in `directory`. Those for which there is no memory are found again at the next start. */
+/* Moves the paths that are in `directory`. Those for which there is no memory stay for the next call. */
 static void cleanup_take(struct checkpoint_text *from, const char *directory, struct checkpoint_text *to)
 {
     size_t kept = 0, length = strlen(directory);
     for (size_t at = 0, size; at < from->length; at += size) {
         const char *path = from->data + at;
         size = strlen(path) + 1;
-        if (strncmp(path, directory, length) == 0 && strrchr(path, '/') == path + length) {
+        bool is_here = strncmp(path, directory, length) == 0 && strrchr(path, '/') == path + length;
+        if (is_here && !to->failed)
             checkpoint_add(to, slice_of(path, size));
-        } else {
+        if (!is_here || to->failed) {
             memmove(from->data + kept, path, size);
             kept += size;
         }
@@ -300,9 +317,12 @@ void log_dirs_put_away_strays(struct log_dirs *dirs)
         } else if (!is_claimed && !log_dirs_is_offline(dirs, found->dir) &&
                    log_dirs_join(dirs, found->dir, topic, found->partition, path)) {
             checkpoint_add(&dirs->strays, slice_of(path, strlen(path) + 1));
+            found->stray_dirs |= dirs->strays.failed ? 0 : log_dirs_bit(found->dir);
             atomic_store_explicit(&found->has_left, true, memory_order_relaxed); /* the replica may be assigned again */
         }
     }
+    if (dirs->strays.failed)
+        log_dirs_note_leftover(dirs);
     dirs->strays.failed = false; /* without memory for all of them: the others at the next start */
     for (int i = 0; i < dirs->count && dirs->strays.length > 0; i++)
         cleanup_start(dirs, &dirs->dirs[i]);

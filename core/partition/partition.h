@@ -143,6 +143,7 @@ struct partition {
     bool _is_leaderless;
     bool _fell_far_behind; /* refetch.c: this catch-up began with an old log */
     bool _is_missing;  /* offline for want of its directory */
+    bool _owns_dir;    /* a directory with its name is from an earlier attempt to create it */
     bool _has_fetched; /* since the start: a leader may count it as in sync at any time */
     bool _is_leader_throttled, _is_follower_throttled;
     bool _told_old_messages;      /* that compaction leaves them alone */

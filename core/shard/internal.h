@@ -40,6 +40,7 @@ struct shard_data {
     struct map partitions; /* by topic id and index */
     struct list in_order;  /* of partition._in_shard */
     struct list deleting;  /* no longer in the map, but their logs are still in use */
+    struct list replaced;  /* replaced_logs.c: logs that moves have left, until their directories are renamed */
     uint64_t removals;     /* from in_order */
 
     const struct image *image;      /* applied */
@@ -130,6 +131,9 @@ struct partition_task {
     struct partition *partition;
     struct shard_data_apply *apply; /* that waits for it; NULL: none */
     bool is_deferred;               /* one did, until the log directory stalled */
+    bool may_retry, awaits_retry;   /* replaced_logs.c */
+    uint32_t failure_count;
+    bool is_name_free;              /* no other log has the path */
     bool put_aside;                 /* what is there is another topic's */
     bool is_newest;                 /* another log directory, which is away, may have it, too */
     int64_t wall_ms;
@@ -147,6 +151,8 @@ void shard_create_partition(struct shard_data *data, struct shard_data_apply *ap
 void shard_open_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition);
 void shard_delete_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition);
 void shard_update_partition(struct shard_data *data, struct partition *partition, const struct image_topic *topic);
+/* False: no memory. Otherwise shard_discard_partition needs none. */
+bool shard_prepare_discard(struct shard_data *data, struct partition *partition) MUST_CHECK;
 /* Ends it with its log and the log's directory; it is in no map and no list. newest: see partition_task. False: the
  * directory stays. */
 bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition,
@@ -202,6 +208,11 @@ void moves_described(struct shard_data *data);
 void moves_stop(struct shard_data *data);
 uint64_t moves_busy_dirs(const struct shard_data *data);
 void moves_close(struct shard_data *data);
+/* replaced_logs.c */
+struct list *replaced_logs_list(struct shard_data *data); /* of partition._in_shard */
+bool replaced_logs_have(struct shard_data *data, const struct partition *partition); /* in its directory */
+void replaced_logs_end(struct partition *partition, struct shard_data_apply *apply);       /* it is deleted */
+void replaced_logs_retry(struct shard_data *data);
 /* preferred_dirs.c */
 int preferred_dirs_find(const struct shard_data *data, const struct partition *partition); /* -1: none is online */
 void preferred_dirs_settle(struct shard_data *data, const struct image_topic *topic, int32_t index);

@@ -267,6 +267,7 @@ static void create_work(struct io_job *job, struct fs *fs)
     log_dirs_begin_io(task->partition->_context->dirs, task->partition->_dir);
     if (task->put_aside)
         task->err = log_dirs_put_aside(fs, task->path, task->random, stray);
+    task->is_name_free = task->err == ERR_OK;
     task->put_aside = task->put_aside && stray[0] != '\0';
     if (task->err == ERR_OK)
         task->err = log_prepare(fs, task->path, task->partition->topic_id, true);
@@ -293,6 +294,8 @@ static void create_undo_done(struct io_job *job)
     struct shard_data *data = shard_of(partition);
     if (task->err == ERR_IO)
         log_dirs_fail(data->context.dirs, partition->_dir);
+    if (task->err != ERR_OK)
+        log_dirs_note_leftover(data->context.dirs);
     log_dirs_note(data->context.dirs, partition->_dir, -1);
     data->context.jobs--;
     stalled_dirs_task_done(data, task);
@@ -314,6 +317,7 @@ static void create_done(struct io_job *job)
         io_job_start(data->io, &task->job);
         return;
     }
+    partition->_owns_dir |= task->is_name_free;
     if (err == ERR_OK && task->put_aside)
         DIAG(data->io, DIAG_WARN,
              "a directory with the name of a new partition already existed and was renamed to -stray",
@@ -384,8 +388,8 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         return err;
     bool chosen = !place.exists && partition->_dir >= 0; /* at an attempt that ran out of memory */
     if (chosen) {
+        place.occupied &= place.dir == partition->_dir;
         place.dir = partition->_dir;
-        place.occupied = false;
     } else if (!place.exists && !place.occupied) {
         int wished = preferred_dirs_find(data, partition);
         if (wished >= 0)
@@ -393,7 +397,8 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         else if (!place.is_remembered)
             place.dir = near_dir(data, apply->image, partition, place.dir);
     }
-    if (!place.exists && log_dirs_is_stalled(data->context.dirs, place.dir))
+    if (!place.exists && (log_dirs_is_stalled(data->context.dirs, place.dir) ||
+                          log_dirs_await_stray(data->context.dirs, place.dir, topic_of(partition), partition->index)))
         return ERR_AGAIN;
     if (!log_dirs_join(data->context.dirs, place.dir, topic_of(partition), partition->index, path))
         return ERR_INVALID;
@@ -416,8 +421,11 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
         return ERR_NO_MEMORY;
     task->job = (struct io_job){.work = create_work, .done = create_done};
     task->partition = partition;
-    task->put_aside = place.occupied;
-    task->is_newest = log_dirs_lack_some(data->context.dirs);
+    bool has_leftovers = log_dirs_have_leftovers(data->context.dirs);
+    task->put_aside = !partition->_owns_dir && (place.occupied || has_leftovers);
+    task->is_name_free = !task->put_aside;
+    task->is_newest =
+        log_dirs_lack_some(data->context.dirs) || (has_leftovers && log_dirs_count(data->context.dirs) > 1);
     task->wall_ms = io_wall_ms(data->io);
     partition->_task = task;
     stalled_dirs_await(data, task, apply);
@@ -526,9 +534,21 @@ static void retire_done(struct io_job *job)
     struct shard_data *data = shard_of(partition);
     if (task->err == ERR_IO)
         log_dirs_fail(data->context.dirs, partition->_dir);
-    log_dirs_note(data->context.dirs, partition->_dir, -1);
     data->context.jobs--;
     stalled_dirs_rename_done(data, partition->_dir);
+    task->awaits_retry = task->err != ERR_OK && task->may_retry && data->stop == NULL &&
+                         !log_dirs_is_offline(data->context.dirs, partition->_dir);
+    if (task->awaits_retry) {
+        if (task->failure_count++ == 0)
+            DIAG(data->io, DIAG_WARN, "cannot remove a log that a move has left behind; retrying",
+                 "directory=\"%s\" reason=\"%s\"", task->path, err_text(task->err));
+        return;
+    }
+    if (task->err != ERR_OK)
+        log_dirs_note_leftover(data->context.dirs);
+    log_dirs_note(data->context.dirs, partition->_dir, -1);
+    if (partition->_is_copy)
+        list_remove(&partition->_in_shard);
     list_push_back(&data->deleting, &partition->_in_shard);
     stalled_dirs_task_done(data, task);
     shard_sweep_deleted(data);
@@ -543,8 +563,16 @@ void shard_delete_partition(struct shard_data *data, struct shard_data_apply *ap
     data->removals++;
     log_dirs_leave(data->context.dirs, topic_of(partition), partition->index, partition->topic_id);
     move_end(partition, apply);
+    replaced_logs_end(partition, apply);
     if (!shard_discard_partition(data, apply, partition, NULL))
         apply->failed_count++;
+}
+
+bool shard_prepare_discard(struct shard_data *data, struct partition *partition)
+{
+    if (partition->log != NULL && partition->_task == NULL)
+        partition->_task = task_new(data, log_directory(partition->log), true);
+    return partition->log == NULL || partition->_task != NULL;
 }
 
 /* With nobody else's log in its directory. */
@@ -558,20 +586,25 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
     partition->config = &data->context.config->topic_defaults;
     partition->image = NULL;
     if (partition->log == NULL) {
+        if (!partition->_is_copy && partition->_task == NULL && partition->_dir >= 0) /* it could not be opened */
+            log_dirs_note_leftover(data->context.dirs);
         if (partition->_task == NULL) /* else create_done ends it */
             shard_free_partition(data, partition);
         return true;
     }
     log_configure(partition->log, partition->config);
-    struct partition_task *task = task_new(data, log_directory(partition->log), true);
-    if (task == NULL) { /* its directory stays; at the next start it is a stray that no topic claims */
+    if (!shard_prepare_discard(data, partition)) { /* at the next start it is a stray that no topic claims */
+        log_dirs_note_leftover(data->context.dirs);
         list_push_back(&data->deleting, &partition->_in_shard);
         return false;
     }
+    struct partition_task *task = partition->_task;
     task->newest = newest == NULL ? NULL : mem_copy_string(data->mem, newest, strlen(newest));
     task->job = (struct io_job){.work = retire_work, .done = retire_done};
     task->partition = partition;
-    partition->_task = task;
+    task->may_retry = apply == NULL;
+    if (partition->_is_copy)
+        list_push_back(replaced_logs_list(data), &partition->_in_shard);
     if (apply != NULL)
         stalled_dirs_await(data, task, apply);
     data->context.jobs++;

@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 enum { PIECE_BYTES = 1 << 20, AT_ONCE = 2 };
-enum { SOON_NS = 1000000, REPORT_NS = 5000000 };
+enum { SOON_NS = 1000000, REPORT_NS = 5000000, PREDECESSOR_NS = 10000000 };
 
 static void step(struct partition_move *move);
 static void make(struct partition_move *move);
@@ -229,13 +229,13 @@ static bool has_predecessor(const struct partition_move *move)
             uuid_equal(other->copy->topic_id, copy->topic_id))
             return true;
     }
-    return false;
+    return replaced_logs_have(move->data, copy);
 }
 
 static void make(struct partition_move *move)
 {
     if (has_predecessor(move)) {
-        move_step_later(move, SOON_NS);
+        move_step_later(move, PREDECESSOR_NS);
         return;
     }
     move->is_busy = true;
@@ -492,6 +492,10 @@ void move_leave(struct partition_move *move)
         list_remove(&deletion->awaited);
     MEM_DELETE(data->mem, deletion);
     copy->_task = NULL;
+    if (!is_kept && !shard_prepare_discard(data, copy) && apply == NULL && !is_deferred && data->stop == NULL) {
+        move_step_later(move, MOVE_PAUSE_NS / 10);
+        return;
+    }
     if (newest != NULL)
         move->path = NULL;
     move_free(move);
@@ -505,6 +509,7 @@ void move_leave(struct partition_move *move)
         shard_sweep_deleted(data);
     } else if (shard_discard_partition(data, apply, copy, newest) && is_deferred) { /* a start removes what stays */
         copy->_task->is_deferred = true; /* the directory remains stalled until the partition's name is free there */
+        copy->_task->may_retry = false;
         is_deferred = false;
     }
     if (is_deferred)
@@ -522,9 +527,26 @@ static bool is_still_read(const struct partition_move *move)
            io_now_ns(move->data->io) < move->not_before_ns;
 }
 
+/* The old logs of its finished moves still have its name, which a new topic may need as soon as `apply` is done. */
+static void move_remove_old_logs(const struct partition *partition, struct shard_data_apply *apply)
+{
+    struct list *moves = &shard_of(partition)->moves.list;
+    LIST_EACH(link, moves)
+    {
+        struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
+        if (!move->is_over || move->copy->index != partition->index ||
+            !uuid_equal(move->copy->topic_id, partition->topic_id))
+            continue;
+        move->apply = apply;
+        apply->_pending++;
+        move_leave(move);
+    }
+}
+
 void move_end(struct partition *partition, struct shard_data_apply *apply)
 {
     struct partition_move *move = partition->_move;
+    move_remove_old_logs(partition, apply);
     if (move == NULL)
         return;
     if (!move->is_naming) {
@@ -559,7 +581,9 @@ void move_resume(struct partition *partition)
 {
     int dir;
     if (!log_dirs_has_future(partition->_context->dirs, slice_from_string(partition->topic), partition->index, &dir) ||
-        dir == partition->_dir)
+        dir == partition->_dir ||
+        !log_dirs_has(partition->_context->dirs, slice_from_string(partition->topic), partition->index,
+                      partition->topic_id))
         return;
     DIAG(partition->_context->io, DIAG_INFO, "restarting the unfinished move of a replica to another log directory",
          "topic=%s partition=%d directory=\"%s\"", partition->topic, partition->index,
@@ -704,6 +728,7 @@ void moves_tick(struct shard_data *data, int64_t now_ms)
         if (move->copy->log != NULL && !move->is_naming)
             log_tick(move->copy->log, now_ms);
     }
+    replaced_logs_retry(data);
 }
 
 /* ---- the shard's end --------------------------------------------------------------------------------------------- */
@@ -713,6 +738,7 @@ void moves_stop(struct shard_data *data)
 {
     LIST_EACH(link, &data->moves.list)
     put_down(CONTAINER_OF(link, struct partition_move, link));
+    replaced_logs_retry(data); /* for the last time */
 }
 
 uint64_t moves_busy_dirs(const struct shard_data *data)
@@ -731,6 +757,7 @@ uint64_t moves_busy_dirs(const struct shard_data *data)
 
 void moves_close(struct shard_data *data)
 {
+    list_splice(&data->deleting, replaced_logs_list(data)); /* closed with those */
     while (!list_empty(&data->moves.list)) {
         struct partition_move *move = CONTAINER_OF(data->moves.list.next, struct partition_move, link);
         struct partition *copy = move->copy;

@@ -17,9 +17,11 @@ struct partition_move {
     int segment_count;              /* of the copy, at the last piece */
     int next_dir;                   /* asked for since it gets its name; -1: none */
     bool is_made, is_running, is_busy, is_naming;
-    bool is_named; /* while it gets its name: it has it, but nobody knows whether for good */
-    bool is_over;  /* the copy is the partition's log, and what is left is the old one */
-    bool is_kept;  /* the copy may be all that there is */
+    bool is_named;      /* while it gets its name: it has it, but nobody knows whether for good */
+    bool is_over;       /* the copy is the partition's log, and what is left is the old one */
+    bool is_kept;       /* the copy may be all that there is */
+    bool may_put_aside; /* a directory at `place` is a leftover that nobody else is going to rename */
+    uint64_t random[2]; /* for its -stray name */
     bool is_begun, is_near, is_told;
     bool is_to_tell, is_telling; /* the next report has it; so has the one that is under way */
     int64_t cut_offset, not_before_ns;
@@ -43,7 +45,8 @@ struct partition_move {
 void move_step_later(struct partition_move *move, int64_t delay_ns);
 void move_release(struct partition *partition); /* appends go on */
 void move_give_up(struct partition_move *move, const char *why);
-void move_leave(struct partition_move *move); /* frees it; what it has of a log goes */
+/* Frees it and removes its log. Without memory it stays and tries again, unless a deletion or a shutdown waits. */
+void move_leave(struct partition_move *move);
 /* log_dir_move_rename.c: nothing is missing, nothing is under way, appends are held. */
 void move_name(struct partition_move *move);
 

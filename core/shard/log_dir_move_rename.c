@@ -32,7 +32,11 @@ static enum err sync_place(const struct partition_move *move, struct fs *fs)
 static enum err give_name(struct partition_move *move, struct fs *fs)
 {
     struct fs_info info;
-    enum err err = fs_info(fs, move->place, &info);
+    char stray[FS_PATH_MAX];
+    enum err err = move->may_put_aside ? log_dirs_put_aside(fs, move->place, move->random, stray) : ERR_OK;
+    if (err != ERR_OK)
+        return err;
+    err = fs_info(fs, move->place, &info);
     if (err == ERR_OK) /* it came from there a moment ago */
         return ERR_EXISTS;
     write_producers(move, fs);
@@ -115,6 +119,17 @@ static void name_done(struct io_job *job)
         move_give_up(move, err_text(ERR_IO));
 }
 
+/* In a stalled directory, the deletion of an earlier replica of this name may still be pending. */
+static void move_check_leftovers(struct partition_move *move)
+{
+    const struct partition *copy = move->copy;
+    const struct log_dirs *dirs = move->data->context.dirs;
+    move->may_put_aside = log_dirs_have_leftovers(dirs) && !log_dirs_is_stalled(dirs, copy->_dir) &&
+                          !log_dirs_await_stray(dirs, copy->_dir, slice_from_string(copy->topic), copy->index);
+    for (int i = 0; i < 2 && move->may_put_aside; i++)
+        move->random[i] = io_random(move->data->io);
+}
+
 void move_name(struct partition_move *move)
 {
     struct shard_data *data = move->data;
@@ -125,6 +140,7 @@ void move_name(struct partition_move *move)
     if (move->producers != NULL)
         producer_snapshot_write(producers, move->producers);
     log_hold_names(move->copy->log);
+    move_check_leftovers(move);
     move->is_busy = move->is_naming = true;
     move->is_named = move->has_producers = false;
     move->wall_ms = io_wall_ms(data->io);

@@ -214,7 +214,7 @@ static void put_away_strays(struct boot *boot)
     for (int32_t i = 0; i < image->topic_count; i++)
         for (int32_t k = 0; k < image->topics[i]->partition_count; k++)
             if (image_partition_has_replica(&image->topics[i]->partitions[k], image->node_id))
-                log_dirs_claim(boot->broker.dirs, slice_from_string(image->topics[i]->name), k);
+                log_dirs_claim(boot->broker.dirs, slice_from_string(image->topics[i]->name), k, image->topics[i]->id);
     log_dirs_put_away_strays(boot->broker.dirs);
 }
 
