@@ -101,13 +101,22 @@ static void a_truncation_waits(void **state)
     assert_int_equal(first()->state, PARTITION_ONLINE);
 }
 
+/* After a failed test the shutdown would otherwise wait forever. */
+static int tear_down_responsive(void **state)
+{
+    set_stalled(false);
+    return tear_down(state);
+}
+
+#define MAY_STALL(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down_responsive)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        ON_DISK(retention_waits),
-        ON_DISK(the_log_start_offset_advances_and_its_segments_are_deleted_later),
-        ON_DISK(a_fetch_from_a_closed_segment_gets_a_retriable_error),
-        ON_DISK(a_truncation_waits),
+        MAY_STALL(retention_waits),
+        MAY_STALL(the_log_start_offset_advances_and_its_segments_are_deleted_later),
+        MAY_STALL(a_fetch_from_a_closed_segment_gets_a_retriable_error),
+        MAY_STALL(a_truncation_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
