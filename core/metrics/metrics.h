@@ -153,7 +153,7 @@ struct metrics_partition {
     int32_t topic; /* the exporter's: place in its list of names; -1: not known */
     uint64_t bytes_in, records_in, bytes_out;
     int64_t high_watermark, durable_offset, start_offset, end_offset, size_bytes, segments;
-    uint32_t produce_count, fetch_count;
+    uint64_t produce_count, fetch_count;
     int32_t replica_count, isr_count, min_isr; /* min_isr is at most replica_count */
     bool leads, is_preferred_leader, is_under_replicated;
     bool is_tiered; /* otherwise the rest is not set */

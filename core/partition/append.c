@@ -369,7 +369,7 @@ static void count_appended(struct partition *partition, uint64_t bytes, uint64_t
     struct metrics *metrics = partition->_context->metrics;
     partition->bytes_in += bytes;
     partition->records_in += records;
-    partition->produce_count += (uint32_t)batches;
+    partition->produce_count += batches;
     metrics_add(metrics, METRIC_BYTES_IN, bytes);
     metrics_add(metrics, METRIC_RECORDS_IN, records);
     metrics_add(metrics, METRIC_BATCHES_IN, batches);

@@ -84,7 +84,7 @@ struct partition {
     const char *topic;                 /* name, NUL-terminated, the partition's own copy */
 
     uint64_t bytes_in, records_in, bytes_out; /* since the log was opened here, for metrics */
-    uint32_t produce_count, fetch_count;      /* likewise; they wrap around, which Prometheus reads as a reset */
+    uint64_t produce_count, fetch_count;      /* likewise */
     struct metrics_remote *remote_counts;     /* likewise, of tiered storage; NULL until the first is counted */
     int64_t next_index_repair_ns;             /* replication/tiering tries no earlier to rebuild a transaction index */
 

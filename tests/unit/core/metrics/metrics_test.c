@@ -43,6 +43,7 @@ static void read_all(struct metrics_reading *reading, struct metrics metrics[SHA
         partition->topic = 0;
         partition->index = i;
         partition->bytes_in = 50;
+        partition->produce_count = partition->fetch_count = UINT32_MAX + (uint64_t)i;
         partition->end_offset = 7 + i;
     }
 }
@@ -130,6 +131,8 @@ static void a_reading_of_all_shards_is_written_as_prometheus_reads_it(void **sta
         "ringmain_connections{shard=\"control\"} 2\n",
         "kafka_server_brokertopicmetrics_bytesin_total 300\n",
         "kafka_server_brokertopicmetrics_bytesin_total{topic=\"orders\"} 100\n",
+        "kafka_server_brokertopicmetrics_totalproducerequests_total{topic=\"orders\"} 8589934591\n",
+        "kafka_server_brokertopicmetrics_totalfetchrequests_total{topic=\"orders\"} 8589934591\n",
         "kafka_network_requestmetrics_requests_total{request=\"Produce\",version=\"9\"} 3\n",
         "kafka_network_requestmetrics_errors_total{request=\"Produce\",error=\"NOT_LEADER_OR_FOLLOWER\"} 9\n",
         "kafka_network_requestmetrics_totaltimems{request=\"FetchConsumer\",quantile=\"0.99\"} 2.1",
