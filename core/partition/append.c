@@ -116,7 +116,8 @@ static int64_t confirmed_end(const struct partition *partition)
 {
     bool flushed = partition->config->durability == CONFIG_DURABILITY_FLUSHED;
     int64_t durable = flushed ? log_durable_offset(partition->log) : log_end_offset(partition->log);
-    return partition->replicas != NULL && partition->high_watermark < durable ? partition->high_watermark : durable;
+    bool is_replicated = partition->replicas != NULL || partition->replica_count > 1; /* also without memory to lead */
+    return is_replicated && partition->high_watermark < durable ? partition->high_watermark : durable;
 }
 
 static int16_t confirmed_error(const struct partition *partition)
@@ -400,13 +401,21 @@ static void finish_group(struct partition *partition, struct append_group *group
         partition_offline(partition);
 }
 
+bool partition_writes_earlier_epoch(const struct partition *partition)
+{
+    return partition->_write != NULL && partition->_write->write.leader_epoch != partition->leader_epoch;
+}
+
 static void thread_write_done(struct log_write *log_write)
 {
     struct partition_write *write = CONTAINER_OF(log_write, struct partition_write, write);
     struct partition *partition = write->partition;
     struct partition_context *context = partition->_context;
     metrics_time(context->metrics, METRIC_TIME_APPEND, write_queue_end(context, partition->_dir));
+    bool has_new_epoch = partition_writes_earlier_epoch(partition);
     partition->_write = NULL;
+    if (has_new_epoch || !partition->leads)
+        partition_take_role(partition);
     /* Gone or lost meanwhile: what is in the log is not said to be, and comes again if its client wants it to. */
     int16_t error = partition_check_access(partition, -1);
     if (error == KAFKA_ERROR_NONE) {

@@ -19,7 +19,7 @@ static void check_online(const struct partition *partition)
     {
         const struct partition_append *append = CONTAINER_OF(link, struct partition_append, link);
         ASSERT(append->_waits && append->last_offset < end);
-        ASSERT(partition->replicas != NULL ||
+        ASSERT(partition->replicas != NULL || partition->replica_count > 1 ||
                (append->last_offset >= before && log_becomes_durable(partition->log, append->last_offset)));
         before = append->last_offset;
     }

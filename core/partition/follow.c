@@ -41,7 +41,8 @@ bool partition_follow_is_busy(const struct partition *partition)
 bool partition_follow_position(const struct partition *partition, struct partition_position *position)
 {
     if (partition->state != PARTITION_ONLINE || partition->leads || partition->_is_leaderless ||
-        partition->_follow != NULL || partition_counted_end(partition) < log_end_offset(partition->log))
+        partition->_follow != NULL || partition->_write != NULL ||
+        partition_counted_end(partition) < log_end_offset(partition->log))
         return false;
     *position = (struct partition_position){.leader_epoch = partition->leader_epoch,
                                             .fetch_offset = log_end_offset(partition->log),

@@ -22,6 +22,7 @@ size_t partition_group_bytes(void);
 void partition_run_later(struct partition *partition);        /* writes its queue at the end of this iteration */
 void partition_answer_confirmed(struct partition *partition); /* completes the appends that acks=all now allows */
 void partition_resign(struct partition *partition);           /* fails what waits: this broker is no longer leader */
+bool partition_writes_earlier_epoch(const struct partition *partition); /* a thread does, as leader */
 void partition_log_moved(struct log_listener *listener);
 void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage);
 

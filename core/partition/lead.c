@@ -121,6 +121,8 @@ static void take_isr(struct partition *partition, int32_t partition_epoch, const
 static void lead_others(struct partition *partition)
 {
     const struct image_partition *now = partition->image;
+    if (partition_writes_earlier_epoch(partition)) /* the new epoch begins after those batches, when they are written */
+        return;
     bool is_new = partition->replicas == NULL || partition->_role_epoch != partition->leader_epoch;
     bool ready = has_room(partition, now->replica_count);
     if (ready && is_new)

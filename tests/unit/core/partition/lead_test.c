@@ -1,6 +1,8 @@
 /* Goal: a leader with followers shows and confirms what all of the ISR have, and no more. The test is the followers. */
+#include "core/partition/internal.h"
 #include "core/partition/stalled_disk.h"
 #include "core/shard/internal.h"
+#include "io/reactor/backend.h"
 #include "tests/unit/core/partition/replicated.h"
 
 static int16_t fetch_as(int32_t id, int64_t offset, struct partition_read *read)
@@ -446,6 +448,77 @@ static void a_leader_that_has_stepped_down_stays_down_until_the_next_leader_epoc
     assert_int_equal(partition_check_access(first(), -1), KAFKA_ERROR_NONE);
 }
 
+static const struct io_backend *real_backend;
+static struct held_write {
+    struct io_op *op;
+    io_file file;
+    struct slice bytes;
+    int64_t pos;
+} held;
+
+static void hold_write(struct io *of, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos)
+{
+    held = (struct held_write){op, file, slice_of(buffer, length), pos};
+    of->backend = real_backend;
+}
+
+/* A thread writes two records in epoch 1 while the partition gets epoch 2. */
+static void change_epoch_during_write(struct sent *sent, int32_t leader)
+{
+    static struct io_backend holding;
+    led_by(1, 1, 3, 3);
+    real_backend = io->backend;
+    holding = *real_backend;
+    holding.write = hold_write;
+    io->backend = &holding;
+    broker.ringmain_dirty_bytes = 0;
+    shard_data_configure(data, &broker);
+    send_batch(sent, 1, 9, 0, 2);
+    turns(3);
+    assert_true(log_is_writing(first()->log));
+    led_by(leader, 2, 3, 3);
+    assert_false(partition_follow_position(first(), &(struct partition_position){0}));
+    io_write(io, held.op, held.file, held.bytes.data, held.bytes.length, held.pos);
+    await(sent);
+}
+
+static void a_new_epoch_begins_after_the_batches_that_are_being_written(void **state)
+{
+    static struct sent sent;
+    int32_t epoch;
+    int64_t end_offset;
+    change_epoch_during_write(&sent, 1);
+    assert_int_equal(sent.append.error, KAFKA_ERROR_NONE);
+    assert_int_equal(log_last_epoch(first()->log), 2);
+    log_epoch_end(first()->log, 1, &epoch, &end_offset);
+    assert_int_equal(epoch, 1);
+    assert_int_equal(end_offset, 2);
+}
+
+static void a_former_leader_fetches_after_the_batches_that_it_was_writing(void **state)
+{
+    static struct sent sent;
+    struct partition_position position;
+    change_epoch_during_write(&sent, 2);
+    assert_int_equal(sent.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    until_durable();
+    assert_true(partition_follow_position(first(), &position));
+    assert_int_equal(position.fetch_offset, 2);
+}
+
+static void a_leader_without_memory_for_its_replicas_acknowledges_nothing_alone(void **state)
+{
+    static struct sent sent;
+    led_by(1, 1, 3, 3);
+    send_batch(&sent, -1, 9, 0, 2);
+    until_durable();
+    partition_forget_role(first());
+    partition_answer_confirmed(first());
+    assert_int_equal(sent.answers, 0);
+    led_by(2, 2, 3, 3);
+    assert_int_equal(sent.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -464,6 +537,9 @@ int main(void)
         ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),
         ON_DISK(only_the_true_leader_says_that_a_batch_is_missing),
         ON_DISK(a_leader_that_hears_nobody_sends_producers_away),
+        ON_DISK(a_new_epoch_begins_after_the_batches_that_are_being_written),
+        ON_DISK(a_former_leader_fetches_after_the_batches_that_it_was_writing),
+        ON_DISK(a_leader_without_memory_for_its_replicas_acknowledges_nothing_alone),
         ON_DISK(a_disk_is_stalled_only_when_enough_followers_are_much_faster),
         ON_DISK(a_leader_that_has_stepped_down_stays_down_until_the_next_leader_epoch),
     };
