@@ -92,6 +92,8 @@ enum err log_open(struct io *io, struct fs *fs, const struct log_options *option
 /* Before log_open: ERR_CORRUPT when the aborted index of a segment cannot be what was written: everything has to be
  * replayed, then it is made anew. */
 enum err log_check_aborted(struct fs *fs, struct mem *mem, const char *directory) MUST_CHECK;
+/* The same after a crash. It first truncates a torn append; the replay restores those entries. */
+enum err log_recover_aborted(struct fs *fs, struct mem *mem, const char *directory, int64_t recovery_point) MUST_CHECK;
 void log_close(struct log *log); /* no references, no operation in flight */
 /* Asserts the invariants above, between two turns. A few comparisons for each segment. */
 void log_check(const struct log *log);

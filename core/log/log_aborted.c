@@ -2,13 +2,18 @@
  *
  * Lines are in memory for the growing segment and for those lately read; .txnindex is written by a job, durably, before
  * the recovery point passes them (log_recovery_point), so that what a restart does not replay is on disk. A file that
- * cannot be is never guessed at: log_check_aborted says so at start, and everything is replayed. */
+ * cannot be is never guessed at: log_check_aborted says so at start, and everything is replayed.
+ *
+ * New entries are appended. They have no checksum, so an append has two steps with an fsync each: the first entry up to
+ * its last offset, and then the rest. After a power cut the older entries are therefore followed by less than an entry,
+ * or by one whose last offset is correct and not below the recovery point. That tells a torn append from corruption.
+ * The file is replaced atomically when it is new, when entries were removed, and after a failed write. */
 #include "core/log/log_internal.h"
 
 #include <stdio.h>
 
 enum { FILE_MAX = 1 << 30 }; /* a segment has at most 2 GiB, and an entry is less than half as large as its marker */
-enum { VERSION = 0, NAME_LENGTH = 29 };
+enum { VERSION = 0, OFFSET_DIGITS = 20, FIRST_STEP_BYTES = 26 };
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
 
@@ -62,13 +67,71 @@ static enum err read_lines(struct fs *fs, struct mem *mem, const char *path, int
     return ERR_OK;
 }
 
-static uint8_t *make_image(struct mem *mem, const struct segment *segment, size_t *size)
+/* The entries that one save writes. */
+struct aborted_image {
+    uint8_t *bytes;
+    size_t size;
+    int64_t pos;   /* 0: they replace the file */
+    int32_t count; /* in the file afterwards */
+    char path[SEGMENT_PATH_MAX];
+};
+
+static enum err aborted_image_make(struct log *log, const struct segment *segment, struct aborted_image *image)
 {
-    *size = (size_t)segment->aborted_count * LOG_ABORTED_BYTES;
-    uint8_t *bytes = mem_alloc(mem, size_max(*size, 1));
-    for (int32_t i = 0; bytes != NULL && i < segment->aborted_count; i++)
-        log_put_aborted(bytes + i * LOG_ABORTED_BYTES, &segment->aborted[i]);
-    return bytes;
+    int32_t first = segment->aborted_needs_rewrite ? 0 : segment->aborted_saved_count;
+    if (!segment_path(log->directory, segment->base_offset, ".txnindex", image->path))
+        return ERR_INVALID;
+    image->count = segment->aborted_count;
+    image->pos = (int64_t)first * LOG_ABORTED_BYTES;
+    image->size = (size_t)(image->count - first) * LOG_ABORTED_BYTES;
+    image->bytes = mem_alloc(log->mem, size_max(image->size, 1));
+    if (image->bytes == NULL)
+        return ERR_NO_MEMORY;
+    for (int32_t i = first; i < image->count; i++)
+        log_put_aborted(image->bytes + (size_t)(i - first) * LOG_ABORTED_BYTES, &segment->aborted[i]);
+    return ERR_OK;
+}
+
+static enum err aborted_write_step(struct fs *fs, io_file file, const struct aborted_image *image, size_t from,
+                                   size_t to)
+{
+    enum err err = fs_write(fs, file, image->bytes + from, to - from, image->pos + (int64_t)from);
+    return err == ERR_OK ? fs_sync(fs, file) : err;
+}
+
+static enum err aborted_image_write(struct fs *fs, const struct aborted_image *image)
+{
+    io_file file;
+    struct fs_info info;
+    if (image->pos == 0)
+        return fs_write_file(fs, image->path, image->bytes, image->size);
+    if (image->size == 0)
+        return ERR_OK;
+    enum err err = fs_open(fs, image->path, FS_WRITE, &file);
+    if (err != ERR_OK)
+        return err;
+    err = fs_file_info(fs, file, &info);
+    if (err == ERR_OK && info.size != image->pos)
+        err = ERR_CORRUPT;
+    if (err == ERR_OK)
+        err = aborted_write_step(fs, file, image, 0, FIRST_STEP_BYTES);
+    if (err == ERR_OK)
+        err = aborted_write_step(fs, file, image, FIRST_STEP_BYTES, image->size);
+    fs_close(fs, file);
+    return err;
+}
+
+/* Frees the image. After a failure the recovery point stays below its entries. */
+static void aborted_image_finish(struct log *log, struct segment *segment, struct aborted_image *image, enum err err)
+{
+    mem_free(log->mem, image->bytes, size_max(image->size, 1));
+    segment->aborted_needs_rewrite = err != ERR_OK;
+    if (err != ERR_OK) {
+        segment->aborted_dirty = log->aborted_dirty = true;
+        return;
+    }
+    segment->aborted_saved_count = image->count < segment->aborted_count ? image->count : segment->aborted_count;
+    segment->aborted_is_stale = false;
 }
 
 /* ---- in memory --------------------------------------------------------------------------------------------------- */
@@ -160,6 +223,7 @@ void log_replace_aborted(struct log *log, struct segment *segment, struct segmen
     segment->aborted_capacity = rebuilt->aborted_capacity;
     segment->aborted_count = segment->aborted_saved_count = rebuilt->aborted_count;
     segment->aborted_loaded = segment->aborted_dirty = log->aborted_dirty = true;
+    segment->aborted_needs_rewrite = true;
     segment->aborted_is_corrupt = false;
     rebuilt->aborted = NULL;
     rebuilt->aborted_count = rebuilt->aborted_capacity = 0;
@@ -179,8 +243,10 @@ enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment
         segment->aborted_count--;
         segment->aborted_dirty = log->aborted_dirty = true;
     }
-    if (segment->aborted_saved_count > segment->aborted_count)
+    if (segment->aborted_saved_count > segment->aborted_count) {
         segment->aborted_saved_count = segment->aborted_count;
+        segment->aborted_needs_rewrite = true;
+    }
     return ERR_OK;
 }
 
@@ -214,17 +280,14 @@ static struct segment *find_dirty(struct log *log, int64_t above_offset)
 struct save {
     struct io_job job;
     struct segment *segment;
-    uint8_t *bytes;
-    size_t size;
-    int32_t count;
+    struct aborted_image image;
     enum err err;
-    char path[SEGMENT_PATH_MAX];
 };
 
 static void save_work(struct io_job *job, struct fs *fs)
 {
     struct save *save = CONTAINER_OF(job, struct save, job);
-    save->err = fs_write_file(fs, save->path, save->bytes, save->size);
+    save->err = aborted_image_write(fs, &save->image);
 }
 
 static void save_next(struct log *log, int64_t above_offset);
@@ -234,14 +297,9 @@ static void save_done(struct io_job *job)
     struct save *save = CONTAINER_OF(job, struct save, job);
     struct segment *segment = save->segment;
     struct log *log = segment->ref.log;
-    if (save->err != ERR_OK)
-        segment->aborted_dirty = log->aborted_dirty = true; /* until then the recovery point stays below it */
-    else
-        segment->aborted_saved_count = save->count < segment->aborted_count ? save->count : segment->aborted_count;
-    segment->aborted_is_stale &= save->err != ERR_OK;
+    aborted_image_finish(log, segment, &save->image, save->err);
     int64_t saved_offset = segment->base_offset;
     log_ref_release(&segment->ref);
-    mem_free(log->mem, save->bytes, size_max(save->size, 1));
     MEM_DELETE(log->mem, save);
     log->saves--;
     save_next(log, saved_offset);
@@ -258,14 +316,11 @@ static void save_next(struct log *log, int64_t above_offset)
     struct save *save = MEM_NEW(log->mem, struct save);
     if (save == NULL)
         return; /* at the next checkpoint */
-    save->bytes = make_image(log->mem, segment, &save->size);
-    if (save->bytes == NULL || !segment_path(log->directory, segment->base_offset, ".txnindex", save->path)) {
-        mem_free(log->mem, save->bytes, size_max(save->size, 1));
+    if (aborted_image_make(log, segment, &save->image) != ERR_OK) {
         MEM_DELETE(log->mem, save);
         return;
     }
     save->segment = segment;
-    save->count = segment->aborted_count;
     segment->aborted_dirty = false;
     log_hold(segment);
     log->saves++;
@@ -279,24 +334,25 @@ void log_save_aborted(struct log *log)
         save_next(log, -1);
 }
 
+static enum err aborted_store_once(struct log *log, struct fs *fs, struct segment *segment)
+{
+    struct aborted_image image;
+    enum err err = aborted_image_make(log, segment, &image);
+    if (err != ERR_OK)
+        return err;
+    segment->aborted_dirty = false;
+    err = aborted_image_write(fs, &image);
+    aborted_image_finish(log, segment, &image, err);
+    return err;
+}
+
 enum err log_store_aborted(struct log *log, struct fs *fs, struct segment *segment)
 {
-    char path[SEGMENT_PATH_MAX];
-    size_t size;
     if (!segment->aborted_dirty && segment->aborted_saved_count == segment->aborted_count)
         return ERR_OK;
-    uint8_t *bytes = make_image(log->mem, segment, &size);
-    if (bytes == NULL)
-        return ERR_NO_MEMORY;
-    enum err err = ERR_INVALID;
-    if (segment_path(log->directory, segment->base_offset, ".txnindex", path))
-        err = fs_write_file(fs, path, bytes, size);
-    mem_free(log->mem, bytes, size_max(size, 1));
-    if (err == ERR_OK) {
-        segment->aborted_dirty = segment->aborted_is_stale = false;
-        segment->aborted_saved_count = segment->aborted_count;
-    }
-    return err;
+    enum err err = aborted_store_once(log, fs, segment);
+    /* The file was removed or changed by another program, so it is replaced. */
+    return err == ERR_NOT_FOUND || err == ERR_CORRUPT ? aborted_store_once(log, fs, segment) : err;
 }
 
 /* ---- at start ---------------------------------------------------------------------------------------------------- */
@@ -305,21 +361,74 @@ struct check {
     struct fs *fs;
     struct mem *mem;
     const char *directory;
+    int64_t recovery_point;
+    int64_t torn_from_offset; /* the base offset of the first segment whose file may have a torn append */
     enum err err;
 };
+
+static bool aborted_parse_name(const char *name, const char *suffix, int64_t *base_offset)
+{
+    *base_offset = 0;
+    for (int i = 0; i < OFFSET_DIGITS; i++)
+        if (name[i] < '0' || name[i] > '9' || __builtin_mul_overflow(*base_offset, 10, base_offset) ||
+            __builtin_add_overflow(*base_offset, name[i] - '0', base_offset))
+            return false;
+    return strcmp(name + OFFSET_DIGITS, suffix) == 0;
+}
+
+/* Where the entries below the recovery point end. -1: what follows them is not a torn append. */
+static int64_t aborted_torn_pos(struct slice file, int64_t base_offset, int64_t recovery_point)
+{
+    struct log_aborted entry;
+    int64_t above = -1;
+    size_t pos = 0;
+    for (; pos + LOG_ABORTED_BYTES <= file.length; pos += LOG_ABORTED_BYTES) {
+        if (!log_get_aborted(file.data + pos, base_offset, above, &entry))
+            return -1;
+        if (entry.last_offset >= recovery_point)
+            break;
+        above = entry.last_offset;
+    }
+    /* A partial entry from the second step must not be an old one. */
+    if (file.length - pos > FIRST_STEP_BYTES && file.length - pos < LOG_ABORTED_BYTES &&
+        get_i64(file.data + pos + FIRST_STEP_BYTES - 8) < recovery_point)
+        return -1;
+    /* A later entry below the recovery point shows that a corrupt offset ended the loop. Zeros are not an entry. */
+    for (size_t later = pos; later + LOG_ABORTED_BYTES <= file.length; later += LOG_ABORTED_BYTES)
+        if (log_get_aborted(file.data + later, base_offset, above, &entry) && entry.last_offset < recovery_point &&
+            entry.first_offset > 0 && entry.last_stable_offset > 0)
+            return -1;
+    return (int64_t)pos;
+}
+
+static enum err aborted_truncate_torn(const struct check *check, const char *path, int64_t base_offset)
+{
+    void *bytes;
+    size_t length;
+    io_file file;
+    enum err err = fs_read_file(check->fs, check->mem, path, FILE_MAX, &bytes, &length);
+    if (err != ERR_OK)
+        return err == ERR_LIMIT ? ERR_CORRUPT : err;
+    int64_t pos = aborted_torn_pos(slice_of(bytes, length), base_offset, check->recovery_point);
+    mem_free(check->mem, bytes, length + 1);
+    err = pos < 0 ? ERR_CORRUPT : fs_open(check->fs, path, FS_WRITE, &file);
+    if (err != ERR_OK)
+        return err;
+    err = fs_truncate(check->fs, file, pos);
+    if (err == ERR_OK)
+        err = fs_sync(check->fs, file);
+    fs_close(check->fs, file);
+    return err;
+}
 
 static bool check_one(void *context, const char *name, bool is_directory)
 {
     struct check *check = context;
     char path[SEGMENT_PATH_MAX];
-    int64_t base_offset = 0;
+    int64_t base_offset;
     struct fs_info info;
-    if (is_directory || strlen(name) != NAME_LENGTH || strcmp(name + 20, ".txnindex") != 0)
+    if (is_directory || !aborted_parse_name(name, ".txnindex", &base_offset))
         return true;
-    for (int i = 0; i < 20; i++)
-        if (name[i] < '0' || name[i] > '9' || __builtin_mul_overflow(base_offset, 10, &base_offset) ||
-            __builtin_add_overflow(base_offset, name[i] - '0', &base_offset))
-            return true;
     if (!segment_path(check->directory, base_offset, ".log", path))
         return true;
     enum err err = fs_info(check->fs, path, &info);
@@ -333,16 +442,44 @@ static bool check_one(void *context, const char *name, bool is_directory)
         err = read_lines(check->fs, check->mem, path, base_offset, &lines, &count);
         if (err == ERR_OK)
             mem_free(check->mem, lines, (size_t)count * sizeof(*lines));
+        if (err == ERR_CORRUPT && base_offset >= check->torn_from_offset)
+            err = aborted_truncate_torn(check, path, base_offset);
     }
     check->err = err;
     return err == ERR_OK;
 }
 
+static enum err aborted_check_all(struct check *check)
+{
+    enum err err = fs_list(check->fs, check->directory, check_one, check);
+    return err == ERR_OK ? check->err : err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 enum err log_check_aborted(struct fs *fs, struct mem *mem, const char *directory)
 {
-    struct check check = {.fs = fs, .mem = mem, .directory = directory};
-    enum err err = fs_list(fs, directory, check_one, &check);
-    return err == ERR_OK ? check.err : err == ERR_NOT_FOUND ? ERR_OK : err;
+    struct check check = {.fs = fs, .mem = mem, .directory = directory, .torn_from_offset = INT64_MAX};
+    return aborted_check_all(&check);
+}
+
+/* Finds the segment that holds the recovery point. */
+static bool aborted_note_segment(void *context, const char *name, bool is_directory)
+{
+    struct check *check = context;
+    int64_t base_offset;
+    if (!is_directory && aborted_parse_name(name, ".log", &base_offset) && base_offset <= check->recovery_point &&
+        base_offset > check->torn_from_offset)
+        check->torn_from_offset = base_offset;
+    return true;
+}
+
+enum err log_recover_aborted(struct fs *fs, struct mem *mem, const char *directory, int64_t recovery_point)
+{
+    struct check check = {.fs = fs, .mem = mem, .directory = directory, .recovery_point = recovery_point};
+    enum err err = log_check_aborted(fs, mem, directory);
+    if (err != ERR_CORRUPT)
+        return err;
+    err = fs_list(fs, directory, aborted_note_segment, &check);
+    return err == ERR_OK ? aborted_check_all(&check) : err;
 }
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */

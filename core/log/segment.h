@@ -63,6 +63,7 @@ struct segment {
     int32_t aborted_count, aborted_capacity;
     int32_t aborted_saved_count; /* of them durable in .txnindex */
     bool aborted_loaded, aborted_dirty;
+    bool aborted_needs_rewrite; /* .txnindex may hold something other than exactly the saved entries */
     bool aborted_is_stale; /* .txnindex has lines of batches that were cut */
     bool aborted_is_corrupt; /* .txnindex could not be parsed when it was last read */
     bool has_tail;         /* the file goes on behind `size`, for readers that hold it (log_truncate.c) */
