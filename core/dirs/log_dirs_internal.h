@@ -203,6 +203,8 @@ enum err log_dirs_write_meta(struct log_dirs *dirs, struct fs *fs, struct log_di
 enum err log_dirs_settle(struct log_dirs *dirs, int dir, enum err err, const char why[512], char first[512]) MUST_CHECK;
 bool log_dirs_path_of(const char *directory, const char *name, char path[FS_PATH_MAX]) MUST_CHECK;
 
+enum err log_dirs_read_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path,
+                                struct uuid *topic_id) MUST_CHECK;
 /* The first with this name. NULL: there is none. */
 struct log_dirs_found *log_dirs_lookup(const struct log_dirs *dirs, struct slice topic, int32_t partition);
 /* The one with this name and topic id; otherwise one with this name, preferably in a directory that is online. */

@@ -115,8 +115,8 @@ bool log_dirs_has_future(const struct log_dirs *dirs, struct slice topic, int32_
     return false;
 }
 
-/* What is left of a copy is worth nothing where its partition is; where that is missing, it may be all that there is.
- * */
+/* An unfinished copy is deleted if its source is here; otherwise it may hold the only records that are left. While a
+ * directory is missing or offline, a log with another topic id may be a leftover, and does not count. */
 void log_dirs_settle_futures(struct log_dirs *dirs)
 {
     for (const char *path = NULL; (path = next_future(dirs, path)) != NULL;) {
@@ -124,8 +124,12 @@ void log_dirs_settle_futures(struct log_dirs *dirs)
         int32_t partition;
         if (!split_future(strrchr(path, '/') + 1, &topic, &partition))
             continue;
-        const struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
-        if (found != NULL && !found->is_gone && !log_dirs_is_offline(dirs, found->dir))
+        struct uuid topic_id;
+        bool has_id = log_dirs_read_topic_id(dirs, io_fs(dirs->io), path, &topic_id) == ERR_OK;
+        const struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
+        if (found == NULL || found->is_gone || log_dirs_is_offline(dirs, found->dir))
+            continue;
+        if ((has_id && uuid_equal(found->topic_id, topic_id)) || !log_dirs_lack_some(dirs))
             checkpoint_add(&dirs->deleted, slice_of(path, strlen(path) + 1));
     }
 }

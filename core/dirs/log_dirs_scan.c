@@ -121,7 +121,7 @@ static bool visit(void *context, const char *name, bool is_directory)
 }
 
 /* The id in partition.metadata; zero when the directory was being made as the node died: it is then made again. */
-static enum err read_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id)
+enum err log_dirs_read_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id)
 {
     char file[FS_PATH_MAX];
     void *data;
@@ -153,7 +153,7 @@ static bool note_records(void *context, const char *name, bool is_directory)
 static enum err look_at_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id,
                                  char why[512])
 {
-    enum err err = read_topic_id(dirs, fs, path, topic_id);
+    enum err err = log_dirs_read_topic_id(dirs, fs, path, topic_id);
     struct has_records has = {.fs = fs, .directory = path};
     if (err == ERR_CORRUPT && fs_list(fs, path, note_records, &has) == ERR_OK && !has.any) {
         *topic_id = UUID_ZERO; /* the power went while it was being made: nothing is in it */

@@ -416,6 +416,7 @@ static enum err write_next(struct log_write *write)
         }
         data = write->_joined;
     }
+    allocate_ahead(log, segment, 0); /* only by a job */
     log_hold(segment);
     write->_op.done = write_done;
     io_write(log->io, &write->_op, segment->file, data, bytes, segment->size);

@@ -291,7 +291,7 @@ static void begin_wait(struct partition *partition, struct partition_append *app
 
 bool partition_await_shown(struct partition *partition, struct partition_append *wait)
 {
-    int64_t end = log_end_offset(partition->log);
+    int64_t end = partition_appended_end(partition);
     if (partition->replicas != NULL || partition->high_watermark >= end || confirmed_end(partition) >= end)
         return false;
     wait->last_offset = end - 1;
@@ -404,6 +404,22 @@ static void finish_group(struct partition *partition, struct append_group *group
 bool partition_writes_earlier_epoch(const struct partition *partition)
 {
     return partition->_write != NULL && partition->_write->write.leader_epoch != partition->leader_epoch;
+}
+
+int64_t partition_appended_end(const struct partition *partition)
+{
+    return partition->_write != NULL ? partition->_write->group.appends[0]->base_offset
+                                     : log_end_offset(partition->log);
+}
+
+/* A write that fails is undone in the entries of its producers, so those must stay. A follower's count as used at the
+ * timestamps of their batches, which may be old. */
+void partition_expire_producers(struct partition *partition, int64_t now_ms)
+{
+    if (partition->_follow != NULL && log_is_writing(partition->log))
+        return;
+    producer_state_expire(&partition->producers, partition->_write != NULL ? partition->_write->group.now_ms : now_ms,
+                          partition->_context->config->producer_id_expiration_ms);
 }
 
 static void thread_write_done(struct log_write *log_write)

@@ -32,14 +32,15 @@ void partition_advance_high_watermark(struct partition *partition, int64_t offse
 
 void partition_update_high_watermark(struct partition *partition)
 {
-    /* While a write is on its way, what it has written is told when it is over. */
     if (partition->replica_count > 1) {
         lead_advance(partition);
         return;
     }
-    if (partition->state != PARTITION_ONLINE || partition->_write != NULL)
+    if (partition->state != PARTITION_ONLINE)
         return;
-    int64_t end = partition_counted_end(partition);
+    /* Earlier appends are acknowledged during a write by a thread, so they must become visible then, too. */
+    int64_t end = partition_counted_end(partition), appended_end = partition_appended_end(partition);
+    end = end < appended_end ? end : appended_end;
     if (end > partition->high_watermark)
         partition_advance_high_watermark(partition, end);
 }

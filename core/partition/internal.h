@@ -23,6 +23,8 @@ void partition_run_later(struct partition *partition);        /* writes its queu
 void partition_answer_confirmed(struct partition *partition); /* completes the appends that acks=all now allows */
 void partition_resign(struct partition *partition);           /* fails what waits: this broker is no longer leader */
 bool partition_writes_earlier_epoch(const struct partition *partition); /* a thread does, as leader */
+int64_t partition_appended_end(const struct partition *partition);      /* the log end offset before a running write */
+void partition_expire_producers(struct partition *partition, int64_t now_ms);
 void partition_log_moved(struct log_listener *listener);
 void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage);
 

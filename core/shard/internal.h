@@ -209,7 +209,6 @@ void moves_stop(struct shard_data *data);
 uint64_t moves_busy_dirs(const struct shard_data *data);
 void moves_close(struct shard_data *data);
 /* replaced_logs.c */
-struct list *replaced_logs_list(struct shard_data *data); /* of partition._in_shard */
 bool replaced_logs_have(struct shard_data *data, const struct partition *partition); /* in its directory */
 void replaced_logs_end(struct partition *partition, struct shard_data_apply *apply);       /* it is deleted */
 void replaced_logs_retry(struct shard_data *data);

@@ -605,7 +605,7 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
     task->partition = partition;
     task->may_retry = apply == NULL;
     if (partition->_is_copy)
-        list_push_back(replaced_logs_list(data), &partition->_in_shard);
+        list_push_back(&data->replaced, &partition->_in_shard);
     if (apply != NULL)
         stalled_dirs_await(data, task, apply);
     data->context.jobs++;

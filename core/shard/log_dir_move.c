@@ -757,7 +757,7 @@ uint64_t moves_busy_dirs(const struct shard_data *data)
 
 void moves_close(struct shard_data *data)
 {
-    list_splice(&data->deleting, replaced_logs_list(data)); /* closed with those */
+    list_splice(&data->deleting, &data->replaced); /* closed with those */
     while (!list_empty(&data->moves.list)) {
         struct partition_move *move = CONTAINER_OF(data->moves.list.next, struct partition_move, link);
         struct partition *copy = move->copy;

@@ -5,13 +5,6 @@
  * the name for any shard, so it waits for one last attempt. */
 #include "core/shard/internal.h"
 
-struct list *replaced_logs_list(struct shard_data *data)
-{
-    if (data->replaced.next == NULL)
-        list_init(&data->replaced);
-    return &data->replaced;
-}
-
 static bool replaced_logs_match(const struct partition *replaced, const struct partition *partition)
 {
     return replaced->index == partition->index && uuid_equal(replaced->topic_id, partition->topic_id);
@@ -19,7 +12,7 @@ static bool replaced_logs_match(const struct partition *replaced, const struct p
 
 bool replaced_logs_have(struct shard_data *data, const struct partition *partition)
 {
-    LIST_EACH(link, replaced_logs_list(data))
+    LIST_EACH(link, &data->replaced)
     if (PARTITION_OF(link)->_dir == partition->_dir && replaced_logs_match(PARTITION_OF(link), partition))
         return true;
     return false;
@@ -36,14 +29,14 @@ static void replaced_logs_restart(struct shard_data *data, struct partition_task
 
 void replaced_logs_retry(struct shard_data *data)
 {
-    LIST_EACH(link, replaced_logs_list(data))
+    LIST_EACH(link, &data->replaced)
     replaced_logs_restart(data, PARTITION_OF(link)->_task);
 }
 
 void replaced_logs_end(struct partition *partition, struct shard_data_apply *apply)
 {
     struct shard_data *data = shard_of(partition);
-    LIST_EACH(link, replaced_logs_list(data))
+    LIST_EACH(link, &data->replaced)
     {
         struct partition_task *task = PARTITION_OF(link)->_task;
         if (!task->may_retry || !replaced_logs_match(PARTITION_OF(link), partition))

@@ -539,7 +539,7 @@ static void producer_fire(struct io_timer *timer)
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, producer_timer);
     int64_t now_ms = io_wall_ms(data->io);
     LIST_EACH(link, &data->in_order)
-    producer_state_expire(&PARTITION_OF(link)->producers, now_ms, data->context.config->producer_id_expiration_ms);
+    partition_expire_producers(PARTITION_OF(link), now_ms);
     start_timer(data, timer, data->context.config->producer_id_expiration_check_interval_ms);
 }
 
@@ -661,6 +661,7 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     checkpoint_text_init(&data->report.manifest, mem);
     list_init(&data->in_order);
     list_init(&data->deleting);
+    list_init(&data->replaced);
     list_init(&data->creating.tasks);
     list_init(&data->stalled.awaited);
     list_init(&data->stalled.renames);

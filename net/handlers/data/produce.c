@@ -403,6 +403,7 @@ static void produce_appended(struct partition_append *append)
 
 static void produce_slice_timeout(struct io_timer *timer)
 {
+    enum { CANCEL_AGAIN_NS = 50000000 };
     struct produce_slice *slice = CONTAINER_OF(timer, struct produce_slice, timer);
     struct shard *shard = broker_shard(slice->produce->request->shard->broker, slice->call.io);
     bool is_over = io_now_ns(shard->io) >= slice->until_ns;
@@ -412,8 +413,9 @@ static void produce_slice_timeout(struct io_timer *timer)
             (is_over ? partition_cancel_append(&part->append)
                      : partition_strand(shard_data_find(shard->data, part->topic_id, part->index), &part->append)))
             produce_part_done(part);
-    if (!is_over)
-        produce_slice_wait(slice, shard);
+    if (is_over) /* an append that is still being written can be canceled only afterwards */
+        slice->until_ns = io_now_ns(shard->io) + CANCEL_AGAIN_NS;
+    produce_slice_wait(slice, shard);
     produce_slice_release(slice);
 }
 

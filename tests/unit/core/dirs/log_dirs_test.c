@@ -239,6 +239,23 @@ static void an_unfinished_copy_is_removed_where_its_partition_is(void **state)
     log_dirs_close(dirs, tree->fs, false);
 }
 
+static void an_unfinished_copy_is_kept_beside_the_leftover_of_another_topic(void **state)
+{
+    static const char *const three[] = {"a", "b", "c"};
+    struct tree *tree = *state;
+    tree_write(tree, "a", "the source, which is offline");
+    add_partition(tree, "b/events-0.00112233445566778899aabbccddeeff-future");
+    add_partition(tree, "c/events-0");
+    tree_write(tree, "c/events-0/partition.metadata", "version: 0\ntopic_id: 9mYqGrmFRqqPzFgHkFGlIQ");
+    struct log_dirs *dirs = open_ok(tree, three, 3);
+    assert_int_equal(dirs->deleted.length, 0);
+    log_dirs_close(dirs, tree->fs, false);
+    add_partition(tree, "c/events-0");
+    dirs = open_ok(tree, three, 3);
+    assert_non_null(strstr(dirs->deleted.data, "-future"));
+    log_dirs_close(dirs, tree->fs, false);
+}
+
 static void a_partition_in_two_directories_stops_the_start(void **state)
 {
     struct tree *tree = *state;
@@ -459,6 +476,7 @@ int main(void)
         IN_TREE(a_locked_directory_stops_the_start),
         IN_TREE(a_locked_directory_of_metadata_stops_the_start),
         IN_TREE(partitions_are_found_with_their_checkpoints),
+        IN_TREE(an_unfinished_copy_is_kept_beside_the_leftover_of_another_topic),
         IN_TREE(a_partition_in_two_directories_stops_the_start),
         IN_TREE(of_two_directories_with_a_partition_the_marked_one_counts),
         IN_TREE(a_log_that_an_earlier_move_left_behind_loses_after_later_moves),

@@ -3,7 +3,7 @@
 #include "io/reactor/backend.h"
 #include "core/partition/internal.h"
 #include "core/shard/internal.h"
-#include "tests/unit/core/partition/fixture.h"
+#include "tests/unit/core/partition/replicated.h"
 
 static struct io_backend faulty;
 static const struct io_backend *real;
@@ -96,11 +96,6 @@ static void interpose(void)
     ring_writes = writebacks = syncs = 0;
 }
 
-static struct partition *first(void)
-{
-    return shard_data_find(data, topic.id, 0);
-}
-
 static void turns(int count)
 {
     for (int i = 0; i < count; i++)
@@ -163,6 +158,63 @@ static void a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write
         machine_turn(machine, true);
     assert_int_equal(first()->_snapshots.newest, 2);
     hold_writes = false;
+}
+
+static void what_is_acknowledged_is_visible_while_the_next_write_is_running(void **state)
+{
+    static struct sent sent[2];
+    interpose();
+    with_budget(0);
+    hold_writes = true;
+    for (int i = 0; i < 2; i++) {
+        send_batch(&sent[i], -1, -1, -1, 2);
+        turns(3);
+    }
+    let_go();
+    await(&sent[0]);
+    bool was_writing = log_is_writing(first()->log);
+    int64_t high_watermark = first()->high_watermark;
+    let_go();
+    await(&sent[1]);
+    assert_true(was_writing);
+    assert_int_equal(high_watermark, 2);
+}
+
+static void a_write_by_a_thread_preallocates_its_segment(void **state)
+{
+    static struct sent sent;
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    topic.config.preallocate = true;
+    with_budget(0);
+    send_batch(&sent, 1, -1, -1, 2);
+    await(&sent);
+    while (log_is_busy(first()->log))
+        machine_turn(machine, true);
+    snprintf(path, sizeof(path), "%s/orders-0/%020d.log", directory, 0);
+    assert_int_equal(fs_info(io_fs(io), path, &info), ERR_OK);
+    assert_true(info.allocated_bytes >= topic.config.segment_bytes);
+}
+
+/* A follower's producers count as used at the timestamps of their batches, which are old here. */
+static void producers_do_not_expire_before_their_failed_write_is_undone(void **state)
+{
+    static struct sent_batches batches;
+    static struct partition_follow follow = {.done = follow_done, .leader_epoch = 4};
+    led_by(2, 4, 3, 3);
+    interpose();
+    with_budget(0);
+    hold_writes = true;
+    add_batch(&batches, 0, 4, 9, 0, 0);
+    follow.records = sent_slice(&batches);
+    follow_answers = 0;
+    partition_follow_append(first(), &follow);
+    while (!held.is_held)
+        machine_turn(machine, true);
+    data->producer_timer.fire(&data->producer_timer);
+    io_defer(io, held.op, ERR_NO_SPACE, 0);
+    assert_int_equal(await_follow(&follow), KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(first()->producers.entries.count, 0);
 }
 
 static void a_topic_deleted_while_a_write_is_on_its_way_answers_all_of_them(void **state)
@@ -363,6 +415,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_DISK(over_the_budget_appends_go_through_the_ring_in_order_and_unseen_until_written),
         ON_DISK(a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write),
+        ON_DISK(what_is_acknowledged_is_visible_while_the_next_write_is_running),
+        ON_DISK(a_write_by_a_thread_preallocates_its_segment),
+        ON_DISK(producers_do_not_expire_before_their_failed_write_is_undone),
         ON_DISK(a_topic_deleted_while_a_write_is_on_its_way_answers_all_of_them),
         ON_DISK(a_full_disk_refuses_and_loses_nothing),
         ON_DISK(below_the_reserve_produce_is_refused_and_goes_on_when_there_is_room_again),

@@ -155,6 +155,32 @@ static void a_transactional_batch_needs_a_transactional_id(void **state)
                      KAFKA_ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 }
 
+static int open_with_thread_writes(void **state)
+{
+    const char *const settings[] = {"ringmain.dirty.bytes=0"};
+    sim_broker_open(&handler.host, 1, settings, 1);
+    handler_connect();
+    arena_init(&handler.arena, test_mem(), 1 << 20);
+    return 0;
+}
+
+static void a_request_times_out_although_its_timeout_passed_during_the_write(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL);
+    struct produce_request_partition_produce_data partition = {.records.data = handler_text("late")};
+    struct produce_request_topic_produce_data data = {.topic_id = topic.id, .partition_data = {&partition, 1}};
+    struct produce_request request = {
+        .acks = -1, .timeout_ms = 100, .transactional_id = SLICE_NULL, .topic_data = {&data, 1}};
+    struct produce_response response;
+    struct sim_disk_faults *disk = sim_disk_faults(sim_node_disk(handler.host.node));
+    assert_int_equal(handler_produce(&topic, 0, handler_text("in time"), -1)->error_code, KAFKA_ERROR_NONE);
+    *disk = (struct sim_disk_faults){.slow_ppm = 1000000, .slow_ns = 500000000};
+    handler_ask(API_PRODUCE, &request, &response);
+    disk->slow_ppm = 0;
+    assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code,
+                     KAFKA_ERROR_REQUEST_TIMED_OUT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +195,8 @@ int main(void)
         HANDLER_TEST(a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio),
         HANDLER_TEST(a_batch_that_is_too_large_to_decompress_is_found_by_its_first_offset),
         HANDLER_TEST(a_transactional_batch_needs_a_transactional_id),
+        cmocka_unit_test_setup_teardown(a_request_times_out_although_its_timeout_passed_during_the_write,
+                                        open_with_thread_writes, handler_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
