@@ -214,7 +214,7 @@ void io_receive_stop(struct io *io, struct io_receiver *receiver); /* also allow
 void io_receive_into(struct io *io, struct io_op *op, io_socket socket, void *buffer, size_t length);
 
 /* One answer: pieces of memory and of files, sent in order and whole. The backend picks the way (plain, MSG_MORE +
- * sendfile, small file pieces read behind the header, cold ones read through the ring so that the loop never waits for
+ * sendfile, small file pieces read behind the header, cold ones read by another thread so that the loop never waits for
  * a disk). The pieces array and what it points to stay the user's and unchanged until done(). */
 struct io_piece {
     const uint8_t *data; /* memory piece; NULL: a file piece */
@@ -256,6 +256,7 @@ struct io_stats {
         inline_write_bytes, sendfile_calls, sendfile_bytes, copy_sends, cold_reads, wakeups, jobs_done, busy_ns;
     struct histogram turn_times; /* from a turn's first look at what came to its end */
     struct histogram job_times;  /* from io_job_start to done(), waiting included */
+    bool uses_epoll;             /* only to be reported: both backends behave alike */
 };
 const struct io_stats *io_stats(const struct io *io);
 

@@ -1,9 +1,8 @@
 #include "io/real/cutoff_thread.h"
 
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -28,25 +27,25 @@ enum cutoff_kind {
 
 void cutoff_open(struct io *io)
 {
-    struct uring *uring = uring_of(io);
-    pthread_mutex_init(&uring->cutoff_table.mutex, NULL);
-    pthread_mutex_init(&uring->cutoff_thread.mutex, NULL);
-    pthread_cond_init(&uring->cutoff_thread.changed, NULL);
+    struct loop *loop = loop_of(io);
+    pthread_mutex_init(&loop->cutoff_table.mutex, NULL);
+    pthread_mutex_init(&loop->cutoff_thread.mutex, NULL);
+    pthread_cond_init(&loop->cutoff_thread.changed, NULL);
 }
 
 void cutoff_close(struct io *io)
 {
-    struct uring *uring = uring_of(io);
-    mem_free(io->mem, uring->cutoff_table.kinds, uring->cutoff_table.size);
-    pthread_mutex_destroy(&uring->cutoff_table.mutex);
-    pthread_mutex_destroy(&uring->cutoff_thread.mutex);
-    pthread_cond_destroy(&uring->cutoff_thread.changed);
+    struct loop *loop = loop_of(io);
+    mem_free(io->mem, loop->cutoff_table.kinds, loop->cutoff_table.size);
+    pthread_mutex_destroy(&loop->cutoff_table.mutex);
+    pthread_mutex_destroy(&loop->cutoff_thread.mutex);
+    pthread_cond_destroy(&loop->cutoff_thread.changed);
 }
 
 /* The caller holds the mutex. False: there is no memory. */
 static bool cutoff_insert(struct io *io, io_socket socket, enum cutoff_kind kind)
 {
-    struct cutoff_table *table = &uring_of(io)->cutoff_table;
+    struct cutoff_table *table = &loop_of(io)->cutoff_table;
     if ((size_t)socket >= table->size) {
         size_t size = CUTOFF_TABLE_MIN + 2 * (size_t)socket;
         uint8_t *kinds = mem_alloc_zero(io->mem, size);
@@ -64,7 +63,7 @@ static bool cutoff_insert(struct io *io, io_socket socket, enum cutoff_kind kind
 
 enum err cutoff_add_listener(struct io *io, const struct io_listener *listener, bool is_controller)
 {
-    struct cutoff_table *table = &uring_of(io)->cutoff_table;
+    struct cutoff_table *table = &loop_of(io)->cutoff_table;
     pthread_mutex_lock(&table->mutex);
     bool is_added = cutoff_insert(io, listener->socket, is_controller ? CUTOFF_CONTROLLER_LISTENER : CUTOFF_LISTENER);
     pthread_mutex_unlock(&table->mutex);
@@ -73,7 +72,7 @@ enum err cutoff_add_listener(struct io *io, const struct io_listener *listener, 
 
 bool cutoff_admit(struct io *io, io_socket listener, io_socket socket)
 {
-    struct cutoff_table *table = &uring_of(io)->cutoff_table;
+    struct cutoff_table *table = &loop_of(io)->cutoff_table;
     pthread_mutex_lock(&table->mutex);
     int kind = (size_t)listener < table->size ? table->kinds[listener] : CUTOFF_NONE;
     bool is_admitted = true;
@@ -87,13 +86,13 @@ bool cutoff_admit(struct io *io, io_socket listener, io_socket socket)
 
 bool cutoff_adopt(struct io *io, int from_shard, io_socket socket)
 {
-    struct cutoff_table *table = &uring_of(io)->peers[from_shard]->cutoff_table;
+    struct cutoff_table *table = &loop_of(io)->peers[from_shard]->cutoff_table;
     pthread_mutex_lock(&table->mutex);
     enum cutoff_kind kind = (size_t)socket < table->size ? table->kinds[socket] : CUTOFF_NONE;
     if (kind != CUTOFF_NONE)
         table->kinds[socket] = CUTOFF_NONE;
     pthread_mutex_unlock(&table->mutex);
-    table = &uring_of(io)->cutoff_table;
+    table = &loop_of(io)->cutoff_table;
     pthread_mutex_lock(&table->mutex);
     bool is_admitted = !(kind == CUTOFF_CONNECTION && table->is_cut_off) && cutoff_insert(io, socket, kind);
     pthread_mutex_unlock(&table->mutex);
@@ -102,7 +101,7 @@ bool cutoff_adopt(struct io *io, int from_shard, io_socket socket)
 
 void cutoff_forget(struct io *io, io_socket socket)
 {
-    struct cutoff_table *table = &uring_of(io)->cutoff_table;
+    struct cutoff_table *table = &loop_of(io)->cutoff_table;
     pthread_mutex_lock(&table->mutex);
     if ((size_t)socket < table->size)
         table->kinds[socket] = CUTOFF_NONE;
@@ -111,11 +110,9 @@ void cutoff_forget(struct io *io, io_socket socket)
 
 /* ---- on the thread ----------------------------------------------------------------------------------------------- */
 
-/* The listener stays nonblocking afterwards, which makes no difference to the ring's accept. */
+/* Listeners are nonblocking. */
 static void cutoff_drain_backlog(int listener)
 {
-    if (fcntl(listener, F_SETFL, O_NONBLOCK) != 0)
-        return;
     for (int i = 0; i < CUTOFF_ACCEPTS_MAX; i++) {
         int socket = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (socket >= 0)
@@ -145,7 +142,7 @@ static int64_t cutoff_apply(struct cutoff_table *table, bool clients, bool contr
 }
 
 /* Returns for how long the longest current write of any shard has been blocked. */
-static int64_t cutoff_sample_writes(struct uring *control, int64_t elapsed_ms)
+static int64_t cutoff_sample_writes(struct loop *control, int64_t elapsed_ms)
 {
     int64_t longest_ms = 0;
     for (int i = 0; i < control->io.shard_count; i++) {
@@ -159,7 +156,7 @@ static int64_t cutoff_sample_writes(struct uring *control, int64_t elapsed_ms)
     return longest_ms;
 }
 
-static bool cutoff_has_running_data_shard(const struct uring *control)
+static bool cutoff_has_running_data_shard(const struct loop *control)
 {
     for (int i = 0; i < io_control_shard(&control->io); i++)
         if (control->peers[i]->cutoff_table.blocked_ms == 0)
@@ -182,7 +179,7 @@ static int64_t cutoff_wait(struct cutoff_thread *thread)
 
 static void *cutoff_run(void *argument)
 {
-    struct uring *control = argument;
+    struct loop *control = argument;
     struct cutoff_thread *thread = &control->cutoff_thread;
     bool was_cut_off = false;
     pthread_setname_np(pthread_self(), "cutoff");
@@ -211,7 +208,7 @@ static void *cutoff_run(void *argument)
 
 void cutoff_set_policy(struct io *io, struct io_cutoff_policy policy)
 {
-    struct cutoff_thread *thread = &uring_of(io)->cutoff_thread;
+    struct cutoff_thread *thread = &loop_of(io)->cutoff_thread;
     pthread_mutex_lock(&thread->mutex);
     if (policy.is_forced != thread->policy.is_forced)
         pthread_cond_signal(&thread->changed);
@@ -222,18 +219,18 @@ void cutoff_set_policy(struct io *io, struct io_cutoff_policy policy)
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, CUTOFF_STACK_BYTES);
-    thread->is_started = pthread_create(&thread->thread, &attributes, cutoff_run, uring_of(io)) == 0;
+    thread->is_started = pthread_create(&thread->thread, &attributes, cutoff_run, loop_of(io)) == 0;
     pthread_attr_destroy(&attributes);
 }
 
 int64_t cutoff_take_count(struct io *io)
 {
-    return atomic_exchange(&uring_of(io)->cutoff_thread.count, 0);
+    return atomic_exchange(&loop_of(io)->cutoff_thread.count, 0);
 }
 
 void cutoff_stop(struct io *io)
 {
-    struct cutoff_thread *thread = &uring_of(io)->cutoff_thread;
+    struct cutoff_thread *thread = &loop_of(io)->cutoff_thread;
     if (!thread->is_started)
         return;
     pthread_mutex_lock(&thread->mutex);

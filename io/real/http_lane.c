@@ -2,7 +2,7 @@
 
 #include "io/real/affinity.h"
 #include "io/real/http_transfer.h"
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -141,17 +141,17 @@ static void http_lanes_deliver(struct io_op *op)
     io_watch(lanes->io, &lanes->watch, lanes->finished_fd);
 }
 
-static enum err http_lanes_open(struct uring *uring)
+static enum err http_lanes_open(struct loop *loop)
 {
-    struct http_lanes *lanes = MEM_NEW(uring->io.mem, struct http_lanes);
+    struct http_lanes *lanes = MEM_NEW(loop->io.mem, struct http_lanes);
     if (lanes == NULL)
         return ERR_NO_MEMORY;
     lanes->finished_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (lanes->finished_fd < 0) {
-        MEM_DELETE(uring->io.mem, lanes);
+        MEM_DELETE(loop->io.mem, lanes);
         return ERR_NO_DESCRIPTOR;
     }
-    lanes->io = &uring->io;
+    lanes->io = &loop->io;
     pthread_mutex_init(&lanes->mutex, NULL);
     list_init(&lanes->finished);
     for (size_t i = 0; i < COUNT_OF(lanes->lane); i++) {
@@ -161,7 +161,7 @@ static enum err http_lanes_open(struct uring *uring)
     }
     lanes->watch.done = http_lanes_deliver;
     io_watch(lanes->io, &lanes->watch, lanes->finished_fd);
-    uring->http_lanes = lanes;
+    loop->http_lanes = lanes;
     return ERR_OK;
 }
 
@@ -185,13 +185,13 @@ static enum err http_lane_open(struct http_lane *lane, const struct cpus *cpus)
 
 enum err http_lane_start(struct io *io, struct io_http *http, const struct io_http_request *request)
 {
-    struct uring *uring = uring_of(io);
-    enum err err = uring->http_lanes == NULL ? http_lanes_open(uring) : ERR_OK;
+    struct loop *loop = loop_of(io);
+    enum err err = loop->http_lanes == NULL ? http_lanes_open(loop) : ERR_OK;
     if (err != ERR_OK)
         return err;
-    struct http_lane *lane = &uring->http_lanes->lane[request->is_urgent];
+    struct http_lane *lane = &loop->http_lanes->lane[request->is_urgent];
     if (lane->wake_fd < 0)
-        err = http_lane_open(lane, uring->helper_cpus);
+        err = http_lane_open(lane, loop->helper_cpus);
     struct http_transfer *transfer = NULL;
     if (err == ERR_OK)
         err = http_transfer_new(request, &transfer);
@@ -210,7 +210,7 @@ void http_lane_cancel(struct io *io, struct io_http *http)
 {
     struct http_transfer *transfer = http->_transfer;
     http_transfer_cancel(transfer);
-    eventfd_write(uring_of(io)->http_lanes->lane[transfer->request.is_urgent].wake_fd, 1);
+    eventfd_write(loop_of(io)->http_lanes->lane[transfer->request.is_urgent].wake_fd, 1);
 }
 
 void http_lane_set_rate(struct io *io, int64_t bytes_per_second)
@@ -220,7 +220,7 @@ void http_lane_set_rate(struct io *io, int64_t bytes_per_second)
 
 void http_lanes_close(struct io *io)
 {
-    struct http_lanes *lanes = uring_of(io)->http_lanes;
+    struct http_lanes *lanes = loop_of(io)->http_lanes;
     if (lanes == NULL)
         return;
     lanes->is_closing = true;
@@ -239,5 +239,5 @@ void http_lanes_close(struct io *io)
     close(lanes->finished_fd);
     pthread_mutex_destroy(&lanes->mutex);
     MEM_DELETE(io->mem, lanes);
-    uring_of(io)->http_lanes = NULL;
+    loop_of(io)->http_lanes = NULL;
 }

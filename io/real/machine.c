@@ -1,4 +1,4 @@
-/* The real machine: a ring, a memory and a thread per shard; signals; the slow lane. */
+/* The real machine: an event loop, a memory and a thread per shard; signals; the slow lane. */
 #include "io/real/machine.h"
 
 #include "io/real/affinity.h"
@@ -6,9 +6,9 @@
 #include "io/real/crash.h"
 #include "io/real/fs_posix.h"
 #include "io/real/http_lane.h"
+#include "io/real/loop.h"
 #include "io/real/mem_real.h"
 #include "io/real/topology.h"
-#include "io/real/uring.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 enum {
@@ -33,7 +34,7 @@ struct machine {
     struct mem *shared; /* what belongs to no shard: mailbox, slow lane */
     struct budget memory; /* of all shards */
     struct mem **mems;
-    struct uring **shard;
+    struct loop **shard;
     pthread_t *threads;
     struct mailbox *mailbox;
     struct layout layout;
@@ -46,6 +47,7 @@ struct machine {
     bool masked;
     int signal_fd;
     char described[256];
+    char fallback_reason[512]; /* empty: none */
 };
 
 /* ---- cores ------------------------------------------------------------------------------------------------------- */
@@ -176,28 +178,27 @@ static enum err open_shard(struct machine *machine, int index, char why[512])
         return ERR_NO_MEMORY;
     mem_join_node(mem, &machine->memory, index, machine->shards);
     machine->mems[index] = mem;
-    struct uring *uring = MEM_NEW(mem, struct uring);
-    if (uring == NULL)
+    struct loop *loop = MEM_NEW(mem, struct loop);
+    if (loop == NULL)
         return ERR_NO_MEMORY;
-    machine->shard[index] = uring;
+    machine->shard[index] = loop;
     bool control = index == machine->shards - 1;
-    io_init(&uring->io, &uring_backend, mem, &machine->fs, index, machine->shards);
-    uring->features = &machine->features;
-    uring->peers = machine->shard;
-    uring->helper_cpus = &group->helper_cpus;
-    cutoff_open(&uring->io);
-    uring->machine = machine;
-    uring->mailbox = machine->mailbox;
-    uring->spin_us = machine->options.spin_us;
-    uring->transport = machine->options.transport;
-    uring->wake_fd = uring->idle_fd = uring->pipe[0] = uring->pipe[1] = uring->null_fd = IO_NONE;
-    uring->last_descriptors = machine_descriptors() > 4 * LAST_DESCRIPTORS ? machine_descriptors() - LAST_DESCRIPTORS
+    io_init(&loop->io, &loop_backend, mem, &machine->fs, index, machine->shards);
+    loop->without = machine->options.without;
+    loop->peers = machine->shard;
+    loop->helper_cpus = &group->helper_cpus;
+    cutoff_open(&loop->io);
+    loop->machine = machine;
+    loop->mailbox = machine->mailbox;
+    loop->spin_us = machine->options.spin_us;
+    loop->transport = machine->options.transport;
+    loop->last_descriptors = machine_descriptors() > 4 * LAST_DESCRIPTORS ? machine_descriptors() - LAST_DESCRIPTORS
                                                                            : INT64_MAX;
-    uring->signal_fd = control ? machine->signal_fd : IO_NONE;
-    uring->on_signal = machine->options.on_signal;
-    uring->on_hangup = machine->options.on_hangup;
-    uring->signal_context = machine->options.context;
-    return uring_open(uring, why);
+    loop->signal_fd = control ? machine->signal_fd : IO_NONE;
+    loop->on_signal = machine->options.on_signal;
+    loop->on_hangup = machine->options.on_hangup;
+    loop->signal_context = machine->options.context;
+    return loop_open(loop, machine->options.backend == MACHINE_EPOLL ? NULL : &machine->features, why);
 }
 
 /* One for each NUMA node. Its threads inherit the memory policy. */
@@ -216,7 +217,7 @@ static enum err open_slow_lanes(struct machine *machine, char why[512])
             .cpus = layout->groups[i].helper_cpus,
             .shards = machine->shards,
             .serves_control = layout->data_shards > 0 && layout->group_of[layout->data_shards] == i,
-            .finished = uring_wake_for_lane,
+            .finished = loop_wake,
         };
         affinity_prefer_node(layout->groups[i].node);
         enum err err = slow_lane_open(&options, &machine->slow_lanes[i]);
@@ -233,8 +234,9 @@ static enum err open_slow_lanes(struct machine *machine, char why[512])
 static enum err open_parts(struct machine *machine, char why[512])
 {
     snprintf(why, 512, "not enough memory to start");
-    machine->features.without = machine->options.without;
-    enum err err = uring_probe(&machine->features, why);
+    enum err err = ERR_OK;
+    if (machine->options.backend == MACHINE_IO_URING)
+        err = uring_probe(&machine->features, machine->options.without, why);
     if (err != ERR_OK)
         return err;
     size_t limit =
@@ -244,7 +246,7 @@ static enum err open_parts(struct machine *machine, char why[512])
         return ERR_NO_MEMORY;
     size_t count = (size_t)machine->shards;
     machine->mems = calloc(count, sizeof(*machine->mems));
-    machine->shard = calloc(count, sizeof(struct uring *));
+    machine->shard = calloc(count, sizeof(struct loop *));
     machine->threads = calloc(count, sizeof(*machine->threads));
     if (machine->mems == NULL || machine->shard == NULL || machine->threads == NULL)
         return ERR_NO_MEMORY;
@@ -277,7 +279,30 @@ uint32_t machine_features_named(const char *list)
     return features;
 }
 
-enum err machine_open(const struct machine_options *options, struct machine **out, char why[512])
+static void describe(struct machine *machine)
+{
+    static const char *const transports[] = {"sendfile", "splice", "zerocopy"};
+    static const char *const waits[] = {"iowait", "eventfd", "no_iowait"};
+    const struct machine_options *options = &machine->options;
+    bool has_ring = options->backend == MACHINE_IO_URING;
+    struct utsname system;
+    char ring[64] = "";
+    uname(&system);
+    if (has_ring)
+        snprintf(ring, sizeof(ring), " ring=defer_taskrun entries=%u",
+                 machine->shard[machine->shards - 1]->uring.submissions);
+    snprintf(machine->described, sizeof(machine->described),
+             "kernel=%.60s%s doorbell=%s shards=%d+1 pinned=%s spin_us=%d transport=%s descriptors=%lld idle_wait=%s "
+             "backend=%s%s",
+             system.release, ring, machine->features.ring_doorbell ? "msg_ring" : "eventfd",
+             machine->layout.data_shards, machine->layout.why_unpinned == NULL ? "yes" : "no", options->spin_us,
+             transports[options->transport], (long long)machine_descriptors(),
+             has_ring ? waits[machine->features.wait] : "epoll", has_ring ? "io_uring" : "epoll",
+             options->without != 0 ? " some_features=unused" : "");
+}
+
+static enum err open_with(const struct machine_options *options, enum machine_backend backend, struct machine **out,
+                          char why[512])
 {
     *out = NULL;
     why[0] = '\0';
@@ -291,6 +316,9 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
         return ERR_NO_MEMORY;
     }
     machine->options = *options;
+    machine->options.backend = backend;
+    if (backend == MACHINE_EPOLL && options->transport == MACHINE_ZERO_COPY)
+        machine->options.transport = MACHINE_SPLICE;
     pthread_mutex_init(&machine->start, NULL);
     machine->fs.backend = &fs_posix_backend;
     machine->signal_fd = IO_NONE;
@@ -301,19 +329,43 @@ enum err machine_open(const struct machine_options *options, struct machine **ou
         machine_close(machine);
         return err;
     }
-    static const char *const transports[] = {"sendfile", "splice", "zerocopy"};
-    static const char *const waits[] = {"iowait", "eventfd", "no_iowait"};
-    snprintf(machine->described, sizeof(machine->described),
-             "kernel=%s ring=defer_taskrun entries=%u doorbell=%s shards=%d+1 pinned=%s spin_us=%d transport=%s "
-             "descriptors=%lld idle_wait=%s%s",
-             machine->features.kernel, machine->shard[machine->shards - 1]->submissions,
-             machine->features.ring_doorbell ? "msg_ring" : "eventfd", machine->layout.data_shards,
-             machine->layout.why_unpinned == NULL ? "yes" : "no", options->spin_us, transports[options->transport],
-             (long long)machine_descriptors(), waits[machine->features.wait],
-             options->without != 0 ? " some_features=unused" : "");
+    describe(machine);
     *out = machine;
     why[0] = '\0';
     return ERR_OK;
+}
+
+/* Any shard's ring may be the one that exceeds the limit of locked memory, so the whole machine is opened again. A
+ * failure that has nothing to do with io_uring happens again and is reported then. */
+enum err machine_open(const struct machine_options *options, struct machine **out, char why[512])
+{
+    if (options->backend != MACHINE_AUTO)
+        return open_with(options, options->backend, out, why);
+    char reason[512];
+    if (open_with(options, MACHINE_IO_URING, out, reason) == ERR_OK) {
+        why[0] = '\0';
+        return ERR_OK;
+    }
+    enum err err = open_with(options, MACHINE_EPOLL, out, why);
+    if (err == ERR_OK)
+        memcpy((*out)->fallback_reason, reason, sizeof(reason));
+    return err;
+}
+
+enum machine_backend machine_backend(const struct machine *machine)
+{
+    return machine->options.backend;
+}
+
+const char *machine_fallback_reason(const struct machine *machine)
+{
+    return machine->fallback_reason[0] == '\0' ? NULL : machine->fallback_reason;
+}
+
+bool machine_has_io_uring(char why[512])
+{
+    struct uring_features features = {0};
+    return uring_probe(&features, 0, why) == ERR_OK;
 }
 
 /* Also of a machine that is half open. */
@@ -324,15 +376,15 @@ void machine_close(struct machine *machine)
     if (machine->shard != NULL && machine->shard[machine->shards - 1] != NULL)
         cutoff_stop(&machine->shard[machine->shards - 1]->io);
     for (int i = 0; i < machine->shards && machine->mems != NULL; i++) {
-        struct uring *uring = machine->shard == NULL ? NULL : machine->shard[i];
-        if (uring != NULL) {
-            if (uring->running)
-                uring_drain(uring); /* this thread's, by machine_turn */
-            uring_close(uring);
-            http_lanes_close(&uring->io);
-            cutoff_close(&uring->io);
-            io_fini(&uring->io);
-            MEM_DELETE(machine->mems[i], uring);
+        struct loop *loop = machine->shard == NULL ? NULL : machine->shard[i];
+        if (loop != NULL) {
+            if (loop->running)
+                loop_drain(loop); /* this thread's, by machine_turn */
+            loop_close(loop);
+            http_lanes_close(&loop->io);
+            cutoff_close(&loop->io);
+            io_fini(&loop->io);
+            MEM_DELETE(machine->mems[i], loop);
         }
         if (machine->mems[i] != NULL)
             mem_real_close(machine->mems[i]);
@@ -358,31 +410,31 @@ void machine_close(struct machine *machine)
 
 static void *run_shard(void *argument)
 {
-    struct uring *uring = argument;
-    struct machine *machine = uring->machine;
+    struct loop *loop = argument;
+    struct machine *machine = loop->machine;
     char name[16];
     pthread_mutex_lock(&machine->start);
     bool gives_up = machine->short_of_threads;
     pthread_mutex_unlock(&machine->start);
     if (gives_up)
         return NULL;
-    bool control = uring->io.shard == uring->io.shard_count - 1;
-    snprintf(name, sizeof(name), control ? "control" : "shard-%d", uring->io.shard);
+    bool control = loop->io.shard == loop->io.shard_count - 1;
+    snprintf(name, sizeof(name), control ? "control" : "shard-%d", loop->io.shard);
     pthread_setname_np(pthread_self(), name);
-    affinity_prefer_node(layout_group_of(&machine->layout, uring->io.shard)->node);
+    affinity_prefer_node(layout_group_of(&machine->layout, loop->io.shard)->node);
     char crash_stack[CRASH_STACK_BYTES];
     crash_register_thread(crash_stack);
-    uring_enable(uring);
-    while (!uring->io.stopping)
-        uring_turn(uring, true);
-    uring_drain(uring);
+    loop_enable(loop);
+    while (!loop->io.stopping)
+        loop_turn(loop, true);
+    loop_drain(loop);
     crash_unregister_thread();
     return NULL;
 }
 
 static bool start_shard(struct machine *machine, int index)
 {
-    struct uring *uring = machine->shard[index];
+    struct loop *loop = machine->shard[index];
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, 1024 * 1024);
@@ -390,7 +442,7 @@ static bool start_shard(struct machine *machine, int index)
     if (machine->layout.cpu_of[index] >= 0)
         cpus_add(&cpus, machine->layout.cpu_of[index]);
     affinity_set(&attributes, &cpus);
-    int result = pthread_create(&machine->threads[index], &attributes, run_shard, uring);
+    int result = pthread_create(&machine->threads[index], &attributes, run_shard, loop);
     pthread_attr_destroy(&attributes);
     return result == 0;
 }
@@ -410,10 +462,10 @@ enum err machine_run(struct machine *machine)
 
 void machine_turn(struct machine *machine, bool wait)
 {
-    struct uring *uring = machine->shard[machine->shards - 1];
-    if (!uring->running)
-        uring_enable(uring);
-    uring_turn(uring, wait);
+    struct loop *loop = machine->shard[machine->shards - 1];
+    if (!loop->running)
+        loop_enable(loop);
+    loop_turn(loop, wait);
 }
 
 struct io *machine_io(struct machine *machine, int shard)

@@ -22,10 +22,13 @@ struct machine;
 
 int64_t machine_descriptors(void); /* that this process may have open, behind machine_open; 0: no limit */
 
+/* The kernel interface of the event loops. AUTO is io_uring, or epoll where a ring cannot be set up. */
+enum machine_backend { MACHINE_AUTO, MACHINE_IO_URING, MACHINE_EPOLL };
+
 /* How large file pieces of an answer reach the socket. */
 enum machine_transport { MACHINE_SENDFILE, MACHINE_SPLICE, MACHINE_ZERO_COPY };
 
-/* What a kernel (6.1 is the oldest) or a file system may lack; each has another way beside it. */
+/* What a kernel or a file system may lack; each has another way beside it. */
 enum machine_feature {
     FEATURE_MSG_RING = 1,        /* a shard wakes another one through its ring; else an eventfd */
     FEATURE_REGISTERED_RING = 2, /* the ring is entered without looking its descriptor up; else with */
@@ -46,6 +49,7 @@ struct machine_options {
     size_t memory_limit;   /* bytes, for all shards together; 0: a share of the machine's or the container's */
     int slow_lane_threads; /* 0: they grow with the shards */
     int spin_us;           /* before sleeping; 0: none */
+    enum machine_backend backend;
     enum machine_transport transport;
     uint32_t without; /* enum machine_feature: not used even where they are there, to find faults and for tests */
     void (*on_signal)(struct io *control, int count, void *context); /* SIGTERM, SIGINT or SIGHUP has come for the
@@ -56,8 +60,14 @@ struct machine_options {
     void *context;
 };
 
-/* On failure says why in one line with what to do (old kernel, io_uring forbidden by sysctl or seccomp, limits). */
+/* On failure says why in one line with what to do (limits; with MACHINE_IO_URING also an old kernel, or io_uring
+ * forbidden by sysctl or seccomp). */
 enum err machine_open(const struct machine_options *options, struct machine **machine, char why[512]) MUST_CHECK;
+enum machine_backend machine_backend(const struct machine *machine); /* the one in use, never MACHINE_AUTO */
+/* Why MACHINE_AUTO has chosen epoll, and how to allow io_uring, in one line. NULL: it has not. */
+const char *machine_fallback_reason(const struct machine *machine);
+/* Whether this process can use io_uring now. If not, `why` is the same line. */
+bool machine_has_io_uring(char why[512]);
 struct io *machine_io(struct machine *machine, int shard);
 int machine_shards(const struct machine *machine);
 const struct layout *machine_layout(const struct machine *machine);

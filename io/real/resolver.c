@@ -2,7 +2,7 @@
 
 #include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -39,7 +39,7 @@ static enum err resolver_query(const char *host, struct io_addresses *found)
         struct sockaddr_storage storage = {0};
         struct io_address address;
         memcpy(&storage, it->ai_addr, size_min(it->ai_addrlen, sizeof storage));
-        uring_address_from(&storage, &address);
+        loop_address_from(&storage, &address);
         io_addresses_add(found, &address);
     }
     freeaddrinfo(list);
@@ -108,7 +108,7 @@ void resolver_lookup(struct io *io, const char *host, bool refreshes, struct io_
         list_remove(&entry->link);
         list_push_front(&resolver.entries, &entry->link);
         if (refreshes && io_lookup_begin(&entry->lookup, io_now_ns(io)) &&
-            !resolver_start_thread(entry, uring_of(io)->helper_cpus))
+            !resolver_start_thread(entry, loop_of(io)->helper_cpus))
             io_lookup_finish(&entry->lookup, ERR_AGAIN, NULL);
         *lookup = entry->lookup;
     }

@@ -1,21 +1,14 @@
-/* The ring of one shard: set-up, what the kernel has, one turn of the loop. */
+/* The ring of one shard: what the kernel has, set-up, submission and completion. */
+#include "io/real/affinity.h"
 #include "io/real/fs_posix.h"
-#include "io/real/http_lane.h"
-#include "io/real/mem_real.h"
-#include "io/real/resolver.h"
-#include "io/real/systemd.h"
-#include "io/real/tcp_health.h"
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 
 #include <errno.h>
 #include <linux/capability.h>
-#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
-#include <sys/random.h>
 #include <sys/resource.h>
-#include <sys/signalfd.h>
 #include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
@@ -24,47 +17,6 @@ enum { DRAIN_MS = 5000, RING_TRIES = 25, RING_RETRY_MS = 20 };
 
 static const unsigned ring_flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_SUBMIT_ALL |
                                    IORING_SETUP_TASKRUN_FLAG | IORING_SETUP_CQSIZE;
-
-/* ---- clock and chance -------------------------------------------------------------------------------------------- */
-
-static int64_t clock_of(clockid_t id)
-{
-    struct timespec now;
-    clock_gettime(id, &now);
-    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
-}
-
-static int64_t clock_ns(struct io *io)
-{
-    return clock_of(CLOCK_MONOTONIC);
-}
-/* Lines of one write do not mix with those of other threads. */
-static void print(struct io *io, const char *line, size_t length)
-{
-    systemd_log(line, length);
-}
-
-static int64_t wall_ms(struct io *io)
-{
-    return clock_of(CLOCK_REALTIME) / 1000000;
-}
-
-static uint64_t random_u64(struct io *io)
-{
-    struct uring *uring = uring_of(io);
-    if (uring->random_left == 0) {
-        /* Up to 256 bytes getrandom neither fails nor comes short once the kernel's pool is ready. */
-        ssize_t got;
-        do
-            got = getrandom(uring->random, sizeof(uring->random), 0);
-        while (got < 0 && errno == EINTR);
-        ASSERT(got == (ssize_t)sizeof(uring->random));
-        uring->random_left = COUNT_OF(uring->random);
-    }
-    uint64_t value = uring->random[--uring->random_left];
-    uring->random[uring->random_left] = 0;
-    return value;
-}
 
 /* ---- probe --------------------------------------------------------------------------------------------------------
  */
@@ -91,7 +43,7 @@ static enum err explain(int error, const char *kernel, char why[512])
                  kernel);
         return ERR_UNSUPPORTED;
     case EINVAL:
-        snprintf(why, 512, "this kernel (%s) is too old: Linux 6.1 or newer is needed", kernel);
+        snprintf(why, 512, "this kernel (%s) is too old for io_uring: Linux 6.1 or newer is needed", kernel);
         return ERR_UNSUPPORTED;
     case ENOMEM:
         snprintf(why, 512,
@@ -163,7 +115,7 @@ static bool doorbell_works(struct io_uring *from, struct io_uring *to)
     return io_uring_wait_cqe_timeout(to, &came, &limit) == 0 && came->user_data == URING_TAG_DOORBELL;
 }
 
-enum err uring_probe(struct uring_features *features, char why[512])
+enum err uring_probe(struct uring_features *features, uint32_t without, char why[512])
 {
     struct utsname system;
     uname(&system);
@@ -172,17 +124,17 @@ enum err uring_probe(struct uring_features *features, char why[512])
     int error = open_ring_patiently(&first, 8, 16, 0);
     if (error != 0)
         return explain(error, features->kernel, why);
-    if (!has_operations(&first)) {
-        io_uring_queue_exit(&first);
-        return explain(EINVAL, features->kernel, why);
-    }
-    error = open_ring_patiently(&second, 8, 16, 0);
+    int entered = io_uring_submit_and_get_events(&first); /* a seccomp filter may forbid this call alone */
+    if (entered == -EPERM || entered == -EACCES || entered == -ENOSYS)
+        error = -entered;
+    else
+        error = has_operations(&first) ? open_ring_patiently(&second, 8, 16, 0) : EINVAL;
     if (error != 0) {
         io_uring_queue_exit(&first);
         return explain(error, features->kernel, why);
     }
-    features->ring_doorbell = (features->without & FEATURE_MSG_RING) == 0 && doorbell_works(&first, &second);
-    features->wait = uring_wait_probe(&first, features->without);
+    features->ring_doorbell = (without & FEATURE_MSG_RING) == 0 && doorbell_works(&first, &second);
+    features->wait = uring_wait_probe(&first, without);
     io_uring_queue_exit(&second);
     io_uring_queue_exit(&first);
     return ERR_OK;
@@ -193,24 +145,24 @@ enum err uring_probe(struct uring_features *features, char why[512])
 
 static size_t buffer_ring_size(void)
 {
-    return URING_BUFFERS * sizeof(struct io_uring_buf);
+    return LOOP_BUFFERS * sizeof(struct io_uring_buf);
 }
 
-static int register_buffers(struct uring *uring)
+static int register_buffers(struct loop *loop)
 {
     struct io_uring_buf_reg registration = {
-        .ring_addr = (uintptr_t)uring->buffer_ring, .ring_entries = URING_BUFFERS, .bgid = URING_BUFFER_GROUP};
+        .ring_addr = (uintptr_t)loop->uring.buffer_ring, .ring_entries = LOOP_BUFFERS, .bgid = URING_BUFFER_GROUP};
     int result, tries = 0;
     do
-        result = io_uring_register_buf_ring(&uring->ring, &registration, 0);
+        result = io_uring_register_buf_ring(&loop->uring.ring, &registration, 0);
     while (try_again(-result, &tries));
     if (result < 0)
         return -result;
-    io_uring_buf_ring_init(uring->buffer_ring);
-    for (int i = 0; i < URING_BUFFERS; i++)
-        io_uring_buf_ring_add(uring->buffer_ring, uring->buffers + (size_t)i * URING_BUFFER_BYTES, URING_BUFFER_BYTES,
-                              (unsigned short)i, io_uring_buf_ring_mask(URING_BUFFERS), i);
-    io_uring_buf_ring_advance(uring->buffer_ring, URING_BUFFERS);
+    io_uring_buf_ring_init(loop->uring.buffer_ring);
+    for (int i = 0; i < LOOP_BUFFERS; i++)
+        io_uring_buf_ring_add(loop->uring.buffer_ring, loop->buffers + (size_t)i * LOOP_BUFFER_BYTES, LOOP_BUFFER_BYTES,
+                              (unsigned short)i, io_uring_buf_ring_mask(LOOP_BUFFERS), i);
+    io_uring_buf_ring_advance(loop->uring.buffer_ring, LOOP_BUFFERS);
     return 0;
 }
 
@@ -242,88 +194,77 @@ static bool may_lock_memory(void)
 
 /* Newer kernels count rings as locked memory (RLIMIT_MEMLOCK) of a process without CAP_IPC_LOCK. Where the first size
  * is too much for all shards a smaller ring does, with more system calls under load. */
-static int open_fitting_ring(struct uring *uring)
+static int open_fitting_ring(struct loop *loop)
 {
     static const struct ring_size sizes[] = {
         {URING_SUBMISSIONS, URING_COMPLETIONS, 112 << 10}, {128, 512, 28 << 10}, {32, 128, 0}};
     struct rlimit limit;
     bool limited = !may_lock_memory() && getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
-    size_t share = limited ? (size_t)limit.rlim_cur / 4 * 3 / (size_t)uring->io.shard_count : SIZE_MAX;
+    size_t share = limited ? (size_t)limit.rlim_cur / 4 * 3 / (size_t)loop->io.shard_count : SIZE_MAX;
     int error = ENOMEM;
-    if (!uring_uses(uring, FEATURE_LARGE_RING))
+    if (!loop_uses(loop, FEATURE_LARGE_RING))
         share = 0;
     for (size_t i = 0; i < COUNT_OF(sizes) && error == ENOMEM; i++) {
         if (sizes[i].locked_bytes > share)
             continue;
         bool last = i + 1 == COUNT_OF(sizes);
-        error = (last ? open_ring_patiently : open_ring)(&uring->ring, sizes[i].submissions, sizes[i].completions,
+        error = (last ? open_ring_patiently : open_ring)(&loop->uring.ring, sizes[i].submissions, sizes[i].completions,
                                                          IORING_SETUP_R_DISABLED);
-        uring->submissions = sizes[i].submissions;
+        loop->uring.submissions = sizes[i].submissions;
     }
     return error;
 }
 
-enum err uring_open(struct uring *uring, char why[512])
+enum err uring_open(struct loop *loop, const struct uring_features *features, char why[512])
 {
-    struct mem *mem = uring->io.mem;
-    list_init(&uring->backlog);
-    list_init(&uring->cold_waiters);
-    list_init(&uring->zero_copies);
-    atomic_init(&uring->sleeping, 0);
-    write_lane_open(&uring->write_lane, &uring->io, uring_wake_for_lane);
-    uring->buffer_ring = mem_alloc_pages(mem, buffer_ring_size());
-    uring->buffers = mem_alloc_pages(mem, URING_BUFFERS * URING_BUFFER_BYTES);
-    uring->scratch = mem_alloc_pages(mem, URING_SCRATCH_BYTES);
-    if (uring->buffer_ring == NULL || uring->buffers == NULL || uring->scratch == NULL) {
-        snprintf(why, 512, "the memory limit is too small for a shard's buffers (%d KiB)",
-                 (URING_BUFFERS * URING_BUFFER_BYTES + URING_SCRATCH_BYTES) / 1024);
+    loop->uring.features = features;
+    loop->uring.idle_fd = IO_NONE;
+    list_init(&loop->uring.backlog);
+    list_init(&loop->uring.zero_copies);
+    loop->uring.buffer_ring = mem_alloc_pages(loop->io.mem, buffer_ring_size());
+    if (loop->uring.buffer_ring == NULL) {
+        snprintf(why, 512, "the memory limit is too small for a shard's buffers");
         return ERR_NO_MEMORY;
     }
-    memset(uring->buffer_ring, 0, buffer_ring_size());
-    int error = open_fitting_ring(uring);
+    memset(loop->uring.buffer_ring, 0, buffer_ring_size());
+    int error = open_fitting_ring(loop);
     if (error != 0)
-        return explain(error, uring->features->kernel, why);
-    uring->ring_open = true;
-    error = register_buffers(uring);
+        return explain(error, loop->uring.features->kernel, why);
+    loop->uring.ring_open = true;
+    error = register_buffers(loop);
     if (error != 0)
-        return explain(error, uring->features->kernel, why);
-    uring->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (uring->wake_fd < 0)
-        return explain(errno, uring->features->kernel, why);
-    uring_wait_open(uring);
-    return uring->transport == MACHINE_SPLICE ? uring_open_pipe(uring, why) : ERR_OK;
+        return explain(error, loop->uring.features->kernel, why);
+    uring_wait_open(loop);
+    return ERR_OK;
 }
 
-void uring_close(struct uring *uring)
+void uring_close(struct loop *loop)
 {
-    struct mem *mem = uring->io.mem;
-    if (uring->ring_open)
-        io_uring_queue_exit(&uring->ring);
-    if (uring->wake_fd >= 0)
-        close(uring->wake_fd);
-    if (uring->idle_fd >= 0)
-        close(uring->idle_fd);
-    uring_close_transport(uring);
-    mem_free(mem, uring->buffer_ring, buffer_ring_size());
-    mem_free(mem, uring->buffers, URING_BUFFERS * URING_BUFFER_BYTES);
-    mem_free(mem, uring->scratch, URING_SCRATCH_BYTES);
+    if (loop->uring.features == NULL)
+        return;
+    if (loop->uring.ring_open)
+        io_uring_queue_exit(&loop->uring.ring);
+    if (loop->uring.idle_fd >= 0)
+        close(loop->uring.idle_fd);
+    uring_zero_copy_close(loop);
+    mem_free(loop->io.mem, loop->uring.buffer_ring, buffer_ring_size());
 }
 
-void uring_enable(struct uring *uring)
+void uring_enable(struct loop *loop)
 {
-    ASSERT(!uring->running);
     /* Makes this thread the ring's only issuer. Debian's liburing declares the call but does not export it. */
-    int result = io_uring_register((unsigned)uring->ring.ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
+    int result = io_uring_register((unsigned)loop->uring.ring.ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
     ASSERT(result == 0);
-    uring->running = true;
-    uring->write_lane.cpus = *uring->helper_cpus;
-    if (uring_uses(uring, FEATURE_REGISTERED_RING))
-        uring->is_ring_registered = io_uring_register_ring_fd(&uring->ring) == 1;
-    if (uring_uses(uring, FEATURE_WORKER_LIMITS))
-        uring_workers_open(uring);
-    uring_submit(uring, &uring->wake_op, URING_WAKE);
-    if (uring->signal_fd >= 0)
-        uring_submit(uring, &uring->signal_op, URING_SIGNAL);
+    if (loop_uses(loop, FEATURE_REGISTERED_RING))
+        loop->uring.is_ring_registered = io_uring_register_ring_fd(&loop->uring.ring) == 1;
+    if (loop_uses(loop, FEATURE_WORKER_LIMITS) && cpus_count(loop->helper_cpus) > 0) {
+        cpu_set_t cpus = affinity_mask(loop->helper_cpus);
+        result = io_uring_register_iowq_aff(&loop->uring.ring, sizeof(cpus), &cpus);
+        MAYBE(result < 0); /* that costs only the placement of the workers */
+    }
+    loop_submit(loop, &loop->uring.wake_op, LOOP_WAKE);
+    if (loop->signal_fd >= 0)
+        loop_submit(loop, &loop->uring.signal_op, LOOP_SIGNAL);
 }
 
 /* ---- operations ----------------------------------------------------------------------------------------------------
@@ -337,416 +278,191 @@ static bool ring_goes_on(int result)
            result == -ENOMEM;
 }
 
-/* Submits, and makes the kernel post what has completed. */
-static void enter(struct uring *uring)
+void uring_enter(struct loop *loop)
 {
-    int result = io_uring_submit_and_get_events(&uring->ring);
+    int result = io_uring_submit_and_get_events(&loop->uring.ring);
     ASSERT(ring_goes_on(result));
 }
 
-struct io_uring_sqe *uring_sqe(struct uring *uring)
+void uring_sleep(struct loop *loop, int64_t deadline_ns)
 {
-    struct io_uring_sqe *sqe = io_uring_get_sqe(&uring->ring);
-    while (sqe == NULL && uring->running) {
-        enter(uring);
-        sqe = io_uring_get_sqe(&uring->ring);
+    int64_t left_ns = deadline_ns == INT64_MAX ? INT64_MAX : deadline_ns - loop_clock_ns(CLOCK_MONOTONIC);
+    int result = uring_wait(loop, left_ns > 0 ? left_ns : 0);
+    ASSERT(ring_goes_on(result));
+}
+
+static struct io_uring_sqe *uring_sqe(struct loop *loop)
+{
+    struct io_uring_sqe *sqe = io_uring_get_sqe(&loop->uring.ring);
+    while (sqe == NULL && loop->running) {
+        uring_enter(loop);
+        sqe = io_uring_get_sqe(&loop->uring.ring);
     }
-    uring->io.stats.submissions += sqe != NULL;
+    loop->io.stats.submissions += sqe != NULL;
     return sqe;
 }
 
-static void prepare(struct io_uring_sqe *sqe, struct io_op *op, struct uring *uring)
+void uring_submit(struct loop *loop, struct io_op *op)
 {
-    switch ((enum uring_kind)op->_kind) {
-    case URING_READ:
-    case URING_WRITE:
-    case URING_WRITE_DURABLE:
-    case URING_SYNC:
-    case URING_WRITEBACK:
-        uring_file_prepare(sqe, op);
-        break;
-    case URING_ACCEPT:
-    case URING_CONNECT:
-    case URING_RECEIVE:
-    case URING_RECEIVE_INTO:
-        uring_socket_prepare(sqe, op);
-        break;
-    case URING_SEND_POLL:
-    case URING_SEND_READ:
-        uring_send_prepare(sqe, op);
-        break;
-    case URING_SEND_ZERO_COPY:
-        uring_zero_copy_prepare(sqe, op);
-        break;
-    case URING_WAKE:
-        io_uring_prep_poll_multishot(sqe, uring->wake_fd, POLLIN);
-        break;
-    case URING_SIGNAL:
-        io_uring_prep_poll_multishot(sqe, uring->signal_fd, POLLIN);
-        break;
-    case URING_WATCH:
-        io_uring_prep_poll_add(sqe, (int)op->_private[0], POLLIN);
-        break;
-    }
-    io_uring_sqe_set_data(sqe, op);
-}
-
-void uring_submit(struct uring *uring, struct io_op *op, enum uring_kind kind)
-{
-    op->_kind = (uint8_t)kind;
-    struct io_uring_sqe *sqe = uring_sqe(uring);
-    uring->in_flight++;
+    struct io_uring_sqe *sqe = uring_sqe(loop);
+    loop->uring.in_flight++;
     if (sqe == NULL)
-        list_push_back(&uring->backlog, &op->_link); /* set-up before the thread runs: nobody may enter the ring yet */
+        list_push_back(&loop->uring.backlog, &op->_link); /* before the thread runs, nobody may enter the ring */
     else
-        prepare(sqe, op, uring);
+        uring_prepare(sqe, op, loop);
 }
 
-static void submit_backlog(struct uring *uring)
+void uring_submit_backlog(struct loop *loop)
 {
-    for (struct list *link; (link = list_pop_front(&uring->backlog)) != NULL;)
-        prepare(uring_sqe(uring), CONTAINER_OF(link, struct io_op, _link), uring);
+    for (struct list *link; (link = list_pop_front(&loop->uring.backlog)) != NULL;)
+        uring_prepare(uring_sqe(loop), CONTAINER_OF(link, struct io_op, _link), loop);
 }
 
-void uring_cancel(struct uring *uring, struct io_op *op)
+void uring_cancel(struct loop *loop, struct io_op *op)
 {
-    struct io_uring_sqe *sqe = uring_sqe(uring);
+    struct io_uring_sqe *sqe = uring_sqe(loop);
     ASSERT(sqe != NULL);
     io_uring_prep_cancel64(sqe, (uintptr_t)op, 0);
+    io_uring_sqe_set_data64(sqe, URING_TAG_IGNORE);
+}
+
+/* A failure leaves the previous limit, or the kernel's default. */
+void uring_limit_workers(struct loop *loop, unsigned limit, bool is_raised)
+{
+    unsigned limits[2] = {limit, URING_WORKERS_UNBOUNDED};
+    int result = io_uring_register_iowq_max_workers(&loop->uring.ring, limits);
+    MAYBE(result < 0);
+    if (!is_raised)
+        return;
+    struct io_uring_sqe *sqe = uring_sqe(loop); /* the kernel starts a worker only when work is queued */
+    io_uring_prep_nop(sqe);
+    io_uring_sqe_set_flags(sqe, IOSQE_ASYNC);
     io_uring_sqe_set_data64(sqe, URING_TAG_IGNORE);
 }
 
 /* ---- waking --------------------------------------------------------------------------------------------------------
  */
 
-void uring_wake(struct uring *uring)
+void uring_ring_doorbell(struct loop *loop, const struct loop *peer)
 {
-    if (atomic_load(&uring->sleeping) != 0 && atomic_exchange(&uring->sleeping, 0) != 0)
-        eventfd_write(uring->wake_fd, 1);
-}
-
-void uring_wake_for_lane(struct io *io)
-{
-    uring_wake(uring_of(io));
-}
-
-static void ring_doorbell(struct uring *uring, struct uring *peer)
-{
-    if (atomic_load(&peer->sleeping) == 0 || atomic_exchange(&peer->sleeping, 0) == 0)
-        return;
-    uring->io.stats.doorbells++;
-    if (!uring->features->ring_doorbell) {
-        eventfd_write(peer->wake_fd, 1);
-        return;
-    }
-    struct io_uring_sqe *sqe = uring_sqe(uring);
-    io_uring_prep_msg_ring(sqe, peer->ring.ring_fd, 0, URING_TAG_DOORBELL, 0);
+    struct io_uring_sqe *sqe = uring_sqe(loop);
+    io_uring_prep_msg_ring(sqe, peer->uring.ring.ring_fd, 0, URING_TAG_DOORBELL, 0);
     sqe->flags |= IOSQE_CQE_SKIP_SUCCESS;
     io_uring_sqe_set_data64(sqe, URING_TAG_RANG | ((uint64_t)peer->io.shard << URING_TAG_SHARD_SHIFT));
 }
 
-static void publish_messages(struct uring *uring)
-{
-    for (int to; (to = mailbox_publish_next(uring->mailbox, uring->io.shard)) >= 0;)
-        ring_doorbell(uring, uring->peers[to]);
-}
-
-static void post(struct io *io, int target_shard, struct io_msg *msg)
-{
-    mailbox_put(uring_of(io)->mailbox, io->shard, target_shard, msg);
-}
-
-static void watch(struct io *io, struct io_op *op, int descriptor)
-{
-    op->_private[0] = (uint64_t)descriptor;
-    uring_submit(uring_of(io), op, URING_WATCH);
-}
-
-static void job_start(struct io *io, struct io_job *job)
-{
-    slow_lane_submit(uring_of(io)->slow_lane, job);
-}
-
 /* A multishot poll completes at every write to the eventfd. Only ppoll needs its counter to be reset. */
-static void drain_eventfd(struct uring *uring, bool more)
+static void drain_eventfd(struct loop *loop, bool more)
 {
     eventfd_t ignored;
-    if (uring->idle_fd >= 0 || !more)
-        eventfd_read(uring->wake_fd, &ignored);
+    if (loop->uring.idle_fd >= 0 || !more)
+        eventfd_read(loop->wake_fd, &ignored);
     if (!more)
-        uring_submit(uring, &uring->wake_op, URING_WAKE);
-}
-
-static void take_signals(struct uring *uring, bool more)
-{
-    struct signalfd_siginfo info;
-    while (read(uring->signal_fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
-        if (info.ssi_signo == SIGHUP && uring->on_hangup != NULL && uring->on_hangup(uring->signal_context))
-            continue;
-        uring->on_signal(&uring->io, ++uring->signal_count, uring->signal_context);
-    }
-    if (!more)
-        uring_submit(uring, &uring->signal_op, URING_SIGNAL);
+        loop_submit(loop, &loop->uring.wake_op, LOOP_WAKE);
 }
 
 /* ---- completions ---------------------------------------------------------------------------------------------------
  */
 
-static void complete_tag(struct uring *uring, uint64_t tag, int result)
+static void complete_tag(struct loop *loop, uint64_t tag, int result)
 {
     if ((tag & 0xff) == URING_TAG_RANG && result < 0) /* for instance: no memory for the peer's completion */
-        eventfd_write(uring->peers[tag >> URING_TAG_SHARD_SHIFT]->wake_fd, 1);
+        eventfd_write(loop->peers[tag >> URING_TAG_SHARD_SHIFT]->wake_fd, 1);
 }
 
-static void complete(struct uring *uring, const struct io_uring_cqe *cqe)
+static void complete_receive(struct loop *loop, struct io_op *op, const struct io_uring_cqe *cqe)
+{
+    bool more = (cqe->flags & IORING_CQE_F_MORE) != 0;
+    if (cqe->res <= 0) {
+        loop_socket_done(loop, op, cqe->res, more, NULL);
+        return;
+    }
+    unsigned id = cqe->flags >> IORING_CQE_BUFFER_SHIFT;
+    ASSERT((cqe->flags & IORING_CQE_F_BUFFER) != 0 && id < LOOP_BUFFERS);
+    uint8_t *buffer = loop->buffers + (size_t)id * LOOP_BUFFER_BYTES;
+    loop_socket_done(loop, op, cqe->res, more, buffer);
+    io_uring_buf_ring_add(loop->uring.buffer_ring, buffer, LOOP_BUFFER_BYTES, (unsigned short)id,
+                          io_uring_buf_ring_mask(LOOP_BUFFERS), 0);
+    io_uring_buf_ring_advance(loop->uring.buffer_ring, 1);
+}
+
+static void complete(struct loop *loop, const struct io_uring_cqe *cqe)
 {
     if (cqe->user_data < URING_TAG_MAX) {
-        complete_tag(uring, cqe->user_data, cqe->res);
+        complete_tag(loop, cqe->user_data, cqe->res);
         return;
     }
     struct io_op *op = (struct io_op *)(uintptr_t)cqe->user_data;
     bool more = (cqe->flags & IORING_CQE_F_MORE) != 0;
-    uring->io.stats.completions++;
+    loop->io.stats.completions++;
     if (!more)
-        uring->in_flight--;
-    switch ((enum uring_kind)op->_kind) {
-    case URING_READ:
-    case URING_WRITE:
-    case URING_WRITE_DURABLE:
-    case URING_SYNC:
-    case URING_WRITEBACK:
-        uring_file_done(uring, op, cqe->res);
+        loop->uring.in_flight--;
+    switch ((enum loop_kind)op->_kind) {
+    case LOOP_READ:
+    case LOOP_WRITE:
+    case LOOP_WRITE_DURABLE:
+    case LOOP_SYNC:
+    case LOOP_WRITEBACK:
+        loop_file_done(loop, op, cqe->res);
         break;
-    case URING_ACCEPT:
-    case URING_CONNECT:
-    case URING_RECEIVE:
-    case URING_RECEIVE_INTO:
-        uring_socket_done(uring, op, cqe->res, cqe->flags);
+    case LOOP_ACCEPT:
+    case LOOP_CONNECT:
+    case LOOP_RECEIVE_INTO:
+        loop_socket_done(loop, op, cqe->res, more, NULL);
         break;
-    case URING_SEND_POLL:
-    case URING_SEND_READ:
-        uring_send_done(uring, op, cqe->res);
+    case LOOP_RECEIVE:
+        complete_receive(loop, op, cqe);
         break;
-    case URING_SEND_ZERO_COPY:
-        uring_zero_copy_done(uring, op, cqe->res, cqe->flags);
+    case LOOP_SEND_POLL:
+    case LOOP_SEND_READ:
+        loop_send_done(loop, op, cqe->res);
         break;
-    case URING_WAKE:
-        drain_eventfd(uring, more);
+    case LOOP_SEND_ZERO_COPY:
+        uring_zero_copy_done(loop, op, cqe->res, cqe->flags);
         break;
-    case URING_SIGNAL:
-        take_signals(uring, more);
+    case LOOP_WAKE:
+        drain_eventfd(loop, more);
         break;
-    case URING_WATCH:
-        op->err = cqe->res < 0 ? err_from_errno(-cqe->res) : ERR_OK;
-        op->result = 0;
-        op->done(op);
+    case LOOP_SIGNAL:
+        loop_take_signals(loop);
+        if (!more)
+            loop_submit(loop, op, LOOP_SIGNAL);
+        break;
+    case LOOP_WATCH:
+        loop_watch_done(op, cqe->res);
         break;
     }
 }
 
 /* Those that are there now: what they start completes in a later turn. */
-static void reap(struct uring *uring)
+void uring_reap(struct loop *loop)
 {
-    unsigned left = io_uring_cq_ready(&uring->ring);
+    unsigned left = io_uring_cq_ready(&loop->uring.ring);
     struct io_uring_cqe *cqe;
-    while (left-- > 0 && io_uring_peek_cqe(&uring->ring, &cqe) == 0 && cqe != NULL) {
+    while (left-- > 0 && io_uring_peek_cqe(&loop->uring.ring, &cqe) == 0 && cqe != NULL) {
         struct io_uring_cqe copy = *cqe;
-        io_uring_cqe_seen(&uring->ring, cqe);
-        complete(uring, &copy);
+        io_uring_cqe_seen(&loop->uring.ring, cqe);
+        complete(loop, &copy);
     }
-}
-
-static void run_finished_jobs(struct uring *uring)
-{
-    struct list jobs, writes;
-    list_init(&jobs);
-    list_init(&writes);
-    write_lane_take(&uring->write_lane, &writes);
-    for (struct list *link; (link = list_pop_front(&writes)) != NULL;) {
-        struct io_op *op = CONTAINER_OF(link, struct io_op, _link);
-        op->done(op);
-    }
-    slow_lane_take(uring->slow_lane, uring->io.shard, &jobs);
-    for (struct list *link; (link = list_pop_front(&jobs)) != NULL;) {
-        struct io_job *job = CONTAINER_OF(link, struct io_job, _link);
-        io_job_finish(&uring->io, job);
-    }
-}
-
-/* ---- turn ----------------------------------------------------------------------------------------------------------
- */
-
-static bool something_came(struct uring *uring)
-{
-    return mailbox_waiting(uring->mailbox, uring->io.shard) || slow_lane_waiting(uring->slow_lane, uring->io.shard) ||
-           write_lane_waiting(&uring->write_lane) || io_uring_cq_ready(&uring->ring) > 0;
-}
-
-static void pause_core(void)
-{
-#if defined(__x86_64__)
-    __builtin_ia32_pause();
-#elif defined(__aarch64__)
-    __asm__ volatile("isb" ::: "memory");
-#endif
-}
-
-/* Looks without a system call whether work has come, for a short while. */
-static bool spin(struct uring *uring, int64_t until_ns)
-{
-    while (clock_of(CLOCK_MONOTONIC) < until_ns) {
-        unsigned flags = __atomic_load_n(uring->ring.sq.kflags, __ATOMIC_RELAXED);
-        if ((flags & (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW)) != 0 || something_came(uring))
-            return true;
-        pause_core();
-    }
-    return false;
-}
-
-static void sleep_until(struct uring *uring, int64_t deadline_ns)
-{
-    atomic_store(&uring->sleeping, 1); /* from here on senders ring; see mailbox.h */
-    if (something_came(uring)) {
-        atomic_store(&uring->sleeping, 0);
-        enter(uring);
-        return;
-    }
-    int64_t left_ns = deadline_ns == INT64_MAX ? INT64_MAX : deadline_ns - clock_of(CLOCK_MONOTONIC);
-    uring->io.stats.sleeps++;
-    int result = uring_wait(uring, left_ns > 0 ? left_ns : 0);
-    ASSERT(ring_goes_on(result));
-    atomic_store(&uring->sleeping, 0);
-    uring->io.stats.wakeups++;
-}
-
-/* What a burst has used goes back to the machine once the shard has hardly anything to do: the allocator alone would
- * keep it for as long as nothing is asked of it. */
-static void give_back(struct uring *uring)
-{
-    enum { LOOK_NS = 1000000000, FEW_ALLOCS = 100 };
-    struct mem *mem = io_mem(&uring->io);
-    int64_t passed_ns = uring->io.turn_end_ns - uring->rest_ns;
-    if (passed_ns < LOOK_NS)
-        return;
-    uint64_t busy_ns = uring->io.stats.busy_ns;
-    bool rests = busy_ns - uring->rest_busy_ns < (uint64_t)passed_ns / 100;
-    if (rests && mem->allocs - uring->rest_allocs > FEW_ALLOCS) {
-        mem_real_trim(mem);
-        uring->rest_allocs = mem->allocs;
-    }
-    uring->is_busy = !rests;
-    uring->rest_ns = uring->io.turn_end_ns;
-    uring->rest_busy_ns = busy_ns;
-}
-
-static void wait_for_work(struct uring *uring)
-{
-    int64_t deadline_ns = io_next_deadline(&uring->io);
-    int64_t now_ns = uring->io.turn_end_ns;
-    if (deadline_ns <= now_ns) {
-        enter(uring);
-        return;
-    }
-    if (uring->spin_us > 0) {
-        enter(uring);
-        int64_t until_ns = now_ns + (int64_t)uring->spin_us * 1000;
-        if (something_came(uring) || spin(uring, until_ns < deadline_ns ? until_ns : deadline_ns)) {
-            enter(uring);
-            return;
-        }
-    }
-    give_back(uring);
-    sleep_until(uring, deadline_ns);
-}
-
-void uring_turn(struct uring *uring, bool wait)
-{
-    ASSERT(uring->running);
-    submit_backlog(uring);
-    publish_messages(uring);
-    if (wait)
-        wait_for_work(uring);
-    else
-        enter(uring);
-    io_turn_begin(&uring->io);
-    reap(uring);
-    struct io_chain messages = {NULL, NULL};
-    mailbox_take(uring->mailbox, uring->io.shard, &messages);
-    io_run_messages(&uring->io, &messages);
-    run_finished_jobs(uring);
-    io_run_ready(&uring->io);
-    io_run_timers(&uring->io);
-    io_run_hooks(&uring->io);
-#ifdef RINGMAIN_SLOW_CHECKS
-    io_run_checks(&uring->io);
-#endif
-    publish_messages(uring);
-    io_turn_end(&uring->io);
 }
 
 /* The kernel must not write into memory that is about to be freed. */
-void uring_drain(struct uring *uring)
+void uring_drain(struct loop *loop)
 {
-    write_lane_close(&uring->write_lane);
-    submit_backlog(uring);
-    int64_t give_up_ns = clock_of(CLOCK_MONOTONIC) + DRAIN_MS * (int64_t)1000000;
-    struct io_uring_sqe *sqe = uring_sqe(uring);
+    uring_submit_backlog(loop);
+    int64_t give_up_ns = loop_clock_ns(CLOCK_MONOTONIC) + DRAIN_MS * (int64_t)1000000;
+    struct io_uring_sqe *sqe = uring_sqe(loop);
     io_uring_prep_cancel64(sqe, 0, IORING_ASYNC_CANCEL_ANY | IORING_ASYNC_CANCEL_ALL);
     io_uring_sqe_set_data64(sqe, URING_TAG_IGNORE);
-    while (uring->in_flight > 0 && clock_of(CLOCK_MONOTONIC) < give_up_ns) {
+    while (loop->uring.in_flight > 0 && loop_clock_ns(CLOCK_MONOTONIC) < give_up_ns) {
         struct __kernel_timespec limit = {.tv_nsec = 50000000};
         struct io_uring_cqe *cqe;
-        int result = io_uring_submit_and_wait_timeout(&uring->ring, &cqe, 1, &limit, NULL);
+        int result = io_uring_submit_and_wait_timeout(&loop->uring.ring, &cqe, 1, &limit, NULL);
         MAYBE(result < 0);
-        while (io_uring_peek_cqe(&uring->ring, &cqe) == 0 && cqe != NULL) {
+        while (io_uring_peek_cqe(&loop->uring.ring, &cqe) == 0 && cqe != NULL) {
             if (cqe->user_data >= URING_TAG_MAX && (cqe->flags & IORING_CQE_F_MORE) == 0)
-                uring->in_flight--;
-            io_uring_cqe_seen(&uring->ring, cqe);
+                loop->uring.in_flight--;
+            io_uring_cqe_seen(&loop->uring.ring, cqe);
         }
     }
-    uring->running = false;
 }
-
-const struct io_backend uring_backend = {
-    .clock_ns = clock_ns,
-    .wall_ms = wall_ms,
-    .print = print,
-    .random = random_u64,
-    .post = post,
-    .job_start = job_start,
-    .write_now = uring_write_now,
-    .read_now = uring_read_now,
-    .allocate_now = uring_allocate_now,
-    .open_now = uring_open_now,
-    .close_now = uring_close_now,
-    .read = uring_read,
-    .write = uring_write,
-    .write_durable = uring_write_durable,
-    .sync = uring_sync,
-    .writeback = uring_writeback,
-    .watch = watch,
-    .resolve = uring_resolve,
-    .lookup = resolver_lookup,
-    .listen = uring_listen,
-    .listen_stop = uring_listen_stop,
-    .connect = uring_connect,
-    .connect_stop = uring_connect_stop,
-    .no_linger = uring_no_linger,
-    .keep_alive = tcp_health_keep_alive,
-    .socket_health = tcp_health_read,
-    .peer_has_closed = tcp_health_peer_has_closed,
-    .socket_buffers = uring_socket_buffers,
-    .receive_start = uring_receive_start,
-    .receive_stop = uring_receive_stop,
-    .receive_into = uring_receive_into,
-    .send = uring_send,
-    .shutdown = uring_shutdown,
-    .close_socket = uring_close_socket,
-    .adopt_socket = cutoff_adopt,
-    .http_start = http_lane_start,
-    .http_cancel = http_lane_cancel,
-    .http_set_rate = http_lane_set_rate,
-    .cutoff_add_listener = cutoff_add_listener,
-    .cutoff_set_policy = cutoff_set_policy,
-    .cutoff_take_count = cutoff_take_count,
-};

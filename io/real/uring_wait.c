@@ -8,7 +8,7 @@
  *                         three more system calls, so a busy shard waits in the ring with the eventfd disabled.
  *   URING_WAIT_PLAIN      The eventfd could not be set up or failed its probe: always in the ring, as iowait.
  */
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -51,15 +51,16 @@ enum uring_wait uring_wait_probe(struct io_uring *ring, uint32_t without)
     return wait_probe_eventfd(ring) ? URING_WAIT_EVENTFD : URING_WAIT_PLAIN;
 }
 
-void uring_wait_open(struct uring *uring)
+void uring_wait_open(struct loop *loop)
 {
-    if (uring->features->wait != URING_WAIT_EVENTFD)
+    if (loop->uring.features->wait != URING_WAIT_EVENTFD)
         return;
     int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (fd < 0)
         return;
-    if (io_uring_register_eventfd(&uring->ring, fd) == 0 && io_uring_cq_eventfd_toggle(&uring->ring, false) == 0)
-        uring->idle_fd = fd;
+    if (io_uring_register_eventfd(&loop->uring.ring, fd) == 0 &&
+        io_uring_cq_eventfd_toggle(&loop->uring.ring, false) == 0)
+        loop->uring.idle_fd = fd;
     else
         close(fd);
 }
@@ -72,13 +73,13 @@ static struct __kernel_timespec wait_timespec(int64_t ns)
 }
 
 /* liburing passes this flag only from release 2.10 on, so the submission queue is published here. */
-static int wait_without_iowait(struct uring *uring, int64_t timeout_ns)
+static int wait_without_iowait(struct loop *loop, int64_t timeout_ns)
 {
-    struct io_uring *ring = &uring->ring;
+    struct io_uring *ring = &loop->uring.ring;
     struct __kernel_timespec limit = wait_timespec(timeout_ns);
     struct io_uring_getevents_arg argument = {.ts = timeout_ns == INT64_MAX ? 0 : (uintptr_t)&limit};
     unsigned flags = IORING_ENTER_GETEVENTS | IORING_ENTER_EXT_ARG | IORING_ENTER_NO_IOWAIT;
-    if (uring->is_ring_registered)
+    if (loop->uring.is_ring_registered)
         flags |= IORING_ENTER_REGISTERED_RING;
     ring->sq.sqe_head = ring->sq.sqe_tail;
     __atomic_store_n(ring->sq.ktail, ring->sq.sqe_tail, __ATOMIC_RELEASE);
@@ -103,11 +104,11 @@ static bool wait_has_work(const struct io_uring *ring)
 /* Work that arrived while the eventfd was disabled is found by the first call into the ring; later work signals it.
  * wake_fd is polled directly, although the ring polls it too: the kernel does not signal one eventfd from within the
  * wake-up of another, but only after an RCU grace period of several milliseconds. */
-static int wait_on_eventfd(struct uring *uring, int64_t timeout_ns)
+static int wait_on_eventfd(struct loop *loop, int64_t timeout_ns)
 {
-    struct io_uring *ring = &uring->ring;
+    struct io_uring *ring = &loop->uring.ring;
     struct timespec limit = {.tv_sec = timeout_ns / NS_PER_SECOND, .tv_nsec = timeout_ns % NS_PER_SECOND};
-    struct pollfd fds[] = {{.fd = uring->idle_fd, .events = POLLIN}, {.fd = uring->wake_fd, .events = POLLIN}};
+    struct pollfd fds[] = {{.fd = loop->uring.idle_fd, .events = POLLIN}, {.fd = loop->wake_fd, .events = POLLIN}};
     eventfd_t count;
     io_uring_cq_eventfd_toggle(ring, true);
     __atomic_fetch_or(ring->cq.kflags, 0, __ATOMIC_SEQ_CST); /* a full barrier; ThreadSanitizer has no fences */
@@ -116,18 +117,18 @@ static int wait_on_eventfd(struct uring *uring, int64_t timeout_ns)
     bool is_woken = sleeps && ppoll(fds, COUNT_OF(fds), timeout_ns == INT64_MAX ? NULL : &limit, NULL) > 0;
     io_uring_cq_eventfd_toggle(ring, false);
     if (is_woken && fds[0].revents != 0)
-        eventfd_read(uring->idle_fd, &count);
+        eventfd_read(loop->uring.idle_fd, &count);
     return sleeps ? io_uring_submit_and_get_events(ring) : result;
 }
 
-int uring_wait(struct uring *uring, int64_t timeout_ns)
+int uring_wait(struct loop *loop, int64_t timeout_ns)
 {
-    if (uring->features->wait == URING_WAIT_NO_IOWAIT)
-        return wait_without_iowait(uring, timeout_ns);
-    if (uring->idle_fd < 0)
-        return wait_in_ring(&uring->ring, timeout_ns);
-    if (!uring->is_busy)
-        return wait_on_eventfd(uring, timeout_ns);
+    if (loop->uring.features->wait == URING_WAIT_NO_IOWAIT)
+        return wait_without_iowait(loop, timeout_ns);
+    if (loop->uring.idle_fd < 0)
+        return wait_in_ring(&loop->uring.ring, timeout_ns);
+    if (!loop->is_busy)
+        return wait_on_eventfd(loop, timeout_ns);
     /* The shard has to wake up to notice that it has become idle. */
-    return wait_in_ring(&uring->ring, timeout_ns < NS_PER_SECOND ? timeout_ns : NS_PER_SECOND);
+    return wait_in_ring(&loop->uring.ring, timeout_ns < NS_PER_SECOND ? timeout_ns : NS_PER_SECOND);
 }

@@ -5,17 +5,31 @@
 
 #include <errno.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(struct io *io))
 {
     lane->io = io;
     lane->finished = finished;
     lane->cpus = (struct cpus){0};
-    lane->started = 0;
+    lane->perform = write_lane_write;
+    lane->name = "write-lane";
+    lane->limit = WRITE_LANE_THREADS;
+    lane->started = lane->busy = 0;
     lane->idle = NULL;
     atomic_init(&lane->done, NULL);
     atomic_init(&lane->closing, false);
     list_init(&lane->queue);
+}
+
+/* Kernels before 4.7, gVisor and qemu-user lack RWF_DSYNC. glibc reports a missing pwritev2 in the same way. */
+static ssize_t write_some(int file, const struct iovec *piece, off_t pos, int flags)
+{
+    ssize_t result = pwritev2(file, piece, 1, pos, flags);
+    if (result >= 0 || errno != EOPNOTSUPP || flags != RWF_DSYNC)
+        return result;
+    result = pwritev(file, piece, 1, pos);
+    return result > 0 && fdatasync(file) != 0 ? -1 : result;
 }
 
 static enum err write_whole(struct io_op *op)
@@ -23,7 +37,7 @@ static enum err write_whole(struct io_op *op)
     uint64_t *left = &op->_private[2], *pos = &op->_private[3], *written = &op->_private[4];
     while (*left > 0) {
         struct iovec piece = {.iov_base = (uint8_t *)(uintptr_t)op->_private[1] + *written, .iov_len = *left};
-        ssize_t result = pwritev2((int)(uint32_t)op->_private[0], &piece, 1, (off_t)*pos, (int)op->_private[5]);
+        ssize_t result = write_some((int)(uint32_t)op->_private[0], &piece, (off_t)*pos, (int)op->_private[5]);
         if (result < 0 && errno == EINTR)
             continue;
         if (result <= 0)
@@ -35,19 +49,23 @@ static enum err write_whole(struct io_op *op)
     return ERR_OK;
 }
 
+void write_lane_write(struct io_op *op)
+{
+    op->err = write_whole(op);
+    op->result = (int64_t)op->_private[4];
+}
+
 static void *write_lane_run(void *argument)
 {
     struct write_lane_thread *thread = argument;
     struct write_lane *lane = thread->lane;
-    pthread_setname_np(pthread_self(), "write-lane");
+    pthread_setname_np(pthread_self(), lane->name);
     for (;;) {
         if (sem_wait(&thread->wake) != 0)
             continue;
         if (atomic_load(&lane->closing))
             return NULL;
-        struct io_op *op = thread->op;
-        op->err = write_whole(op);
-        op->result = (int64_t)op->_private[4];
+        lane->perform(thread->op);
         struct write_lane_thread *first = atomic_load(&lane->done);
         do
             thread->next = first;
@@ -75,8 +93,13 @@ static void start_thread(struct write_lane *lane)
 
 static void write_lane_dispatch(struct write_lane *lane)
 {
-    while (lane->idle != NULL && !list_empty(&lane->queue)) {
+    while (lane->busy < lane->limit && !list_empty(&lane->queue)) {
+        if (lane->idle == NULL)
+            start_thread(lane);
         struct write_lane_thread *thread = lane->idle;
+        if (thread == NULL)
+            return;
+        lane->busy++;
         lane->idle = thread->next;
         thread->op = CONTAINER_OF(list_pop_front(&lane->queue), struct io_op, _link);
         sem_post(&thread->wake);
@@ -85,13 +108,19 @@ static void write_lane_dispatch(struct write_lane *lane)
 
 bool write_lane_submit(struct write_lane *lane, struct io_op *op)
 {
-    if (lane->idle == NULL && lane->started < WRITE_LANE_THREADS)
+    if (lane->started == 0)
         start_thread(lane);
     if (lane->started == 0)
         return false;
     list_push_back(&lane->queue, &op->_link);
     write_lane_dispatch(lane);
     return true;
+}
+
+void write_lane_set_limit(struct write_lane *lane, int limit)
+{
+    lane->limit = limit < WRITE_LANE_THREADS ? limit : WRITE_LANE_THREADS;
+    write_lane_dispatch(lane);
 }
 
 bool write_lane_waiting(const struct write_lane *lane)
@@ -107,6 +136,7 @@ void write_lane_take(struct write_lane *lane, struct list *ops)
     for (struct write_lane_thread *thread = atomic_exchange(&lane->done, NULL), *next; thread != NULL; thread = next) {
         next = thread->next;
         list_insert(last, &thread->op->_link);
+        lane->busy--;
         thread->next = lane->idle;
         lane->idle = thread;
     }

@@ -7,8 +7,10 @@
  *
  *   write_lane_submit -> an idle thread: pwritev2 -> done -> finished(io) -> write_lane_take
  *
+ * The epoll backend has a second lane with another `perform`, for fsyncs, writeback and reads.
+ *
  * Core:    submit, take and close: the shard's thread. Threads are started with the writes that need them.
- * Errors:  write_lane_submit says false when no thread could be had: then the ring has to do.
+ * Errors:  write_lane_submit says false when no thread could be had: then the backend has to do it.
  */
 #ifndef RINGMAIN_IO_REAL_WRITE_LANE_H
 #define RINGMAIN_IO_REAL_WRITE_LANE_H
@@ -34,14 +36,16 @@ struct write_lane_thread {
 
 struct write_lane {
     struct io *io;
-    void (*finished)(struct io *io); /* on a thread of the lane */
-    struct cpus cpus;                /* of its threads; none: anywhere */
+    void (*finished)(struct io *io);   /* on a thread of the lane */
+    struct cpus cpus;                  /* of its threads; none: anywhere */
+    void (*perform)(struct io_op *op); /* on a thread of the lane; write_lane_write unless it is replaced */
+    const char *name;                  /* of its threads */
     /* Private. Only `done` and `closing` are shared with the threads, so there is no lock. */
     struct list queue;              /* io_op that found all threads busy */
     struct write_lane_thread *idle; /* the most recently used first, whose stack is still cached */
     _Atomic(struct write_lane_thread *) done;
     _Atomic(bool) closing;
-    int started;
+    int started, busy, limit;
     struct write_lane_thread threads[WRITE_LANE_THREADS];
 };
 
@@ -50,6 +54,8 @@ void write_lane_open(struct write_lane *lane, struct io *io, void (*finished)(st
 void write_lane_close(struct write_lane *lane);
 /* _private of op: file, buffer, bytes left, position, bytes done, flags of pwritev2. */
 bool write_lane_submit(struct write_lane *lane, struct io_op *op);
+void write_lane_write(struct io_op *op);                       /* what a thread does with it; blocks */
+void write_lane_set_limit(struct write_lane *lane, int limit); /* of operations that run at once */
 bool write_lane_waiting(const struct write_lane *lane);
 void write_lane_take(struct write_lane *lane, struct list *ops); /* those that have ended, with err */
 

@@ -18,6 +18,7 @@ static void of_io(struct io *io, struct metrics *metrics)
     values[METRIC_BUSY] = stats->busy_ns;
     values[METRIC_TURNS] = stats->turns;
     values[METRIC_SLEEPS] = stats->sleeps;
+    values[METRIC_EPOLL_LOOPS] = stats->uses_epoll;
     values[METRIC_SUBMISSIONS] = stats->submissions;
     values[METRIC_COMPLETIONS] = stats->completions;
     values[METRIC_MESSAGES_IN] = stats->messages_in;

@@ -347,6 +347,9 @@ static int run(struct process *process)
     }
     DIAG(ios[shards - 1], DIAG_INFO, "starting", "version=%s revision=%s build_id=%s %s", RINGMAIN_VERSION,
          build_info_revision(), build_info_id(), machine_features(process->machine));
+    if (machine_fallback_reason(process->machine) != NULL)
+        DIAG(ios[shards - 1], DIAG_WARN, "io_uring is not available; using epoll, which needs more CPU time",
+             "reason=\"%s\" silence=ringmain.io.backend=epoll", machine_fallback_reason(process->machine));
     placement_announce(process->machine, process->broker);
     supervisor_start(&process->supervisor, process->broker);
     if (process->http != NULL)
@@ -433,6 +436,13 @@ static enum machine_transport transport_of(const struct broker_config *config)
     return strcmp(config->ringmain_transport, "zerocopy") == 0 ? MACHINE_ZERO_COPY : MACHINE_SPLICE;
 }
 
+static enum machine_backend backend_of(const struct broker_config *config)
+{
+    if (strcmp(config->ringmain_io_backend, "io_uring") == 0)
+        return MACHINE_IO_URING;
+    return strcmp(config->ringmain_io_backend, "epoll") == 0 ? MACHINE_EPOLL : MACHINE_AUTO;
+}
+
 static int run_machine(struct process *process)
 {
     int shards = (int)size_min((size_t)process->config->ringmain_shards, LAYOUT_SHARDS_MAX);
@@ -443,6 +453,7 @@ static int run_machine(struct process *process)
                                       .pin = process->config->ringmain_pin_threads,
                                       .slow_lane_threads = process->config->ringmain_slow_lane_threads,
                                       .spin_us = process->config->ringmain_spin_us,
+                                      .backend = backend_of(process->config),
                                       .transport = transport_of(process->config),
                                       .without = machine_features_named(process->config->ringmain_io_without),
                                       .memory_limit = (size_t)process->config->ringmain_memory_bytes,

@@ -189,7 +189,7 @@ def crash_ends_the_first_process_of_a_container(checks: Results, binary: str, wo
 
 @test(Tier.CI)
 def error_without_the_profile_says_what_to_do(checks: Results, binary: str, work: Path) -> None:
-    broker = container(binary, work, {})
+    broker = container(binary, work, {"KAFKA_RINGMAIN_IO_BACKEND": "io_uring"})
     broker.prepare = lambda: load_seccomp_profile(without="io_uring_setup")
     checks.check("it exits with code 1", broker.exit_code() == 1)
     for text in ("io_uring is not permitted", "/usr/share/ringmain/seccomp.json", "--security-opt seccomp=", "security_opt:"):

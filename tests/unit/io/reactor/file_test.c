@@ -1,6 +1,6 @@
 /* Goal: the file calls of the real machine do what io.h and fs.h say: inline, through the ring and blocking; whole
  * writes, short reads at the end, right errors. Method: one shard turned by the test on a scratch directory. */
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 #include "tests/unit/io/reactor/scratch.h"
 #include "tests/unit/io/reactor/turning.h"
 
@@ -230,7 +230,7 @@ static void an_open_that_would_take_a_reserved_descriptor_returns_none(void **st
     struct env *env = *state;
     char path[FS_PATH_MAX];
     io_file file;
-    uring_of(env->io)->last_descriptors = 0;
+    loop_of(env->io)->last_descriptors = 0;
     assert_int_equal(io_open_now(env->io, scratch_file(&env->scratch, "late", path), FS_WRITE | FS_CREATE, &file),
                      ERR_NO_DESCRIPTOR);
     assert_int_equal(file, IO_NONE);

@@ -48,11 +48,11 @@ static void forbid_io_uring(unsigned error)
         _exit(77);
 }
 
-static int open_and_expect(enum err expected, const char *words)
+static int open_and_expect(enum machine_backend backend, enum err expected, const char *words)
 {
     struct machine *machine;
     char why[512];
-    const struct machine_options options = {.data_shards = 1};
+    const struct machine_options options = {.data_shards = 1, .backend = backend};
     enum err err = machine_open(&options, &machine, why);
     if (err != expected || machine != NULL || strstr(why, words) == NULL || strchr(why, '\n') != NULL) {
         fprintf(stderr, "%s: %s\n", err_name(err), why);
@@ -64,19 +64,19 @@ static int open_and_expect(enum err expected, const char *words)
 static int start_where_forbidden(void)
 {
     forbid_io_uring(EPERM);
-    return open_and_expect(ERR_UNSUPPORTED, "io_uring_disabled");
+    return open_and_expect(MACHINE_IO_URING, ERR_UNSUPPORTED, "io_uring_disabled");
 }
 
 static int start_where_missing(void)
 {
     forbid_io_uring(ENOSYS);
-    return open_and_expect(ERR_UNSUPPORTED, "Linux 6.1 or newer");
+    return open_and_expect(MACHINE_IO_URING, ERR_UNSUPPORTED, "Linux 6.1 or newer");
 }
 
 static int start_where_too_old(void)
 {
     forbid_io_uring(EINVAL); /* what an old kernel says to flags it does not know */
-    return open_and_expect(ERR_UNSUPPORTED, "too old");
+    return open_and_expect(MACHINE_IO_URING, ERR_UNSUPPORTED, "too old");
 }
 
 static int start_without_descriptors(void)
@@ -84,7 +84,7 @@ static int start_without_descriptors(void)
     struct rlimit limit = {4, 4};
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0)
         return 77;
-    return open_and_expect(ERR_NO_DESCRIPTOR, "ulimit -n");
+    return open_and_expect(MACHINE_AUTO, ERR_NO_DESCRIPTOR, "ulimit -n");
 }
 
 static void a_machine_without_io_uring_says_what_to_do(void **state)

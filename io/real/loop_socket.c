@@ -1,6 +1,7 @@
 /* Sockets: listening, connecting, both receive modes. */
+#include "io/real/epoll_loop.h"
 #include "io/real/fs_posix.h"
-#include "io/real/uring.h"
+#include "io/real/loop.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -15,7 +16,7 @@ enum { ACCEPT_RETRY_MS = 100, BIND_RETRY_US = 5000, BIND_RETRIES = 100 };
 
 /* io_receiver._state */
 enum {
-    RECEIVER_ARMED = 1,    /* in the ring */
+    RECEIVER_ARMED = 1,    /* submitted */
     RECEIVER_STOPPING = 2, /* stopped() is due */
     RECEIVER_ENDED = 4,    /* the ending on_bytes has been called */
 };
@@ -39,7 +40,7 @@ static socklen_t to_sockaddr(const struct io_address *address, struct sockaddr_i
     return sizeof(ipv4);
 }
 
-void uring_address_from(const struct sockaddr_storage *from, struct io_address *address)
+void loop_address_from(const struct sockaddr_storage *from, struct io_address *address)
 {
     *address = (struct io_address){.is_ipv6 = from->ss_family == AF_INET6};
     if (address->is_ipv6) {
@@ -56,7 +57,7 @@ void uring_address_from(const struct sockaddr_storage *from, struct io_address *
     }
 }
 
-enum err uring_resolve(struct io *io, const char *host, uint16_t port, struct io_address *address)
+enum err loop_resolve(struct io *io, const char *host, uint16_t port, struct io_address *address)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG};
     struct addrinfo *found = NULL;
@@ -75,7 +76,7 @@ enum err uring_resolve(struct io *io, const char *host, uint16_t port, struct io
     struct sockaddr_storage storage = {0};
     memcpy(&storage, best->ai_addr, best->ai_addrlen);
     freeaddrinfo(found);
-    uring_address_from(&storage, address);
+    loop_address_from(&storage, address);
     address->port = port;
     return ERR_OK;
 }
@@ -117,7 +118,7 @@ static enum err bind_and_listen(int fd, const struct io_address *address, const 
     if (getsockname(fd, (struct sockaddr *)&bound, &length) != 0)
         return err_from_errno(errno);
     struct io_address found;
-    uring_address_from(&bound, &found);
+    loop_address_from(&bound, &found);
     *port = found.port;
     return ERR_OK;
 }
@@ -125,13 +126,13 @@ static enum err bind_and_listen(int fd, const struct io_address *address, const 
 static void accept_again(struct io_timer *timer)
 {
     struct io_listener *listener = CONTAINER_OF(timer, struct io_listener, _retry);
-    uring_submit(uring_of(listener->_io), &listener->_op, URING_ACCEPT);
+    loop_submit(loop_of(listener->_io), &listener->_op, LOOP_ACCEPT);
 }
 
 static enum err open_listener(const struct io_address *address, const struct io_listen_options *options,
                               struct io_listener *listener)
 {
-    int fd = socket(address->is_ipv6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(address->is_ipv6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return err_from_errno(errno);
     enum err err = bind_and_listen(fd, address, options, &listener->port);
@@ -142,8 +143,8 @@ static enum err open_listener(const struct io_address *address, const struct io_
     return err;
 }
 
-enum err uring_listen(struct io *io, struct io_listener *listener, const struct io_address *address,
-                      const struct io_listen_options *options)
+enum err loop_listen(struct io *io, struct io_listener *listener, const struct io_address *address,
+                     const struct io_listen_options *options)
 {
     static const uint8_t any_ipv4[4];
     const struct io_address any = {.is_ipv6 = true, .port = address->port};
@@ -160,13 +161,13 @@ enum err uring_listen(struct io *io, struct io_listener *listener, const struct 
     int fd = listener->socket;
     listener->_retry = (struct io_timer){.fire = accept_again};
     listener->_op._private[0] = (uint64_t)fd;
-    uring_submit(uring_of(io), &listener->_op, URING_ACCEPT);
+    loop_submit(loop_of(io), &listener->_op, LOOP_ACCEPT);
     return ERR_OK;
 }
 
 static void listener_over(struct io_listener *listener)
 {
-    uring_close_socket(listener->_io, listener->socket);
+    loop_close_socket(listener->_io, listener->socket);
     listener->socket = IO_NONE;
     listener->stopped(listener);
 }
@@ -176,10 +177,10 @@ static void listener_over_deferred(struct io_op *op)
     listener_over(CONTAINER_OF(op, struct io_listener, _op));
 }
 
-void uring_listen_stop(struct io *io, struct io_listener *listener)
+void loop_listen_stop(struct io *io, struct io_listener *listener)
 {
     if (!io_timer_running(&listener->_retry)) {
-        uring_cancel(uring_of(io), &listener->_op);
+        loop_cancel(loop_of(io), &listener->_op);
         return;
     }
     io_timer_stop(io, &listener->_retry);
@@ -195,7 +196,7 @@ static void hand_over(struct io_listener *listener, int fd)
         close(fd); /* ENOTCONN: the peer has gone already */
         return;
     }
-    if (fd >= uring_of(listener->_io)->last_descriptors) {
+    if (fd >= loop_of(listener->_io)->last_descriptors) {
         DIAG(listener->_io, DIAG_WARN, "a connection was refused",
              "port=%u reason=\"the remaining file descriptors are reserved for log files\" "
              "raise=\"ulimit -n, LimitNOFILE=\"",
@@ -209,7 +210,7 @@ static void hand_over(struct io_listener *listener, int fd)
     }
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     struct io_address peer;
-    uring_address_from(&name, &peer);
+    loop_address_from(&name, &peer);
     listener->accepted(listener, fd, &peer);
 }
 
@@ -217,8 +218,8 @@ static void hand_over(struct io_listener *listener, int fd)
 static bool accept_later(struct io_listener *listener, int error)
 {
     struct io *io = listener->_io;
-    DIAG(io, DIAG_WARN, "cannot accept connections; retrying", "port=%u reason=\"%s\"%s",
-         (unsigned)listener->port, strerror(error), error == EMFILE ? " raise=\"ulimit -n, LimitNOFILE=\"" : "");
+    DIAG(io, DIAG_WARN, "cannot accept connections; retrying", "port=%u reason=\"%s\"%s", (unsigned)listener->port,
+         strerror(error), error == EMFILE ? " raise=\"ulimit -n, LimitNOFILE=\"" : "");
     return io_timer_start(io, &listener->_retry, io->now_ns + ACCEPT_RETRY_MS * (int64_t)1000000) == ERR_OK;
 }
 
@@ -243,7 +244,7 @@ static bool accept_goes_on(struct io_listener *listener, int result)
     default: /* ECONNABORTED and errors of the network that belong to one connection (accept(2)) */
         break;
     }
-    uring_submit(uring_of(listener->_io), &listener->_op, URING_ACCEPT);
+    loop_submit(loop_of(listener->_io), &listener->_op, LOOP_ACCEPT);
     return true;
 }
 
@@ -262,7 +263,7 @@ static void accept_done(struct io_listener *listener, int result, bool more)
 
 static_assert(sizeof(struct sockaddr_in6) <= 4 * sizeof(uint64_t), "an address fits into the operation");
 
-void uring_connect(struct io *io, struct io_op *op, const struct io_address *address)
+void loop_connect(struct io *io, struct io_op *op, const struct io_address *address)
 {
     int fd = socket(address->is_ipv6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
@@ -274,21 +275,21 @@ void uring_connect(struct io *io, struct io_op *op, const struct io_address *add
     op->_private[0] = (uint64_t)fd;
     op->_private[5] = to_sockaddr(address, &name);
     memcpy(&op->_private[1], &name, sizeof(name));
-    uring_submit(uring_of(io), op, URING_CONNECT);
+    loop_submit(loop_of(io), op, LOOP_CONNECT);
 }
 
-void uring_connect_stop(struct io *io, struct io_op *op)
+void loop_connect_stop(struct io *io, struct io_op *op)
 {
-    uring_cancel(uring_of(io), op); /* one that never came into the ring completes by itself */
+    loop_cancel(loop_of(io), op); /* one that was never submitted completes by itself */
 }
 
-static void connect_done(struct io_op *op, int result)
+static void connect_done(struct loop *loop, struct io_op *op, int result)
 {
     int fd = (int)op->_private[0];
     op->err = err_from_errno(result < 0 ? -result : 0);
     op->result = fd;
     if (result < 0) {
-        close(fd);
+        loop_close_socket(&loop->io, fd);
         op->result = IO_NONE;
     }
     op->done(op);
@@ -297,11 +298,11 @@ static void connect_done(struct io_op *op, int result)
 /* ---- receiving, small mode
  * ------------------------------------------------------------------------------------------- */
 
-void uring_receive_start(struct io *io, struct io_receiver *receiver)
+void loop_receive_start(struct io *io, struct io_receiver *receiver)
 {
     receiver->_state = RECEIVER_ARMED;
     receiver->_op._private[0] = (uint64_t)receiver->_socket;
-    uring_submit(uring_of(io), &receiver->_op, URING_RECEIVE);
+    loop_submit(loop_of(io), &receiver->_op, LOOP_RECEIVE);
 }
 
 static void receiver_stopped(struct io_op *op)
@@ -310,34 +311,23 @@ static void receiver_stopped(struct io_op *op)
     receiver->stopped(receiver);
 }
 
-void uring_receive_stop(struct io *io, struct io_receiver *receiver)
+void loop_receive_stop(struct io *io, struct io_receiver *receiver)
 {
     ASSERT((receiver->_state & RECEIVER_STOPPING) == 0);
     receiver->_state |= RECEIVER_STOPPING;
     if ((receiver->_state & RECEIVER_ARMED) != 0) {
-        uring_cancel(uring_of(io), &receiver->_op);
+        loop_cancel(loop_of(io), &receiver->_op);
         return;
     }
     receiver->_op.done = receiver_stopped;
     io_defer(io, &receiver->_op, ERR_OK, 0);
 }
 
-static void give_back(struct uring *uring, unsigned id)
-{
-    io_uring_buf_ring_add(uring->buffer_ring, uring->buffers + (size_t)id * URING_BUFFER_BYTES, URING_BUFFER_BYTES,
-                          (unsigned short)id, io_uring_buf_ring_mask(URING_BUFFERS), 0);
-    io_uring_buf_ring_advance(uring->buffer_ring, 1);
-}
-
 /* Hands bytes or the end to the user. False: the mode has ended and the receiver may be gone. */
-static bool show(struct uring *uring, struct io_receiver *receiver, int result, uint32_t flags)
+static bool show(struct io_receiver *receiver, int result, const uint8_t *data)
 {
     if (result > 0) {
-        ASSERT((flags & IORING_CQE_F_BUFFER) != 0);
-        unsigned id = flags >> IORING_CQE_BUFFER_SHIFT;
-        ASSERT(id < URING_BUFFERS);
-        receiver->on_bytes(receiver, uring->buffers + (size_t)id * URING_BUFFER_BYTES, (size_t)result, ERR_OK);
-        give_back(uring, id);
+        receiver->on_bytes(receiver, data, (size_t)result, ERR_OK);
         return true;
     }
     if (result == -ENOBUFS || result == -EAGAIN || result == -EINTR)
@@ -350,37 +340,36 @@ static bool show(struct uring *uring, struct io_receiver *receiver, int result, 
     return stopping;
 }
 
-static void receive_done(struct uring *uring, struct io_receiver *receiver, int result, uint32_t flags)
+static void receive_done(struct loop *loop, struct io_receiver *receiver, int result, bool more, const uint8_t *data)
 {
-    bool more = (flags & IORING_CQE_F_MORE) != 0;
     bool stopping = (receiver->_state & RECEIVER_STOPPING) != 0;
     if (!more)
         receiver->_state &= (uint8_t)~RECEIVER_ARMED;
-    if (!show(uring, receiver, result, flags) || more)
+    if (!show(receiver, result, data) || more)
         return;
     if (stopping)
         receiver->stopped(receiver);
     else if ((receiver->_state & RECEIVER_STOPPING) == 0) { /* stopped by on_bytes just now: stopped() is deferred */
         receiver->_state |= RECEIVER_ARMED;
-        uring_submit(uring, &receiver->_op, URING_RECEIVE);
+        loop_submit(loop, &receiver->_op, LOOP_RECEIVE);
     }
 }
 
 /* ---- receiving, large mode: _private is socket, buffer, length
  * -------------------------------------------------------- */
 
-void uring_receive_into(struct io *io, struct io_op *op, io_socket socket, void *buffer, size_t length)
+void loop_receive_into(struct io *io, struct io_op *op, io_socket socket, void *buffer, size_t length)
 {
     op->_private[0] = (uint64_t)socket;
     op->_private[1] = (uintptr_t)buffer;
     op->_private[2] = length;
-    uring_submit(uring_of(io), op, URING_RECEIVE_INTO);
+    loop_submit(loop_of(io), op, LOOP_RECEIVE_INTO);
 }
 
-static void receive_into_done(struct uring *uring, struct io_op *op, int result)
+static void receive_into_done(struct loop *loop, struct io_op *op, int result)
 {
     if (result == -EINTR || result == -EAGAIN) {
-        uring_submit(uring, op, URING_RECEIVE_INTO);
+        loop_submit(loop, op, LOOP_RECEIVE_INTO);
         return;
     }
     op->err = err_from_errno(result < 0 ? -result : 0);
@@ -391,50 +380,27 @@ static void receive_into_done(struct uring *uring, struct io_op *op, int result)
 /* ---- the rest
  * ---------------------------------------------------------------------------------------------------------- */
 
-void uring_socket_prepare(struct io_uring_sqe *sqe, struct io_op *op)
+void loop_socket_done(struct loop *loop, struct io_op *op, int result, bool more, const uint8_t *data)
 {
-    int fd = (int)op->_private[0];
     switch (op->_kind) {
-    case URING_ACCEPT:
-        io_uring_prep_multishot_accept(sqe, fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    case LOOP_ACCEPT:
+        accept_done(CONTAINER_OF(op, struct io_listener, _op), result, more);
         break;
-    case URING_CONNECT:
-        io_uring_prep_connect(sqe, fd, (const struct sockaddr *)&op->_private[1], (socklen_t)op->_private[5]);
+    case LOOP_CONNECT:
+        connect_done(loop, op, result);
         break;
-    case URING_RECEIVE:
-        io_uring_prep_recv_multishot(sqe, fd, NULL, 0, 0);
-        sqe->flags |= IOSQE_BUFFER_SELECT;
-        sqe->buf_group = URING_BUFFER_GROUP;
+    case LOOP_RECEIVE:
+        receive_done(loop, CONTAINER_OF(op, struct io_receiver, _op), result, more, data);
         break;
-    case URING_RECEIVE_INTO:
-        io_uring_prep_recv(sqe, fd, (void *)(uintptr_t)op->_private[1], size_min(op->_private[2], 1 << 30), 0);
+    case LOOP_RECEIVE_INTO:
+        receive_into_done(loop, op, result);
         break;
     default:
         UNREACHABLE();
     }
 }
 
-void uring_socket_done(struct uring *uring, struct io_op *op, int result, uint32_t flags)
-{
-    switch (op->_kind) {
-    case URING_ACCEPT:
-        accept_done(CONTAINER_OF(op, struct io_listener, _op), result, (flags & IORING_CQE_F_MORE) != 0);
-        break;
-    case URING_CONNECT:
-        connect_done(op, result);
-        break;
-    case URING_RECEIVE:
-        receive_done(uring, CONTAINER_OF(op, struct io_receiver, _op), result, flags);
-        break;
-    case URING_RECEIVE_INTO:
-        receive_into_done(uring, op, result);
-        break;
-    default:
-        UNREACHABLE();
-    }
-}
-
-enum err uring_socket_buffers(struct io *io, io_socket socket, int send_bytes, int receive_bytes)
+enum err loop_socket_buffers(struct io *io, io_socket socket, int send_bytes, int receive_bytes)
 {
     if (send_bytes >= 0 && setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof(send_bytes)) != 0)
         return err_from_errno(errno);
@@ -443,21 +409,23 @@ enum err uring_socket_buffers(struct io *io, io_socket socket, int send_bytes, i
     return ERR_OK;
 }
 
-void uring_no_linger(struct io *io, io_socket socket)
+void loop_no_linger(struct io *io, io_socket socket)
 {
     const struct linger none = {.l_onoff = 1, .l_linger = 0}; /* tcp_close then disconnects, which empties the queues */
     int result = setsockopt(socket, SOL_SOCKET, SO_LINGER, &none, sizeof(none));
     MAYBE(result < 0);
 }
 
-void uring_shutdown(struct io *io, io_socket socket)
+void loop_shutdown(struct io *io, io_socket socket)
 {
     int result = shutdown(socket, SHUT_RDWR);
     MAYBE(result < 0); /* ENOTCONN: it is over already */
 }
 
-void uring_close_socket(struct io *io, io_socket socket)
+void loop_close_socket(struct io *io, io_socket socket)
 {
     cutoff_forget(io, socket);
+    if (loop_of(io)->epoll != NULL)
+        epoll_loop_forget(loop_of(io), socket);
     close(socket);
 }
