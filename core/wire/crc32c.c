@@ -4,12 +4,17 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#elif defined(__AARCH64EL__) && (!defined(__clang__) || __clang_major__ >= 16) /* older ones need -march for them */
+#define HAS_ARM_INTRINSICS
+#include <arm_acle.h>
+#include <arm_neon.h>
+#include <sys/auxv.h>
 #endif
 
 #define POLYNOMIAL 0x82f63b78u /* reflected */
 
 /* One nibble at a time over 16 entries: short, and only for machines without the instruction. */
-uint32_t crc32c_portable(uint32_t crc, const void *data, size_t length)
+static uint32_t crc32c_table(uint32_t crc, const void *data, size_t length)
 {
     static const uint32_t nibbles[16] = {
         0x00000000, 0x105ec76f, 0x20bd8ede, 0x30e349b1, 0x417b1dbc, 0x5125dad3, 0x61c69362, 0x7198540d,
@@ -62,30 +67,83 @@ uint32_t crc32c_join(uint32_t first, uint32_t second, size_t second_length)
     return multiply(first, shift_of(second_length)) ^ second;
 }
 
-/* ---- SSE4.2 ---------------------------------------------------------------------------------------------------------
- */
+/* ---- the instructions of each architecture ----------------------------------------------------------------------- */
 
 #if defined(__x86_64__)
-__attribute__((target("sse4.2"))) static uint64_t step(uint64_t crc, const uint8_t *bytes)
+#define HAS_INSTRUCTIONS
+#define TARGET_CRC __attribute__((target("sse4.2")))
+#define TARGET_128 __attribute__((target("sse4.2,pclmul")))
+#define TARGET_256 __attribute__((target("sse4.2,pclmul,avx2,vpclmulqdq")))
+
+#define CRC_OF_BYTE(crc, byte) _mm_crc32_u8(crc, byte)
+#define CRC_OF_WORD(crc, word) _mm_crc32_u64(crc, word)
+#define MULTIPLY_FIRST(a, b)   _mm_clmulepi64_si128(a, b, 0x00)
+#define MULTIPLY_SECOND(a, b)  _mm_clmulepi64_si128(a, b, 0x11)
+#define WORD_128(first, second) _mm_set_epi64x((int64_t)(second), (int64_t)(first))
+
+typedef __m128i word_128;
+
+static inline enum crc32c_variant crc32c_detect(void)
+{
+    if (!__builtin_cpu_supports("sse4.2"))
+        return CRC32C_TABLE;
+    if (!__builtin_cpu_supports("pclmul"))
+        return CRC32C_INSTRUCTION;
+    return __builtin_cpu_supports("vpclmulqdq") && __builtin_cpu_supports("avx2") ? CRC32C_FOLD_256 : CRC32C_FOLD_128;
+}
+
+#elif defined(HAS_ARM_INTRINSICS)
+#define HAS_INSTRUCTIONS
+#define TARGET_CRC __attribute__((target("+crc")))
+#define TARGET_128 __attribute__((target("+crc+crypto")))
+
+#define CRC_OF_BYTE(crc, byte) __crc32cb(crc, byte)
+#define CRC_OF_WORD(crc, word) __crc32cd((uint32_t)(crc), word)
+#define MULTIPLY_FIRST(a, b)   ((word_128)vmull_p64((poly64_t)(a)[0], (poly64_t)(b)[0]))
+#define MULTIPLY_SECOND(a, b)  ((word_128)vmull_high_p64((poly64x2_t)(a), (poly64x2_t)(b)))
+#define WORD_128(first, second) ((word_128){first, second})
+
+typedef uint64x2_t word_128;
+
+/* Both extensions are optional in Armv8.0, and a Raspberry Pi 4 has CRC32 without PMULL. getauxval reads a variable. */
+static inline enum crc32c_variant crc32c_detect(void)
+{
+    unsigned long features = getauxval(AT_HWCAP);
+    if ((features & HWCAP_CRC32) == 0)
+        return CRC32C_TABLE;
+    return (features & HWCAP_PMULL) != 0 ? CRC32C_FOLD_128 : CRC32C_INSTRUCTION;
+}
+
+#else
+static inline enum crc32c_variant crc32c_detect(void)
+{
+    return CRC32C_TABLE;
+}
+#endif
+
+/* ---- the CRC instruction ----------------------------------------------------------------------------------------- */
+
+#ifdef HAS_INSTRUCTIONS
+TARGET_CRC static uint64_t step(uint64_t crc, const uint8_t *bytes)
 {
     uint64_t word;
     memcpy(&word, bytes, sizeof(word));
-    return _mm_crc32_u64(crc, word);
+    return CRC_OF_WORD(crc, word);
 }
 
-__attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, const uint8_t *bytes, size_t length)
+TARGET_CRC static uint32_t crc32c_instruction(uint32_t crc, const uint8_t *bytes, size_t length)
 {
     uint64_t a = (uint32_t)~crc;
     for (; length >= 8; bytes += 8, length -= 8)
         a = step(a, bytes);
     for (; length > 0; bytes++, length--)
-        a = _mm_crc32_u8((uint32_t)a, *bytes);
+        a = CRC_OF_BYTE((uint32_t)a, *bytes);
     return ~(uint32_t)a;
 }
 
 /* ---- carry-less multiplication --------------------------------------------------------------------------------------
  *
- * 36 GB/s with 256-bit words, as with words of 128 bits beside the instruction, which alone makes 12.
+ * On x86-64, 36 GB/s with 256-bit words, as with words of 128 bits beside the instruction, which alone makes 12.
  *
  * Four registers run over the bytes; each turn multiplies what they hold by x^(bits of one turn) and adds the next
  * bytes, which keeps the remainder. At the end they are folded into one of 128 bits, whose CRC the instruction makes.
@@ -99,44 +157,42 @@ struct fold {
     uint64_t first, second;
 };
 
-static const struct fold fold_1024 = {0x6992cea2, 0x0d3b6092}; /* x^1055, x^991 */
 static const struct fold fold_512 = {0x740eef02, 0x9e4addf8};  /* x^543, x^479 */
 static const struct fold fold_128 = {0xf20c0dfe, 0x493c7d27};  /* x^159, x^95 */
 
-#define UNROLLED   _Pragma("GCC unroll 4") /* so that words stay in registers */
-#define TARGET_128 __attribute__((target("sse4.2,pclmul")))
-#define TARGET_256 __attribute__((target("sse4.2,pclmul,avx2,vpclmulqdq")))
+#define UNROLLED _Pragma("GCC unroll 4") /* so that words stay in registers */
 
-TARGET_128 static __m128i load_128(const uint8_t *bytes)
+TARGET_128 static word_128 load_128(const uint8_t *bytes)
 {
-    return _mm_loadu_si128((const __m128i *)bytes);
+    word_128 word;
+    memcpy(&word, bytes, sizeof(word));
+    return word;
 }
 
-TARGET_128 static __m128i fold_over_128(__m128i value, struct fold by, __m128i next)
+TARGET_128 static word_128 fold_over_128(word_128 value, struct fold by, word_128 next)
 {
-    __m128i factor = _mm_set_epi64x((int64_t)by.second, (int64_t)by.first);
-    return _mm_xor_si128(_mm_xor_si128(_mm_clmulepi64_si128(value, factor, 0x00), next),
-                         _mm_clmulepi64_si128(value, factor, 0x11));
+    word_128 factor = WORD_128(by.first, by.second);
+    return MULTIPLY_FIRST(value, factor) ^ next ^ MULTIPLY_SECOND(value, factor);
 }
 
 /* The CRC of what four neighbouring words stand for, and of the bytes after them. */
-TARGET_128 static uint32_t finish_128(const __m128i words[4], const uint8_t *rest, size_t length)
+TARGET_128 static uint32_t finish_128(const word_128 words[4], const uint8_t *rest, size_t length)
 {
-    __m128i value = fold_over_128(words[0], fold_128, words[1]);
+    word_128 value = fold_over_128(words[0], fold_128, words[1]);
     value = fold_over_128(value, fold_128, words[2]);
     value = fold_over_128(value, fold_128, words[3]);
-    uint64_t crc = _mm_crc32_u64(0, (uint64_t)_mm_extract_epi64(value, 0));
-    crc = _mm_crc32_u64(crc, (uint64_t)_mm_extract_epi64(value, 1));
-    return crc32c_sse42(~(uint32_t)crc, rest, length);
+    uint64_t crc = CRC_OF_WORD(0, (uint64_t)value[0]);
+    crc = CRC_OF_WORD(crc, (uint64_t)value[1]);
+    return crc32c_instruction(~(uint32_t)crc, rest, length);
 }
 
 /* length >= 64 */
 TARGET_128 static uint32_t crc32c_fold_128(uint32_t crc, const uint8_t *bytes, size_t length)
 {
-    __m128i words[4];
+    word_128 words[4];
     for (size_t i = 0; i < 4; i++)
         words[i] = load_128(bytes + 16 * i);
-    words[0] = _mm_xor_si128(words[0], _mm_cvtsi32_si128((int32_t)~crc));
+    words[0] ^= WORD_128(~crc, 0);
     for (bytes += 64, length -= 64; length >= 64; bytes += 64, length -= 64) {
         UNROLLED
         for (size_t i = 0; i < 4; i++)
@@ -160,18 +216,18 @@ static const uint32_t before_2_streams = 0x96a1f19b; /* x^(8 * (2 * MIXED_STREAM
 static const uint32_t before_1_stream = 0x8515c07f;
 static const uint32_t before_folded = 0xa51b6135;
 
-TARGET_128 static __m128i product(uint64_t crc, uint32_t factor)
+TARGET_128 static word_128 product(uint64_t crc, uint32_t factor)
 {
-    return _mm_clmulepi64_si128(_mm_cvtsi64_si128((int64_t)crc), _mm_cvtsi64_si128(factor), 0x00);
+    return MULTIPLY_FIRST(WORD_128(crc, 0), WORD_128(factor, 0));
 }
 
 TARGET_128 static uint32_t crc32c_mixed_block(uint32_t crc, const uint8_t *bytes)
 {
     const uint8_t *folded = bytes + 3 * MIXED_STREAM;
     uint64_t a = (uint32_t)~crc, b = 0, c = 0;
-    __m128i words[4];
+    word_128 words[4];
     for (size_t i = 0; i < 4; i++)
-        words[i] = _mm_setzero_si128();
+        words[i] = WORD_128(0, 0);
     for (size_t turn = 0; turn < MIXED_TURNS; turn++, bytes += 24, folded += 64) {
         UNROLLED
         for (size_t i = 0; i < 4; i++)
@@ -183,18 +239,21 @@ TARGET_128 static uint32_t crc32c_mixed_block(uint32_t crc, const uint8_t *bytes
             c = step(c, bytes + 2 * MIXED_STREAM + i);
         }
     }
-    __m128i joined = _mm_xor_si128(product(a, before_2_streams), product(b, before_1_stream));
-    joined = _mm_xor_si128(joined, product(c, before_folded));
+    word_128 joined = product(a, before_2_streams) ^ product(b, before_1_stream) ^ product(c, before_folded);
     uint32_t last = ~finish_128(words, NULL, 0);
-    return ~((uint32_t)_mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(joined)) ^ last);
+    return ~((uint32_t)CRC_OF_WORD(0, (uint64_t)joined[0]) ^ last);
 }
 
 TARGET_128 static uint32_t crc32c_mixed(uint32_t crc, const uint8_t *bytes, size_t length)
 {
     for (; length >= MIXED_BLOCK; bytes += MIXED_BLOCK, length -= MIXED_BLOCK)
         crc = crc32c_mixed_block(crc, bytes);
-    return length >= FOLD_MIN ? crc32c_fold_128(crc, bytes, length) : crc32c_sse42(crc, bytes, length);
+    return length >= FOLD_MIN ? crc32c_fold_128(crc, bytes, length) : crc32c_instruction(crc, bytes, length);
 }
+#endif
+
+#if defined(__x86_64__)
+static const struct fold fold_1024 = {0x6992cea2, 0x0d3b6092}; /* x^1055, x^991 */
 
 TARGET_256 static __m256i fold_over_256(__m256i value, struct fold by, __m256i next)
 {
@@ -223,15 +282,32 @@ TARGET_256 static uint32_t crc32c_fold_256(uint32_t crc, const uint8_t *bytes, s
 }
 #endif
 
-uint32_t crc32c(uint32_t crc, const void *data, size_t length)
+enum crc32c_variant crc32c_best_variant(void)
+{
+    return crc32c_detect();
+}
+
+static inline uint32_t crc32c_dispatch(enum crc32c_variant variant, uint32_t crc, const void *data, size_t length)
 {
 #if defined(__x86_64__)
-    if (length >= FOLD_MIN && __builtin_cpu_supports("vpclmulqdq") && __builtin_cpu_supports("avx2"))
+    if (length >= FOLD_MIN && variant == CRC32C_FOLD_256)
         return crc32c_fold_256(crc, data, length);
-    if (length >= FOLD_MIN && __builtin_cpu_supports("pclmul") && __builtin_cpu_supports("sse4.2"))
-        return crc32c_mixed(crc, data, length);
-    if (__builtin_cpu_supports("sse4.2"))
-        return crc32c_sse42(crc, data, length);
 #endif
-    return crc32c_portable(crc, data, length);
+#ifdef HAS_INSTRUCTIONS
+    if (length >= FOLD_MIN && variant == CRC32C_FOLD_128)
+        return crc32c_mixed(crc, data, length);
+    if (variant != CRC32C_TABLE)
+        return crc32c_instruction(crc, data, length);
+#endif
+    return crc32c_table(crc, data, length);
+}
+
+uint32_t crc32c_with(enum crc32c_variant variant, uint32_t crc, const void *data, size_t length)
+{
+    return crc32c_dispatch(variant, crc, data, length);
+}
+
+uint32_t crc32c(uint32_t crc, const void *data, size_t length)
+{
+    return crc32c_dispatch(crc32c_detect(), crc, data, length);
 }

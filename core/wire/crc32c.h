@@ -1,7 +1,6 @@
 /* core/wire/crc32c.h -- CRC-32C (Castagnoli), as record batches carry it.
  *
- * The fastest way this processor has is chosen per call from its feature bits: carry-less multiplication of 256 or 128
- * bits, SSE4.2's instruction, or a table. Pure; any core.
+ * Each call chooses the fastest variant from the processor's feature bits. Pure; any core.
  */
 #ifndef RINGMAIN_CORE_WIRE_CRC32C_H
 #define RINGMAIN_CORE_WIRE_CRC32C_H
@@ -11,9 +10,18 @@
 
 /* crc: 0 to begin, or the value of the bytes before. */
 uint32_t crc32c(uint32_t crc, const void *data, size_t length);
-/* The table alone; the others are tested against it. */
-uint32_t crc32c_portable(uint32_t crc, const void *data, size_t length);
 /* The CRC of two pieces joined, from theirs. */
 uint32_t crc32c_join(uint32_t first, uint32_t second, size_t second_length);
+
+/* For tests. A processor has all variants up to its best one, and no other may be passed. */
+enum crc32c_variant {
+    CRC32C_TABLE,
+    CRC32C_INSTRUCTION, /* SSE4.2, or arm64's CRC32 */
+    CRC32C_FOLD_128,    /* that instruction together with PCLMULQDQ, or with arm64's PMULL */
+    CRC32C_FOLD_256,    /* VPCLMULQDQ */
+};
+
+enum crc32c_variant crc32c_best_variant(void);
+uint32_t crc32c_with(enum crc32c_variant variant, uint32_t crc, const void *data, size_t length);
 
 #endif

@@ -57,7 +57,7 @@ static int16_t error_of(struct slice batch)
 static void crc32c_gives_the_known_value_and_the_same_on_every_path(void **state)
 {
     assert_int_equal(crc32c(0, "123456789", 9), 0xe3069283);
-    assert_int_equal(crc32c_portable(0, "123456789", 9), 0xe3069283);
+    assert_int_equal(crc32c_with(CRC32C_TABLE, 0, "123456789", 9), 0xe3069283);
     struct prng prng;
     prng_seed(&prng, 7);
     for (size_t i = 0; i < sizeof(buffer); i++)
@@ -66,7 +66,7 @@ static void crc32c_gives_the_known_value_and_the_same_on_every_path(void **state
         for (size_t start = 0; start < 9; start += 4) {
             size_t size = length + start > sizeof(buffer) ? sizeof(buffer) - start : length;
             uint32_t crc = crc32c(0, buffer + start, size);
-            assert_int_equal(crc, crc32c_portable(0, buffer + start, size));
+            assert_int_equal(crc, crc32c_with(CRC32C_TABLE, 0, buffer + start, size));
             size_t cut = size / 3;
             uint32_t a = crc32c(0, buffer + start, cut), b = crc32c(0, buffer + start + cut, size - cut);
             assert_int_equal(crc32c(a, buffer + start + cut, size - cut), crc);
