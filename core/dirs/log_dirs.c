@@ -246,7 +246,7 @@ bool log_dirs_is_full(const struct log_dirs *dirs, int dir)
 
 void log_dirs_space(const struct log_dirs *dirs, int dir, int64_t *total_bytes, int64_t *free_bytes)
 {
-    *total_bytes = atomic_load_explicit(&dirs->dirs[dir].total_bytes, memory_order_relaxed);
+    *total_bytes = atomic_load_explicit(&dirs->dirs[dir].total_bytes, memory_order_acquire);
     *free_bytes = atomic_load_explicit(&dirs->dirs[dir].free_bytes, memory_order_relaxed);
     if (*total_bytes >= 0 && *free_bytes < 0) /* more was written than there was: something has been removed */
         *free_bytes = 0;

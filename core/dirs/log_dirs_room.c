@@ -120,7 +120,7 @@ bool log_dirs_is_exhausted(const struct log_dirs *dirs, int dir)
 void log_dirs_count_written(struct log_dirs *dirs, int dir, int64_t bytes)
 {
     struct log_dir *of = &dirs->dirs[dir];
-    if (atomic_load_explicit(&of->total_bytes, memory_order_relaxed) < 0) /* nobody has measured yet */
+    if (atomic_load_explicit(&of->total_bytes, memory_order_acquire) < 0) /* nobody has measured yet */
         return;
     int64_t left = atomic_fetch_sub_explicit(&of->free_bytes, bytes, memory_order_relaxed) - bytes;
     if (left < dirs->watch.reserve_bytes)

@@ -128,7 +128,7 @@ static void measure(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir)
     log_dirs_tend_room(fs, dir, left);
     bool exhausted = atomic_load_explicit(&dir->exhausted, memory_order_relaxed);
     atomic_store_explicit(&dir->free_bytes, left, memory_order_relaxed);
-    atomic_store_explicit(&dir->total_bytes, total, memory_order_relaxed);
+    atomic_store_explicit(&dir->total_bytes, total, memory_order_release); /* a total says that free_bytes is valid */
     atomic_store_explicit(&dir->full, exhausted || left < dirs->watch.reserve_bytes, memory_order_relaxed);
 }
 

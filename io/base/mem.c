@@ -2,6 +2,8 @@
 
 #include "io/base/bytes.h"
 
+#include <unistd.h>
+
 void mem_join_node(struct mem *mem, struct budget *node, int shard, int shard_count)
 {
     ASSERT(mem->used == 0 && shard < shard_count);
@@ -65,7 +67,7 @@ void *mem_alloc_zero(struct mem *mem, size_t size)
 
 void *mem_alloc_pages(struct mem *mem, size_t size)
 {
-    return mem_alloc_aligned(mem, size, 4096);
+    return mem_alloc_aligned(mem, size, (size_t)getpagesize());
 }
 
 void *mem_resize(struct mem *mem, void *old, size_t old_size, size_t new_size)

@@ -9,7 +9,7 @@
  *
  * Invariants: used <= limit; a block is freed to the mem it came from, with the size it was asked for, on the shard
  * that owns the mem. Allocation returns NULL when the budget, the machine or a fault says so: that is an environment
- * error (ERR_NO_MEMORY), never a crash. Blocks are aligned to 16 bytes; mem_alloc_pages to 4096.
+ * error (ERR_NO_MEMORY), never a crash. Blocks are aligned to 16 bytes; mem_alloc_pages to the kernel's page size.
  */
 #ifndef RINGMAIN_IO_BASE_MEM_H
 #define RINGMAIN_IO_BASE_MEM_H

@@ -18,7 +18,9 @@ static const struct crash_signal {
     int number;
     const char *name;
 } crash_signals[] = {
-    {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"}, {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"}, {SIGABRT, "SIGABRT"}};
+    {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
+    {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, /* a trap that the compiler has inserted, on arm64; x86-64 raises SIGILL */
+};
 
 static bool crash_is_installed;
 static atomic_bool crash_is_reporting;

@@ -13,7 +13,7 @@
 
 enum { CRASH_STACK_BYTES = 64 << 10 };
 
-/* Handles SIGSEGV, SIGBUS, SIGFPE, SIGILL and SIGABRT from now on. */
+/* Handles SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP and SIGABRT from now on. */
 void crash_install(void);
 /* Makes the calling thread one of those that are dumped, and gives its handler a stack, so that a stack overflow is
  * reported too. `stack` must stay valid until the thread calls crash_unregister_thread. */

@@ -6,6 +6,8 @@
 
 #include "tests/support/test.h"
 
+#include <unistd.h>
+
 static void uuids_print_and_parse_as_kafka_does(void **state)
 {
     struct uuid id;
@@ -82,6 +84,22 @@ static void an_arena_respects_its_limit_and_gives_everything_back(void **state)
     assert_int_equal(mem->used, 0);
 }
 
+/* io_uring refuses a buffer ring that does not begin at a page. tests/cross runs this with larger pages too. */
+static void pages_are_aligned_to_the_kernels_page_size(void **state)
+{
+    struct mem *mem = test_mem();
+    uintptr_t page_bytes = (uintptr_t)sysconf(_SC_PAGESIZE);
+    void *blocks[4];
+    print_message("A page has %d bytes.\n", (int)page_bytes);
+    for (size_t i = 0; i < COUNT_OF(blocks); i++) {
+        blocks[i] = mem_alloc_pages(mem, 4096);
+        assert_non_null(blocks[i]);
+        assert_int_equal((uintptr_t)blocks[i] % page_bytes, 0);
+    }
+    for (size_t i = 0; i < COUNT_OF(blocks); i++)
+        mem_free(mem, blocks[i], 4096);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -89,6 +107,7 @@ int main(void)
         cmocka_unit_test(hashes_equal_those_of_java_clients),
         cmocka_unit_test(a_map_keeps_what_a_model_keeps),
         cmocka_unit_test(an_arena_respects_its_limit_and_gives_everything_back),
+        cmocka_unit_test(pages_are_aligned_to_the_kernels_page_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
