@@ -6,6 +6,7 @@
 #   make check      quick lint, unit tests, simulations, and tests of the binary with the clients found on this machine
 #   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
+#   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
 #   make install, make uninstall, make deb   see docs/install.md
 #   make fuzz       every libFuzzer target for FUZZ_SECONDS (default 60) each
 SHELL := /bin/bash
@@ -14,7 +15,8 @@ SHELL := /bin/bash
 SAN     ?=
 DEBUG   ?=
 METRICS ?=
-BUILD   := build$(if $(SAN),-$(SAN))$(if $(DEBUG),-debug)$(if $(filter off,$(METRICS)),-nometrics)
+CROSS   ?=
+BUILD   := build$(if $(CROSS),-$(CROSS))$(if $(SAN),-$(SAN))$(if $(DEBUG),-debug)$(if $(filter off,$(METRICS)),-nometrics)
 CC      ?= gcc
 PREFIX  ?= /usr/local
 VERSION := 0.1.0
@@ -25,13 +27,22 @@ CFLAGS   += -std=gnu11 -O2 -g -fno-strict-aliasing -fno-omit-frame-pointer -pthr
 LDFLAGS  += -pthread -Wl,--build-id
 LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lssl -lcrypto -ljansson -lexpat -lpcre2-8 -lmicrohttpd -lgnutls -lm
 
+ifneq ($(CROSS),)
+include tuning/cross.mk
+endif
+
+# As on x86-64, where most tests run: char is signed, and a multiplication and an addition are rounded separately.
+ifeq ($(filter x86_64-%,$(shell $(CC) -dumpmachine)),)
+CFLAGS   += -fsigned-char -ffp-contract=off
+endif
+
 ifeq ($(METRICS),off)
 CPPFLAGS += -DRINGMAIN_METRICS=0
 endif
 
 ifneq ($(DEBUG),)
 CPPFLAGS += -DRINGMAIN_SLOW_CHECKS
-CFLAGS   += -O0
+CFLAGS   += -O0 $(if $(CROSS),-g1)
 endif
 
 ifneq ($(SAN),)
@@ -79,7 +90,7 @@ Q := $(if $(V),,@)
 .PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint lint-quick format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
-$(BUILD)/%.o: %.c
+$(BUILD)/%.o: %.c | $(if $(CROSS),$(SYSROOT)/.packages)
 	@mkdir -p $(@D)
 	@echo "  CC   $<"
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
@@ -96,6 +107,9 @@ $(BUILD)/net/http/assets.o: $(wildcard net/http/console/*)
 $(BUILD)/net/rest/topics.o: net/rest/openapi.json
 
 $(BUILD)/net/tune/builtin.o: $(wildcard tuning/profiles/*.profile)
+
+# An emulator should run the instructions of a release, and unoptimized intrinsics are slow.
+$(BUILD)/core/wire/crc32c.o: CFLAGS += $(if $(CROSS),-O2)
 
 # The unit tests' own code takes longer to optimize than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
@@ -114,7 +128,7 @@ endif
 
 $(BUILD)/libringmain.a: $(OBJECTS)
 	@echo "  AR   $@"
-	$(Q)rm -f $@ && ar rcs $@ $^
+	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
 $(BUILD)/libringmain.so: $(OBJECTS)
 	@echo "  LD   $@"
@@ -245,6 +259,6 @@ bench-micro: $(BUILD)/bench/micro/micro
 include tuning/install.mk
 
 clean:
-	rm -rf build build-nometrics build-address build-thread build-undefined build-debug build-fuzz
+	rm -rf build build-nometrics build-address build-thread build-undefined build-debug build-fuzz build-arm64* build-amd64*
 
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -12,5 +12,5 @@ uninstall:
 	$(Q)$(INSTALL_PATHS) tuning/install.sh uninstall
 
 DEBDIR ?= $(BUILD)
-deb: $(BINARY)
-	$(Q)tuning/debian/build.sh '$(BINARY)' '$(VERSION)' '$(DEBDIR)'
+deb: $(BINARY) $(if $(CROSS),$(SYSROOT)/.packages)
+	$(Q)RINGMAIN_CROSS='$(CROSS)' RINGMAIN_SYSROOT='$(abspath $(SYSROOT))' tuning/debian/build.sh '$(BINARY)' '$(VERSION)' '$(DEBDIR)'

@@ -46,7 +46,8 @@ def escape(text: str) -> str:
 
 
 def output_of(binary: str, *words: str) -> str:
-    return subprocess.run([binary, *words], check=True, capture_output=True, text=True).stdout
+    emulator = os.environ.get("RINGMAIN_EMULATOR", "").split()  # of a cross build
+    return subprocess.run([*emulator, binary, *words], check=True, capture_output=True, text=True).stdout
 
 
 def header(binary: str, name: str, section: int, summary: str) -> Iterator[str]:

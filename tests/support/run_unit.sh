@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs every unit test program of a build folder, a few at a time, and adds up what cmocka reports.
 # usage: run_unit.sh BUILD-FOLDER [NAME-FILTER]; RINGMAIN_TEST_PATIENCE: so many times slower may the machine be
+# RINGMAIN_EMULATOR: the command that runs programs of another architecture
 set -u
 build=$1 filter=${2:-}
 . "$(dirname "$0")/totals.sh"
@@ -10,7 +11,7 @@ mapfile -t programs < <(cd "$(dirname "$0")/../.." && find tests/unit -name '*_t
 [ ${#programs[@]} -gt 0 ] || { echo "FAILED unit: no test's path contains '$filter'"; finish unit; exit; }
 seconds=$((300 * ${RINGMAIN_TEST_PATIENCE:-1}))
 at_once() { # HOW MANY
-    xargs -r -P "$1" -I{} sh -c 'log="$1/$(echo "$2" | tr / _)"; timeout "$3" "$2" >"$log" 2>&1; echo $? >"$log.exit"' _ "$logs" {} $seconds
+    xargs -r -P "$1" -I{} sh -c 'log="$1/$(echo "$2" | tr / _)"; timeout "$3" ${RINGMAIN_EMULATOR:-} "$2" >"$log" 2>&1; echo $? >"$log.exit"' _ "$logs" {} $seconds
 }
 # The machine's own program is alone: it tries to start with little locked memory, and the kernel counts that of all of a
 # user's rings together.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds ringmain_VERSION_ARCH.deb and its debug symbols from a binary; run by `make deb`. debhelper expects a folder
 # named debian at the top of a source tree, so it runs in a temporary one.
-# usage: build.sh BINARY VERSION OUTPUT-FOLDER
+# usage: [RINGMAIN_CROSS=ARCHITECTURE RINGMAIN_SYSROOT=FOLDER] build.sh BINARY VERSION OUTPUT-FOLDER
 set -euo pipefail
 if ! command -v dh >/dev/null; then
     echo "make deb needs debhelper: apt-get install debhelper" >&2
@@ -30,7 +30,9 @@ ringmain ($version) unstable; urgency=medium
 
  -- $(sed -n 's/^Maintainer: //p' "$work/source/debian/control")  $(date -u -R -d "@$commit_time")
 END
-if ! (cd "$work/source" && MAKEFLAGS='' SOURCE_DATE_EPOCH=$commit_time debian/rules binary) >"$work/log" 2>&1; then
+rules=(debian/rules binary)
+[ -z "${RINGMAIN_CROSS:-}" ] || rules=(dpkg-architecture --host-arch "$RINGMAIN_CROSS" --command "${rules[@]}")
+if ! (cd "$work/source" && MAKEFLAGS='' SOURCE_DATE_EPOCH=$commit_time "${rules[@]}") >"$work/log" 2>&1; then
     cat "$work/log" >&2
     exit 1
 fi
