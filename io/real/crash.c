@@ -18,8 +18,8 @@ static const struct crash_signal {
     int number;
     const char *name;
 } crash_signals[] = {
-    {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
-    {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, /* a trap that the compiler has inserted, on arm64; x86-64 raises SIGILL */
+    {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGFPE, "SIGFPE"},
+    {SIGILL, "SIGILL"},   {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, /* __builtin_trap on arm64 */
 };
 
 static bool crash_is_installed;
