@@ -1,7 +1,7 @@
 """The lines of the table: what is done, which number counts, what must be reached against the limit and the peer.
 
 A goal is (least or most, ratio): ">=" on throughput per CPU-second, "<=" on latencies and sizes."""
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 
 @dataclass
@@ -21,7 +21,7 @@ class Line:
     workload: str
     options: list
     metrics: list
-    limit: str = None       # echo, append, read:BYTES, or none
+    limit: str = None       # echo, append, read:BYTES, io_uring (Ringmain on that backend), or none
     fill: int = 0           # fetches: bytes of the batches that a topic is filled with before
     config: list = field(default_factory=list)  # settings of a Ringmain of its own; no peer
 
@@ -74,6 +74,19 @@ LINES = [
           "--compression", "lz4"],
          [cpu_bytes(0.80, None), Metric("M records per CPU-second", "records_per_cpu_s", 1e6, "M")], "append"),
 ]
+
+
+def on_epoll(key: str, like: str, *options: str) -> Line:
+    """The workload of the line `like` on the epoll backend, with the io_uring backend as its limit."""
+    line = next(line for line in LINES if line.key == like)
+    return replace(line, key=key, title=", ".join(["epoll against io_uring", line.title, *([" ".join(options)] if options else [])]),
+                   options=line.options + list(options), metrics=[replace(line.metrics[0], limit_goal=(">=", 0.6), peer_goal=None)],
+                   limit="io_uring", config=["ringmain.io.backend=epoll"])
+
+
+LINES += [on_epoll("epoll-produce", "produce-16k"), on_epoll("epoll-produce-one", "produce-one"),
+          on_epoll("epoll-acks-all", "produce-16k", "--acks", "all"), on_epoll("epoll-fetch-1m", "fetch-1m"),
+          on_epoll("epoll-fetch-4k", "fetch-4k")]
 BY_KEY = {line.key: line for line in LINES}
 
 

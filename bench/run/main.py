@@ -142,6 +142,8 @@ class Bench:
 
     def measure_limit(self, line):
         kind, _, size = line.limit.partition(":")
+        if kind == "io_uring":  # a broker of its own too, so that both have had the same work before
+            return self.measure(self.ringmain_with(["ringmain.io.backend=io_uring"]), line)
         if kind == "echo":  # of the request: a produce of one record has about the size of two pings
             ping = lines_of.BY_KEY["ping"]
             return self.run_on_limit(["echo"], ping.workload, ping.options)
@@ -270,6 +272,9 @@ def main():
     try:
         bench.start()
         chosen = [line for line in lines_of.LINES if not wanted or line.key in wanted]
+        if bench.ringmain.runs_on_epoll():
+            bench.say("io_uring is not available: Ringmain is measured on epoll, and the backends are not compared")
+            chosen = [line for line in chosen if line.limit != "io_uring"]
         with_peer = [line for line in chosen if not line.config]
         warming_their_own = {"replicated", "tls", "consumer-groups", "share"}
         if bench.peer and not (wanted and set(wanted) <= warming_their_own) and not options.smoke:

@@ -107,6 +107,10 @@ class Ringmain:
             self.process.wait()
             self.process = None
 
+    def runs_on_epoll(self) -> bool:
+        with open(f"/proc/{self.pid}/maps") as maps:
+            return "[io_uring]" not in maps.read()
+
     def data(self, topic):
         """The directory of a topic's partition 0."""
         return f"{self.directory}/data/{topic}-0"

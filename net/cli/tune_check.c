@@ -1,4 +1,5 @@
 /* ringmain tune check. Its text and exit codes are also those of tuning/check. */
+#include "io/real/machine.h"
 #include "net/cli/tune.h"
 
 enum { TUNE_EXIT_SLOW = 1, TUNE_EXIT_BROKEN = 2 };
@@ -62,6 +63,9 @@ static void tune_print_report(const struct tune_call *call, const struct tune_re
 int tune_check_action(struct tune_call *call)
 {
     struct tune_report report;
+    char why[512];
+    bool is_this_machine = call->options.root == NULL || call->options.root[0] == '\0';
+    call->options.lacks_io_uring = is_this_machine && !machine_has_io_uring(why);
     if (!tune_check(&call->arena, &call->options, &report, call->why))
         return tune_call_failed(call, CLI_USAGE);
     if (call->is_json)

@@ -41,7 +41,8 @@ static void advice_check(struct io_job *job, struct fs *fs)
                                          .directory_count = config->log_dir_count,
                                          .data_shards = advice->_shard->broker->data_shards,
                                          .is_unpinned = !config->ringmain_pin_threads,
-                                         .is_broker = true};
+                                         .is_broker = true,
+                                         .lacks_io_uring = io_stats(advice->_shard->io)->uses_epoll};
     struct advice_result *result = advice->_checking;
     struct tune_report report;
     struct arena arena;

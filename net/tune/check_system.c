@@ -10,6 +10,12 @@
 
 enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_RING_KIB = 112, CHECK_GROUPS_BYTES = 4 << 20 };
 
+/* Without io_uring the packaged service does not start. A broker that checks its own host is evidently running. */
+static enum tune_level check_level_without_io_uring(const struct checker *checker)
+{
+    return checker->options->is_broker ? TUNE_CHANGE : TUNE_BROKEN;
+}
+
 static void check_kernel(struct checker *checker)
 {
     const char *release = sysfs_value(checker->sysfs, "/proc/sys/kernel/osrelease");
@@ -18,7 +24,9 @@ static void check_kernel(struct checker *checker)
         check_say(checker, TUNE_CHANGE, "kernel", CHECK_UNKNOWN_FIX, "The kernel version '%s' cannot be parsed.",
                   release == NULL ? "" : release);
     else if (major < 6 || (major == 6 && minor < 1))
-        check_say(checker, TUNE_BROKEN, "kernel", "Ringmain needs Linux 6.1 or newer.", "The kernel is %s.", release);
+        check_say(checker, check_level_without_io_uring(checker), "kernel",
+                  "io_uring, which the packaged service requires, needs Linux 6.1 or newer.", "The kernel is %s.",
+                  release);
     else
         check_say(checker, TUNE_OK, "kernel", NULL, "The kernel is %s.", release);
 }
@@ -74,20 +82,30 @@ static void check_io_uring(struct checker *checker)
     if (disabled == NULL && !is_absent)
         check_say(checker, TUNE_CHANGE, key, CHECK_UNKNOWN_FIX, "%s cannot be read.", key);
     else if (is_absent || strcmp(disabled, "0") == 0)
-        check_say(checker, TUNE_OK, key, NULL, "io_uring is allowed.");
+        check_say(checker, TUNE_OK, key, NULL,
+                  checker->options->lacks_io_uring ? "No sysctl forbids io_uring." : "io_uring is allowed.");
     else if (strcmp(disabled, "1") != 0)
-        check_say(checker, TUNE_BROKEN, key, for_group, "io_uring is forbidden by kernel.io_uring_disabled.");
+        check_say(checker, check_level_without_io_uring(checker), key, for_group,
+                  "io_uring is forbidden by kernel.io_uring_disabled.");
     else if (check_is_in_io_uring_group(checker, group))
         check_say(checker, TUNE_OK, key, NULL, "io_uring is restricted, and allowed for the broker's user.");
     else
         check_say(
-            checker, TUNE_BROKEN, key,
+            checker, check_level_without_io_uring(checker), key,
             group < 0 ? for_group : sysfs_format(checker->sysfs, "usermod -a -G %lld " CHECK_SERVICE_USER, group),
             "io_uring is allowed only for the group in kernel.io_uring_group, and the broker's user is not in it.");
-    if (sysfs_exists(checker->sysfs, "/.dockerenv") || sysfs_exists(checker->sysfs, "/run/.containerenv"))
+    if (checker->options->lacks_io_uring)
+        check_say(checker, TUNE_CHANGE, "ringmain.io.backend",
+                  "Use Linux 6.1 or newer, allow io_uring in kernel.io_uring_disabled and in the seccomp profile "
+                  "(/usr/share/ringmain/seccomp.json), raise ulimit -l, and do not set ringmain.io.backend=epoll.",
+                  checker->options->is_broker
+                      ? "The broker runs on epoll, which needs more CPU time than io_uring."
+                      : "io_uring is not available here. A broker falls back to epoll, which needs more CPU time, or "
+                        "does not start with ringmain.io.backend=io_uring.");
+    else if (sysfs_exists(checker->sysfs, "/.dockerenv") || sysfs_exists(checker->sysfs, "/run/.containerenv"))
         check_say(checker, TUNE_NOTE, "seccomp", NULL,
                   "This is a container. Its seccomp profile must allow io_uring_setup, io_uring_enter and "
-                  "io_uring_register.");
+                  "io_uring_register, or the broker uses epoll.");
 }
 
 /* The assumed limit, or the hard limit of a line of /proc/self/limits in these units. INT64_MAX: none; -1: unknown. */

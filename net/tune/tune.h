@@ -25,6 +25,7 @@ struct tune_options {
     int data_shards, job_threads;        /* ringmain.shards, ringmain.slow.lane.threads */
     bool is_unpinned;                    /* ringmain.pin.threads is false */
     bool is_broker;                      /* this process is the broker, whatever user the package has created */
+    bool lacks_io_uring;                 /* this process has been refused a ring, or runs on epoll */
     const char *config_error;            /* why the broker's configuration file is not used; NULL: it is */
     const char *open_files, *locked_kib; /* limits to assume instead of this process's: a number or "unlimited" */
 };

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.." || exit
 build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="tidy restarts sanitizers faults conformance clusters packaging tuning peers instrumented benchmark"
+ci="tidy restarts sanitizers faults epoll conformance clusters packaging tuning peers instrumented benchmark"
 rest="more_conformance more_clusters more_packaging more_peers aged chaos fuzz suites mutations old_kernel"
 
 part_tidy() { step clang-tidy 600 tests/lint/tidy.sh; }
@@ -55,6 +55,21 @@ part_faults() (
     crashes &
     limits &
     run kernel 600 tests/limits/kernel.sh "$build"
+    wait
+)
+
+part_epoll() ( # with io_uring refused, for the commands too; these mostly wait, so they run at the same time
+    local refused=$build/tests/support/without_io_uring
+    step "build, without_io_uring" 100 make -s BUILD="$build" "$refused" || exit
+    run "interop on epoll" 900 "$refused" EPERM tests/interop/run.sh "$binary" &
+    {
+        run "crash on epoll" 300 "$refused" ENOSYS tests/crash/run.sh "$binary" "${CRASH_KILLS:-10}"
+        run "journal on epoll" 100 "$refused" ENOSYS tests/crash/journal.sh "$binary"
+    } &
+    run fallback 200 tests/limits/fallback.sh "$build"
+    for tests in reactor/ stream/stream_ stream/tls_test real/mailbox_ real/machine_ real/placement_; do
+        run "tests/unit/io/$tests on epoll" 600 "$refused" EPERM tests/support/run_unit.sh "$build" "unit/io/$tests"
+    done
     wait
 )
 
