@@ -5,6 +5,7 @@
 #include "net/start/boot.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { SUPERVISOR_INTERVAL_MAX_NS = 1000000000, SUPERVISOR_PROBES_PER_PERIOD = 4 };
 
@@ -120,6 +121,11 @@ void supervisor_start(struct supervisor *supervisor, struct broker *broker)
 void supervisor_report_ready(struct supervisor *supervisor, const char *address)
 {
     supervisor_send_ready(supervisor, "Listening on ", address);
+    const char *line = getenv("RINGMAIN_READY_LINE");
+    if (line != NULL && line[0] != '\0') {
+        puts(line);
+        fflush(stdout);
+    }
 }
 
 void supervisor_report_stopping(struct supervisor *supervisor)

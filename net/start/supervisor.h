@@ -6,7 +6,10 @@
  * finds no active controller is reported as ready after SUPERVISOR_QUORUM_WAIT_MS as well: it has opened its ports and
  * takes part in elections, and `systemctl start` must return so that the next node can be started.
  *
- * Core: control shard. Memory: the caller's, which must outlive the shards' loops. Does nothing without systemd.
+ * For programs that wait for a line of output instead, such as Testcontainers, the variable RINGMAIN_READY_LINE is
+ * printed when clients are served, whatever the log level is.
+ *
+ * Core: control shard. Memory: the caller's, which must outlive the shards' loops.
  */
 #ifndef RINGMAIN_NET_START_SUPERVISOR_H
 #define RINGMAIN_NET_START_SUPERVISOR_H

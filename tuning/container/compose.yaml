@@ -6,7 +6,7 @@ x-node: &node
   build:
     context: ../..
     dockerfile: tuning/container/Dockerfile
-  # Docker's default profile forbids io_uring.
+  # Docker's default profile forbids io_uring. Without this one, the brokers use epoll.
   security_opt:
     - seccomp=seccomp.json
     - no-new-privileges:true
