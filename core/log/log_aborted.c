@@ -382,6 +382,8 @@ static int64_t aborted_torn_pos(struct slice file, int64_t base_offset, int64_t 
     struct log_aborted entry;
     int64_t above = -1;
     size_t pos = 0;
+    if (file.length < LOG_ABORTED_BYTES) /* the first entry is never appended */
+        return -1;
     for (; pos + LOG_ABORTED_BYTES <= file.length; pos += LOG_ABORTED_BYTES) {
         if (!log_get_aborted(file.data + pos, base_offset, above, &entry))
             return -1;
