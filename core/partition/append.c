@@ -16,6 +16,7 @@
 #include "core/partition/remote_log.h"
 #include "core/partition/stalled_disk.h"
 #include "core/partition/stalled_followers.h"
+#include "core/partition/write_copy.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
@@ -222,6 +223,7 @@ struct partition_write {
     struct log_write write;
     struct partition *partition;
     struct append_group group;
+    struct write_copy copy;
 };
 
 /* Producer checks, in the order of the batches; what is accepted is remembered at once, so that the next batch of the
@@ -441,7 +443,8 @@ static void thread_write_done(struct log_write *log_write)
         for (int i = 0; i < write->group.count; i++)
             answer(write->group.appends[i], error);
     }
-    MEM_DELETE(partition->_context->mem, write);
+    write_copy_fini(&write->copy, context->mem);
+    MEM_DELETE(context->mem, write);
     if (partition->_snapshot_waits)
         partition->_context->listener->write_ended(partition);
     if (!list_empty(&partition->_appends.queued))
@@ -460,11 +463,28 @@ static bool write_by_thread(struct partition *partition, struct append_group *gr
                                       .pieces = write->group.pieces,
                                       .count = group->count,
                                       .leader_epoch = partition->leader_epoch};
+    write->copy = (struct write_copy){0};
+    if (log_dirs_count(partition->_context->dirs) > 1)
+        write_copy_init(&write->copy, partition->_context->mem, group->appends, write->group.pieces, group->count);
     group->count = 0;
     partition->_write = write;
     write_queue_begin(partition);
     log_write(partition->log, &write->write);
     return true;
+}
+
+/* The error says that the batch may still reach the log. A coordinator keeps waiting: after an error it would load the
+ * log again, and miss the batch. */
+void partition_time_out_write(struct partition *partition)
+{
+    struct partition_write *write = partition->_write;
+    for (int i = 0; write != NULL && i < write->copy.count; i++) {
+        struct partition_append *append = write->group.appends[i];
+        if (append->by_coordinator || append == &write->copy.appends[i])
+            continue;
+        write->group.appends[i] = &write->copy.appends[i];
+        answer(append, KAFKA_ERROR_REQUEST_TIMED_OUT);
+    }
 }
 
 static void write_group(struct partition *partition, struct append_group *group)

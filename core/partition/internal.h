@@ -25,6 +25,7 @@ void partition_resign(struct partition *partition);           /* fails what wait
 bool partition_writes_earlier_epoch(const struct partition *partition); /* a thread does, as leader */
 int64_t partition_appended_end(const struct partition *partition);      /* the log end offset before a running write */
 void partition_expire_producers(struct partition *partition, int64_t now_ms);
+void partition_time_out_write(struct partition *partition); /* responds to the clients of a blocked write */
 void partition_log_moved(struct log_listener *listener);
 void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage);
 

@@ -134,6 +134,7 @@ static void write_queue_check(struct io_timer *timer)
         if (queue->checks <= BLOCKED_NS / CHECK_NS)
             continue;
         queue->is_blocked = true;
+        partition_time_out_write(queue->writer);
         partition_run_later(queue->writer);
         write_queue_run(context, queue);
     }

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum { MARKERS_WITHIN_MS = 20000, STEP_MS = 100 };
+enum { WITHIN_MS = 20000, STEP_MS = 100 };
 
 struct cluster_hang {
     struct sim_hang hang;
@@ -54,6 +54,11 @@ void cluster_hang_drive(struct cluster *cluster)
 {
     struct cluster_hang hang = {.cluster = cluster, .node = cluster_between(cluster, 0, cluster->count - 1)};
     struct host *host = &cluster->hosts[hang.node];
+    for (int ms = 0; host->state != HOST_READY; ms += STEP_MS) {
+        if (ms >= WITHIN_MS)
+            cluster_broke(cluster, "node %d does not become ready", hang.node + 1);
+        cluster_wait_ms(cluster, STEP_MS);
+    }
     hang.dir = cluster_hang_choose_dir(&hang);
     hang.hang = (struct sim_hang){(const char *)shape_dir_path(hang.dir).data, cluster_hang_called_inline};
     cluster_say(cluster, "node %d: %s hangs", hang.node + 1, hang.hang.path);
@@ -61,7 +66,7 @@ void cluster_hang_drive(struct cluster *cluster)
     cluster_wait_ms(cluster, cluster_between(cluster, 0, 4000));
     cluster_stop_node(cluster, hang.node);
     for (int ms = 0; !cluster_hang_has_markers(&hang); ms += STEP_MS) {
-        if (ms >= MARKERS_WITHIN_MS)
+        if (ms >= WITHIN_MS)
             cluster_broke(cluster, "the healthy directories of node %d get no clean-shutdown marker", hang.node + 1);
         cluster_wait_ms(cluster, STEP_MS);
     }
