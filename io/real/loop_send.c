@@ -217,6 +217,7 @@ static void read_cold(struct loop *loop, struct io_send *send)
     loop->cold_count++;
     loop->io.stats.cold_reads++;
     send->_scratch = buffer;
+    loop_workers_begin(loop);
     loop_submit(loop, &send->_op, LOOP_SEND_READ);
 }
 
@@ -225,6 +226,7 @@ static void release_cold(struct loop *loop, struct io_send *send)
     mem_free(loop->io.mem, send->_scratch, LOOP_COLD_BYTES);
     send->_scratch = NULL;
     loop->cold_count--;
+    loop_workers_end(loop);
     struct list *link = list_pop_front(&loop->cold_waiters);
     if (link != NULL)
         read_cold(loop, CONTAINER_OF(link, struct io_send, _op._link));

@@ -256,6 +256,32 @@ static void an_fsync_passes_operations_that_hang_on_all_threads(void **state)
     in_child(sync_behind_hung_writeback);
 }
 
+static void sync_behind_hung_sends(void)
+{
+    static struct waited hung[8], waited;
+    struct io_piece piece = {.file = temporary_file(), .length = 1};
+    open_machine(MACHINE_EPOLL);
+    machine_turn(machine, false);
+    assert_true(refuse_call(SYS_preadv2, ENOSYS));
+    int listener = hang_call(SYS_pread64);
+    for (size_t i = 0; i < COUNT_OF(hung); i++) {
+        hung[i].send = (struct io_send){.done = send_done, .pieces = &piece, .count = 1};
+        io_send(io, &hung[i].send, socket(AF_UNIX, SOCK_STREAM, 0));
+    }
+    io_sync(io, op_of(&waited), piece.file);
+    assert_int_equal(await(&waited), ERR_OK);
+    for (size_t i = 0; i < COUNT_OF(hung); i++)
+        assert_false(hung[i].is_done);
+    close(listener);
+    for (size_t i = 0; i < COUNT_OF(hung); i++)
+        await(&hung[i]);
+}
+
+static void an_fsync_passes_reads_for_sends_that_hang_on_all_threads(void **state)
+{
+    in_child(sync_behind_hung_sends);
+}
+
 /* ---- sockets and timers ------------------------------------------------------------------------------------------ */
 
 static void a_socket_receives_while_its_send_is_blocked(void **state)
@@ -350,6 +376,7 @@ int main(void)
         cmocka_unit_test(a_failed_fdatasync_fails_a_sync_and_a_durable_write_without_rwf_dsync),
         cmocka_unit_test(files_work_when_no_thread_can_be_started),
         cmocka_unit_test(an_fsync_passes_operations_that_hang_on_all_threads),
+        cmocka_unit_test(an_fsync_passes_reads_for_sends_that_hang_on_all_threads),
         cmocka_unit_test(a_socket_receives_while_its_send_is_blocked),
         cmocka_unit_test(a_closed_socket_has_no_events_although_it_has_a_copy_and_its_number_is_reused),
         cmocka_unit_test(a_listener_without_descriptors_sleeps_and_accepts_later),
