@@ -13,22 +13,14 @@ from pathlib import Path
 from typing import Any
 
 from tests.harness.network import NET, Network, enter
-from tests.harness.nodes import TOP, wait_for
+from tests.harness.nodes import wait_for
 from tests.harness.results import Results
 from tests.harness.runner import Tier
-from tests.packaging import seccomp
+from tests.packaging.image import CLONE_NEWUTS, RECIPE, load_seccomp_profile
 from tests.packaging.support import (WAIT_SECONDS, Process, enter_overlay_root, enter_private_mounts, kcat_consume, kcat_round_trip,
                                      mount, require, run, test)
 
-CONTAINER = TOP / "tuning/container"
-PROFILE = json.loads((CONTAINER / "seccomp.json").read_text())
-CLONE_NEWUTS = 0x04000000
 CLUSTER_ID = "RingmainTestCluster00A"
-
-
-def load_seccomp_profile(without: str = "") -> None:
-    """Applies the shipped profile, leaving out the rule that has the call `without`."""
-    seccomp.load([rule for rule in PROFILE["syscalls"] if without not in rule["names"]], PROFILE["defaultErrnoRet"])
 
 
 def container(binary: str, folder: Path, variables: Mapping[str, str]) -> Process:
@@ -75,7 +67,7 @@ def effective(binary: str, node: int) -> dict[str, Any]:
 @test(Tier.CI)
 def compose_file_starts_three_nodes(checks: Results, binary: str, work: Path) -> None:
     require("docker-compose")
-    resolved = run("env", "--chdir", CONTAINER, "docker-compose", "config")
+    resolved = run("env", "--chdir", RECIPE, "docker-compose", "config")
     checks.check("Compose accepts the file", resolved.returncode == 0, resolved.stderr)
     # Debian's Python has the yaml module, because docker-compose depends on it.
     to_json = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
@@ -190,7 +182,7 @@ def crash_ends_the_first_process_of_a_container(checks: Results, binary: str, wo
 @test(Tier.CI)
 def error_without_the_profile_says_what_to_do(checks: Results, binary: str, work: Path) -> None:
     broker = container(binary, work, {"KAFKA_RINGMAIN_IO_BACKEND": "io_uring"})
-    broker.prepare = lambda: load_seccomp_profile(without="io_uring_setup")
+    broker.prepare = lambda: load_seccomp_profile("io_uring_setup")
     checks.check("it exits with code 1", broker.exit_code() == 1)
     for text in ("io_uring is not permitted", "/usr/share/ringmain/seccomp.json", "--security-opt seccomp=", "security_opt:"):
         checks.check(f"the error has '{text}'", broker.logged(text), broker.log())

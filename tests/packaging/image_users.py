@@ -133,6 +133,17 @@ def image_reads_mounted_configuration_and_secrets(checks: Results, engine: Engin
 
 
 @scenario
+def image_takes_log_dir_unless_its_own_volume_has_data(checks: Results, engine: Engine) -> None:
+    new, old = engine.create("new", kafka(log_dir="/tmp/mounted")), engine.create("old")
+    with old:
+        old.variables |= kafka(log_dir="/tmp/mounted")
+    for node, directory in ((new, "/tmp/mounted"), (old, "/var/lib/kafka/data")):
+        with node:
+            described = node.execute("ringmain", "log-dirs", "describe", "--json").stdout
+            checks.check(f"{node.name}: the log directory is {directory}", f'"{directory}"' in described, described)
+
+
+@scenario
 def image_runs_health_checks_and_creates_topics(checks: Results, engine: Engine) -> None:
     topics = "/opt/kafka/bin/kafka-topics.sh --bootstrap-server broker:9092"
     health = "/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server"
@@ -145,6 +156,8 @@ def image_runs_health_checks_and_creates_topics(checks: Results, engine: Engine)
              (f"{topics} --create --if-not-exists --topic wide --replication-factor 3", 1, ".*INVALID_REPLICATION_FACTOR.*"),
              ("kafka-topics --bootstrap-server=PLAINTEXT://broker:9092 --create --topic=other", 0, ".*other.*"),
              (f"{topics} --list", 0, "orders\nother\n"), (f"{topics} --list --exclude-internal --topic 'ord.*'", 0, "orders\n"),
+             ("kafka-topics.sh --bootstrap-server :9092 --list --topic none,other", 0, "other\n"),
+             (f"{topics} --describe --exclude-internal", 2, ".*only with --list.*"),
              (f"{topics} --list --topic none", 0, ""), (f"{topics} --alter --topic orders --partitions 4", 0, ".*"),
              (f"{topics} --describe --topic orders", 0, ".*4 partitions.*"), ("ringmain config describe topic orders", 0, ".*1234567.*"),
              (f"{topics} --delete --topic other", 0, ".*"), (f"{topics} --delete --topic other --if-exists", 0, ""),
@@ -170,6 +183,22 @@ def image_in_testcontainers_for_java(checks: Results, engine: Engine) -> None:
         checks.check(f"{name}: the wait ends", node.wait_for_line(RUNNING), node.log())
         check_clients(checks, node, port)
         node.kill()
+
+
+@scenario
+def image_in_testcontainers_for_java_with_the_deprecated_class(checks: Results, engine: Engine) -> None:
+    """org.testcontainers.containers.KafkaContainer after withListener(), with its default of an embedded ZooKeeper."""
+    variables = ALL_MODULES | TRANSACTIONS | kafka(
+        broker_id=1, zookeeper_connect="localhost:2181", listeners="TC-0://0.0.0.0:19092,BROKER://0.0.0.0:9092,PLAINTEXT://0.0.0.0:9093",
+        listener_security_protocol_map="TC-0:PLAINTEXT,BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT")
+    node = engine.create("java", variables, ["-c", wait_then_run(STARTER)], ["sh"])
+    port = node.publish(9093)
+    start_with_script(node, STARTER, 0o777, f"export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:{port},BROKER://java:9092,TC-0://java:19092",
+                      f"echo '' > {CONFLUENT}/ensure ", "zookeeper-server-start /tmp/zookeeper.properties &", f"{CONFLUENT}/run \n")
+    checks.check("the wait ends", node.wait_for_line(r".*\[KafkaServer id=\d+\] started.*"), node.log())
+    check_clients(checks, node, port)
+    checks.check("the added listener is advertised", "broker 1 at java:19092" in run("kcat", "-L", "-b", f"{node.ip}:19092").stdout)
+    node.kill()
 
 
 @scenario
@@ -284,6 +313,13 @@ def separate_controllers_and_brokers(checks: Results, engine: Engine) -> None:
         node.kill()
 
 
+def nc_checks_the_port(checks: Results, engine: Engine) -> None:
+    node = engine.create("broker")
+    with node:
+        for port, code in (("9092", 0), ("9091", 1)):
+            checks.check(f"nc -z localhost {port}", node.execute("nc", "-z", "localhost", port).returncode == code)
+
+
 def with_the_shipped_profile(checks: Results, engine: Engine) -> None:
     engine.refused_calls = ()
     image_runs_without_options(checks, engine)
@@ -302,7 +338,7 @@ def image_on_minimal_debian(checks: Results, binary: str, work: Path) -> None:
     assert made.returncode == 0, made.stderr
     shutil.copy("/etc/hosts", work / "base/etc")
     image = Image(binary, work, work / "base", build_package(binary, work))
-    for function in (*SCENARIOS, separate_controllers_and_brokers, with_the_shipped_profile):
+    for function in (*SCENARIOS, separate_controllers_and_brokers, nc_checks_the_port, with_the_shipped_profile):
         enter_private_loopback()
         (work / function.__name__).mkdir()
         function(checks, Engine(image, work / function.__name__))
