@@ -318,7 +318,8 @@ void log_dirs_put_away_strays(struct log_dirs *dirs)
                    log_dirs_join(dirs, found->dir, topic, found->partition, path)) {
             checkpoint_add(&dirs->strays, slice_of(path, strlen(path) + 1));
             found->stray_dirs |= dirs->strays.failed ? 0 : log_dirs_bit(found->dir);
-            atomic_store_explicit(&found->has_left, true, memory_order_relaxed); /* the replica may be assigned again */
+            /* The replica may be assigned again. A shard that sees this in log_dirs_await_stray must see the bit. */
+            atomic_store_explicit(&found->has_left, true, memory_order_release);
         }
     }
     if (dirs->strays.failed)

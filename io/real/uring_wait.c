@@ -101,6 +101,17 @@ static bool wait_has_work(const struct io_uring *ring)
            io_uring_sq_ready(ring) > 0;
 }
 
+/* Orders the store that enables the eventfd before the kernel's plain loads of pending work. On arm64 an atomic
+ * read-modify-write does not do that, but ThreadSanitizer does not support fences. */
+static void wait_fence(struct io_uring *ring)
+{
+#ifdef __SANITIZE_THREAD__
+    __atomic_fetch_or(ring->cq.kflags, 0, __ATOMIC_SEQ_CST);
+#else
+    atomic_thread_fence(memory_order_seq_cst);
+#endif
+}
+
 /* Work that arrived while the eventfd was disabled is found by the first call into the ring; later work signals it.
  * wake_fd is polled directly, although the ring polls it too: the kernel does not signal one eventfd from within the
  * wake-up of another, but only after an RCU grace period of several milliseconds. */
@@ -111,7 +122,7 @@ static int wait_on_eventfd(struct loop *loop, int64_t timeout_ns)
     struct pollfd fds[] = {{.fd = loop->uring.idle_fd, .events = POLLIN}, {.fd = loop->wake_fd, .events = POLLIN}};
     eventfd_t count;
     io_uring_cq_eventfd_toggle(ring, true);
-    __atomic_fetch_or(ring->cq.kflags, 0, __ATOMIC_SEQ_CST); /* a full barrier; ThreadSanitizer has no fences */
+    wait_fence(ring);
     int result = io_uring_submit_and_get_events(ring);
     bool sleeps = result >= 0 && !wait_has_work(ring);
     bool is_woken = sleeps && ppoll(fds, COUNT_OF(fds), timeout_ns == INT64_MAX ? NULL : &limit, NULL) > 0;
