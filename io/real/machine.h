@@ -68,6 +68,8 @@ enum machine_backend machine_backend(const struct machine *machine); /* the one 
 const char *machine_fallback_reason(const struct machine *machine);
 /* Whether this process can use io_uring now. If not, `why` is the same line. */
 bool machine_has_io_uring(char why[512]);
+/* The locked memory that the kernel accounts for one shard's io_uring instance of full size, at most. */
+size_t machine_ring_locked_bytes(void);
 struct io *machine_io(struct machine *machine, int shard);
 int machine_shards(const struct machine *machine);
 const struct layout *machine_layout(const struct machine *machine);

@@ -168,8 +168,22 @@ static int register_buffers(struct loop *loop)
 
 struct ring_size {
     unsigned submissions, completions;
-    size_t locked_bytes; /* what the kernel accounts for it, about */
+    size_t locked_bytes; /* what the kernel accounts for it with pages of 4 KiB, about; 0: it is always tried */
 };
+
+static const struct ring_size ring_sizes[] = {
+    {URING_SUBMISSIONS, URING_COMPLETIONS, 112 << 10}, {128, 512, 28 << 10}, {32, 128, 0}};
+
+/* The queues, the submission entries and the buffer ring are each rounded up to whole pages. */
+static size_t ring_locked_bytes(const struct ring_size *size)
+{
+    return size->locked_bytes == 0 ? 0 : size->locked_bytes + 3 * ((size_t)getpagesize() - 4096);
+}
+
+size_t machine_ring_locked_bytes(void)
+{
+    return ring_locked_bytes(&ring_sizes[0]);
+}
 
 /* CAP_IPC_LOCK in the first user namespace, which is what the kernel asks for. Root in a container mostly has it not.
  * */
@@ -196,21 +210,20 @@ static bool may_lock_memory(void)
  * is too much for all shards a smaller ring does, with more system calls under load. */
 static int open_fitting_ring(struct loop *loop)
 {
-    static const struct ring_size sizes[] = {
-        {URING_SUBMISSIONS, URING_COMPLETIONS, 112 << 10}, {128, 512, 28 << 10}, {32, 128, 0}};
     struct rlimit limit;
     bool limited = !may_lock_memory() && getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
     size_t share = limited ? (size_t)limit.rlim_cur / 4 * 3 / (size_t)loop->io.shard_count : SIZE_MAX;
     int error = ENOMEM;
     if (!loop_uses(loop, FEATURE_LARGE_RING))
         share = 0;
-    for (size_t i = 0; i < COUNT_OF(sizes) && error == ENOMEM; i++) {
-        if (sizes[i].locked_bytes > share)
+    for (size_t i = 0; i < COUNT_OF(ring_sizes) && error == ENOMEM; i++) {
+        const struct ring_size *size = &ring_sizes[i];
+        if (ring_locked_bytes(size) > share)
             continue;
-        bool last = i + 1 == COUNT_OF(sizes);
-        error = (last ? open_ring_patiently : open_ring)(&loop->uring.ring, sizes[i].submissions, sizes[i].completions,
+        bool last = i + 1 == COUNT_OF(ring_sizes);
+        error = (last ? open_ring_patiently : open_ring)(&loop->uring.ring, size->submissions, size->completions,
                                                          IORING_SETUP_R_DISABLED);
-        loop->uring.submissions = sizes[i].submissions;
+        loop->uring.submissions = size->submissions;
     }
     return error;
 }

@@ -1,4 +1,5 @@
 /* The checks of the kernel, the process's limits and the CPUs' idle states. */
+#include "io/real/machine.h"
 #include "net/tune/check_internal.h"
 
 #include <errno.h>
@@ -8,7 +9,7 @@
 
 #define CHECK_SERVICE_USER "ringmain"
 
-enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_RING_KIB = 112, CHECK_GROUPS_BYTES = 4 << 20 };
+enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_GROUPS_BYTES = 4 << 20 };
 
 /* Without io_uring the packaged service does not start. A broker that checks its own host is evidently running. */
 static enum tune_level check_level_without_io_uring(const struct checker *checker)
@@ -140,10 +141,10 @@ static void check_locked_memory(struct checker *checker)
 {
     int64_t kib = check_read_limit(checker, checker->options->locked_kib, "Max locked memory", 1024);
     bool is_exempt = checker->options->locked_kib == NULL && check_has_capability(checker, CAP_IPC_LOCK);
-    int shards = checker->host->layout.data_shards;
+    int shards = checker->host->layout.data_shards, ring_kib = (int)(machine_ring_locked_bytes() / 1024);
     if (kib < 0)
         check_say(checker, TUNE_CHANGE, "memlock", CHECK_UNKNOWN_FIX, "The locked memory limit is not visible.");
-    else if (is_exempt || kib >= shards * CHECK_RING_KIB)
+    else if (is_exempt || kib >= (int64_t)shards * ring_kib)
         check_say(checker, TUNE_OK, "memlock", NULL, "The locked memory limit is enough for %d io_uring instances.",
                   shards);
     else
@@ -151,7 +152,7 @@ static void check_locked_memory(struct checker *checker)
                   "Set LimitMEMLOCK=infinity in the systemd unit, or copy ringmain.limits to /etc/security/limits.d.",
                   "%lld KiB of locked memory is too little for %d io_uring instances of %d KiB, so their queues will "
                   "be smaller.",
-                  (long long)kib, shards, CHECK_RING_KIB);
+                  (long long)kib, shards, ring_kib);
 }
 
 static void check_idle_states(struct checker *checker)
