@@ -261,4 +261,5 @@ include tuning/install.mk
 clean:
 	rm -rf build build-nometrics build-address build-thread build-undefined build-debug build-fuzz build-arm64* build-amd64*
 
--include $(shell find $(BUILD) -name '*.d' 2>/dev/null)
+# Other folders of build/ hold unpacked packages, with names such as ld.so.conf.d.
+-include $(shell find $(addprefix $(BUILD)/,io core replication net tests bench) -name '*.d' 2>/dev/null)
