@@ -141,12 +141,15 @@ static void it_is_the_same_when_shards_spin_before_they_sleep(void **state)
 /* One message at a time: the peer sleeps before each, so every hop needs the doorbell. */
 struct ball {
     struct io_msg msg;
-    int hops;
+    int hops, quick_hops; /* quick: in less time than an RCU grace period takes */
+    int64_t caught_ns;
 };
 
 static void catch_ball(struct io_msg *msg, struct io *io)
 {
     struct ball *ball = CONTAINER_OF(msg, struct ball, msg);
+    ball->quick_hops += io_now_ns(io) - ball->caught_ns < 2000000;
+    ball->caught_ns = io_now_ns(io);
     if (--ball->hops > 0) {
         io_post(io, 1 - io_shard(io), msg);
         return;
@@ -169,7 +172,10 @@ static void a_sleeping_shard_is_woken_for_every_single_message(void **state)
     time_t began = time(NULL);
     machine_run(machine);
     assert_int_equal(ball.hops, 0);
-    assert_true(time(NULL) - began < 40); /* it takes a fraction of a second, unless each wake-up waits for RCU */
+    /* It takes a fraction of a second, unless each wake-up waits for RCU. In an emulator on a busy host a few hops take
+     * most of the time, so there the count tells the difference. */
+    assert_true(time(NULL) - began < 40 * turning_patience());
+    assert_true(ball.quick_hops > 5000);
     assert_true(io_stats(machine_io(machine, 0))->doorbells > 100);
     machine_close(machine);
 }
