@@ -9,7 +9,7 @@ LDFLAGS   += --sysroot=$(SYSROOT) -L$(SYSROOT)/usr/lib/$(CROSS_CPU)-linux-gnu
 export RINGMAIN_EMULATOR ?= qemu-$(CROSS_CPU) -L $(CURDIR)/$(SYSROOT)
 
 ifeq ($(shell command -v $(lastword $(CC))),)
-$(error CROSS=$(CROSS) needs: apt-get install gcc-$(subst _,-,$(CROSS_CPU))-linux-gnu qemu-user)
+$(error CROSS=$(CROSS) needs: apt-get install gcc-$(subst _,-,$(CROSS_CPU))-linux-gnu libc6-dev-$(CROSS)-cross qemu-user)
 endif
 
 SYSROOT_PACKAGES := libc6-dev liburing-dev libjemalloc-dev liblz4-dev libzstd-dev libsnappy-dev zlib1g-dev libssl-dev \

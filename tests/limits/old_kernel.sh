@@ -7,6 +7,7 @@
 # kept in $RINGMAIN_VM (/var/tmp/ringmain-vm) for the next run.
 set -eu
 cd "$(dirname "$0")/../.."
+. tests/limits/guest.sh
 release=${1:-bookworm}
 [ $# -eq 0 ] || shift
 vm=${RINGMAIN_VM:-/var/tmp/ringmain-vm}
@@ -39,19 +40,6 @@ install_root() {
     mv "$root.part" "$root"
 }
 
-make_image() {
-    local program
-    rm -rf "$root/ringmain"
-    mkdir -p "$root/ringmain/build" "$root/work"
-    cp -r tests docs tuning "$root/ringmain/"
-    cp build/ringmain "$root/ringmain/build/"
-    (cd build && find tests -type f -perm -u+x) | while read -r program; do
-        install -D "build/$program" "$root/ringmain/build/$program"
-    done
-    rm -f "$image"
-    mke2fs -q -t ext4 -d "$root" "$image" 6G
-}
-
 mkdir -p "$vm"
 if [ ! -d "$root" ]; then
     echo "Installing Debian 12 with the kernel of $release into $root"
@@ -59,13 +47,8 @@ if [ ! -d "$root" ]; then
     install_root
     trap - EXIT
 fi
-make_image
+guest_make_image "$root" build "$image"
 kernel=$(echo "$root"/boot/vmlinuz-*)
 echo "Booting ${kernel##*/}; all of it is in $vm/$release.log"
-qemu-system-x86_64 -accel tcg,thread=multi -cpu max -smp 2 -m 3072 -nographic -no-reboot -nic none \
-    -kernel "$kernel" -initrd "$(echo "$root"/boot/initrd.img-*)" \
-    -append "root=/dev/vda rw console=ttyS0 quiet panic=-1 init=/ringmain/tests/limits/old_kernel_guest.sh -- $*" \
-    -drive "file=$image,format=raw,if=virtio,cache=unsafe" </dev/null >"$vm/$release.log" 2>&1 || true
-rm -f "$image"
-tr -d '\r' <"$vm/$release.log" | grep -E '^(## |FAILED|SKIP|---|[a-z ]+: [0-9]+ passed|ts=.*msg="starting")' || true
-tr -d '\r' <"$vm/$release.log" | tail -3 | grep -q '^old kernel: .* 0 failed'
+guest_boot "$image" "$vm/$release.log" ttyS0 "$*" \
+    qemu-system-x86_64 -cpu max -kernel "$kernel" -initrd "$(echo "$root"/boot/initrd.img-*)"

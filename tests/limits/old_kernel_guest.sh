@@ -1,7 +1,8 @@
 #!/bin/bash
-# The first process of the machine that old_kernel.sh boots: runs its parts, says the totals on the console, switches
-# off.
-# usage (by the kernel): old_kernel_guest.sh [PART...]; parts: default unit features transports user simulation
+# The first process of the machines that old_kernel.sh and tests/cross/arm64_kernel.sh boot: runs its parts, prints the
+# totals on the console, and powers off.
+# usage (by the kernel): old_kernel_guest.sh [PART...]; parts: default unit features transports user simulation, and
+# io, which is the part of unit that tests the event loop
 cd /ringmain || exit
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb LANG=C.UTF-8
 export RINGMAIN_TEST_PATIENCE=20 # emulated: everything may take so many times longer
@@ -43,6 +44,7 @@ as_it_is() {
         sleep 0.1
     done
     grep -E 'msg="(starting|ready)' "$work/default.log"
+    check "the backend is io_uring" grep -q 'msg="starting".* backend=io_uring' "$work/default.log"
     check "first record" sh -c "echo hello | $binary produce greetings 2>/dev/null"
     check "consumed again" sh -c "[ \"\$($binary consume greetings --beginning --count 1)\" = hello ]"
     kill -TERM $pid
@@ -131,7 +133,7 @@ as_user() {
     done
 }
 
-echo "## kernel $(uname -r), $(nproc) cores"
+echo "## kernel $(uname -r), $(nproc) cores, pages of $(getconf PAGESIZE) bytes"
 for part in $parts; do
     case $part in
     default) as_it_is && cut_off default ;;
@@ -139,6 +141,7 @@ for part in $parts; do
         for room in io/reactor io/real core/dirs core/log core/partition net/conn; do
             stage "unit ${room/\//_}" 3000 tests/support/run_unit.sh build "tests/unit/$room"
         done ;;
+    io) stage "unit io" 6000 tests/support/run_unit.sh build tests/unit/io/rea ;;
     features) stage kernel 6000 tests/limits/kernel.sh build ;;
     transports) transports && cut_off transports ;;
     user) as_user && cut_off user ;;

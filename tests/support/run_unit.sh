@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs every unit test program of a build folder, a few at a time, and adds up what cmocka reports.
 # usage: run_unit.sh BUILD-FOLDER [NAME-FILTER]; RINGMAIN_TEST_PATIENCE: so many times slower may the machine be
+# A NAME-FILTER of several lines selects the tests that match any of them.
 # RINGMAIN_EMULATOR: the command that runs programs of another architecture
 set -u
 build=$1 filter=${2:-}
