@@ -160,9 +160,16 @@ static void a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write
     hold_writes = false;
 }
 
+/* Only with a journal does the high watermark wait for the flush, which ends here during the second write. */
 static void what_is_acknowledged_is_visible_while_the_next_write_is_running(void **state)
 {
     static struct sent sent[2];
+    close_all();
+    broker.ringmain_journal_bytes = 1 << 20;
+    open_all();
+    apply(&image);
+    while (!journal_is_ready(data->context.journals[0]))
+        machine_turn(machine, true);
     interpose();
     with_budget(0);
     hold_writes = true;
