@@ -454,6 +454,8 @@ static void role_has_changed(struct shard_data_events *events, struct partition 
     fetchers_role(shard->fetchers, partition);
     if (partition->replicas != NULL)
         alter_partition_watch(&shard->isr);
+    else /* the watchdog needs the polls of a shard that only follows, too */
+        handover_watch(&shard->isr);
 }
 
 static void isr_change_due(struct shard_data_events *events, struct partition *partition)

@@ -30,7 +30,7 @@ struct handover {
 
 struct alter_partition_manager;
 
-/* The shard leads a partition with followers: starts the polling, which alter_partition_stop() ends. */
+/* The shard leads or follows a replicated partition: starts the polling, which alter_partition_stop() ends. */
 void handover_watch(struct alter_partition_manager *manager);
 /* The controller has left this broker the leader of a partition that it wanted to hand over. */
 void handover_refused(struct alter_partition_manager *manager);

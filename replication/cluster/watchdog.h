@@ -4,7 +4,7 @@
  * does not learn which partitions it has been given. Heartbeats go on in both cases. So the broker asks to be fenced if
  *
  *   1. one write of a data shard has been blocked for ringmain.replica.stall.time.max.ms;
- *   2. a data shard has not run its timers for broker.session.timeout.ms; or
+ *   2. a data shard with a replicated partition has not run its timers for broker.session.timeout.ms; or
  *   3. no metadata record that this node has fetched was applied for broker.session.timeout.ms.
  *
  * Time is counted in heartbeats that the controller has responded to. It does not respond while it cannot commit, so a

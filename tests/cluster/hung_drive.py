@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import os
 import signal
 import subprocess
@@ -98,6 +99,31 @@ def blocked_appends_do_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
         switch.unlink()
 
     return one_drive_hangs(cluster, bad, hang, {"ringmain.dirty.bytes": "0"})
+
+
+@scenario(Tier.CI, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+def a_shard_that_only_follows_and_blocks_in_a_segment_roll_gets_its_broker_fenced(cluster: Cluster) -> list[str]:
+    """A lease on the next segment's file blocks its open."""
+    node = cluster.node(1)
+    node.settings |= {"ringmain.shards": "1", "broker.session.timeout.ms": "1500", "broker.heartbeat.interval.ms": "100"}
+    cluster.start()
+    cluster.assign("followed", [2, 1, 3], "--config", "segment.ms=1", *ALL_THREE)
+    if not produce(cluster, "followed", "a\n"):
+        return ["the first record is not acknowledged"]
+    time.sleep(0.2)  # the shard's first poll
+    segment = node.data / "followed-0" / f"{1:020}.log"
+    segment.touch()
+    cluster.excluded = [node]
+    with segment.open() as leased:
+        fcntl.fcntl(leased, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
+        fcntl.fcntl(leased, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        if not produce(cluster, "followed", "b\n", "--acks", "1"):
+            return ["the second record is not acknowledged"]
+        if not wait_for(lambda: "the event loop of a data shard is blocked" in node.log(), 20):
+            return ["the broker does not ask to be fenced"]
+        cluster.wait_for_isr("followed", 2)
+    cluster.wait_for_isr("followed", 3)
+    return compare(cluster, "followed")
 
 
 @contextlib.contextmanager
