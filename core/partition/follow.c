@@ -386,7 +386,7 @@ static bool may_append(struct partition_follow *follow)
     }
     if (error == KAFKA_ERROR_NONE && follow->_room == NULL && follow->offset != log_end_offset(partition->log))
         error = KAFKA_ERROR_OFFSET_OUT_OF_RANGE;
-    if (error == KAFKA_ERROR_NONE && !has_room(follow))
+    if (error == KAFKA_ERROR_NONE && (refetch_must_wait(partition, follow) || !has_room(follow)))
         error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (error != KAFKA_ERROR_NONE)
         finish(follow, error);

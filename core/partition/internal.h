@@ -91,6 +91,8 @@ void follow_reported(struct partition_context *context, enum err err);     /* th
 void partition_set_watermark(struct partition *partition, int64_t offset); /* of a follower; may go down */
 
 /* refetch.c */
+/* True: refetch_is_needed might call stat in a stalled log directory. */
+bool refetch_must_wait(const struct partition *partition, const struct partition_follow *follow);
 /* Before a fetch response is appended. True: the log must restart at the leader's log start offset instead. */
 bool refetch_is_needed(struct partition *partition, const struct partition_follow *follow);
 

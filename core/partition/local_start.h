@@ -18,7 +18,8 @@
 /* Deletes the expendable segments (log_tiered.h) that end at or below `offset`, at once or after some jobs. Does
  * nothing while the partition is busy. */
 void local_start_advance(struct partition *partition, int64_t offset);
-/* Blocking. Reads the snapshot at the local start into an empty state. ERR_NOT_FOUND, ERR_CORRUPT. */
+/* Blocking. Reads the snapshot at the local start into an empty state. ERR_NOT_FOUND, ERR_CORRUPT; ERR_AGAIN while
+ * the log directory is stalled. */
 enum err local_start_read_producers(const struct partition *partition, struct producer_state *state) MUST_CHECK;
 
 #endif

@@ -4,6 +4,7 @@
  * crash, the newest snapshot that is not above the recovery point is loaded and the batches after it are replayed. A
  * newer one may refer to lost batches, which is why the last two are kept. A tiered log also keeps the one at its
  * local start (local_start.h). */
+#include "core/log/log_stall.h"
 #include "core/partition/follow.h"
 #include "core/partition/internal.h"
 #include "core/partition/local_start.h"
@@ -124,6 +125,8 @@ static enum err read_at(struct partition *partition, const char *directory, int6
 enum err local_start_read_producers(const struct partition *partition, struct producer_state *state)
 {
     const struct log *log = partition->log;
+    if (log_is_stalled(log))
+        return ERR_AGAIN;
     return snapshot_read_into(partition, log_directory(log), log_local_start_offset(log), state);
 }
 

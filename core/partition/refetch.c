@@ -10,6 +10,7 @@
  *
  * A copy that began with an empty log is exempt while the leader stays the same: otherwise it might never finish.
  * See docs/decisions/tombstones.md. */
+#include "core/log/log_stall.h"
 #include "core/partition/follow.h"
 #include "core/partition/internal.h"
 #include "io/reactor/diag.h"
@@ -34,6 +35,12 @@ static bool refetch_log_is_old(struct partition *partition)
 {
     int64_t limit_ms = io_wall_ms(partition->_context->io) - partition->config->delete_retention_ms / 2;
     return log_last_written_ms(partition->log) <= limit_ms;
+}
+
+bool refetch_must_wait(const struct partition *partition, const struct partition_follow *follow)
+{
+    return log_is_stalled(partition->log) && (partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) &&
+           follow->high_watermark > log_end_offset(partition->log);
 }
 
 bool refetch_is_needed(struct partition *partition, const struct partition_follow *follow)

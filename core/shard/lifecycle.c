@@ -3,6 +3,7 @@
 #include "core/catalog/record.h"
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs_near.h"
+#include "core/log/log_stall.h"
 #include "core/partition/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
@@ -225,6 +226,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     }
     partition->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_damaged};
     log_listen(partition->log, &partition->_listener);
+    log_watch_stall(partition->log, log_dirs_blocked_flag(partition->_context->dirs, partition->_dir));
     startup_check_log(partition);
     partition->high_watermark = first_watermark(partition);
     partition->state = PARTITION_ONLINE;

@@ -1,6 +1,5 @@
 /* Reports, once, what log recovery found: corruption, a truncated tail, missing oldest segments. Recovery does not read
  * the segments below the recovery point, so those are searched for holes afterwards, one log at a time. */
-#include "core/log/log_stall.h"
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
@@ -49,7 +48,6 @@ static void look_later(struct shard_data *data, struct partition *partition)
 
 void startup_check_log(struct partition *partition)
 {
-    log_watch_stall(partition->log, log_dirs_blocked_flag(partition->_context->dirs, partition->_dir));
     struct shard_data *data = shard_of(partition);
     struct log *log = partition->log;
     for (int i = 0; i < log_damage_count(log); i++)

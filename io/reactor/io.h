@@ -266,28 +266,32 @@ void io_stop(struct io *io);
 /* ---- blocking calls on the event loop ---------------------------------------------------------------------------- */
 
 /* A call that may wait for a disk belongs in a job. Apart from startup and shutdown, these are the exceptions. A new
- * one must be added here. A disk that hangs blocks the shard in any of them (replication/cluster/watchdog.h).
+ * one must be added here. A disk that hangs blocks the shard in any of them (replication/cluster/watchdog.h). Once a
+ * log directory is known to be stalled (core/log/log_stall.h), only those marked with ! are still begun in it.
  *
  *   on the data path, served from the page cache (the inline calls)
- *     append        pwritev2 within the shard's budget of dirty bytes; fallocate ahead of large writes
- *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks
- *     read          open of a segment whose descriptor was closed
+ *     append        pwritev2, and fallocate ahead of large writes, unless a thread writes
+ *                   (core/partition/write_queue.h); ! after an allocation failure
+ *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks, also when a thread writes
+ *     read          open of a closed segment or index; read of a transaction index
  *   on metadata of the file system, where a job would let the log and its files disagree in between
- *     new replica   log_open of the empty directory that a job has just created (core/shard/lifecycle.c, also for a
+ *     new replica   ! log_open of the empty directory that a job has just created (core/shard/lifecycle.c, also for a
  *                   move between log directories)
- *     retention     rename of a segment to .deleted (core/log/log_files.c); stat of one without timestamps
+ *     retention     rename of a segment to .deleted (core/log/log_files.c); stat of one without timestamps, or of a
+ *                   tiered one with timestamps in the future
  *     compaction    read of a segment's first header and transaction index; open of the cleaned segment
  *     catch-up      stat of a compacted follower's newest segment (core/partition/refetch.c)
  *   rare, after a failure or a change of leader
  *     truncation    renames, a read of the producer snapshot and of the batches after the last index entry
  *                   (core/log/log_truncate.c)
- *     failed write  ftruncate of the partial batch
- *     corruption    creation of the .damaged marker; a rebuild of an index that its job could not load
- *     offset gap    one fsync when a leader's log skips more than 2^31 offsets (core/log/log_append.c)
- *     metadata log  log_open of the empty log that replaces a failed one (replication/quorum/quorum.c)
- *     upload        a read of the local producer snapshot if the remote one is lost
- *                   (replication/tiering/producer_chain.c)
- *     late recovery log_open of an existing log that could not be opened at startup for lack of memory or descriptors
+ *     failed write  ! ftruncate of the partial batch
+ *     corruption    ! creation and removal of the .damaged marker
+ *     index         a rebuild of one that its job could not load
+ *     offset gap    ! one fsync when a leader's log skips more than 2^31 offsets (core/log/log_append.c)
+ *     metadata log  ! log_open of the empty log that replaces a failed one (replication/quorum/quorum.c)
+ *     upload        a read of the local producer snapshot if the remote one is lost or a transaction index is corrupt
+ *                   (core/partition/local_start.h)
+ *     late recovery ! log_open of an existing log that could not be opened at startup for lack of memory or descriptors
  */
 
 #endif
