@@ -39,11 +39,19 @@ bool coordinator_is_idle(const struct coordinator *coordinator)
     return true;
 }
 
+static void coordinator_forget_unapplied(struct coordinator *coordinator)
+{
+    io_timer_stop(coordinator->io, &coordinator->apply_timer);
+    image_release(io_mem(coordinator->io), coordinator->unapplied);
+    coordinator->unapplied = NULL;
+}
+
 void coordinator_close(struct coordinator *coordinator)
 {
     struct mem *mem = io_mem(coordinator->io);
     ASSERT(coordinator_is_idle(coordinator));
     io_hook_stop(&coordinator->hook);
+    coordinator_forget_unapplied(coordinator);
     for (int32_t i = 0; i < coordinator->partition_capacity; i++) {
         struct coordinator_partition *partition = coordinator->partitions[i];
         if (partition == NULL)
@@ -238,12 +246,25 @@ static bool grow(struct coordinator *coordinator, int32_t count)
     return true;
 }
 
+static void coordinator_apply_again(struct io_timer *timer)
+{
+    struct coordinator *coordinator = CONTAINER_OF(timer, struct coordinator, apply_timer);
+    const struct image *image = image_retain(coordinator->unapplied);
+    coordinator_apply(coordinator, image);
+    image_release(io_mem(coordinator->io), image);
+}
+
 void coordinator_apply(struct coordinator *coordinator, const struct image *image)
 {
     const struct image_topic *topic = image_topic_by_name(image, slice_from_string(coordinator->options.kind->topic));
-    /* Without memory for the structs the topic counts as absent until the next image. */
-    if (topic != NULL && !grow(coordinator, topic->partition_count))
-        topic = NULL;
+    coordinator_forget_unapplied(coordinator);
+    if (topic != NULL && !grow(coordinator, topic->partition_count)) {
+        topic = NULL; /* it counts as absent until the retry */
+        coordinator->unapplied = image_retain(image);
+        coordinator->apply_timer.fire = coordinator_apply_again;
+        (void)!io_timer_start(coordinator->io, &coordinator->apply_timer,
+                              io_now_ns(coordinator->io) + (int64_t)RETRY_MS * 1000000);
+    }
     coordinator->topic_id = topic == NULL ? UUID_ZERO : topic->id;
     coordinator->partition_count = topic == NULL ? 0 : topic->partition_count;
     if (topic != NULL)

@@ -37,6 +37,8 @@ struct coordinator {
     struct list queued;
     struct io_hook hook;
     struct list load_line; /* partitions that wait for their turn to load */
+    const struct image *unapplied; /* there was no memory for its partitions; NULL: none */
+    struct io_timer apply_timer;
     int loads_running;
     uint64_t skipped_count;
     int64_t longest_load_ns;
