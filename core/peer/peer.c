@@ -27,6 +27,8 @@ static void peer_end(struct peer *peer, enum err why)
     if (peer->state == PEER_OFF || peer->state == PEER_CLOSING)
         return;
     peer->_was_agreeing = peer->state == PEER_AGREEING && peer->_login == NULL;
+    if (peer->state == PEER_AGREEING) /* whoever gave up, the address has accepted and not responded */
+        dialer_skip_address(&peer->dialer);
     peer->_why = why;
     peer->state = PEER_CLOSING;
     dialer_stop(&peer->dialer);

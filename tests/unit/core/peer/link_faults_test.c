@@ -163,6 +163,24 @@ static void every_address_of_a_name_is_tried(void **state)
     assert_int_equal(line_count, 0);
 }
 
+/* The link's user gives up first, as the controller channel does when a heartbeat times out. */
+static void an_address_that_accepts_and_never_responds_is_skipped(void **state)
+{
+    sim_floating_assign(host.sim, 9, far_node);
+    sim_name_set(host.sim, "far", "10.0.0.1,10.0.1.9");
+    sim_node_stall(host.node, 2000 * MS);
+    aim_at("far");
+    send_request();
+    pass_ms(500);
+    node_link_aim(&link, SLICE_LITERAL(""), 0);
+    assert_int_not_equal(await_response(), ERR_OK);
+    aim_at("far");
+    int64_t begun_ms = now_ms();
+    assert_int_equal(round_trip(), ERR_OK);
+    assert_in_range(now_ms() - begun_ms, 0, 100);
+    pass_ms(2000);
+}
+
 static void a_refusal_is_reported_although_another_family_has_no_route(void **state)
 {
     sim_name_set(host.sim, "far", "10.0.0.2,fd00::1");
@@ -357,6 +375,7 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
     const struct CMUnitTest tests[] = {
         TEST(every_address_of_a_name_is_tried),
+        TEST(an_address_that_accepts_and_never_responds_is_skipped),
         TEST(a_refusal_is_reported_although_another_family_has_no_route),
         TEST(the_last_addresses_are_used_while_the_name_server_is_silent),
         TEST(a_name_that_never_resolved_is_logged_with_the_reason),
