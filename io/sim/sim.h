@@ -135,6 +135,7 @@ struct sim_disk_faults {                              /* chances per million cal
     uint32_t slow_ppm;                                /* an operation through the ring, or a job, takes slow_ns */
     int64_t slow_ns;
     int64_t hangs_until_ns; /* none of them that begins before this time ends before it */
+    bool spares_buffered_writes; /* from both: the page cache takes them, as it does those of an event loop */
     uint32_t writeback_ppm; /* a write sends some unsynced sectors of its file to the device */
     /* Shortages: nothing has failed, and all goes on when they are over. */
     bool no_inodes;      /* nothing new gets a name: ERR_NO_SPACE */

@@ -110,8 +110,10 @@ bool sim_disk_is_cold(struct sim_disk *disk)
     return by_chance(disk, disk->faults.cold_ppm);
 }
 
-int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim)
+int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim, bool is_buffered_write)
 {
+    if (is_buffered_write && disk->faults.spares_buffered_writes)
+        return sim_delay(sim, OPERATION_MIN_NS, OPERATION_MAX_NS);
     int64_t slow_ns = by_chance(disk, disk->faults.slow_ppm) ? disk->faults.slow_ns : 0;
     if (disk->faults.hangs_until_ns > sim->now_ns)
         slow_ns += disk->faults.hangs_until_ns - sim->now_ns;

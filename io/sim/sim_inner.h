@@ -138,7 +138,8 @@ enum err sim_disk_sync_range(struct sim_disk *disk, io_file file, size_t length,
 enum err sim_disk_open(struct sim_disk *disk, const char *path, int flags, io_file *file);
 void sim_disk_close(struct sim_disk *disk, io_file file);
 bool sim_disk_is_cold(struct sim_disk *disk);
-int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim); /* when an operation that starts now ends */
+/* When an operation that starts now ends. */
+int64_t sim_disk_delay(struct sim_disk *disk, struct sim *sim, bool is_buffered_write);
 
 /* sim_routes.c */
 enum err sim_names_query(struct sim_node *node, const char *host, struct io_addresses *found);

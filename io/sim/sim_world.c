@@ -240,7 +240,7 @@ static void start_jobs(struct sim_node *node)
         work->job = CONTAINER_OF(list_pop_front(&node->jobs), struct io_job, _link);
         work->event = (struct sim_event){.node = node, .run = run_job, .drop = drop_job};
         node->busy_workers++;
-        int64_t time_ns = sim_disk_delay(node->disk, sim) + prng_between(&sim->machine, JOB_MIN_NS, JOB_MAX_NS);
+        int64_t time_ns = sim_disk_delay(node->disk, sim, false) + prng_between(&sim->machine, JOB_MIN_NS, JOB_MAX_NS);
         sim_event_at(sim, &work->event, time_ns > node->stalled_until_ns ? time_ns : node->stalled_until_ns);
     }
 }
@@ -360,7 +360,7 @@ static void start_file(struct io *io, struct io_op *op, enum file_call call, io_
                                  .buffer = buffer,
                                  .length = length,
                                  .pos = pos};
-    sim_event_at(shard->node->sim, &event->event, sim_disk_delay(shard->node->disk, shard->node->sim));
+    sim_event_at(shard->node->sim, &event->event, sim_disk_delay(shard->node->disk, shard->node->sim, call == FILE_WRITE));
 }
 
 static void read_later(struct io *io, struct io_op *op, io_file file, void *buffer, size_t length, int64_t pos)

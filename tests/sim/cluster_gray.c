@@ -167,7 +167,9 @@ static void gray_cut_link(struct cluster *cluster, int node, int ms)
 
 static void gray_hang_disk(struct cluster *cluster, int node, int ms)
 {
-    cluster_say(cluster, "gray: the disk of node %d hangs for %d ms", node + 1, ms);
+    bool is_frozen = ms % 2 == 0; /* buffered writes hang too */
+    cluster_say(cluster, "gray: the disk of node %d %s for %d ms", node + 1, is_frozen ? "is frozen" : "hangs", ms);
+    gray_disk(cluster, node)->spares_buffered_writes = !is_frozen;
     gray_disk(cluster, node)->hangs_until_ns = sim_now_ns(cluster->sim) + ms * MS;
     gray_wait_ms(cluster, ms, true);
 }
@@ -179,6 +181,7 @@ static void gray_slow_disk(struct cluster *cluster, int node, int ms)
     cluster_say(cluster, "gray: the disk of node %d takes %d ms for each operation, for %d ms", node + 1, slow_ms, ms);
     disk->slow_ppm = GRAY_ALWAYS_PPM;
     disk->slow_ns = slow_ms * MS;
+    disk->spares_buffered_writes = true;
     gray_wait_ms(cluster, ms, true);
     disk->slow_ppm = 0;
     gray_wait_ms(cluster, slow_ms, true); /* operations that have begun stay slow */
@@ -207,8 +210,10 @@ static void gray_hang_all_disks(struct cluster *cluster, int ms)
 {
     int64_t epochs = gray_sum_partition_epochs(cluster);
     cluster_say(cluster, "gray: all disks hang for %d ms", ms);
-    for (int i = 0; i < cluster->count; i++)
+    for (int i = 0; i < cluster->count; i++) {
         gray_disk(cluster, i)->hangs_until_ns = sim_now_ns(cluster->sim) + (ms + cluster_between(cluster, 0, 100)) * MS;
+        gray_disk(cluster, i)->spares_buffered_writes = true;
+    }
     gray_wait_ms(cluster, ms + GRAY_REPAIR_MAX_MS, false);
     if (gray_has_default_lag_time(cluster) && gray_sum_partition_epochs(cluster) != epochs)
         cluster_broke(cluster, "K12: a stall of all disks has changed a leader or an ISR");

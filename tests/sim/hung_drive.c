@@ -90,10 +90,14 @@ static bool hung_drive_has_all(const struct hung_drive *hung)
     return hung_drive_count_replicas(hung) == PARTITION_COUNT;
 }
 
+/* While the others still count as full, all new replicas would go to the drive before its hang can be known. */
 static bool hung_drive_is_ready(const struct hung_drive *hung)
 {
-    return hung->world->topics_made && hung->world->host.state == HOST_READY &&
-           client_admin_is_connected(hung->world->admin);
+    const struct world *world = hung->world;
+    bool is_ready = world->topics_made && world->host.state == HOST_READY && client_admin_is_connected(world->admin);
+    for (int dir = 0; is_ready && dir < world->dirs; dir++)
+        is_ready = !log_dirs_is_full(world->host.broker->dirs, dir);
+    return is_ready;
 }
 
 static bool hung_drive_has_recovered(const struct hung_drive *hung)
