@@ -473,14 +473,14 @@ static bool write_by_thread(struct partition *partition, struct append_group *gr
     return true;
 }
 
-/* The error says that the batch may still reach the log. A coordinator keeps waiting: after an error it would load the
- * log again, and miss the batch. */
+/* The error says that the batch may still reach the log. A coordinator keeps waiting until the broker shuts down: after
+ * an error it would load the log again, and miss the batch. */
 void partition_time_out_write(struct partition *partition)
 {
     struct partition_write *write = partition->_write;
     for (int i = 0; write != NULL && i < write->copy.count; i++) {
         struct partition_append *append = write->group.appends[i];
-        if (append->by_coordinator || append == &write->copy.appends[i])
+        if ((append->by_coordinator && !partition->_context->resigned) || append == &write->copy.appends[i])
             continue;
         write->group.appends[i] = &write->copy.appends[i];
         answer(append, KAFKA_ERROR_REQUEST_TIMED_OUT);

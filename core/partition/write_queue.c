@@ -127,8 +127,10 @@ static void write_queue_check(struct io_timer *timer)
         if (queue->running == 0)
             continue;
         write_queue_check_later(context);
-        if (queue->is_blocked)
+        if (queue->is_blocked) {
+            partition_time_out_write(queue->writer); /* a shutdown may have begun since */
             continue;
+        }
         if (++queue->checks == 2)
             log_dirs_begin_io(context->dirs, dir);
         if (queue->checks <= BLOCKED_NS / CHECK_NS)

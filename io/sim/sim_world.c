@@ -360,7 +360,8 @@ static void start_file(struct io *io, struct io_op *op, enum file_call call, io_
                                  .buffer = buffer,
                                  .length = length,
                                  .pos = pos};
-    sim_event_at(shard->node->sim, &event->event, sim_disk_delay(shard->node->disk, shard->node->sim, call == FILE_WRITE));
+    int64_t time_ns = sim_disk_delay(shard->node->disk, shard->node->sim, call == FILE_WRITE);
+    sim_event_at(shard->node->sim, &event->event, time_ns);
 }
 
 static void read_later(struct io *io, struct io_op *op, io_file file, void *buffer, size_t length, int64_t pos)
