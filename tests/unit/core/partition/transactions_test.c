@@ -203,6 +203,8 @@ static void crash_with_snapshot(int64_t offset)
 
 static void take_snapshot(void)
 {
+    while (first()->_snapshot_running) /* on a slow machine, that of a periodic checkpoint */
+        machine_turn(machine, true);
     snapshot_checkpoint(first());
     while (first()->_snapshot_running)
         machine_turn(machine, true);
