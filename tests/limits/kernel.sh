@@ -53,6 +53,12 @@ round_trip "on tmpfs" "$shared/node" ""
 mkdir -p "$work"/{lower,upper,work,overlay}
 if mount -t overlay overlay -o "lowerdir=$work/lower,upperdir=$work/upper,workdir=$work/work" "$work/overlay" 2>/dev/null; then
     round_trip "on overlayfs" "$work/overlay/node" ""
+    mkdir "$work/overlay/build" # as when README's test command runs in a container
+    programs=$(realpath "$build/tests/unit/io/reactor")
+    for test in file send; do
+        (cd "$work/overlay" && RINGMAIN_TEST='*pieces*' timeout $((100 * patience)) "$programs/${test}_test") >"$work/unit" 2>&1
+        note "reactor/${test}_test on overlayfs" $?
+    done
 else
     skip "round trip on overlayfs" "it cannot be mounted here"
 fi

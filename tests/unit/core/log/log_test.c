@@ -1,6 +1,7 @@
 /* The log on the real machine: append, read, roll, flush, stop, crash, retention, time. */
 #include "core/log/log_internal.h"
 #include "tests/unit/core/log/fixture.h"
+#include "tests/unit/io/reactor/nowait.h"
 
 static void every_offset_is_found_in_its_batch(struct log *log, int per_batch)
 {
@@ -148,7 +149,11 @@ static void moving_the_start_removes_whole_segments_after_their_delay_and_spares
     flush(log);
     int before = log_segment_count(log);
     struct log_read held = {.done = read_done, .offset = 0, .below = 600, .max_bytes = 1};
-    assert_true(log_read(log, &held));
+    read_is_done = false;
+    bool is_inline = log_read(log, &held);
+    while (!is_inline && !read_is_done)
+        machine_turn(machine, true);
+    assert_int_equal(is_inline, nowait_is_supported(held.file));
     assert_int_equal(log_advance_start(log, 301), ERR_OK);
     assert_int_equal(log_start_offset(log), 301);
     assert_true(log_segment_count(log) < before);
@@ -403,9 +408,12 @@ static void an_index_is_read_or_made_anew_by_a_job(void **state)
         while (!read_is_done)
             machine_turn(machine, true);
         assert_int_equal(read.err, ERR_OK);
+        bool reads_now = nowait_is_supported(read.file);
         log_ref_release(read.ref);
         read_is_done = false;
-        assert_true(log_read(log, &read)); /* it is there now */
+        assert_int_equal(log_read(log, &read), reads_now); /* it is there now */
+        while (!reads_now && !read_is_done)
+            machine_turn(machine, true);
         log_ref_release(read.ref);
         every_offset_is_found_in_its_batch(log, 3);
         close_log(log);

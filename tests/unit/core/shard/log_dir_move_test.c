@@ -33,7 +33,7 @@ static void expect_batch(int64_t offset, int32_t leader_epoch)
     read_partition(first(), &read);
     assert_int_equal(read.error, KAFKA_ERROR_NONE);
     assert_true(read.length >= sizeof bytes);
-    assert_int_equal(io_read_now(io, read.file, bytes, sizeof bytes, read.pos, &got), ERR_OK);
+    assert_int_equal(fs_read(io_fs(io), read.file, bytes, sizeof bytes, read.pos, &got), ERR_OK);
     assert_int_equal(batch_read_stored(bytes, got, &header), ERR_OK);
     assert_int_equal(header.base_offset, offset);
     assert_int_equal(header.leader_epoch, leader_epoch);

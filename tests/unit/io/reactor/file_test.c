@@ -72,7 +72,7 @@ static void pieces_are_written_inline_and_read_back(void **state)
         total += length;
     }
     int64_t written;
-    bool allocates = !turning_lacks(FEATURE_PREALLOCATION), reads_now = !turning_lacks(FEATURE_NOWAIT_READ);
+    bool allocates = !turning_lacks(FEATURE_PREALLOCATION), reads_now = turning_reads_now(file);
     assert_int_equal(io_allocate_now(env->io, file, 0, 1 << 20), allocates ? ERR_OK : ERR_UNSUPPORTED);
     assert_int_equal(io_write_now(env->io, file, pieces, 200, 5, &written), ERR_OK);
     assert_int_equal(written, total);

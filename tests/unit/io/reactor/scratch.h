@@ -1,4 +1,4 @@
-/* A directory of the test's own, on the file system of the build (not tmpfs), removed at the end. */
+/* A directory of the test's own, on the file system of the build (/tmp may be a tmpfs), removed at the end. */
 #ifndef RINGMAIN_TESTS_UNIT_IO_REACTOR_SCRATCH_H
 #define RINGMAIN_TESTS_UNIT_IO_REACTOR_SCRATCH_H
 
@@ -17,7 +17,7 @@ static inline void scratch_open(struct scratch *scratch)
 {
     snprintf(scratch->path, sizeof(scratch->path), "build/test-scratch-XXXXXX");
     if (mkdtemp(scratch->path) == NULL)
-        snprintf(scratch->path, sizeof(scratch->path), "/var/tmp/ringmain-test-XXXXXX");
+        snprintf(scratch->path, sizeof(scratch->path), "/tmp/ringmain-test-XXXXXX");
     assert_true(access(scratch->path, F_OK) == 0 || mkdtemp(scratch->path) != NULL);
 }
 

@@ -218,10 +218,11 @@ static void run_random(struct env *env, uint64_t seed, bool hot, bool cold)
 
 static void mixed_pieces_in_memory_arrive_whole(void **state)
 {
+    struct env *env = *state;
     for (uint64_t seed = 1; seed <= 25; seed++)
-        run_random(*state, seed, seed % 2 == 0, false);
-    const struct io_stats *stats = io_stats(((struct env *)*state)->io);
-    bool sends_files = !turning_lacks(FEATURE_SENDFILE), reads_now = !turning_lacks(FEATURE_NOWAIT_READ);
+        run_random(env, seed, seed % 2 == 0, false);
+    const struct io_stats *stats = io_stats(env->io);
+    bool sends_files = !turning_lacks(FEATURE_SENDFILE), reads_now = turning_reads_now(env->file);
     if (!sends_files)
         assert_int_equal(stats->sendfile_calls, 0);
     else if (reads_now)
@@ -380,9 +381,15 @@ static void a_greedy_peer_does_not_starve_the_others(void **state)
         "zero copy: " #test, test, setup_zero_copy, teardown, NULL                                                     \
     }
 
+static void skipped(void **state)
+{
+    skip();
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
+    char why[512];
+    struct CMUnitTest tests[] = {
         ON_EVERY_TRANSPORT(mixed_pieces_in_memory_arrive_whole),
         {"zero copy, little locked memory: mixed_pieces_in_memory_arrive_whole", mixed_pieces_in_memory_arrive_whole,
          setup_scarce, teardown_scarce, NULL},
@@ -394,5 +401,10 @@ int main(void)
         ON_EVERY_TRANSPORT(an_empty_answer_completes),
         ON_EVERY_TRANSPORT(a_greedy_peer_does_not_starve_the_others),
     };
+    /* SEND_ZC needs io_uring, and cmocka cannot skip a test from its setup function. */
+    bool has_io_uring = machine_has_io_uring(why);
+    for (size_t i = 0; i < COUNT_OF(tests) && !has_io_uring; i++)
+        if (tests[i].setup_func == setup_zero_copy || tests[i].setup_func == setup_scarce)
+            tests[i] = (struct CMUnitTest){.name = tests[i].name, .test_func = skipped};
     return cmocka_run_group_tests(tests, fill_patterns, NULL);
 }

@@ -5,6 +5,7 @@
 #include "io/reactor/fs.h"
 #include "io/real/machine.h"
 #include "tests/support/test.h"
+#include "tests/unit/io/reactor/nowait.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,20 @@ static inline uint32_t turning_without(void)
 static inline bool turning_lacks(enum machine_feature feature)
 {
     return (turning_without() & feature) != 0;
+}
+
+/* Whether io_read_now can succeed. */
+static inline bool turning_reads_now(io_file file)
+{
+    return !turning_lacks(FEATURE_NOWAIT_READ) && nowait_is_supported(file);
+}
+
+/* Skips the test where the kernel or a seccomp filter refuses io_uring. */
+static inline void turning_need_io_uring(void)
+{
+    char why[512];
+    if (!machine_has_io_uring(why))
+        skip();
 }
 
 static inline struct machine *turning_open_with(enum machine_transport transport)

@@ -25,11 +25,9 @@ static inline void described_put(const char *path, const char *text)
     fclose(file);
 }
 
-/* In memory if possible, because the code under test calls fsync. */
 static inline int described_open(void **state)
 {
-    const char *parent = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
-    snprintf(described_root, sizeof described_root, "%s/ringmain-described-%d", parent, (int)getpid());
+    snprintf(described_root, sizeof described_root, "/tmp/ringmain-described-%d", (int)getpid());
     return mkdir(described_root, 0700);
 }
 

@@ -126,12 +126,17 @@ static void auto_uses_epoll_and_says_why_where_a_ring_is_refused(void **state)
         in_child(fall_back);
 }
 
-static void auto_prefers_io_uring_and_choosing_epoll_is_no_fallback(void **state)
+/* CI fails if this is skipped, so its other tests cannot fall back to epoll unnoticed. */
+static void auto_prefers_io_uring(void **state)
 {
-    char why[512];
+    turning_need_io_uring();
     open_machine(MACHINE_AUTO);
-    assert_int_equal(machine_backend(machine), machine_has_io_uring(why) ? MACHINE_IO_URING : MACHINE_EPOLL);
+    assert_int_equal(machine_backend(machine), MACHINE_IO_URING);
     machine_close(machine);
+}
+
+static void choosing_epoll_is_no_fallback(void **state)
+{
     open_machine(MACHINE_EPOLL);
     assert_null(machine_fallback_reason(machine));
     assert_non_null(strstr(machine_features(machine), "backend=epoll"));
@@ -371,7 +376,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(auto_uses_epoll_and_says_why_where_a_ring_is_refused),
-        cmocka_unit_test(auto_prefers_io_uring_and_choosing_epoll_is_no_fallback),
+        cmocka_unit_test(auto_prefers_io_uring),
+        cmocka_unit_test(choosing_epoll_is_no_fallback),
         cmocka_unit_test(files_are_written_and_sent_without_newer_system_calls),
         cmocka_unit_test(a_failed_fdatasync_fails_a_sync_and_a_durable_write_without_rwf_dsync),
         cmocka_unit_test(files_work_when_no_thread_can_be_started),

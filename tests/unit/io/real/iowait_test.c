@@ -1,8 +1,7 @@
 /* Goal: an idle shard is not accounted as iowait, with IORING_ENTER_NO_IOWAIT and without it.
  * Method: many idle shards, and the kernel's count of tasks in iowait. That count covers the whole machine, so it
  * only has to stay well below the number of shards for a while. */
-#include "io/real/machine.h"
-#include "tests/support/test.h"
+#include "tests/unit/io/reactor/turning.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -85,6 +84,7 @@ static void idle_shards_are_not_in_iowait(void **state)
 
 static void idle_shards_are_not_in_iowait_on_kernels_without_the_flag(void **state)
 {
+    turning_need_io_uring();
     expect_no_iowait(FEATURE_NO_IOWAIT);
 }
 

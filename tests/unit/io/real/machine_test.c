@@ -100,6 +100,8 @@ static void stop_here(struct io_msg *msg, struct io *io)
     io_stop(io);
 }
 
+static enum machine_backend scarce_backend;
+
 static int start_as_nobody(void)
 {
     struct rlimit limit = {65536, 65536}; /* the default of many systems */
@@ -107,7 +109,8 @@ static int start_as_nobody(void)
         return 77;
     struct machine *machine;
     char why[512];
-    const struct machine_options options = {.data_shards = 2, .pin = true, .memory_limit = (size_t)64 << 20};
+    const struct machine_options options = {
+        .data_shards = 2, .pin = true, .memory_limit = (size_t)64 << 20, .backend = scarce_backend};
     if (machine_open(&options, &machine, why) != ERR_OK) {
         fprintf(stderr, "%s\n", why);
         return 1;
@@ -127,7 +130,8 @@ static int start_as_root_that_may_lock_no_more(void)
     scarce_begin(&scarce, 65536);
     struct machine *machine;
     char why[512];
-    const struct machine_options options = {.data_shards = 4, .memory_limit = (size_t)64 << 20};
+    const struct machine_options options = {
+        .data_shards = 4, .memory_limit = (size_t)64 << 20, .backend = scarce_backend};
     if (machine_open(&options, &machine, why) != ERR_OK) {
         fprintf(stderr, "%s\n", why);
         return 1;
@@ -136,10 +140,25 @@ static int start_as_root_that_may_lock_no_more(void)
     return 0;
 }
 
-static void little_locked_memory_and_no_privileges_are_enough(void **state)
+static void expect_start_with_little_locked_memory(enum machine_backend backend)
 {
+    scarce_backend = backend;
     assert_int_equal(in_child(start_as_nobody), 0);
     assert_int_equal(in_child(start_as_root_that_may_lock_no_more), 0);
+}
+
+static void little_locked_memory_and_no_privileges_are_enough(void **state)
+{
+    expect_start_with_little_locked_memory(MACHINE_AUTO);
+}
+
+/* It needs root: the rings of an ordinary user's other processes, such as a running broker, count against the limit. */
+static void rings_fit_into_little_locked_memory(void **state)
+{
+    turning_need_io_uring();
+    if (getuid() != 0)
+        skip();
+    expect_start_with_little_locked_memory(MACHINE_IO_URING);
 }
 
 static int run_without_threads(void)
@@ -397,6 +416,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_machine_without_io_uring_says_what_to_do),
         cmocka_unit_test(little_locked_memory_and_no_privileges_are_enough),
+        cmocka_unit_test(rings_fit_into_little_locked_memory),
         cmocka_unit_test(a_machine_without_threads_for_its_shards_says_so),
         cmocka_unit_test(a_file_that_reaches_its_limit_is_an_error_not_the_end),
         cmocka_unit_test(a_budget_below_the_buffers_is_refused),
