@@ -58,6 +58,10 @@ check_go() { # a package is looked at as a whole: what is said of its old files 
     [ -z "$output" ] || { echo "gofmt -w $output"; fail; }
     for folder in $(printf '%s\n' "${files[@]}" | sed 's|/[^/]*$||' | sort -u); do
         output=$(cd "$folder" && go vet . 2>&1) && continue
+        if [ -z "${RINGMAIN_REQUIRE_ALL:-}" ] && ! (cd "$folder" && go mod download 2>/dev/null); then
+            echo "lint: go vet has skipped $folder, whose modules cannot be downloaded or need a newer Go"
+            continue
+        fi
         for file in "${files[@]}"; do grep -F "${file##*/}:" <<<"$output" && fail; done
         grep -qE '\.go:[0-9]+' <<<"$output" || { echo "$output"; fail; }
     done

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Installs what a build and its tests need on Debian 12, and the packages that are named (NAME or NAME/RELEASE). Run as root or with sudo at hand.
+# Installs what a build and its tests need on Debian 12, and the packages that are named (NAME or NAME/RELEASE).
+# It needs root or sudo only if a package is missing.
 set -eu
 packages="gcc make pkg-config libc6-dev liburing-dev libjemalloc-dev liblz4-dev libzstd-dev libsnappy-dev zlib1g-dev libssl-dev
 libjansson-dev libexpat1-dev libpcre2-dev libxxhash-dev libmicrohttpd-dev libcurl4-openssl-dev libkrb5-dev libsqlite3-dev libedit-dev libnuma1 libcmocka-dev librdkafka-dev kcat openssl python3 $*"
@@ -7,7 +8,8 @@ sudo=""
 [ "$(id -u)" -eq 0 ] || sudo=sudo
 missing=""
 for p in $packages; do
-    [ "$(dpkg-query -W -f '${db:Status-Status}' "${p%/*}" 2>/dev/null)" = installed ] || missing="$missing $p"
+    # A package that is installed for several architectures has several lines.
+    dpkg-query -W -f '${db:Status-Status}\n' "${p%/*}" 2>/dev/null | grep -qx installed || missing="$missing $p"
 done
 [ -z "$missing" ] && exit 0
 if [ -n "$sudo" ] && ! command -v sudo >/dev/null; then

@@ -67,10 +67,9 @@ part_epoll() ( # with io_uring refused, for the commands too; these mostly wait,
         run "journal on epoll" 100 "$refused" ENOSYS tests/crash/journal.sh "$binary"
     } &
     run fallback 200 tests/limits/fallback.sh "$build"
-    for tests in reactor/ stream/stream_ stream/tls_test real/mailbox_ real/machine_ real/placement_; do
-        run "tests/unit/io/$tests on epoll" 600 "$refused" EPERM tests/support/run_unit.sh "$build" "unit/io/$tests"
-    done
     wait
+    # It has the event loop's unit tests. It runs alone, because another user's tests do not share root's counter of ports.
+    run unprivileged 900 tests/limits/unprivileged.sh "$build"
 )
 
 part_instrumented() { # the differential test mostly waits, so it runs at the same time
