@@ -6,8 +6,8 @@ cd "$(dirname "$0")/../.." || exit
 build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
-ci="tidy restarts sanitizers faults epoll conformance clusters packaging tuning peers instrumented benchmark"
-rest="more_conformance more_clusters more_packaging more_peers aged chaos fuzz suites mutations old_kernel"
+ci="tidy restarts sanitizers faults epoll conformance clusters packaging tuning peers instrumented cross benchmark"
+rest="more_conformance more_clusters more_packaging more_peers more_cross aged chaos fuzz suites mutations old_kernel arm64_kernel"
 
 part_tidy() { step clang-tidy 600 tests/lint/tidy.sh; }
 
@@ -92,6 +92,7 @@ part_clusters() { run clusters 1200 python3 tests/cluster/run.py "$binary" --tie
 part_packaging() { run packaging 600 python3 tests/packaging/run.py "$binary" --tier ci --jobs "$jobs"; }
 part_tuning() { run tune 600 python3 tests/tuning/tune.py "$binary"; }
 part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jobs "$jobs"; }
+part_cross() { run "the other architecture" 1800 tests/cross/run.sh "$binary"; }
 part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
 
 part_more_conformance() {
@@ -101,6 +102,7 @@ part_more_conformance() {
 part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
 part_more_packaging() { run "packaging, the rest" 2400 python3 tests/packaging/run.py "$binary" --tier all; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }
+part_more_cross() { run "the other architecture, the rest" 3600 tests/cross/run.sh "$binary" slow; }
 part_aged() { run "aged log directories" 3600 python3 tests/limits/aged.py "$binary"; }
 part_fuzz() { run fuzz 3600 tests/fuzz/run.sh "${FUZZ_SECONDS:-60}"; }
 part_mutations() { run mutations 43200 python3 tests/mutation/run.py; }
@@ -123,6 +125,13 @@ part_old_kernel() {
     else
         skip "old kernel" "needs root, debootstrap and qemu-system-x86"
     fi
+}
+
+part_arm64_kernel() {
+    local pages
+    for pages in 4k 16k; do
+        run "arm64 kernel, $pages pages" 7200 tests/cross/arm64_kernel.sh $pages
+    done
 }
 
 parts=()
