@@ -90,15 +90,19 @@ transport() { # NAME SHARDS
     rm -rf "$node"
 }
 
-# Ticks of the processor in five seconds of idleness.
+# Ticks of the processor in five seconds of idleness. In an emulator the background work after a load can take longer
+# than the first attempt, whereas a broker that spins fails all of them.
 idle() { # NAME
-    local before after
+    local before ticks
     sleep 2
-    before=$(awk '{print $14 + $15}' "/proc/$broker_pid/stat")
-    sleep 5
-    after=$(awk '{print $14 + $15}' "/proc/$broker_pid/stat")
-    echo "idle, $1: $((after - before)) ticks of 10 ms in 5 s"
-    check "idle, $1" [ $((after - before)) -le 25 ]
+    for _ in 1 2 3 4; do
+        before=$(awk '{print $14 + $15}' "/proc/$broker_pid/stat")
+        sleep 5
+        ticks=$(($(awk '{print $14 + $15}' "/proc/$broker_pid/stat") - before))
+        echo "idle, $1: $ticks ticks of 10 ms in 5 s"
+        [ $ticks -gt 25 ] || break
+    done
+    check "idle, $1" [ $ticks -le 25 ]
 }
 
 transports() {
