@@ -38,6 +38,8 @@ struct machine {
     pthread_t *threads;
     struct mailbox *mailbox;
     struct layout layout;
+    struct cpu_claim claim;
+    enum cpu_sharing sharing;
     int *directory_nodes; /* NULL: the machine has one NUMA node */
     struct slow_lane *slow_lanes[LAYOUT_NODES_MAX]; /* by group of the layout */
     struct uring_features features;
@@ -65,6 +67,23 @@ static bool find_directories(struct machine *machine, struct sysfs *sysfs, uint6
     return machine->directory_nodes != NULL;
 }
 
+static void machine_claim_cpus(struct machine *machine, const struct topology *topology, struct layout_request request)
+{
+    struct cpus cpus = {0};
+    for (int i = 0; i < machine->layout.group_count; i++)
+        cpus_unite(&cpus, &machine->layout.groups[i].shard_cpus);
+    machine->sharing = cpu_claim_take(&machine->claim, &cpus);
+    if (machine->sharing == CPU_SHARING_UNKNOWN && !machine->options.yields_cpus)
+        machine->sharing = CPU_SHARING_NONE; /* the operator has decided */
+    if (machine->sharing != CPU_SHARING_FOUND || !machine->options.yields_cpus)
+        return;
+    cpu_claim_release(&machine->claim);
+    machine->sharing = CPU_SHARING_NONE;
+    request.may_pin = false;
+    layout_plan(topology, &request, &machine->layout);
+    machine->layout.why_unpinned = "another broker has pinned shards to the same CPUs";
+}
+
 static enum err plan_layout(struct machine *machine)
 {
     const struct machine_options *options = &machine->options;
@@ -82,6 +101,8 @@ static enum err plan_layout(struct machine *machine)
     if (!is_whole)
         return ERR_NO_MEMORY;
     layout_plan(&topology, &request, &machine->layout);
+    if (machine->layout.why_unpinned == NULL)
+        machine_claim_cpus(machine, &topology, request);
     machine->shards = machine->layout.data_shards + 1;
     return ERR_OK;
 }
@@ -89,6 +110,11 @@ static enum err plan_layout(struct machine *machine)
 const struct layout *machine_layout(const struct machine *machine)
 {
     return &machine->layout;
+}
+
+enum cpu_sharing machine_cpu_sharing(const struct machine *machine)
+{
+    return machine->sharing;
 }
 
 int machine_directory_node(const struct machine *machine, int directory)
@@ -397,6 +423,7 @@ void machine_close(struct machine *machine)
         close(machine->signal_fd);
     if (machine->masked)
         unmask_signals(machine);
+    cpu_claim_release(&machine->claim);
     pthread_mutex_destroy(&machine->start);
     free(machine->directory_nodes);
     free(machine->mems);

@@ -13,6 +13,7 @@
 
 #include "io/base/layout.h"
 #include "io/reactor/io.h"
+#include "io/real/cpu_claim.h"
 
 struct machine;
 
@@ -43,6 +44,7 @@ enum machine_feature {
 struct machine_options {
     int data_shards;       /* or LAYOUT_DEFAULT_SHARDS; 0 makes only the control shard (command line clients) */
     bool pin;              /* place threads and memory as io/base/layout.h describes */
+    bool yields_cpus;      /* pin nothing if another broker has pinned a shard to one of the same CPUs */
     const char *const *directories; /* shards are placed on the NUMA nodes of their drives first */
     int directory_count;
     const char *root;      /* for tests: a tree that describes the topology (io/real/sysfs.h); NULL: this machine */
@@ -73,6 +75,7 @@ size_t machine_ring_locked_bytes(void);
 struct io *machine_io(struct machine *machine, int shard);
 int machine_shards(const struct machine *machine);
 const struct layout *machine_layout(const struct machine *machine);
+enum cpu_sharing machine_cpu_sharing(const struct machine *machine); /* of its pinned shards, when it was opened */
 int machine_directory_node(const struct machine *machine, int directory); /* of the options; or NUMA_NODE_NONE */
 /* ERR_LIMIT: there was no thread for every shard, nothing has run. */
 enum err machine_run(struct machine *machine);

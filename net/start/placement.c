@@ -45,6 +45,12 @@ void placement_announce(struct machine *machine, struct broker *broker)
              layout->data_shards, layout->groups[0].job_threads, layout->why_unpinned);
         return;
     }
+    if (machine_cpu_sharing(machine) == CPU_SHARING_FOUND)
+        DIAG(broker_control(broker)->io, DIAG_WARN, "another broker has pinned shards to the same CPUs",
+             "advice=\"%s\"", "give each broker its own CPUs, or remove ringmain.pin.threads=true");
+    if (machine_cpu_sharing(machine) == CPU_SHARING_UNKNOWN)
+        DIAG(broker_control(broker)->io, DIAG_WARN, "cannot see whether other brokers use the same CPUs",
+             "advice=\"%s\"", "set ringmain.pin.threads to false if they do, and to true otherwise");
     for (int i = 0; i < layout->group_count; i++)
         placement_announce_group(machine, broker, i);
 }

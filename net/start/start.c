@@ -451,6 +451,7 @@ static int run_machine(struct process *process)
                                       .directories = process->config->log_dirs_parsed,
                                       .directory_count = process->config->log_dir_count,
                                       .pin = process->config->ringmain_pin_threads,
+                                      .yields_cpus = !config_is_chosen(&process->settings, "ringmain.pin.threads"),
                                       .slow_lane_threads = process->config->ringmain_slow_lane_threads,
                                       .spin_us = process->config->ringmain_spin_us,
                                       .backend = backend_of(process->config),

@@ -137,13 +137,18 @@ def system_calls(words: Iterable[str]) -> set[str]:
     return calls
 
 
-@test(Tier.CI)
-def broker_works_under_the_system_call_filter_of_the_unit(checks: Results, binary: str, work: Path) -> None:
-    require("systemd-analyze")
+def system_calls_of_the_unit() -> set[str]:
     allowed: set[str] = set()
     for line in re.findall(r"^SystemCallFilter=(.*)", (TOP / "tuning/ringmain.service").read_text(), re.M):
         calls = system_calls(line.lstrip("~").split())
         allowed = allowed - calls if line.startswith("~") else allowed | calls
+    return allowed
+
+
+@test(Tier.CI)
+def broker_works_under_the_system_call_filter_of_the_unit(checks: Results, binary: str, work: Path) -> None:
+    require("systemd-analyze")
+    allowed = system_calls_of_the_unit()
     manager = ServiceManager("@ringmain-filtered")
     broker = configured(binary, work, SETTINGS.replace("ringmain.pin.threads=false\n", ""), manager.variables)
     broker.prepare = lambda: seccomp.load([{"action": "SCMP_ACT_ALLOW", "names": allowed}], errno.EPERM)

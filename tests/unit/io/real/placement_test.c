@@ -124,6 +124,23 @@ static void the_data_shard_and_its_memory_are_on_the_node_of_the_drive(void **st
 #endif
 }
 
+/* No broker that runs beside the test has these CPUs. Instances of ringmain@ have disjoint sets like these. */
+static void only_claims_with_a_common_cpu_conflict(void **state)
+{
+    struct cpu_claim first = {0}, second = {0}, third = {0};
+    struct cpus even, odd, overlapping;
+    assert_true(cpus_parse_list("1020,1022", &even) && cpus_parse_list("1021,1023", &odd));
+    assert_true(cpus_parse_list("1019,1022", &overlapping));
+    assert_int_not_equal(cpu_claim_take(&first, &even), CPU_SHARING_FOUND);
+    assert_int_not_equal(cpu_claim_take(&second, &odd), CPU_SHARING_FOUND);
+    assert_int_equal(cpu_claim_take(&third, &overlapping), CPU_SHARING_FOUND);
+    cpu_claim_release(&third);
+    cpu_claim_release(&first);
+    assert_int_not_equal(cpu_claim_take(&third, &overlapping), CPU_SHARING_FOUND);
+    cpu_claim_release(&third);
+    cpu_claim_release(&second);
+}
+
 enum { DELETIONS = 3 };
 
 static struct {
@@ -175,6 +192,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_data_shard_and_its_memory_are_on_the_node_of_the_drive, described_open,
                                         described_close),
+        cmocka_unit_test(only_claims_with_a_common_cpu_conflict),
         cmocka_unit_test(as_many_deletions_run_at_once_as_there_are_job_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
