@@ -50,7 +50,8 @@ def partition_cost(bench: Any, found: Any, _: int) -> None:
     for number, level, (name, count) in itertools.product(range(min(bench.options.rounds, 3)), LEVELS, counts):
         paced = ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384, "--record-bytes", 100, "--acks", "all",
                  "--rate", int(RATE / 16384), "--partitions", count, "--topic", "steady"]
-        broker = Ringmain(bench.cores, f"{bench.directory}/{bench.topic('steady')}", [f"ringmain.durability={level}"])
+        broker = Ringmain(bench.cores, f"{bench.directory}/{bench.topic('steady')}", [f"ringmain.durability={level}"],
+                          cache=bench.caches.of("scratch"))
         try:
             broker.start()
             time.sleep(2 * bench.options.pause)  # its journal is created after the start
@@ -78,7 +79,7 @@ def levels(bench: Any, found: Any, number: int) -> None:
     runs = [("flushed-paced", "flushed", ["--batch-bytes", 131072, "--rate", 763])]
     runs += [(f"{level}-full", level, ["--batch-bytes", 262144]) for level in LEVELS]
     for row, level, options in runs[::-1 if number % 2 else 1]:
-        broker = Ringmain(bench.cores, f"{bench.directory}/levels", [f"ringmain.durability={level}"])
+        broker = Ringmain(bench.cores, f"{bench.directory}/levels", [f"ringmain.durability={level}"], cache=bench.caches.of("scratch"))
         try:
             broker.start()
             time.sleep(2 * bench.options.pause)

@@ -90,5 +90,6 @@ def page(document):
             f"{document['seconds']} s; broker on cores {document['cores']['broker']}, load on "
             f"{document['cores']['load']}. Ratios are taken within each round. Both axes of the curves are "
             "logarithmic.</p>"
+            f"<p>{'<br>'.join(map(escape, document['notes']))}</p>"
             f"<table><tr>{head}</tr>{''.join(body)}</table><h2>Curves</h2>{plots}"
             f"<h2>Each line</h2>{''.join(bars(row) for row in document['rows'])}</html>")

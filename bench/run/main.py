@@ -2,7 +2,7 @@
 """`make bench`: the limits of the machine, Ringmain and a peer, interleaved; one table, JSON and HTML beside it.
 
 usage: main.py [--rounds N] [--seconds S] [--minutes M] [--only KEY,KEY...] [--smoke] [--out DIR]
-               [--peer kafka|HOST:PORT:PID|none]
+               [--peer kafka|HOST:PORT:PID|none] [--baseline BINARY] [--cache-mib N] [--warm-seconds S]
 
 Within a round every line is measured on one target after the other, so that what the machine does meanwhile meets
 all of them; ratios are taken within a round. As root everything runs in a network namespace of its own with reno, since bbr
@@ -12,6 +12,7 @@ import json
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -19,10 +20,12 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import html_report
 import lines as lines_of
+import page_cache
+import replicated
 import special
 import table
 import warm
-from servers import Cores, Kafka, Limit, Ringmain, Stranger, load, remove, rss_bytes
+from servers import RINGMAIN, ROOT, Cores, Kafka, Limit, Ringmain, Stranger, load, remove, rss_bytes
 
 
 class Bench:
@@ -30,7 +33,11 @@ class Bench:
         self.options, self.cores = options, Cores()
         self.directory = tempfile.mkdtemp(prefix="ringmain-bench-", dir=options.directory)
         self.count = 0
-        self.filled = set()
+        self.caches = page_cache.Caches(options.cache_mib, self.directory)
+        self.filled = {}    # (address, bytes of a batch) -> topic
+        self.notes = []     # sentences below the table
+        self.drive_rate = 0  # MB/s, once it has been measured
+        self.began = time.monotonic()
         self.rounds = {}    # (line key, metric index) -> [{target: value}]
         self.raw = []       # every report, for the JSON
         self.failures = []
@@ -38,7 +45,11 @@ class Bench:
         self.once_s = 0     # for lines of one round only
 
     def say(self, text):
-        print(text, file=sys.stderr, flush=True)
+        print(f"{time.monotonic() - self.began:4.0f} s  {text}", file=sys.stderr, flush=True)
+
+    def note(self, text):
+        if text and text not in self.notes:
+            self.notes.append(text)
 
     def topic(self, stem):
         self.count += 1
@@ -47,13 +58,14 @@ class Bench:
     # ---- targets ----
 
     def start(self):
-        self.ringmain = Ringmain(self.cores, f"{self.directory}/ringmain")
-        self.ringmain.start()
+        self.ringmain = Ringmain(self.cores, f"{self.directory}/ringmain", cache=self.caches.of("ringmain"))
         self.peer = None
+        self.ringmain.start()
         if self.options.peer == "kafka":
-            self.peer = Kafka(self.cores, f"{self.directory}/kafka")
+            self.peer = Kafka(self.cores, f"{self.directory}/kafka", cache=self.caches.of_java("kafka"))
         elif self.options.peer != "none":
             self.peer = Stranger(self.options.peer)
+            self.note("The peer was started elsewhere, so its page cache was NOT limited or filled.")
         if self.peer:
             self.peer.start()
             time.sleep(self.options.pause)
@@ -66,7 +78,8 @@ class Bench:
             return self.ringmain
         key = ",".join(settings)
         if key not in self.special_brokers:
-            broker = Ringmain(self.cores, f"{self.directory}/ringmain-{len(self.special_brokers)}", settings)
+            name = f"ringmain-{len(self.special_brokers)}"
+            broker = Ringmain(self.cores, f"{self.directory}/{name}", settings, cache=self.caches.of(name))
             broker.name = f"ringmain {key}"
             broker.start()
             self.special_brokers[key] = broker
@@ -79,9 +92,12 @@ class Bench:
         if self.peer:
             self.peer.stop()
         remove(self.directory)
+        self.caches.close()
 
     def run(self, server, workload, options, seconds=None, warm_up=0.4):
         seconds = seconds or self.options.seconds
+        if workload in ("produce", "tail") and not self.options.smoke:
+            server.cache.top_up()
         report = load(self.cores, server, workload, options, seconds, warm_up)
         # A smoke run is so short that one stall can cover it, or that it costs less than one tick of CPU time.
         while self.options.smoke and seconds < 5 and not report["groups"][0].get("requests_per_cpu_s"):
@@ -95,29 +111,38 @@ class Bench:
         """The brokers that are measured."""
         return [self.ringmain] + ([self.peer] if self.peer else [])
 
-    def run_on_limit(self, arguments, workload, options, seconds=None, warm_up=0.4, threads=1):
+    def run_on_limit(self, arguments, workload, options, seconds=None, warm_up=0.4, threads=1, cache=None):
         """Raw loops for one run; "append" gets a directory."""
         directory = f"{self.directory}/limit"
         remove(directory)
         os.makedirs(directory)
-        limit = Limit(self.cores, arguments + ([directory] if arguments[-1] == "append" else []), threads)
+        limit = Limit(self.cores, arguments + ([directory] if arguments[-1] == "append" else []), threads,
+                      cache or self.caches.of("scratch"))
         try:
             return self.run(limit, workload, options, seconds, warm_up)
         finally:
             limit.stop()
             remove(directory)
 
-    def fill(self, server, topic, batch_bytes):
+    def fill(self, server, topic, batch_bytes, client=()):
         self.run(server, "produce", ["--topic", topic, "--batch-bytes", batch_bytes, "--record-bytes",
                                      min(1000, batch_bytes // 2), "--connections", 2, "--in-flight", 5, "--rate",
-                                     int(self.options.fill / batch_bytes)], 1.0, 0)
+                                     int(self.options.fill / batch_bytes), *client], 1.0, 0)
 
-    def filled_topic(self, server, batch_bytes):
-        """A topic to read: one partition per connection would be nicer to it; one for all is what replays do."""
-        topic = f"fill-{batch_bytes}"
-        if (server.name, topic) not in self.filled:
-            self.filled.add((server.name, topic))
-            self.fill(server, topic, batch_bytes)
+    def filled_topic(self, server, batch_bytes, client=()):
+        """A topic to read: one partition per connection would be nicer to it; one for all is what replays do.
+
+        One that other runs have evicted from the page cache is written anew: reading it back would give it larger folios."""
+        topic = self.filled.get((server.address, batch_bytes))
+        if topic and (not server.data(topic) or page_cache.is_cached(server.data(topic))):
+            return topic
+        if topic:
+            subprocess.run([RINGMAIN, "topic", "delete", topic, "--bootstrap", server.address, *client], check=True,
+                           stdout=subprocess.DEVNULL)
+        topic = self.filled[server.address, batch_bytes] = self.topic("fill")
+        self.fill(server, topic, batch_bytes, client)
+        if server.data(topic) and not page_cache.is_cached(server.data(topic)):
+            self.note(f"A topic that {server.name} was to serve from the page cache was partly on disk only.")
         return topic
 
     def limit_segment(self, batch_bytes):
@@ -199,22 +224,43 @@ class Bench:
         return rows
 
 
+def add_shared_options(parser, only):
+    parser.add_argument("--only", type=replicated.expand, default=only, metavar="KEY,...",
+                        help="workloads, or the sets " + ", ".join(replicated.SETS))
+    parser.add_argument("--rounds", type=int)
+    parser.add_argument("--seconds", type=float, help="of each run (default 1, and 4 for a cluster)")
+    parser.add_argument("--cache-mib", type=int, help="page cache of each broker or cluster (default 1024); 0: no cgroup")
+    parser.add_argument("--smoke", action="store_true")
+    parser.add_argument("--directory", default="/var/tmp")
+
+
+def complete_shared_options(parser, options, rounds, more_keys):
+    known = [*lines_of.BY_KEY, *replicated.KEYS, *more_keys]
+    for key in set(options.only) - set(known):
+        parser.error(f"there is no workload {key}; choose from {', '.join(known)}")
+    if options.smoke:
+        options.rounds, options.seconds, options.fill, options.pause = 1, 0.4, 32e6, 0
+    options.cluster_rounds, options.cluster_seconds = options.rounds or 3, options.seconds or 4.0
+    options.rounds, options.seconds = options.rounds or rounds, options.seconds or 1.0
+    if options.cache_mib is None:
+        options.cache_mib = 384 if options.smoke else 1024
+
+
 def parse():
     parser = argparse.ArgumentParser()
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=1.0)
+    add_shared_options(parser, "")
     parser.add_argument("--minutes", type=float, default=30, help="runs are shortened where it would take longer")
-    parser.add_argument("--only", default="")
-    parser.add_argument("--smoke", action="store_true")
+    parser.add_argument("--baseline", metavar="BINARY", help="release 56d46d2, for the goals with three replicas")
+    parser.add_argument("--warm-seconds", type=float, help="warm up Kafka's cluster for this time instead of until it is steady")
     parser.add_argument("--out", default="build/bench")
     parser.add_argument("--peer", default=os.environ.get("PEER", "kafka"))
     parser.add_argument("--restart-gib", type=float, default=10.0)
-    parser.add_argument("--directory", default="/var/tmp")
     options = parser.parse_args()
     options.fill, options.pause = 256e6, 0.3
     options.restart_bytes = options.restart_gib * 2**30
-    if options.smoke:
-        options.rounds, options.seconds, options.fill, options.pause = 1, 0.4, 32e6, 0
+    complete_shared_options(parser, options, 5, special.LINES)
+    if options.baseline and not os.access(options.baseline, os.X_OK):
+        parser.error(f"{options.baseline} is not an executable")
     if options.peer == "kafka" and not shutil.which("java"):
         print("no java on this machine: no peer", file=sys.stderr)
         options.peer = "none"
@@ -234,6 +280,15 @@ def own_share():
         pass
 
 
+def download(options):
+    """Fetches what the workloads need, because the network namespace has no route."""
+    if options.peer == "kafka" or "replicated-tools" in options.only:
+        subprocess.run([f"{ROOT}/tests/support/kafka_jars.sh"], check=options.peer == "kafka")
+    for key, module in (("share", "share"), ("consumer-groups", "groups")):
+        if shutil.which("go") and (not options.only or key in options.only):
+            subprocess.run(["go", "list", "-deps", "./..."], cwd=f"{ROOT}/bench/{module}", stdout=subprocess.DEVNULL)
+
+
 def own_network(options):
     """Starts again in a namespace of its own (root, and no peer from outside)."""
     if os.geteuid() != 0 or options.peer not in ("kafka", "none") or os.environ.get("RINGMAIN_BENCH_NETNS"):
@@ -241,16 +296,21 @@ def own_network(options):
     if os.system("unshare -n true 2>/dev/null") != 0 or not shutil.which("ip"):
         return
     script = ("ip link set lo up; sysctl -qw net.ipv4.tcp_congestion_control=reno 2>/dev/null; exec \"$@\"")
+    download(options)
     os.environ["RINGMAIN_BENCH_NETNS"] = "1"
     os.execvp("unshare", ["unshare", "-n", "sh", "-c", script, "sh", sys.executable] + sys.argv)
 
 
 def show(bench, options, rows, seconds):
     print(table.text(rows, bench.peer_name))
+    if options.smoke:
+        bench.note("A smoke run fills the page cache only for the workloads on-disk and replicated-*.")
+    notes = [bench.caches.describe(), *bench.notes]
+    print("\n".join(notes))
     for failure in bench.failures:
         print(f"FAILED: {failure}")
     document = {"cores": vars(bench.cores), "rounds": options.rounds, "seconds": options.seconds,
-                "peer": bench.peer_name, "rows": rows, "curves": special.plots(bench), "runs": bench.raw}
+                "peer": bench.peer_name, "rows": rows, "curves": special.plots(bench), "runs": bench.raw, "notes": notes}
     with open(f"{options.out}/bench.json", "w") as f:
         json.dump(document, f, indent=1)
     with open(f"{options.out}/bench.html", "w") as f:
@@ -266,8 +326,9 @@ def main():
     own_network(options)
     own_share()
     os.makedirs(options.out, exist_ok=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the cgroups are removed
     bench = Bench(options)
-    wanted = [key for key in options.only.split(",") if key]
+    wanted = ["replicated" if key in replicated.KEYS else key for key in options.only]
     began = time.monotonic()
     try:
         bench.start()
@@ -276,13 +337,13 @@ def main():
             bench.say("io_uring is not available: Ringmain is measured on epoll, and the backends are not compared")
             chosen = [line for line in chosen if line.limit != "io_uring"]
         with_peer = [line for line in chosen if not line.config]
-        warming_their_own = {"replicated", "tls", "consumer-groups", "share"}
+        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share"}
         if bench.peer and not (wanted and set(wanted) <= warming_their_own) and not options.smoke:
             bench.warm(with_peer)
         number = 0
         while number < options.rounds:
             before = time.monotonic()
-            bench.say(f"round {number + 1} of {options.rounds}, {before - began:.0f} s")
+            bench.say(f"round {number + 1} of {options.rounds}")
             for line in chosen:
                 bench.one_round(line, number)
             special.one_round(bench, number, wanted)

@@ -29,10 +29,10 @@ def write_stores(folder: Path) -> tuple[list[str], Path]:
 
 def start(bench: Any, stack: contextlib.ExitStack, folder: Path, settings: list[str]) -> list[Any]:
     """Each broker keeps its plain listener, and is then addressed by its TLS listener."""
-    brokers: list[Any] = [Ringmain(bench.cores, f"{folder}/ringmain", settings)]
+    brokers: list[Any] = [Ringmain(bench.cores, f"{folder}/ringmain", settings, cache=bench.caches.of("scratch"))]
     stack.callback(brokers[0].stop, signal.SIGKILL)
     if bench.peer and bench.peer.name == "kafka":
-        brokers.append(Kafka(bench.cores, f"{folder}/kafka", settings))
+        brokers.append(Kafka(bench.cores, f"{folder}/kafka", settings, bench.caches.of_java("kafka-tls")))
         stack.callback(brokers[1].stop)
     for broker in brokers:
         broker.tls_address = f"127.0.0.1:{free_port()}"
@@ -49,7 +49,7 @@ def run(bench: Any, found: Any, _: int) -> None:
     def measure(broker: Any, key: str) -> float:
         line = lines.BY_KEY[key]
         if line.workload == "fetch":
-            report = bench.run(broker, "fetch", [*line.options, *secured, "--topic", "filled"])
+            report = bench.run(broker, "fetch", [*line.options, *secured, "--topic", bench.filled_topic(broker, line.fill, secured)])
         else:
             report = bench.measure(broker, replace(line, options=[*line.options, *secured]))
         return float(report["groups"][0]["bytes_per_cpu_s"] / 1e6)
@@ -57,9 +57,6 @@ def run(bench: Any, found: Any, _: int) -> None:
     with contextlib.ExitStack() as stack:
         stack.callback(remove, folder)
         brokers = start(bench, stack, folder, settings)
-        for broker in brokers:
-            fill = ["--topic", "filled", "--batch-bytes", 262144, "--record-bytes", 1000, "--rate", 200]
-            bench.run(broker, "produce", [*secured, *fill], 1.0, 0)
         if len(brokers) > 1:
             warm.until_steady("kafka with TLS", lambda: [measure(brokers[1], key) for key in WORK.values()], bench.say, 60)
         for number in range(bench.options.rounds):

@@ -7,6 +7,8 @@ import subprocess
 import sys
 import time
 
+from page_cache import Cache
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 RINGMAIN = os.path.join(ROOT, "build", "ringmain")
 LIMIT = os.path.join(ROOT, "build", "bench", "limits", "limit")
@@ -79,9 +81,9 @@ class Ringmain:
     name = "ringmain"
     tls_address = None  # of a second listener
 
-    def __init__(self, cores, directory, settings=(), cpus=None, binary=RINGMAIN):
+    def __init__(self, cores, directory, settings=(), cpus=None, binary=RINGMAIN, cache=None):
         self.directory, self.settings, self.cpus = directory, list(settings), cpus or cores.broker
-        self.binary = binary
+        self.binary, self.cache = binary, cache or Cache()
         self.process = None
 
     def start(self):
@@ -89,10 +91,12 @@ class Ringmain:
         os.makedirs(self.directory, exist_ok=True)
         port = free_port()
         self.address = f"127.0.0.1:{port}"
-        command = Cores.pin(self.cpus) + [self.binary, "start"]
+        command = self.cache.prefix() + Cores.pin(self.cpus) + [self.binary, "start"]
         listeners = f"PLAINTEXT://{self.address}" + (f",SSL://{self.tls_address}" if self.tls_address else "")
+        # Brokers that take turns on the same cores must all be pinned, which by default only the first one is.
+        common = ["ringmain.pin.threads=true"] + [f"{key}={value}" for key, value in self.cache.settings().items()]
         for setting in [f"listeners={listeners}", f"log.dirs={self.directory}/data",
-                        "log.segment.delete.delay.ms=500"] + self.settings:
+                        "log.segment.delete.delay.ms=500"] + common + self.settings:
             command += ["--override", setting]
         began = time.monotonic()
         with open(f"{self.directory}/broker.log", "a") as log:
@@ -121,16 +125,16 @@ class Kafka:
     name = "kafka"
     tls_address = None
 
-    def __init__(self, cores, directory, settings=()):
+    def __init__(self, cores, directory, settings=(), cache=None):
         self.cores, self.directory, self.settings = cores, directory, settings
-        self.pid = None
+        self.pid, self.cache = None, cache or Cache()
 
     def start(self):
         env = dict(os.environ, CPUS=",".join(map(str, self.cores.broker)), SETTINGS=" ".join(self.settings),
                    TLS_ADDRESS=self.tls_address or "")
         began = time.monotonic()
-        done = subprocess.run([os.path.join(ROOT, "bench", "peer-kafka", "start.sh"), self.directory], env=env,
-                              stdout=subprocess.PIPE, text=True, check=True)
+        command = self.cache.prefix() + [os.path.join(ROOT, "bench", "peer-kafka", "start.sh"), self.directory]
+        done = subprocess.run(command, env=env, stdout=subprocess.PIPE, text=True, check=True)
         host, port, pid = done.stdout.strip().rsplit(":", 2)
         self.address, self.pid = f"{host}:{port}", int(pid)
         return time.monotonic() - began
@@ -149,6 +153,7 @@ class Kafka:
 class Stranger:
     """A broker that somebody else started: HOST:PORT:PID."""
     name = "peer"
+    cache = Cache()
 
     def __init__(self, text):
         host, port, pid = text.rsplit(":", 2)
@@ -168,8 +173,9 @@ class Limit:
     """Raw loops, one on each of so many cores; `arguments` as bench/limits/limit.h says."""
     name = "limit"
 
-    def __init__(self, cores, arguments, threads=1):
-        command = Cores.pin(cores.broker[:threads]) + [LIMIT, "--threads", str(threads)] + arguments
+    def __init__(self, cores, arguments, threads=1, cache=None):
+        self.cache = cache or Cache()
+        command = self.cache.prefix() + Cores.pin(cores.broker[:threads]) + [LIMIT, "--threads", str(threads)] + arguments
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         line = self.process.stdout.readline().strip()
         if not line:

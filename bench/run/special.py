@@ -6,7 +6,6 @@ import signal
 import subprocess
 import time
 
-import cluster_lines
 import consumer_groups
 import curves
 import durability
@@ -19,6 +18,7 @@ import secure
 import share
 import table
 import tiered
+from page_cache import Cache
 from servers import LIMIT, Cores, Ringmain, drop_cache, remove
 
 
@@ -111,8 +111,8 @@ def tail(bench, found, number):
     """A live tail alone, beside a hot and beside a cold backfill of five times its rate."""
     options = ["--record-bytes", 100, "--records", 100, "--rate", 2000, "--connections", 2, "--in-flight", 16]
     for server in bench.targets():
-        filled = bench.filled_topic(server, 262144)
         for kind in ("alone", "hot", "cold"):
+            filled = bench.filled_topic(server, 262144)
             more = [] if kind == "alone" else ["--backfill", filled, "--backfill-rate", 120]
             if kind == "cold":
                 drop_cache(server.data(filled))
@@ -134,7 +134,7 @@ def on_shards(bench, target, broker, work, options, count):
         own = ["--topic", bench.topic("shards"), "--delete"] if work == "produce" else ["--topic", "filled"]
         return bench.run(broker, work, options + own, 0.5, 0.2)
     arguments = ["append"] if work == "produce" else ["read", bench.limit_segment(16384), "16384"]
-    return bench.run_on_limit(arguments, work, options, 0.5, 0.2, count)
+    return bench.run_on_limit(arguments, work, options, 0.5, 0.2, count, Cache())  # the brokers have no cgroup either
 
 
 def shards(bench, found, number):
@@ -168,7 +168,8 @@ def many_shards(bench, found, number):
     counts = [("few", 2), ("32", 4 if bench.options.smoke else 32)]
     for name, count in counts[::-1 if number % 2 else 1]:
         broker = Ringmain(bench.cores, f"{bench.directory}/many-shards",
-                          [f"ringmain.shards={count}", "ringmain.durability=os", "ringmain.pin.threads=false"])
+                          [f"ringmain.shards={count}", "ringmain.durability=os", "ringmain.pin.threads=false"],
+                          cache=bench.caches.of("scratch"))
         try:
             broker.start()
             report = bench.run(broker, "produce", ["--connections", 256, "--in-flight", 5, "--partitions", 256,
@@ -182,10 +183,11 @@ def many_shards(bench, found, number):
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
          "consumer-groups": consumer_groups.run, "share": share.run, "large-server": large_server.run,
-         "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run}
+         "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "on-disk": replicated.run_on_disk,
+         "replicated": replicated.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
-LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 600,
-        "large-server": 300}
+LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 900,
+        "large-server": 300, "on-disk": 120}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -195,7 +197,7 @@ ROWS = {
     "durable-p99": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99, us", None, None),
     "durable-due": ("acks=all, flushed, 64 KiB, 100 MB/s", "p99 since due, us", None, None),
     **durability.ROWS,
-    **cluster_lines.ROWS,
+    **replicated.ROWS,
     **consumer_groups.ROWS,
     **share.ROWS,
     **secure.ROWS,
@@ -227,12 +229,12 @@ ROWS = {
     "start-killed": ("start, 1,000 partitions, SIGKILL while written to", "ms to the open port", None, None),
 }
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
-ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **cluster_lines.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
+ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **replicated.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
             **large_server.ABSOLUTE,
             "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}
-RELATIVE = {**durability.RELATIVE, **large_server.RELATIVE,
+RELATIVE = {**durability.RELATIVE, **large_server.RELATIVE, **replicated.RELATIVE,
             "parts-many-rate": ("parts-few-rate", ">=", 0.9, 0), "shards-32-cpu": ("shards-few-cpu", "<=", 1.2, 0),
             "shards-2-produce": ("shards-1-produce", ">=", 1.8, 0), "shards-2-fetch": ("shards-1-fetch", ">=", 1.8, 0)}
 
@@ -285,10 +287,10 @@ def rows(bench):
     return rows_of(bench.found, bench.peer_name) if hasattr(bench, "found") else []
 
 
-def rows_of(found, peer_name):
+def rows_of(found, peer_name, described=ROWS):
     out = []
     for row in found.order:
-        title, number, limit_goal, peer_goal = ROWS[row]
+        title, number, limit_goal, peer_goal = described[row]
         title += found.notes.get(row, "")
         summary = table.summarize(title, number, "", found.rounds[row], peer_name, limit_goal, peer_goal)
         summary["own"] = own_goal(found, row, summary)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from statistics import geometric_mean
 
 GAIN = 1.1  # a pass that beats the best one before by less than this is no improvement
-PASSES_MAX = 20
+PASSES_MAX = 30
 
 
 def until_steady(name: str, one_pass: Callable[[], Sequence[float]], say: Callable[[str], None], least_s: float) -> None:
@@ -22,6 +22,18 @@ def until_steady(name: str, one_pass: Callable[[], Sequence[float]], say: Callab
             return
     if steady < 2:
         raise RuntimeError(f"{name} was still getting faster after {PASSES_MAX} passes of warming")
+
+
+def for_seconds(name: str, one_pass: Callable[[], Sequence[float]], say: Callable[[str], None], seconds: float) -> str:
+    """Repeats a pass for a fixed time. Returns a sentence for the report that says whether that was enough."""
+    began = time.monotonic()
+    speeds: list[float] = []
+    while not speeds or time.monotonic() - began < seconds:
+        speeds.append(geometric_mean(one_pass()))
+        say(f"warming {name}, pass {len(speeds)}: {speeds[-1]:.4g}")
+    is_steady = len(speeds) > 2 and all(speeds[i] < GAIN * max(speeds[:i]) for i in (-2, -1))
+    passes = ", ".join(f"{speed:.3g}" for speed in speeds)
+    return f"After a fixed warm-up of {seconds:.0f} s, {name} was {'steady' if is_steady else 'NOT yet steady'} (passes: {passes})."
 
 
 def is_rising(rows: Sequence[Sequence[dict[str, float]]], peer: str) -> bool:
