@@ -133,6 +133,22 @@ def image_reads_mounted_configuration_and_secrets(checks: Results, engine: Engin
 
 
 @scenario
+def image_does_not_start_without_a_mounted_file_that_it_cannot_read(checks: Results, engine: Engine) -> None:
+    """The defaults would give a listener without authentication."""
+    file = "mnt/shared/config/server.properties"
+    private, dangling = engine.create("private"), engine.create("dangling")
+    private.write(file, "listeners=SASL_PLAINTEXT://:9092\n")
+    shutil.chown((private.root / file).parent, 1001)
+    (private.root / file).parent.chmod(0o700)
+    (dangling.root / file).symlink_to("/only/on/the/host")
+    for node in (private, dangling):
+        node.launch()
+        checks.check(f"{node.name}: the start fails and names the file",
+                     not node.wait_for_line(RUNNING) and node.process.wait(WAIT_SECONDS) != 0 and node.logged(file), node.log())
+        node.kill()
+
+
+@scenario
 def image_takes_log_dir_unless_its_own_volume_has_data(checks: Results, engine: Engine) -> None:
     new, old = engine.create("new", kafka(log_dir="/tmp/mounted")), engine.create("old")
     with old:
