@@ -33,7 +33,7 @@ enum {
     LOOP_BUFFER_BYTES = 4096,        /* most requests fit into one */
     LOOP_SCRATCH_BYTES = 256 * 1024, /* small file pieces of one send, joined */
     LOOP_COLD_BYTES = 256 * 1024,    /* one read from the disk for a send */
-    LOOP_COLD_COUNT = 8,             /* of those at once in a shard; further sends wait their turn */
+    LOOP_COLD_COUNT = 8,             /* of those at once in a shard, unless all are blocked */
     LOOP_SENDFILE_MIN = 32 * 1024,   /* below, reading and sending is cheaper */
     LOOP_SENDFILE_MAX = 1024 * 1024, /* per call, so that a wrong guess about residency costs little */
     LOOP_SEND_TURN = 2 * 1024 * 1024, /* bytes per socket and turn, then the others get theirs */

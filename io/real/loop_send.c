@@ -21,7 +21,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { VECTORS = 64 };
+enum { VECTORS = 64, COLD_COUNT_MAX = 64 };
 
 struct batch {
     struct iovec vectors[VECTORS];
@@ -200,11 +200,17 @@ static enum loop_step send_file(struct loop *loop, struct io_send *send)
 static void finish(struct io_send *send, enum err err);
 static void cork(struct io_send *send, bool on);
 
+/* It grows with the limit of file threads, so that reads from a hung drive do not hold all buffers. */
+static size_t loop_send_cold_limit(const struct loop *loop)
+{
+    return size_min(size_max(loop->workers.limit, LOOP_COLD_COUNT), COLD_COUNT_MAX);
+}
+
 /* Takes a cold buffer and starts the read, or gets in line for one. */
 static void read_cold(struct loop *loop, struct io_send *send)
 {
     uint8_t *buffer = NULL;
-    if (loop->cold_count < LOOP_COLD_COUNT)
+    if (loop->cold_count < loop_send_cold_limit(loop))
         buffer = mem_alloc_pages(loop->io.mem, LOOP_COLD_BYTES);
     if (buffer == NULL && loop->cold_count == 0) {
         finish(send, ERR_NO_MEMORY);
@@ -227,9 +233,17 @@ static void release_cold(struct loop *loop, struct io_send *send)
     send->_scratch = NULL;
     loop->cold_count--;
     loop_workers_end(loop);
-    struct list *link = list_pop_front(&loop->cold_waiters);
-    if (link != NULL)
+    loop_send_resume_cold(loop);
+}
+
+void loop_send_resume_cold(struct loop *loop)
+{
+    while (!list_empty(&loop->cold_waiters) && loop->cold_count < loop_send_cold_limit(loop)) {
+        struct list *link = list_pop_front(&loop->cold_waiters);
         read_cold(loop, CONTAINER_OF(link, struct io_send, _op._link));
+        if (loop->cold_waiters.prev == link) /* there was no memory, so it waits for another read to end */
+            return;
+    }
 }
 
 static enum loop_step send_cold(struct io_send *send, size_t length)

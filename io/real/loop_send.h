@@ -21,6 +21,8 @@ enum loop_step loop_send_failed(struct io_send *send, enum err err);
 enum loop_step loop_send_error(struct io_send *send, int error);                    /* what a socket's errno means */
 void loop_send_run(struct loop *loop, struct io_send *send);                        /* goes on */
 void loop_send_go_on(struct loop *loop, struct io_send *send, enum loop_step step); /* the same after a step */
+/* Starts the reads of sends that wait for a buffer, as far as the limit allows. */
+void loop_send_resume_cold(struct loop *loop);
 
 enum loop_step loop_send_spliced(struct loop *loop, struct io_send *send, size_t length);
 /* False: there is no buffer for it. */

@@ -1,7 +1,7 @@
 /* The threads that fsync and read for a shard: the kernel's io-wq, or the file lane of the epoll backend. A hung
  * drive can occupy them all, so their limit is doubled whenever operations have waited and none has ended. */
 #include "io/real/epoll_loop.h"
-#include "io/real/loop.h"
+#include "io/real/loop_send.h"
 
 enum { WORKERS_MAX = 512, WORKERS_CHECK_NS = 500000000 };
 
@@ -28,6 +28,7 @@ static void workers_check(struct io_timer *timer)
     struct loop *loop = CONTAINER_OF(timer, struct loop, workers.timer);
     if (!loop->workers.has_progress && loop->workers.limit < WORKERS_MAX)
         workers_set_limit(loop, loop->workers.limit * 2);
+    loop_send_resume_cold(loop);
     workers_watch(loop);
 }
 

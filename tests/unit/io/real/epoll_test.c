@@ -224,12 +224,14 @@ static void files_work_when_no_thread_can_be_started(void **state)
     in_child(work_without_threads);
 }
 
-/* The call hangs until the descriptor that is returned is closed, and then fails with ENOSYS. */
-static int hang_call(unsigned number)
+/* The call hangs for this file until the descriptor that is returned is closed, and then fails with ENOSYS. */
+static int hang_call(unsigned number, int file)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (unsigned)file, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
@@ -242,7 +244,7 @@ static int hang_call(unsigned number)
 static void sync_behind_hung_writeback(void)
 {
     static struct waited hung[12], waited;
-    int file = temporary_file(), listener = hang_call(SYS_sync_file_range);
+    int file = temporary_file(), listener = hang_call(SYS_sync_file_range, file);
     open_machine(MACHINE_EPOLL);
     machine_turn(machine, false);
     for (size_t i = 0; i < COUNT_OF(hung); i++)
@@ -261,20 +263,23 @@ static void an_fsync_passes_operations_that_hang_on_all_threads(void **state)
     in_child(sync_behind_hung_writeback);
 }
 
-static void sync_behind_hung_sends(void)
+static void work_behind_hung_sends(void)
 {
-    static struct waited hung[8], waited;
+    static struct waited hung[20], waited;
     struct io_piece piece = {.file = temporary_file(), .length = 1};
     open_machine(MACHINE_EPOLL);
     machine_turn(machine, false);
     assert_true(refuse_call(SYS_preadv2, ENOSYS));
-    int listener = hang_call(SYS_pread64);
+    int listener = hang_call(SYS_pread64, piece.file);
     for (size_t i = 0; i < COUNT_OF(hung); i++) {
         hung[i].send = (struct io_send){.done = send_done, .pieces = &piece, .count = 1};
         io_send(io, &hung[i].send, socket(AF_UNIX, SOCK_STREAM, 0));
     }
     io_sync(io, op_of(&waited), piece.file);
     assert_int_equal(await(&waited), ERR_OK);
+    int other = temporary_file();
+    assert_int_equal(write(other, written, sizeof written), sizeof written);
+    expect_file_to_be_sent(other, false);
     for (size_t i = 0; i < COUNT_OF(hung); i++)
         assert_false(hung[i].is_done);
     close(listener);
@@ -282,9 +287,37 @@ static void sync_behind_hung_sends(void)
         await(&hung[i]);
 }
 
-static void an_fsync_passes_reads_for_sends_that_hang_on_all_threads(void **state)
+static void an_fsync_and_a_cold_send_pass_reads_for_sends_that_hang_on_all_threads(void **state)
 {
-    in_child(sync_behind_hung_sends);
+    in_child(work_behind_hung_sends);
+}
+
+static void *alloc_nothing(struct mem *mem, size_t size, size_t align)
+{
+    return NULL;
+}
+
+static void lose_memory_behind_cold_sends(void)
+{
+    static struct waited sends[12];
+    struct io_piece piece = {.file = temporary_file(), .length = 1};
+    open_machine(MACHINE_EPOLL);
+    sleep_for(1000); /* allocates the timers' memory */
+    assert_true(refuse_call(SYS_preadv2, ENOSYS));
+    for (size_t i = 0; i < COUNT_OF(sends); i++) {
+        sends[i].send = (struct io_send){.done = send_done, .pieces = &piece, .count = 1};
+        io_send(io, &sends[i].send, socket(AF_UNIX, SOCK_STREAM, 0));
+    }
+    io_mem(io)->alloc = alloc_nothing;
+    for (size_t i = 8; i < COUNT_OF(sends); i++) {
+        await(&sends[i]);
+        assert_int_equal(sends[i].send.err, ERR_NO_MEMORY);
+    }
+}
+
+static void all_sends_that_wait_for_a_buffer_end_when_memory_runs_out(void **state)
+{
+    in_child(lose_memory_behind_cold_sends);
 }
 
 /* ---- sockets and timers ------------------------------------------------------------------------------------------ */
@@ -382,7 +415,8 @@ int main(void)
         cmocka_unit_test(a_failed_fdatasync_fails_a_sync_and_a_durable_write_without_rwf_dsync),
         cmocka_unit_test(files_work_when_no_thread_can_be_started),
         cmocka_unit_test(an_fsync_passes_operations_that_hang_on_all_threads),
-        cmocka_unit_test(an_fsync_passes_reads_for_sends_that_hang_on_all_threads),
+        cmocka_unit_test(an_fsync_and_a_cold_send_pass_reads_for_sends_that_hang_on_all_threads),
+        cmocka_unit_test(all_sends_that_wait_for_a_buffer_end_when_memory_runs_out),
         cmocka_unit_test(a_socket_receives_while_its_send_is_blocked),
         cmocka_unit_test(a_closed_socket_has_no_events_although_it_has_a_copy_and_its_number_is_reused),
         cmocka_unit_test(a_listener_without_descriptors_sleeps_and_accepts_later),
