@@ -23,42 +23,10 @@ done
 build="build-arm64-debug" vm=build/vm
 root=$vm/root kernel=$vm/kernel-$pages
 
-make_root() {
-    tuning/debian/sysroot.sh arm64 "$root" liburing2 libjemalloc2 liblz4-1 libzstd1 libsnappy1v5 zlib1g libssl3 libjansson4 \
-        libexpat1 libpcre2-8-0 libmicrohttpd12 libcmocka0 libnuma1 kcat python3 iproute2 procps base-files bash dash coreutils \
-        diffutils findutils grep sed mawk mount util-linux libc-bin
-    ln -sf mawk "$root/usr/bin/awk"
-    echo "127.0.0.1 localhost" >"$root/etc/hosts"
-    echo "root:x:0:0::/root:/bin/bash" >"$root/etc/passwd"
-    chmod 1777 "$root/tmp"
-}
-
-# It loads the drivers of the disk and of ext4, in the order of their dependencies, unless the kernel has them built in.
-make_initramfs() {
-    local folder=$vm/initramfs module file
-    rm -rf "$folder"
-    mkdir -p "$folder/root"
-    cp "$kernel/bin/busybox" "$folder/"
-    {
-        echo '#!/busybox sh'
-        for module in virtio virtio_ring virtio_pci_{legacy,modern}_dev virtio_pci virtio_blk crc16 crc32c_generic mbcache jbd2 ext4; do
-            file=$(find "$kernel/usr/lib/modules" -name "$module.ko*")
-            [ -n "$file" ] || continue
-            xz -dcf "$file" >"$folder/$module.ko"
-            echo "/busybox insmod /$module.ko"
-        done
-        echo '/busybox mount -t devtmpfs dev /dev && /busybox mount -t ext4 /dev/vda /root && /busybox mount --move /dev /root/dev'
-        echo '/busybox mount -t proc proc /root/proc && /busybox mount -t sysfs sys /root/sys && /busybox ln -s /proc/self/fd /root/dev/fd'
-        echo 'exec /busybox switch_root /root /ringmain/tests/limits/old_kernel_guest.sh "$@"'
-    } >"$folder/init"
-    chmod +x "$folder/init"
-    (cd "$folder" && find . | cpio --quiet -o -H newc) >"$vm/initramfs.cpio"
-}
-
 make -s -j"$(nproc)" CROSS=arm64 DEBUG=1 T=unit/io/rea all unit-programs >/dev/null
 tuning/debian/sysroot.sh arm64 "$kernel" "$kernel_package" busybox-static
-make_root
-make_initramfs
+guest_make_root arm64 "$root"
+guest_make_initramfs "$kernel" "$vm/initramfs.cpio"
 guest_make_image "$root" "$build" "$vm/root.ext4"
 vmlinuz=$(echo "$kernel"/boot/vmlinuz-*)
 echo "Booting ${vmlinuz##*/}; its output is in $vm/$pages.log"

@@ -1,6 +1,39 @@
 # shellcheck shell=bash
 # Sourced by the scripts that boot an emulated machine, in which old_kernel_guest.sh is the first process.
 
+guest_make_root() { # ARCHITECTURE ROOT [PACKAGE...]
+    local root=$2
+    tuning/debian/sysroot.sh "$1" "$root" liburing2 libjemalloc2 liblz4-1 libzstd1 libsnappy1v5 zlib1g libssl3 libjansson4 \
+        libexpat1 libpcre2-8-0 libmicrohttpd12 libcmocka0 libnuma1 kcat python3 iproute2 procps base-files bash dash coreutils \
+        diffutils findutils grep sed mawk mount util-linux libc-bin "${@:3}"
+    ln -sf mawk "$root/usr/bin/awk"
+    echo "127.0.0.1 localhost" >"$root/etc/hosts"
+    echo "root:x:0:0::/root:/bin/bash" >"$root/etc/passwd"
+    chmod 1777 "$root/tmp"
+}
+
+# It loads the drivers of the disk and of ext4, in the order of their dependencies, unless the kernel has them built in.
+guest_make_initramfs() { # KERNEL-FOLDER ARCHIVE
+    local kernel=$1 folder=${2%.cpio} module file
+    rm -rf "$folder"
+    mkdir -p "$folder/root"
+    cp "$kernel/bin/busybox" "$folder/"
+    {
+        echo '#!/busybox sh'
+        for module in virtio virtio_ring virtio_pci_{legacy,modern}_dev virtio_pci virtio_blk crc16 crc32c_generic mbcache jbd2 ext4; do
+            file=$(find "$kernel/usr/lib/modules" -name "$module.ko*")
+            [ -n "$file" ] || continue
+            xz -dcf "$file" >"$folder/$module.ko"
+            echo "/busybox insmod /$module.ko"
+        done
+        echo '/busybox mount -t devtmpfs dev /dev && /busybox mount -t ext4 /dev/vda /root && /busybox mount --move /dev /root/dev'
+        echo '/busybox mount -t proc proc /root/proc && /busybox mount -t sysfs sys /root/sys && /busybox ln -s /proc/self/fd /root/dev/fd'
+        echo 'exec /busybox switch_root /root /ringmain/tests/limits/old_kernel_guest.sh "$@"'
+    } >"$folder/init"
+    chmod +x "$folder/init"
+    (cd "$folder" && find . | cpio --quiet -o -H newc) >"$2"
+}
+
 # The tests and the programs of a build folder become /ringmain of the root file system, and that becomes an ext4 image.
 guest_make_image() { # ROOT BUILD-FOLDER IMAGE
     local root=$1 build=$2 image=$3 program

@@ -2,7 +2,7 @@
 # Unpacks Debian 12's packages of any architecture, with their dependencies, into a folder: the sysroot of a cross build,
 # or the root file system of an emulated machine. It uses this machine's mirror with an apt state of its own, needs no
 # root and runs no maintainer script. A folder that already has these packages is left as it is.
-# usage: sysroot.sh ARCHITECTURE FOLDER PACKAGE[/bookworm-backports]...
+# usage: sysroot.sh ARCHITECTURE FOLDER PACKAGE[/RELEASE-backports]...; all packages are then of that release
 set -euo pipefail
 architecture=$1 root=$(realpath -m "$2")
 shift 2
@@ -17,8 +17,9 @@ work=$(mktemp -d "$root.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work"/{lists/partial,archives/partial,empty,root/usr/{bin,sbin,lib,lib64},root/DEBIAN,control}
 touch "$work/status"
-echo "deb $mirror bookworm main" >"$work/sources.list"
-[[ $* != */bookworm-backports* ]] || echo "deb $mirror bookworm-backports main" >>"$work/sources.list"
+suites=(bookworm)
+[[ ! $* =~ /([a-z]+)-backports ]] || suites=("${BASH_REMATCH[1]}"{,-backports})
+for suite in "${suites[@]}"; do echo "deb $mirror $suite main"; done >"$work/sources.list"
 
 private_apt() {
     apt-get -q -y -o APT::Architecture="$architecture" -o APT::Architectures="$architecture" -o Dir::State="$work" \
