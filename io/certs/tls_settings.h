@@ -17,6 +17,7 @@
     S(client_auth, "ssl.client.auth")                                                                                  \
     S(enabled_protocols, "ssl.enabled.protocols")                                                                      \
     S(endpoint_identification, "ssl.endpoint.identification.algorithm")                                                \
+    S(kernel_send, "ringmain.ssl.kernel.send.enable")                                                                  \
     S(key_password, "ssl.key.password")                                                                                \
     S(keystore_chain, "ssl.keystore.certificate.chain")                                                                \
     S(keystore_key, "ssl.keystore.key")                                                                                \

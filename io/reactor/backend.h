@@ -26,6 +26,7 @@
 #include "io/reactor/io.h"
 #include "io/reactor/lookup.h"
 #include "io/reactor/socket_health.h"
+#include "io/reactor/socket_tls.h"
 
 /* The calls of io.h of the same names. io.c has checked the arguments that do not depend on the machine. */
 struct io_backend {
@@ -69,6 +70,12 @@ struct io_backend {
     void (*shutdown)(struct io *io, io_socket socket);
     void (*close_socket)(struct io *io, io_socket socket);
     bool (*adopt_socket)(struct io *io, int from_shard, io_socket socket);
+
+    /* These four are NULL where there is no kernel. */
+    enum io_tls_support (*tls_support)(struct io *io);
+    enum err (*tls_set_key)(struct io *io, io_socket socket, const struct io_tls_key *key);
+    void (*tls_send)(struct io *io, struct io_send *send);
+    enum err (*tls_send_control)(struct io *io, io_socket socket, uint8_t type, struct slice content);
 
     enum err (*http_start)(struct io *io, struct io_http *http, const struct io_http_request *request);
     void (*http_cancel)(struct io *io, struct io_http *http);

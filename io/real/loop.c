@@ -4,6 +4,7 @@
 #include "io/real/epoll_loop.h"
 #include "io/real/fs_posix.h"
 #include "io/real/http_lane.h"
+#include "io/real/ktls.h"
 #include "io/real/mem_real.h"
 #include "io/real/resolver.h"
 #include "io/real/systemd.h"
@@ -366,6 +367,10 @@ const struct io_backend loop_backend = {
     .keep_alive = tcp_health_keep_alive,
     .socket_health = tcp_health_read,
     .peer_has_closed = tcp_health_peer_has_closed,
+    .tls_support = ktls_support,
+    .tls_set_key = ktls_set_key,
+    .tls_send = ktls_send,
+    .tls_send_control = ktls_send_control,
     .socket_buffers = loop_socket_buffers,
     .receive_start = loop_receive_start,
     .receive_stop = loop_receive_stop,

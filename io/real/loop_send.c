@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -179,7 +180,8 @@ static enum loop_step send_file(struct loop *loop, struct io_send *send)
     if (loop->transport == MACHINE_SPLICE)
         return loop_send_spliced(loop, send, length);
     enum loop_step step;
-    if (loop->transport == MACHINE_ZERO_COPY && uring_send_zero_copy(loop, send, length, &step))
+    if (loop->transport == MACHINE_ZERO_COPY && send->_stage != LOOP_SEND_KTLS &&
+        uring_send_zero_copy(loop, send, length, &step))
         return step;
     ssize_t sent = sendfile(send->_socket, piece->file, &pos, length);
     if (sent < 0 && (errno == EINVAL || errno == ENOSYS))
@@ -320,11 +322,24 @@ static bool wants_cork(const struct io_send *send)
     return false;
 }
 
+/* Kernel TLS counts a record as sent once it is encrypted, even if TCP has no room for it or has been reset. */
+static enum loop_step loop_send_confirm_ktls(struct io_send *send)
+{
+    struct pollfd writable = {.fd = send->_socket, .events = POLLOUT};
+    if (send->_corked)
+        cork(send, false);
+    if (poll(&writable, 1, 0) <= 0)
+        return STEP_BLOCKED;
+    return writable.revents == POLLOUT ? STEP_ON : loop_send_failed(send, ERR_CLOSED);
+}
+
 void loop_send_go_on(struct loop *loop, struct io_send *send, enum loop_step step)
 {
     size_t bytes = 0; /* offered to the socket in this turn */
     while (send->_piece < send->count && step == STEP_ON && bytes < LOOP_SEND_TURN)
         step = next_step(loop, send, &bytes);
+    if (send->_stage == LOOP_SEND_KTLS && step == STEP_ON && send->_piece == send->count)
+        step = loop_send_confirm_ktls(send);
     switch (step) {
     case STEP_ON:
         if (send->_piece == send->count) {

@@ -6,6 +6,9 @@
 
 #include "io/real/loop.h"
 
+/* io_send._stage of io_socket_tls_send. Such a socket refuses SEND_ZC. */
+enum { LOOP_SEND_KTLS = 1 };
+
 enum loop_step {
     STEP_ON,      /* sent something; look again */
     STEP_BLOCKED, /* the socket takes nothing now */

@@ -72,6 +72,7 @@ struct stream_tls_options {
 enum err stream_start_tls(struct stream *stream, struct io_op *op, const struct stream_tls_options *options) MUST_CHECK;
 const char *stream_failure(const struct stream *stream); /* the cause of ERR_TLS, fit for a log line; else empty */
 bool stream_is_resumed(const struct stream *stream);
+bool stream_sends_by_kernel_tls(const struct stream *stream); /* decided at the end of the handshake */
 
 /* Who the client of a server is. The name stays valid until the stream is closed. */
 enum stream_peer {

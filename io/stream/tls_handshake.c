@@ -34,6 +34,8 @@ static void tls_handshake_finish(struct tls_stream *tls)
     if (tls->is_established) {
         tls_receive_init(tls);
         tls_send_init(tls);
+        if (tls->profile->tries_kernel)
+            tls_kernel_start(tls);
     }
     op->err = tls->err;
     op->result = 0;

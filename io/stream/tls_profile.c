@@ -141,6 +141,8 @@ static enum err tls_profile_set_server(struct tls_builder *builder)
     SSL_CTX_set_session_id_context(ssl_ctx, session_context, sizeof session_context - 1);
     SSL_CTX_sess_set_cache_size(ssl_ctx, TLS_SESSION_CACHE_COUNT);
     SSL_CTX_set_num_tickets(ssl_ctx, 1);
+    if (tls_setting_is_true(&builder->settings->kernel_send))
+        tls_kernel_enable(builder->profile);
     builder->profile->rules = principal_rules_parse(rules->value, cause);
     return builder->profile->rules != NULL ? ERR_OK
                                            : tls_explain(builder->why, TLS_WHY_SIZE, "%s: %s", rules->key, cause);

@@ -1,6 +1,6 @@
 /* io/stream/tls_profile.h -- the content of a tls_context: an SSL_CTX and what belongs to it. Inside of io/stream.
  *
- * Core: reference-counted and immutable but for is_closed, so any thread may use it. Memory: OpenSSL's.
+ * Core: reference-counted and immutable but for its atomic flags, so any thread may use it. Memory: OpenSSL's.
  */
 #ifndef RINGMAIN_IO_STREAM_TLS_PROFILE_H
 #define RINGMAIN_IO_STREAM_TLS_PROFILE_H
@@ -19,6 +19,8 @@ enum { TLS_HANDSHAKE_MESSAGE_MAX = 32768 }; /* as Java's jdk.tls.maxHandshakeMes
 struct tls_profile {
     atomic_int references;
     atomic_bool is_closed; /* a server that admits nobody */
+    atomic_bool has_kernel_warning;
+    bool tries_kernel; /* for sending */
     enum tls_role role;
     SSL_CTX *ssl_ctx;
     struct principal_rules *rules;          /* of a server */
@@ -35,6 +37,9 @@ enum err tls_profile_open(enum tls_role role, const struct tls_settings *setting
 struct tls_profile *tls_context_acquire(struct tls_context *context);          /* a new reference */
 void tls_profile_release(struct tls_profile *profile);                         /* may be NULL */
 SSL *tls_profile_new_ssl(const struct tls_profile *profile, const char *host); /* host NULL: it is not checked */
+
+/* tls_kernel.c: ringmain.ssl.kernel.send.enable, for a server. */
+void tls_kernel_enable(struct tls_profile *profile);
 
 /* tls_algorithms.c: ssl.enabled.protocols and ssl.cipher.suites. */
 enum err tls_algorithms_set(SSL_CTX *ssl_ctx, const struct tls_settings *settings, char why[TLS_WHY_SIZE]) MUST_CHECK;

@@ -22,7 +22,7 @@ enum {
 static void tls_send_gather(struct tls_stream *tls);
 static void tls_send_chunk_done(struct io_send *socket_send);
 
-static void tls_send_complete(struct tls_stream *tls)
+void tls_send_complete(struct tls_stream *tls)
 {
     struct io_send *user = tls->send.user;
     tls->send.user = NULL;
@@ -36,7 +36,7 @@ static void tls_send_complete_later(struct io_hook *hook)
     tls_send_complete(CONTAINER_OF(hook, struct tls_stream, send.hook));
 }
 
-static void tls_send_end(struct tls_stream *tls, enum err err)
+void tls_send_end(struct tls_stream *tls, enum err err)
 {
     if (tls->send.err == ERR_OK)
         tls->send.err = err;
@@ -44,7 +44,7 @@ static void tls_send_end(struct tls_stream *tls, enum err err)
 }
 
 /* The peer may have asked for shorter records (RFC 6066). */
-static size_t tls_send_record_bytes(const struct tls_stream *tls)
+size_t tls_send_record_bytes(const struct tls_stream *tls)
 {
     uint8_t code = SSL_SESSION_get_max_fragment_length(SSL_get0_session(tls->ssl));
     bool is_limited = code >= TLSEXT_max_fragment_length_512 && code <= TLSEXT_max_fragment_length_4096;
@@ -72,6 +72,8 @@ void tls_send(struct tls_stream *tls, struct io_send *user)
     bool has_room = mem_available(mem) > mem->limit / 4;
     if (tls->err != ERR_OK || send->err != ERR_OK || send->left_bytes == 0)
         tls_send_end(tls, tls->err);
+    else if (tls->kernel.is_active)
+        tls_kernel_send(tls);
     else if ((has_room && tls_send_allocate(tls, TLS_CHUNK_BYTES)) || tls_send_allocate(tls, TLS_SMALL_CHUNK_BYTES))
         tls_send_gather(tls);
     else
@@ -153,7 +155,7 @@ void tls_send_output(struct tls_stream *tls, void (*done)(struct io_send *send))
 {
     struct tls_send *send = &tls->send;
     int count = 0;
-    ASSERT(send->replies.data == NULL);
+    ASSERT(send->replies.data == NULL && !tls->kernel.is_active);
     send->replies = tls->replies; /* a receive may add new ones meanwhile */
     tls->replies = (struct tls_buffer){.data = NULL};
     if (send->replies.length > 0)

@@ -40,6 +40,11 @@ bool stream_is_resumed(const struct stream *stream)
     return stream->_tls != NULL && stream->_tls->is_established && SSL_session_reused(stream->_tls->ssl) == 1;
 }
 
+bool stream_sends_by_kernel_tls(const struct stream *stream)
+{
+    return stream->_tls != NULL && stream->_tls->kernel.is_active;
+}
+
 void tls_stream_fail(struct tls_stream *tls, enum err err)
 {
     if (tls->err == ERR_OK)
@@ -151,7 +156,7 @@ bool tls_stream_create_ssl(struct tls_stream *tls)
     BIO_set_data(bio, tls);
     BIO_set_init(bio, 1);
     SSL_set_bio(tls->ssl, bio, bio);
-    return true;
+    return !tls->profile->tries_kernel || SSL_set_app_data(tls->ssl, &tls->kernel) == 1;
 }
 
 /* ---- the end ----------------------------------------------------------------------------------------------------- */
@@ -164,12 +169,17 @@ static void tls_stream_notify_done(struct io_send *send)
 }
 
 /* Clients on OpenSSL 3 log an error if a connection ends without close_notify. It is sent if the socket takes it at
- * once, and if the user has a receive in flight, whose end can wait for it. */
+ * once. Without kernel TLS the user must also have a receive in flight, whose end can wait for it. */
 static void tls_stream_notify(struct tls_stream *tls)
 {
     bool is_receiving = tls->receive.op != NULL || tls->receive.receiver != NULL;
-    if (!tls->is_established || tls->err != ERR_OK || tls->send.user != NULL || tls->send.err != ERR_OK ||
-        !is_receiving)
+    if (!tls->is_established || tls->err != ERR_OK || tls->send.user != NULL || tls->send.err != ERR_OK)
+        return;
+    if (tls->kernel.is_active) {
+        tls_kernel_notify(tls);
+        return;
+    }
+    if (!is_receiving)
         return;
     if (SSL_shutdown(tls->ssl) < 0) {
         ERR_clear_error();
@@ -199,6 +209,7 @@ void tls_stream_free(struct tls_stream *tls)
     if (tls->is_established && tls->err != ERR_TLS) /* or OpenSSL would drop the session from its cache */
         SSL_set_shutdown(tls->ssl, SSL_SENT_SHUTDOWN);
     SSL_free(tls->ssl);
+    OPENSSL_cleanse(tls->kernel.secret, sizeof tls->kernel.secret);
     OPENSSL_free(tls->peer_name);
     tls_profile_release(tls->profile);
     tls_buffer_free(tls, &tls->staging);

@@ -5,6 +5,7 @@
  *   socket --> input --> SSL_read  --> the user's buffer or on_bytes       tls_receive.c
  *   socket <-- output <-- SSL_write <-- the user's pieces, a chunk at once  tls_send.c
  *   socket <-> both   <-> SSL_do_handshake, in jobs                         tls_handshake.c
+ *   socket <-- the user's pieces, if the kernel encrypts them               tls_kernel.c
  *
  * Invariant: the layer has an operation in flight only while its user has one, so the user knows when it can be closed.
  * What OpenSSL writes while it reads, the reply to a key update, therefore waits for the user's next send.
@@ -24,7 +25,7 @@ struct tls_buffer {
     size_t length, capacity;
 };
 
-/* While the job runs, it owns this and the stream's ssl, input, output, failure and peer. */
+/* While the job runs, it owns this and the stream's ssl, input, output, kernel, failure and peer. */
 struct tls_handshake {
     struct io_op *user;
     struct stream_tls_queue *queue;
@@ -66,6 +67,14 @@ struct tls_send {
     struct io_hook hook;
 };
 
+struct tls_kernel {
+    bool is_active;                       /* the kernel encrypts what is sent */
+    bool is_update_requested;             /* by the peer; one KeyUpdate before the next send answers all requests */
+    uint64_t first_sequence;              /* of the kernel's records: the handshake has used the lower ones */
+    uint8_t secret[SHA384_DIGEST_LENGTH]; /* the server's current traffic secret, in TLS 1.3 */
+    size_t secret_bytes;
+};
+
 struct tls_stream {
     struct io *io;
     io_socket socket;
@@ -84,6 +93,7 @@ struct tls_stream {
     struct tls_handshake handshake;
     struct tls_receive receive;
     struct tls_send send;
+    struct tls_kernel kernel;
 };
 
 /* tls_stream.c */
@@ -101,5 +111,12 @@ void tls_receive_init(struct tls_stream *tls);
 void tls_send_init(struct tls_stream *tls);
 /* Sends `replies` and the chunk. */
 void tls_send_output(struct tls_stream *tls, void (*done)(struct io_send *send));
+size_t tls_send_record_bytes(const struct tls_stream *tls);
+void tls_send_complete(struct tls_stream *tls);          /* calls the user, who may close the stream */
+void tls_send_end(struct tls_stream *tls, enum err err); /* the same at the end of the iteration */
+
+void tls_kernel_start(struct tls_stream *tls); /* when the socket has taken all of the handshake; may set is_active */
+void tls_kernel_send(struct tls_stream *tls);
+void tls_kernel_notify(struct tls_stream *tls); /* sends close_notify, if the socket takes it at once */
 
 #endif

@@ -58,5 +58,6 @@ static void conn_handshake_done(struct io_op *op)
     }
     metrics_add(conn->server->metrics, METRIC_TLS_HANDSHAKES, 1);
     metrics_add(conn->server->metrics, METRIC_TLS_RESUMPTIONS, stream_is_resumed(&conn->stream));
+    metrics_add(conn->server->metrics, METRIC_TLS_KERNEL_SEND, stream_sends_by_kernel_tls(&conn->stream));
     conn_read_on(conn);
 }

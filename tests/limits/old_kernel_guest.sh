@@ -1,7 +1,7 @@
 #!/bin/bash
-# The first process of the machines that old_kernel.sh and tests/cross/arm64_kernel.sh boot: runs its parts, prints the
-# totals on the console, and powers off.
-# usage (by the kernel): old_kernel_guest.sh [PART...]; parts: default unit features transports user simulation, and
+# The first process of the machines that old_kernel.sh, kernel_tls.sh and tests/cross/arm64_kernel.sh boot: runs its
+# parts, prints the totals on the console, and powers off.
+# usage (by the kernel): old_kernel_guest.sh [PART...]; parts: default unit features transports user simulation ktls, and
 # io, which is the part of unit that tests the event loop
 cd /ringmain || exit
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb LANG=C.UTF-8
@@ -137,6 +137,46 @@ as_user() {
     done
 }
 
+is_counted() { # METRIC: prints 1 if it is above zero, and 0 if it is zero
+    local page
+    exec {page}<>/dev/tcp/127.0.0.1/9644
+    printf 'GET /metrics HTTP/1.0\r\n\r\n' >&"$page"
+    awk -v name="$1" 'index($1, name) == 1 {sum += $2; found = 1} END {if (found) print (sum > 0)}' <&"$page"
+}
+
+ktls_broker() { # BACKEND PROTOCOL 1|0: whether the kernel must encrypt
+    local node=$work/ktls name="kernel TLS, $*" client=(kcat -b localhost:9093 -t t -X security.protocol=ssl -X "ssl.ca.location=$work/crt")
+    echo "## $name ($SECONDS s)"
+    broker_launch $binary "$node" 9093 listeners=SSL://localhost:9093 ssl.keystore.type=PEM "ssl.keystore.location=$work/pem" \
+        ringmain.metrics.port=9644 ringmain.shards=2 "ringmain.io.backend=$1" "ssl.enabled.protocols=$2" \
+        listener.name.ssl.ringmain.ssl.kernel.send.enable=true || { check "start, $name" false; return; }
+    check "produce, $name" timeout 120 "${client[@]}" -m 60 -P -l "$work/records"
+    timeout 120 "${client[@]}" -m 60 -C -e -q -X check.crcs=true >"$work/out"
+    same "consume, $name" "$work/out" "$work/records"
+    check "the metric, $name" [ "$(is_counted ringmain_tls_kernel_send_handshakes_total)" = "$3" ]
+    check "spliced bytes, $name" [ "$(is_counted ringmain_sendfile_bytes_total)" = "$3" ]
+    check "stop, $name" broker_stop
+    check "one warning about a fallback, $name" [ "$(grep -c 'cannot use kernel TLS' "$node/broker.log")" -eq $((1 - $3)) ]
+    grep -E 'level=(warn|error)' "$node/broker.log" | head -5
+    rm -rf "$node"
+}
+
+ktls() {
+    local updates_keys=0
+    printf '%s\n' 6.14 "$(uname -r)" | sort -CV && updates_keys=1
+    openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout "$work/pem" -out "$work/crt"
+    cat "$work/crt" >>"$work/pem"
+    head -c 2000000 /dev/urandom | base64 -w 10000 >"$work/records"
+    depmod
+    ktls_broker io_uring TLSv1.2 0
+    check "the tls module loads" modprobe tls
+    stage "unit ktls" 1200 tests/support/run_unit.sh build tls_kernel
+    [ $updates_keys = 0 ] || check "the kernel has updated keys" grep -Eq '^TlsTxRekeyOk\s+[1-9]' /proc/net/tls_stat
+    ktls_broker epoll TLSv1.2 1
+    ktls_broker io_uring TLSv1.3 $updates_keys
+    grep Tx /proc/net/tls_stat
+}
+
 echo "## kernel $(uname -r), $(nproc) cores, pages of $(getconf PAGESIZE) bytes"
 for part in $parts; do
     case $part in
@@ -148,6 +188,7 @@ for part in $parts; do
     io) stage "unit io" 6000 tests/support/run_unit.sh build tests/unit/io/rea ;;
     features) stage kernel 6000 tests/limits/kernel.sh build ;;
     transports) transports && cut_off transports ;;
+    ktls) ktls && cut_off ktls ;;
     user) as_user && cut_off user ;;
     simulation) stage simulation 3000 build/tests/sim/sim --seeds 20 ;;
     *) echo "FAILED no part $part" ;;

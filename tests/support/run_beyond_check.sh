@@ -7,7 +7,7 @@ build=$1 binary=$1/ringmain jobs=${CLUSTER_JOBS:-2}
 shift
 . tests/support/totals.sh
 ci="tidy restarts sanitizers faults epoll conformance clusters packaging tuning peers instrumented cross benchmark"
-rest="more_conformance more_clusters more_packaging more_peers more_cross aged chaos fuzz suites mutations old_kernel arm64_kernel"
+rest="more_conformance more_clusters more_packaging more_peers more_cross aged chaos fuzz suites mutations old_kernel arm64_kernel kernel_tls"
 
 part_tidy() { step clang-tidy 600 tests/lint/tidy.sh; }
 
@@ -131,6 +131,13 @@ part_arm64_kernel() {
     local pages
     for pages in 4k 16k; do
         run "arm64 kernel, $pages pages" 7200 tests/cross/arm64_kernel.sh $pages
+    done
+}
+
+part_kernel_tls() {
+    local kernel
+    for kernel in old new; do
+        run "kernel tls, $kernel kernel" 1800 tests/limits/kernel_tls.sh $kernel
     done
 }
 
