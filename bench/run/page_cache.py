@@ -69,6 +69,14 @@ class CgroupCache(Cache):
                 raise
 
     def top_up(self) -> None:
+        self.run_count += 1
+        for _ in range(3):  # a broker may still be deleting files
+            self._fill()
+            if self.used_bytes() >= FULL * self.size_bytes:
+                self.full_count += 1
+                return
+
+    def _fill(self) -> None:
         """Fills what deleted topics have left free. Reading the holes of a sparse file does that without disk I/O."""
         self.adjust_limit()
         missing_mib = (self.size_bytes - self.used_bytes()) // MIB
@@ -78,8 +86,6 @@ class CgroupCache(Cache):
             read = ["dd", f"if={self.filler}", "of=/dev/null", "bs=1M", f"skip={self.filler_mib}", "status=none"]
             subprocess.run([*self.prefix(), *read], check=True)
             self.filler_mib += missing_mib
-        self.run_count += 1
-        self.full_count += self.used_bytes() >= FULL * self.size_bytes
 
 
 class Caches:

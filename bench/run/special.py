@@ -183,8 +183,8 @@ def many_shards(bench, found, number):
 LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "partitions": partitions, "tail": tail, "shards": shards,
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart,
          "consumer-groups": consumer_groups.run, "share": share.run, "large-server": large_server.run,
-         "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "on-disk": replicated.run_on_disk,
-         "replicated": replicated.run}
+         "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run,
+         "on-disk": replicated.run_on_disk}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
 LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 900,
         "large-server": 300, "on-disk": 120}
