@@ -47,6 +47,12 @@ static void turn(void)
     assert_true(io_now_ns(io) < deadline_ns);
 }
 
+static void settle(void)
+{
+    for (int i = 0; i < 20; i++)
+        turn();
+}
+
 static void handshake_done(struct io_op *op)
 {
     it.is_established = true;
@@ -96,6 +102,15 @@ static void server_send(size_t length)
     it.send = (struct io_send){.done = send_done, .pieces = it.pieces, .count = COUNT_OF(ends)};
     it.has_sent = false;
     it.read_bytes = 0;
+    stream_send(&it.stream, &it.send);
+}
+
+static void server_send_memory(size_t pos, size_t length)
+{
+    assert_true(pos + length <= CONTENT_BYTES);
+    it.pieces[0] = (struct io_piece){.data = content + pos, .length = length};
+    it.send = (struct io_send){.done = send_done, .pieces = it.pieces, .count = 1};
+    it.has_sent = false;
     stream_send(&it.stream, &it.send);
 }
 
@@ -194,8 +209,7 @@ static void transfer(size_t length)
 static void fill_socket(size_t length)
 {
     server_send(length);
-    for (int i = 0; i < 20; i++)
-        turn();
+    settle();
 }
 
 /* Returns whether the client has got close_notify. */
@@ -291,10 +305,7 @@ static void a_key_update_waits_for_a_full_socket(void **state)
     turning_until(machine, &it.has_sent);
     assert_int_equal(io_socket_buffers(io, it.pair.server, SOCKET_BYTES, -1), ERR_OK);
     client_update_key(SSL_KEY_UPDATE_REQUESTED);
-    it.pieces[0] = (struct io_piece){.data = content + CONTENT_BYTES / 2, .length = CONTENT_BYTES / 2};
-    it.send.count = 1;
-    it.has_sent = false;
-    stream_send(&it.stream, &it.send);
+    server_send_memory(CONTENT_BYTES / 2, CONTENT_BYTES / 2);
     assert_int_equal(it.stream._tls->kernel.is_update_requested, kernel_can_encrypt());
     client_expect(CONTENT_BYTES);
     assert_int_equal(it.update_count, 1);
@@ -315,17 +326,21 @@ static void only_a_tls_1_3_key_is_replaced_at_its_limit(void **state)
     }
 }
 
-/* The lengths are around what the two sockets hold, so that the last record of some does not fit. */
-static void a_completed_send_arrives_although_the_stream_is_closed_at_once(void **state)
+/* Sends single records until the socket is full. With some sizes of the send buffer, TCP takes only part of one. */
+static void completed_sends_arrive_although_a_full_socket_is_closed(void **state)
 {
+    enum { RECORD_BYTES = 15000 };
     server_configure(suites[1], "ringmain.ssl.kernel.send.enable=true");
-    for (size_t length = 120000; length < 230000; length += 8000) {
+    for (int buffer_bytes = SOCKET_BYTES; buffer_bytes < 2 * SOCKET_BYTES; buffer_bytes += 2000) {
         client_connect(client_new());
-        fill_socket(length);
-        while (!it.has_sent)
-            assert_true(client_read());
+        assert_int_equal(io_socket_buffers(io, it.pair.server, buffer_bytes, -1), ERR_OK);
+        size_t pos = 0;
+        for (; it.has_sent; pos += RECORD_BYTES) {
+            server_send_memory(pos, RECORD_BYTES);
+            settle();
+        }
         close_both();
-        assert_int_equal(it.read_bytes, length);
+        assert_in_range(it.read_bytes, pos - RECORD_BYTES, pos);
     }
 }
 
@@ -379,7 +394,7 @@ static int run_with(enum machine_backend backend, enum machine_transport transpo
         cmocka_unit_test(a_requested_key_update_is_answered_also_during_a_send),
         cmocka_unit_test(a_key_update_waits_for_a_full_socket),
         cmocka_unit_test(only_a_tls_1_3_key_is_replaced_at_its_limit),
-        cmocka_unit_test(a_completed_send_arrives_although_the_stream_is_closed_at_once),
+        cmocka_unit_test(completed_sends_arrive_although_a_full_socket_is_closed),
         cmocka_unit_test(either_side_may_close_during_a_send),
         cmocka_unit_test(nothing_is_sent_after_a_corrupt_record_or_a_renegotiation),
     };
