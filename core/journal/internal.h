@@ -5,6 +5,7 @@
 #define RINGMAIN_CORE_JOURNAL_INTERNAL_H
 
 #include "core/journal/format.h"
+#include "core/journal/linger.h"
 
 enum {
     JOURNAL_WRITES = 8,      /* blocks in memory; one of them is gathered */
@@ -25,6 +26,8 @@ struct journal_write {
     enum journal_write_state state;
     uint8_t *data;
     size_t length; /* with the block's head */
+    uint32_t crc;  /* of what follows the head */
+    int64_t sent_ns;
     uint64_t number, needed;
     int64_t pos, needed_pos;
     struct journal_mark *marks;
@@ -62,6 +65,7 @@ struct journal {
     struct journal_place tail; /* the oldest block that the device says is needed */
     int64_t overflow_ns;       /* when an entry was last refused */
     bool hurries;
+    struct journal_linger linger;
     struct io_hook hook;
     struct io_timer begin, lazy, tend;
 

@@ -83,8 +83,7 @@ enum {
     PIECE_BYTES = 256 << 10,
     PIECE_NS = 50000000,
     MANY_LOGS = 64,
-    MANY_BYTES = 512 << 10, /* for each of them is enough at once: more takes longer to replay after a crash */
-    LOG_BYTES = 1 << 20,    /* with so much for each log in it there are few flushes */
+    LOG_BYTES = 1 << 20, /* for each log: less needs more fsyncs, and more takes longer to replay after a crash */
 };
 
 static void extend_work(struct io_job *job, struct fs *fs)
@@ -124,7 +123,7 @@ static void grow_done(struct io_job *job)
 
 int64_t journal_aim_bytes(const struct journal *journal)
 {
-    int64_t aim = journal->source_count < MANY_LOGS ? 0 : (int64_t)journal->source_count * MANY_BYTES;
+    int64_t aim = journal->source_count < MANY_LOGS ? 0 : (int64_t)journal->source_count * LOG_BYTES;
     aim = aim < journal->options.bytes ? aim : journal->options.bytes;
     return aim > journal->capacity ? aim : journal->capacity;
 }
@@ -132,7 +131,7 @@ int64_t journal_aim_bytes(const struct journal *journal)
 void journal_grow(struct journal *journal)
 {
     int64_t most = journal->options.bytes / JOURNAL_PAGE * JOURNAL_PAGE, ready = journal->ready_bytes;
-    bool has_many = journal->source_count >= MANY_LOGS && ready / MANY_BYTES < journal->source_count;
+    bool has_many = journal->source_count >= MANY_LOGS;
     int64_t larger = ready + (has_many ? ready : PIECE_BYTES);
     if (journal->grows || ready >= most || ready / LOG_BYTES >= journal->source_count ||
         (!has_many && io_now_ns(journal->io) - journal->grown_ns < PIECE_NS))
@@ -192,6 +191,7 @@ enum err journal_open(struct io *io, const struct journal_options *options, stru
     journal->io = io;
     journal->mem = io_mem(io);
     journal->options = *options;
+    journal->linger.max_ns = options->linger_ns;
     journal->file = IO_NONE;
     journal->capacity = first_bytes(options->bytes) / JOURNAL_PAGE * JOURNAL_PAGE;
     journal->block_bytes =

@@ -31,9 +31,10 @@ struct journal;
 struct journal_options {
     const char *directory; /* the data directory; outlives the journal */
     struct uuid directory_id;
-    int64_t bytes;    /* of its file, at most: it grows while that spares flushes */
-    int64_t age_ns;   /* logs are flushed when their oldest bytes in it are this old */
-    int64_t delay_ns; /* before its file is opened and written: a start has better to do */
+    int64_t bytes;     /* of its file, at most: it grows while that spares flushes */
+    int64_t age_ns;    /* logs are flushed when their oldest bytes in it are this old */
+    int64_t delay_ns;  /* before its file is opened and written: a start has better to do */
+    int64_t linger_ns; /* the longest pause between two writes under load (linger.h) */
 };
 
 /* ERR_NO_MEMORY or nothing: whether the file can be had is found out by a job. */
@@ -81,7 +82,8 @@ struct journal_entry {
 /* Copies them into the block of this turn. False: the log has to flush them itself. */
 bool journal_add(struct journal *journal, struct journal_source *source, const struct journal_entry *entry,
                  const struct slice *pieces, int count) MUST_CHECK;
-/* Somebody waits for what was added: it goes with the end of this turn. Without, within JOURNAL_LAZY_NS. */
+/* Somebody waits for what was added: it goes with the end of this turn, or under load after a short pause. Without,
+ * within JOURNAL_LAZY_NS. */
 enum { JOURNAL_LAZY_NS = 50000000 };
 void journal_hurry(struct journal *journal);
 /* Nobody waits yet, but somebody may come for it: within JOURNAL_SOON_NS. */

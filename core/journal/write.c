@@ -43,6 +43,7 @@ static struct journal_write *begin(struct journal *journal, int64_t pos)
     write->number = journal->next_number++;
     write->pos = pos;
     write->length = JOURNAL_BLOCK_BYTES;
+    write->crc = 0;
     write->mark_count = 0;
     return journal->gathers = write;
 }
@@ -95,6 +96,13 @@ static struct journal_write *make_room(struct journal *journal, size_t size)
     return write;
 }
 
+/* The CRC is computed while the new bytes are still in the processor's cache. */
+static void extend_block(struct journal_write *write, size_t bytes)
+{
+    write->crc = crc32c(write->crc, write->data + write->length, bytes);
+    write->length += bytes;
+}
+
 static struct journal_write *add(struct journal *journal, struct journal_source *source,
                                  const struct journal_entry *entry, size_t length)
 {
@@ -104,7 +112,7 @@ static struct journal_write *add(struct journal *journal, struct journal_source 
     const struct journal_item item = {
         .topic_id = source->topic_id, .partition = source->partition, .entry = *entry, .length = (uint32_t)length};
     journal_put_item(write->data + write->length, &item);
-    write->length += JOURNAL_ENTRY_BYTES;
+    extend_block(write, JOURNAL_ENTRY_BYTES);
     mark(write, source, entry, length);
     if (!io_timer_running(&journal->lazy) && !journal->hurries &&
         io_timer_start(journal->io, &journal->lazy, io_now_ns(journal->io) + JOURNAL_LAZY_NS) != ERR_OK)
@@ -143,7 +151,7 @@ bool journal_add(struct journal *journal, struct journal_source *source, const s
     }
     for (int i = 0; i < count; i++) {
         memcpy(write->data + write->length, pieces[i].data, pieces[i].length);
-        write->length += pieces[i].length;
+        extend_block(write, pieces[i].length);
     }
     journal_source_in(journal, source, write);
     return true;
@@ -199,6 +207,8 @@ static void sent(struct io_op *op)
         journal_end(journal, journal->err);
         return;
     }
+    journal_linger_note_write(&journal->linger, write->sent_ns, io_now_ns(journal->io),
+                              journal->hurries || journal->going > 0);
     take_ended(journal);
     if (journal->hurries && journal->gathers != NULL)
         io_at_turn_end(journal->io, &journal->hook);
@@ -218,7 +228,7 @@ static void send_block(struct journal *journal)
                                   .needed = needed.number,
                                   .complete = journal->first_going - 1,
                                   .length = (uint32_t)(write->length - JOURNAL_BLOCK_BYTES)};
-    block.crc = crc32c(0, write->data + JOURNAL_BLOCK_BYTES, block.length);
+    block.crc = write->crc;
     journal_put_block(write->data, &block);
     memset(write->data + write->length, 0, (size_t)bytes - write->length);
     journal->gathers = NULL;
@@ -228,15 +238,26 @@ static void send_block(struct journal *journal)
     journal->stats.writes++;
     journal->stats.bytes += (uint64_t)bytes;
     write->state = WRITE_GOES;
+    write->sent_ns = io_now_ns(journal->io);
     journal->going++;
     write->op.done = sent;
     io_write_durable(journal->io, &write->op, journal->file, write->data, (size_t)bytes, write->pos);
 }
 
+/* True: the completion of a write, or the timer, calls journal_send_due again. */
+static bool block_lingers(struct journal *journal)
+{
+    int64_t now_ns = io_now_ns(journal->io), until_ns = journal->linger.until_ns;
+    if (!journal_linger_is_on(&journal->linger, now_ns) || journal->gathers->length >= journal->block_bytes / 2)
+        return false;
+    return journal->going > 0 || (now_ns < until_ns && io_timer_start(journal->io, &journal->lazy, until_ns) == ERR_OK);
+}
+
 void journal_send_due(struct io_hook *hook)
 {
     struct journal *journal = CONTAINER_OF(hook, struct journal, hook);
-    if (journal->state == JOURNAL_READY && journal->gathers != NULL && journal->going < GOING_MAX)
+    if (journal->state == JOURNAL_READY && journal->gathers != NULL && journal->going < GOING_MAX &&
+        !block_lingers(journal))
         send_block(journal);
 }
 

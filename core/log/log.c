@@ -48,6 +48,7 @@ bool log_is_sealed(const struct log *log)
 void log_retire(struct log *log)
 {
     log->retired = true;
+    write_buffer_close_by_job(log); /* a stray replica keeps its files */
     log_journal_forget(log);
     log_journal_leave(log);
 }

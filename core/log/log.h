@@ -48,6 +48,7 @@ struct log_budget { /* zero-initialise */
     int64_t lacked_ns;      /* when a file could not be opened for want of a descriptor; 0: never */
     bool lacks_descriptors; /* since log_spare_descriptors was called for all logs */
     int64_t dirty_bytes, limit_bytes;
+    int64_t write_buffer_bytes; /* write_buffer.h; 0: there are none. Does not change */
     int64_t _sent_ns; /* when bytes were last sent on their way */
     struct log_writeback _writebacks[LOG_WRITEBACKS];
 };
@@ -151,11 +152,16 @@ struct log_piece {
     const struct batch_header *header;
     int64_t base_offset; /* out */
     bool is_taken;       /* over from a leader: its offset and leader epoch stay (log_follow.h) */
+    bool awaits_durability; /* it is not acknowledged before it is durable, so the file need not have it at once */
     bool ends_aborted;   /* a marker: `aborted` goes into the index with it */
     struct log_aborted aborted;
 };
 enum err log_append(struct log *log, struct log_piece *pieces, int count, int32_t leader_epoch,
                     int *appended) MUST_CHECK;
+/* True: log_append would only copy these pieces into the write buffer (write_buffer.h), and so cannot block. */
+bool log_can_buffer(struct log *log, const struct log_piece *pieces, int count);
+/* The file lacks the newest bytes. Those that are not durable yet would not survive a kill. */
+bool log_has_buffered_bytes(const struct log *log);
 
 /* A log that was not written to since the start may have to read its index first: appends are not to be tried before
  * it can (they would read it themselves, and wait). */
@@ -219,6 +225,7 @@ struct log_read {
     int64_t offset; /* local start <= offset <= end */
     int64_t below;  /* no batch that begins at or behind this offset: the reader's high watermark */
     int32_t max_bytes;
+    bool accepts_buffered; /* the reader uses log_ref_buffered; otherwise the write buffer is written first */
     /* The answer: from the batch that holds `offset` to max_bytes, or that one batch when it is larger. */
     enum err err;
     struct log_ref *ref; /* NULL: nothing to read */
@@ -242,6 +249,8 @@ struct log_read {
 /* True: answered. False: the place had to be looked up on the device; done() will be called. */
 bool log_read(struct log *log, struct log_read *read) MUST_CHECK;
 void log_ref_release(struct log_ref *ref);
+/* The end of a range that was read, as far as it has to be taken from memory instead of the file. On any shard. */
+struct slice log_ref_buffered(const struct log_ref *ref, int64_t pos, size_t length);
 /* Before log_read_aborted: what it needs is in memory. False: jobs read it first, then ready() is called. The read and
  * what it has found stay untouched until then. */
 struct log_aborted_load {

@@ -1,13 +1,6 @@
 /* Appending: offsets are given, batches go behind the end of the growing segment, at once or through the ring. */
 #include "core/log/log_internal.h"
 
-enum {
-    ALLOCATE_FROM = 1 << 20,   /* smaller segments grow as they are written */
-    ALLOCATE_CHUNK = 16 << 20, /* at most, and never more than half of what is there */
-    /* fallocate may wait for the device, and the shard with it. It pays only where one write brings so much. */
-    ALLOCATE_FOR_BYTES = 96 << 10,
-};
-
 /* A compacted topic's records must come out of the growing segment before they are overdue (KIP-354). */
 static int64_t segment_ms(const struct log *log)
 {
@@ -50,10 +43,13 @@ enum err log_add_segment(struct log *log, int64_t base_offset)
 {
     char path[SEGMENT_PATH_MAX];
     struct segment *sealed = log_active(log);
+    enum err err = write_buffer_close(log);
+    if (err != ERR_OK)
+        return err;
     struct segment *segment = segment_new(log->mem, log, base_offset);
     if (segment == NULL)
         return ERR_NO_MEMORY;
-    enum err err = ERR_INVALID;
+    err = ERR_INVALID;
     if (segment_path(log->directory, base_offset, ".log", path))
         err = log_open_file(log, path, FS_READ | FS_WRITE | FS_CREATE | FS_TRUNCATE, &segment->file);
     if (err != ERR_OK) {
@@ -75,6 +71,7 @@ enum err log_mend_tail(struct log *log)
     struct segment *segment = log_active(log);
     if (!log->torn)
         return ERR_OK;
+    log_forget_blocks(segment);
     enum err err = log_segment_file(log, segment);
     if (err == ERR_OK)
         err = fs_truncate(io_fs(log->io), segment->file, segment->size);
@@ -144,78 +141,11 @@ segment_index_interval(segment, log->config->index_interval_bytes));
         log->end_offset = pieces[i].base_offset + header->last_offset_delta + 1;
     }
     segment->dirty = true;
+    log->follows = pieces[0].is_taken;
     log_journal_add(log, pieces, count, from, pos);
     log_write_behind(log, segment, false);
     if (segment_unsaved_entries(segment) / INDEX_SAVE_ENTRIES > unsaved / INDEX_SAVE_ENTRIES)
         log_save_active_index(log);
-}
-
-/* Blocks in advance, without changing the size: a write of 128 KiB into them costs a third less than one that makes the
- * file grow. What cannot be had is not needed. */
-struct preallocation {
-    struct io_job job;
-    struct segment *segment;
-    io_file file;
-    int64_t pos, length;
-};
-
-static void preallocate_work(struct io_job *job, struct fs *fs)
-{
-    struct preallocation *blocks = CONTAINER_OF(job, struct preallocation, job);
-    enum err ignored = fs_allocate(fs, blocks->file, blocks->pos, blocks->length);
-    MAYBE(ignored == ERR_OK);
-}
-
-static void preallocate_done(struct io_job *job)
-{
-    struct preallocation *blocks = CONTAINER_OF(job, struct preallocation, job);
-    struct segment *segment = blocks->segment;
-    struct log *log = segment->ref.log;
-    segment->allocated_pos = blocks->pos + blocks->length;
-    if (segment != log_active(log)) /* rolled, and trimmed, before the blocks came */
-        log_give_back_blocks(log, segment);
-    MEM_DELETE(log->mem, blocks);
-    log_ref_release(&segment->ref);
-    log_close_removed(log);
-}
-
-/* `preallocate` of the topic: all of the segment at once, by a job. */
-static bool preallocate(struct log *log, struct segment *segment)
-{
-    struct preallocation *blocks = MEM_NEW(log->mem, struct preallocation);
-    if (blocks == NULL)
-        return false;
-    *blocks = (struct preallocation){.job = {.work = preallocate_work, .done = preallocate_done},
-                                     .segment = segment,
-                                     .file = segment->file,
-                                     .pos = segment->size,
-                                     .length = log->config->segment_bytes - segment->size};
-    segment->allocated_pos = log->config->segment_bytes;
-    log_hold(segment);
-    io_job_start(log->io, &blocks->job);
-    return true;
-}
-
-static void allocate_ahead(struct log *log, struct segment *segment, size_t bytes)
-{
-    if (log->config->preallocate && segment->allocated_pos == 0 && segment->size < log->config->segment_bytes &&
-        preallocate(log, segment))
-        return;
-    if (bytes < ALLOCATE_FOR_BYTES || segment->size < ALLOCATE_FROM || segment->size < segment->allocated_pos)
-        return;
-    int64_t chunk = segment->size / 2 < ALLOCATE_CHUNK ? segment->size / 2 : ALLOCATE_CHUNK;
-    segment->allocated_pos = segment->size + chunk;
-    enum err ignored = io_allocate_now(log->io, segment->file, segment->size, chunk);
-    MAYBE(ignored == ERR_OK);
-}
-
-void log_give_back_blocks(struct log *log, struct segment *segment)
-{
-    if (segment->file == IO_NONE || segment->allocated_pos <= segment->size || segment->has_tail)
-        return;
-    segment->allocated_pos = 0;
-    enum err ignored = fs_truncate(io_fs(log->io), segment->file, segment->size);
-    MAYBE(ignored == ERR_OK); /* they stay until the segment goes */
 }
 
 /* A segment for this piece. What a leader has compacted away may be more offsets than a segment can count: then the new
@@ -241,25 +171,20 @@ static enum err roll_for(struct log *log, const struct log_piece *piece)
 /* Pieces that go into one segment with one write. */
 static enum err append_run(struct log *log, struct log_piece *pieces, int count, int32_t leader_epoch)
 {
-    struct slice slices[LOG_RUN];
-    ASSERT(count <= LOG_RUN);
-    struct segment *segment = log_active(log);
-    enum err err = log_segment_file(log, segment);
+    enum err err = log_open_segment(log, log_active(log));
     if (err == ERR_OK)
         err = log_reserve_aborted(log, pieces, count);
     if (err != ERR_OK)
         return err;
-    int64_t written = 0;
+    bool is_torn = false;
     stamp(log, pieces, count, leader_epoch);
     size_t bytes = 0;
-    for (int i = 0; i < count; i++) {
-        slices[i] = slice_of(pieces[i].data, pieces[i].header->size);
-        bytes += slices[i].length;
-    }
-    allocate_ahead(log, segment, bytes);
-    err = io_write_now(log->io, segment->file, slices, count, segment->size, &written);
+    for (int i = 0; i < count; i++)
+        bytes += pieces[i].header->size;
+    log_allocate_ahead(log, bytes);
+    err = write_buffer_append(log, pieces, count, &is_torn);
     if (err != ERR_OK)
-        return write_failed(log, err, written > 0);
+        return write_failed(log, err, is_torn);
     take_in(log, pieces, count);
     return ERR_OK;
 }
@@ -324,6 +249,12 @@ static enum err may_append(struct log *log, const struct log_piece *pieces, int 
     return err == ERR_OK ? prepare_epochs(log, pieces, count, leader_epoch) : err;
 }
 
+bool log_can_buffer(struct log *log, const struct log_piece *pieces, int count)
+{
+    return !log->torn && !log_is_over_budget(log) && log_can_append(log) && log_active(log)->file != IO_NONE &&
+           run_length(log, pieces, count, io_wall_ms(log->io)) == count && write_buffer_prepare(log, pieces, count);
+}
+
 enum err log_append(struct log *log, struct log_piece *pieces, int count, int32_t leader_epoch, int *appended)
 {
     *appended = 0;
@@ -385,11 +316,37 @@ static int choose_run(struct log_write *write, int fitting, size_t *bytes)
 }
 
 static void write_done(struct io_op *op);
+static enum err write_next(struct log_write *write);
+
+static void write_buffered_done(struct io_op *op)
+{
+    struct log_write *write = CONTAINER_OF(op, struct log_write, _op);
+    struct log *log = write->_log;
+    write_buffer_end_write(&log->writing_range, op->err);
+    write->err = op->err == ERR_OK && log->sealed ? ERR_SEALED : op->err;
+    if (write->err == ERR_OK)
+        write->err = write_next(write);
+    if (write->err != ERR_OK)
+        write_end(write);
+}
+
+static void write_buffered(struct log_write *write)
+{
+    struct log *log = write->_log;
+    const struct write_buffer_range range = log->writing_range = write_buffer_begin_write(log);
+    write->_op.done = write_buffered_done;
+    io_write(log->io, &write->_op, range.file, range.bytes.data, range.bytes.length, range.pos);
+}
 
 /* Starts the next operation; anything but ERR_OK ends the write. */
 static enum err write_next(struct log_write *write)
 {
     struct log *log = write->_log;
+    if (log_has_buffered_bytes(log)) {
+        write_buffered(write);
+        return ERR_OK;
+    }
+    write_buffer_discard(log);
     struct log_piece *pieces = write->pieces + write->appended;
     int64_t now_ms = io_wall_ms(log->io);
     int fitting = run_length(log, pieces, write->count - write->appended, now_ms);
@@ -416,7 +373,7 @@ static enum err write_next(struct log_write *write)
         }
         data = write->_joined;
     }
-    allocate_ahead(log, segment, 0); /* only by a job */
+    log_allocate_ahead(log, 0); /* only by a job */
     log_hold(segment);
     write->_op.done = write_done;
     io_write(log->io, &write->_op, segment->file, data, bytes, segment->size);

@@ -51,4 +51,5 @@ void log_check(const struct log *log)
     ASSERT(SEGMENT_OF(link)->ref.log == log && SEGMENT_OF(link)->remove_ms != 0);
     check_epochs(log);
     check_damage(log);
+    write_buffer_check(log);
 }

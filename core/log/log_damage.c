@@ -163,7 +163,7 @@ bool log_survey(struct log_read *read)
 {
     struct log *log = read->_log;
     struct segment *segment = read->_segment;
-    struct survey *survey = MEM_NEW(log->mem, struct survey);
+    struct survey *survey = log_segment_file(log, segment) == ERR_OK ? MEM_NEW(log->mem, struct survey) : NULL;
     if (survey == NULL)
         return false;
     survey->read = read;

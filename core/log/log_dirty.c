@@ -27,6 +27,7 @@ static void behind_done(struct io_op *op)
     struct log *log = segment->ref.log;
     behind->segment = NULL;
     segment->settling = false;
+    log_evict(log, segment, segment->settled_pos); /* the previous writeback has had time to finish */
     log_ref_release(&segment->ref);
     /* Where the file system cannot do it the kernel does it in its own time. */
     log_settle(log, segment, behind->end_pos);
@@ -47,9 +48,8 @@ static int64_t enough_to_send(const struct log_budget *budget, bool is_time, int
 void log_write_behind(struct log *log, struct segment *segment, bool is_time)
 {
     struct log_budget *budget = log->budget;
-    int64_t now_ns = io_now_ns(log->io);
-    if (budget == NULL || segment->settling ||
-        segment->size - segment->settled_pos < enough_to_send(budget, is_time, now_ns))
+    int64_t now_ns = io_now_ns(log->io), end_pos = write_buffer_written_pos(segment);
+    if (budget == NULL || segment->settling || end_pos - segment->settled_pos < enough_to_send(budget, is_time, now_ns))
         return;
     for (int i = 0; i < LOG_WRITEBACKS; i++) {
         struct log_writeback *behind = &budget->_writebacks[i];
@@ -57,11 +57,11 @@ void log_write_behind(struct log *log, struct segment *segment, bool is_time)
             continue;
         budget->_sent_ns = now_ns;
         behind->segment = segment;
-        behind->end_pos = segment->size;
+        behind->end_pos = end_pos;
         behind->op.done = behind_done;
         segment->settling = true;
         log_hold(segment);
-        io_writeback(log->io, &behind->op, segment->file, segment->settled_pos, segment->size - segment->settled_pos);
+        io_writeback(log->io, &behind->op, segment->file, segment->settled_pos, end_pos - segment->settled_pos);
         return;
     }
 }

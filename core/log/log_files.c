@@ -15,6 +15,8 @@ void log_ref_release(struct log_ref *ref)
 {
     ASSERT(ref->count > 0);
     ref->count--;
+    if (ref->is_write_buffer)
+        write_buffer_released(ref);
 }
 
 /* One that was cut by other hands, or copied too soon, while the manifest of a clean stop says what it was. A reader
@@ -53,6 +55,12 @@ enum err log_open_file(struct log *log, const char *path, int flags, io_file *fi
 }
 
 enum err log_segment_file(struct log *log, struct segment *segment)
+{
+    enum err err = log_open_segment(log, segment);
+    return err == ERR_OK && segment == log_active(log) ? write_buffer_write(log) : err;
+}
+
+enum err log_open_segment(struct log *log, struct segment *segment)
 {
     char path[SEGMENT_PATH_MAX];
     segment->used_ns = io_now_ns(log->io);
@@ -118,6 +126,7 @@ void log_close_removed(struct log *log)
 
 void log_take_out(struct log *log, struct segment *segment)
 {
+    ASSERT(log->buffer == NULL || log->buffer->segment != segment);
     log_forget_damage(log, segment);
     list_remove(&segment->link);
     list_push_back(&log->removed, &segment->link);

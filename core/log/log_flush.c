@@ -39,8 +39,10 @@ static void flush_finish(struct log *log)
     bool is_put_off = err_is_shortage(flush->err);
     flush->running = false;
     for (int i = 0; i < flush->count; i++) {
-        if (flush->err == ERR_OK)
+        if (flush->err == ERR_OK) {
             log_settle(log, flush->segments[i], flush->sizes[i]);
+            log_evict(log, flush->segments[i], flush->sizes[i]);
+        }
         log_ref_release(&flush->segments[i]->ref);
     }
     log_close_removed(log);
@@ -76,6 +78,8 @@ static void flush_work(struct io_job *job, struct fs *fs)
     struct log *log = CONTAINER_OF(job, struct log, flush.job);
     struct log_flush_job *flush = &log->flush;
     char path[FS_PATH_MAX];
+    if (flush->err == ERR_OK)
+        flush->err = write_buffer_work(fs, &flush->buffered);
     for (int i = 0; i < flush->count && flush->err == ERR_OK; i++)
         flush->err = fs_sync(fs, flush->segments[i]->file) == ERR_OK ? ERR_OK : ERR_IO; /* as above */
     if (flush->err == ERR_OK && flush->directory && flush->epochs == NULL)
@@ -96,6 +100,7 @@ static void flush_work_done(struct io_job *job)
     log->epochs_dirty |= log->flush.epochs != NULL && log->flush.err != ERR_OK;
     mem_free(log->mem, log->flush.epochs, log->flush.epochs_size);
     log->flush.epochs = NULL;
+    write_buffer_end_write(&log->flush.buffered, log->flush.err);
     flush_finish(log);
 }
 
@@ -119,10 +124,12 @@ static enum err flush_collect(struct log *log)
             flush->whole = false;
             break;
         }
-        enum err err = log_segment_file(log, segment);
+        enum err err = log_open_segment(log, segment);
         if (err != ERR_OK)
             return err;
         flush->segments[flush->count++] = segment;
+        if (segment == log_active(log))
+            flush->buffered = write_buffer_begin_write(log);
     }
     if (log->epochs_dirty) {
         flush->epochs = log_epochs_text(log, &flush->epochs_size, &flush->epochs_length);
@@ -157,7 +164,7 @@ static void flush_start(struct io_hook *hook)
         flush_finish(log);
         return;
     }
-    if (err == ERR_OK && flush->count == 1 && !has_names) {
+    if (err == ERR_OK && flush->count == 1 && !has_names && flush->buffered.buffer == NULL) {
         flush->op = (struct io_op){.done = flush_op_done};
         io_sync(log->io, &flush->op, flush->segments[0]->file);
         return;

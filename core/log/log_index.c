@@ -168,8 +168,11 @@ static void load_done(struct io_job *job)
     if (segment->index_loaded) {
         err = ERR_OK;
     } else if (segment->size != load->shadow.size || segment->index_is_corrupt != load->shadow.index_is_corrupt) {
-        load_start(load); /* it has changed meanwhile, for example by an append that was in flight */
-        return;
+        err = log_segment_file(log, segment);
+        if (err == ERR_OK) {
+            load_start(load); /* it has changed meanwhile, for example by an append that was in flight */
+            return;
+        }
     } else if (err == ERR_OK) {
         err = load_take(log, segment, &load->result);
     } else if (err == ERR_LIMIT) {

@@ -1,9 +1,10 @@
 /* core/log/log_internal.h -- inside of core/log: the struct behind log.h, and what its files call of each other.
  *
  *   opening     log_open.c, log_manifest.c (after a clean shutdown), log_recover.c
- *   appending   log_append.c, log_dirty.c (writeback), log_flush.c (fsync), log_journal.c, log_stop.c
+ *   appending   log_append.c, log_dirty.c (writeback), log_flush.c (fsync), log_journal.c, log_stop.c,
+ *               write_buffer.c, log_allocate.c (fallocate)
  *   reading     log_read.c, log_seek.c (by offset), log_find.c (by timestamp), log_aborted.c (transaction index)
- *   following   log_take.c (a leader's batches), log_truncate.c, log_replay.c
+ *   following   log_take.c (a leader's batches), log_truncate.c, log_replay.c, log_evict.c (page cache)
  *   corruption  log_damage.c, log_holes.c (missing offsets), log_corruption.c (or a torn write?), log_repair.c
  *   keeping     log_retain.c (retention), log_epochs.c, log_index.c, log_files.c (descriptors, deletion)
  *   compaction  clean/
@@ -17,6 +18,7 @@
 #include "core/log/index_file.h"
 #include "core/log/log_stall.h"
 #include "core/log/log_tiered.h"
+#include "core/log/write_buffer.h"
 
 enum {
     LOG_RECENT = 16,            /* last batches whose place is known without a look at the disk */
@@ -46,6 +48,7 @@ struct log_flush_job {
     struct segment *segments[LOG_FLUSH_FILES];
     int64_t sizes[LOG_FLUSH_FILES]; /* when it began */
     int count;
+    struct write_buffer_range buffered; /* is written first */
     bool directory;   /* new files: their names have to be durable too */
     int64_t named_to; /* base offset of the last of them */
     bool has_synced_directory; /* they are, even if the leader epochs could not be written */
@@ -86,6 +89,7 @@ struct log {
     /* Whether the journal is worth writing: log_journal.c */
     int64_t awaited_ns;
     int64_t window_bytes, window_ns; /* appended since that time, which is at most a second ago */
+    int64_t previous_window_bytes;
     int64_t bypassed_bytes; /* that only the next fsync makes durable */
     bool has_large_fsyncs;  /* the last one that had such bytes had many */
     int64_t size_bytes, grown_bytes;
@@ -114,6 +118,10 @@ struct log {
     const _Atomic(bool) *is_stalled; /* log_stall.h; NULL: never */
     bool has_deferred_drop;          /* segments below the start have stayed because of it */
     struct log_write *writing;  /* through the ring; NULL: none */
+    struct write_buffer_range writing_range; /* what that write begins with */
+    struct write_buffer *buffer;             /* NULL: none */
+    bool follows;                            /* the last append came from a leader */
+    int64_t read_ns;                         /* of the last log_read; 0: never */
     struct log_damage *damages; /* by offset */
     int32_t damage_count, damage_capacity;
     int32_t surveys;            /* jobs in flight that look for damage */
@@ -137,15 +145,21 @@ static inline struct segment *log_active(const struct log *log)
     return SEGMENT_OF(log->segments.prev);
 }
 
-void log_give_back_blocks(struct log *log, struct segment *segment);   /* what was allocated ahead of its end */
 struct segment *log_segment_of(const struct log *log, int64_t offset); /* start <= offset <= end */
 enum err log_open_file(struct log *log, const char *path, int flags, io_file *file) MUST_CHECK;
-enum err log_segment_file(struct log *log, struct segment *segment);   /* opens it when it is not */
-enum err log_open_file(struct log *log, const char *path, int flags, io_file *file) MUST_CHECK;
+enum err log_open_segment(struct log *log, struct segment *segment) MUST_CHECK; /* unless it is open */
+enum err log_segment_file(struct log *log, struct segment *segment); /* that, and writes its write buffer */
 enum err log_roll(struct log *log) MUST_CHECK;                         /* a new segment at the end */
 enum err log_add_segment(struct log *log, int64_t base_offset) MUST_CHECK; /* the same, at any offset behind it */
 enum err log_mend_tail(struct log *log) MUST_CHECK;                    /* before anything is written behind the end */
 void log_draw_jitter(struct log *log);
+/* log_allocate.c; the first two are for the open active segment. */
+void log_allocate_ahead(struct log *log, size_t bytes); /* before an inline write of that size; 0: before another */
+void log_preallocate(struct log *log, int64_t bytes);   /* by a job, which raises reserved_pos */
+void log_forget_blocks(struct segment *segment);        /* its file is about to be truncated */
+void log_give_back_blocks(struct log *log, struct segment *segment); /* what was allocated ahead of its end */
+/* log_evict.c: the segment is open, and has been written back up to clean_pos. */
+void log_evict(struct log *log, struct segment *segment, int64_t clean_pos);
 /* log_repair.c */
 #define LOG_DAMAGED ".damaged"
 enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset) MUST_CHECK;
@@ -194,6 +208,7 @@ void log_journal_leave(struct log *log);
 void log_journal_forget(struct log *log);
 /* Just appended at pos; the log's end was `from`. */
 void log_journal_add(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos);
+int64_t log_bytes_per_second(const struct log *log); /* a lower bound, as of the last append */
 void log_journal_join(struct log *log); /* durable_offset has moved */
 void log_journal_flush_begins(struct log *log);
 void log_journal_flush_ended(struct log *log, bool whole);

@@ -126,6 +126,7 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
         return;
     int64_t bytes = log_active(log)->size - pos, now_ns = io_recent_ns(log->io);
     if (now_ns - log->window_ns >= WINDOW_NS) {
+        log->previous_window_bytes = (now_ns - log->window_ns) / WINDOW_NS < 2 ? log->window_bytes : 0;
         log->window_ns = now_ns;
         log->window_bytes = 0;
     }
@@ -133,6 +134,11 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
     if (log_journal_is_worth_it(log, bytes, now_ns) && log_journal_enter(log, pieces, count, from, pos))
         return;
     log->bypassed_bytes += bytes + (log->journaled_offset == from ? log->journal_source.pending_bytes : 0);
+}
+
+int64_t log_bytes_per_second(const struct log *log)
+{
+    return log->window_bytes > log->previous_window_bytes ? log->window_bytes : log->previous_window_bytes;
 }
 
 bool log_is_journaled(const struct log *log)

@@ -390,6 +390,10 @@ static void close_segments(struct log *log, struct list *segments)
 void log_close(struct log *log)
 {
     ASSERT(!log->flush.running && log->writing == NULL);
+    if (write_buffer_close(log) != ERR_OK) {
+        write_buffer_discard(log);
+        log_active(log)->allocated_pos = 0; /* the journal's replay needs the blocks */
+    }
     log_journal_leave(log);
     io_hook_stop(&log->flush.hook);
     io_timer_stop(log->io, &log->flush.again);

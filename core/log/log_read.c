@@ -31,6 +31,51 @@ static int64_t target_offset(const struct log_read *read)
     return read->_stage == STAGE_BEGIN ? read->offset : read->below;
 }
 
+/* Whether a send need not check that the range is cached: it was written recently, or the read of its first header has
+ * just brought most of it in. */
+static bool read_is_hot(const struct log_read *read)
+{
+    enum { NEWEST_BYTES = 4 << 20, SHORT_BYTES = 64 << 10 };
+    const struct segment *segment = read->_segment;
+    return segment == log_active(read->_log) && read->pos >= segment->evicted_pos &&
+           (segment->size - read->pos <= NEWEST_BYTES || read->length <= SHORT_BYTES);
+}
+
+static void read_hold_range(struct log_read *read)
+{
+    struct segment *segment = read->_segment;
+    bool is_buffered = read->pos + (int64_t)read->length > write_buffer_base_pos(segment);
+    read->file = segment->file;
+    read->hot = read_is_hot(read);
+    if (is_buffered && read->accepts_buffered) {
+        read->ref = write_buffer_hold(read->_log->buffer);
+        return;
+    }
+    log_hold(segment);
+    read->ref = &segment->ref;
+    if (is_buffered)
+        read->err = write_buffer_write(read->_log);
+}
+
+/* As io_read_now. It ends where the write buffer begins, which is between two batches. */
+static enum err read_now(const struct log_read *read, uint8_t *bytes, size_t length, int64_t pos, size_t *got)
+{
+    const struct segment *segment = read->_segment;
+    int64_t base_pos = write_buffer_base_pos(segment);
+    if (pos < base_pos)
+        return io_read_now(read->_log->io, segment->file, bytes, size_min(length, (size_t)(base_pos - pos)), pos, got);
+    *got = pos < segment->size ? size_min(length, (size_t)(segment->size - pos)) : 0;
+    if (*got > 0)
+        memcpy(bytes, read->_log->buffer->data + (pos - base_pos), *got);
+    return ERR_OK;
+}
+
+static const struct log_recent *read_find_recent(const struct log_read *read, int64_t offset)
+{
+    const struct segment *segment = read->_segment;
+    return segment == log_active(read->_log) && offset >= segment->base_offset ? recent_of(read->_log, offset) : NULL;
+}
+
 /* One place is found: the batch that holds the offset begins at pos. True: the whole answer is there. */
 static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
 {
@@ -39,11 +84,12 @@ static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
         read->pos = pos;
         read->first_batch_bytes = batch_bytes;
         read->_stage = STAGE_END;
-        if (read->below < segment->end_offset) {
+        const struct log_recent *end = read->below < segment->end_offset ? read_find_recent(read, read->below) : NULL;
+        if (read->below < segment->end_offset && (end == NULL || end->pos < pos)) {
             read->_scan_pos = POS_UNKNOWN;
             return false;
         }
-        pos = segment->size;
+        pos = end == NULL ? segment->size : end->pos;
     }
     const struct log_damage *damage = log_damage_behind(read->_log, segment, read->pos);
     if (damage != NULL && damage->pos < pos) /* what cannot be read ends the answer */
@@ -57,9 +103,7 @@ static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
         return true;
     }
     ASSERT_SLOW(read->pos >= 0 && read->pos + (int64_t)read->length <= segment->size);
-    log_hold(segment);
-    read->ref = &segment->ref;
-    read->file = segment->file;
+    read_hold_range(read);
     return true;
 }
 
@@ -109,7 +153,7 @@ static bool pass_segment_end(struct log_read *read)
     while (link != &log->segments && link->next != &log->segments && SEGMENT_OF(link)->size == 0)
         link = link->next;
     struct segment *next = link == &log->segments ? NULL : SEGMENT_OF(link);
-    read->err = next == NULL || next->base_offset < segment->base_offset ? ERR_CORRUPT : log_segment_file(log, next);
+    read->err = next == NULL || next->base_offset < segment->base_offset ? ERR_CORRUPT : log_open_segment(log, next);
     if (read->err != ERR_OK)
         return true;
     tell_hole(read, next->base_offset);
@@ -117,7 +161,6 @@ static bool pass_segment_end(struct log_read *read)
     log_ref_release(&segment->ref);
     read->_segment = next;
     read->_scan_pos = POS_UNKNOWN; /* without an index: its first batch is the one, mostly */
-    read->hot = next == log_active(log);
     return next->size == 0; /* nothing there yet */
 }
 
@@ -219,7 +262,7 @@ static bool guess(struct log_read *read, int64_t pos, struct batch_header *heade
 {
     uint8_t bytes[BATCH_HEADER_BYTES];
     size_t got;
-    return pos > 0 && io_read_now(read->_log->io, read->_segment->file, bytes, sizeof(bytes), pos, &got) == ERR_OK &&
+    return pos > 0 && read_now(read, bytes, sizeof(bytes), pos, &got) == ERR_OK &&
            batch_read_stored(bytes, got, header) == ERR_OK && is_possible(read, header, pos) &&
            header->base_offset <= read->offset && batch_last_offset(header) >= read->offset;
 }
@@ -251,7 +294,7 @@ static bool look_now(struct log_read *read)
         bool seeks = read->_scan_pos == POS_UNKNOWN;
         enum err err =
             seeks ? log_seek_now(read->_log, read->_segment, INDEX_BY_OFFSET, relative_target(read), &bounds)
-                  : io_read_now(read->_log->io, read->_segment->file, bytes, sizeof(bytes), read->_scan_pos, &got);
+                  : read_now(read, bytes, sizeof(bytes), read->_scan_pos, &got);
         if (err == ERR_AGAIN)
             return false;
         read->err = err;
@@ -302,7 +345,8 @@ static bool look(struct log_read *read)
         return true;
     }
     read->_op.done = look_done;
-    io_read(read->_log->io, &read->_op, read->_segment->file, read->_buffer, LOG_SCAN_BYTES, read->_scan_pos);
+    size_t length = size_min(LOG_SCAN_BYTES, (size_t)(write_buffer_base_pos(read->_segment) - read->_scan_pos));
+    io_read(read->_log->io, &read->_op, read->_segment->file, read->_buffer, length, read->_scan_pos);
     return false;
 }
 
@@ -348,7 +392,7 @@ void log_read_sought(struct log_read *read, enum err err, struct index_bounds bo
 /* The segment and its index are there. False: the device is asked. */
 static bool begin(struct log_read *read)
 {
-    const struct log_recent *recent = read->hot ? recent_of(read->_log, read->offset) : NULL;
+    const struct log_recent *recent = read_find_recent(read, read->offset);
     read->_stage = STAGE_BEGIN;
     read->_scan_pos = POS_UNKNOWN;
     return (recent != NULL && found(read, recent->pos, recent->size)) || look(read);
@@ -390,8 +434,8 @@ bool log_read(struct log *log, struct log_read *read)
     if (read->offset >= segment->end_offset && segment->link.next != &log->segments)
         segment = SEGMENT_OF(segment->link.next);
     read->_segment = segment;
-    read->hot = segment == log_active(log);
-    read->err = log_segment_file(log, segment);
+    log->read_ns = io_now_ns(log->io);
+    read->err = log_open_segment(log, segment);
     if (segment->index_is_corrupt && segment->index_loaded) /* it was in use when that was found */
         log_discard_index(log, segment);
     if (read->err == ERR_OK && !segment->index_loaded) {

@@ -29,9 +29,19 @@ static enum err stop_failed(struct log *log, enum err err)
     return err;
 }
 
+static enum err stop_complete_files(struct log *log, struct fs *fs)
+{
+    if (log->sealed)
+        return ERR_SEALED;
+    struct write_buffer_range range = write_buffer_begin_write(log);
+    enum err err = write_buffer_work(fs, &range);
+    write_buffer_end_write(&range, err);
+    return err == ERR_OK ? log_stop_tails(log, fs) : err;
+}
+
 enum err log_stop(struct log *log, struct fs *fs)
 {
-    enum err err = log->sealed ? ERR_SEALED : log_stop_tails(log, fs);
+    enum err err = stop_complete_files(log, fs);
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next) {
         err = finish_segment(log, fs, SEGMENT_OF(link), fs_sync);
         if (err == ERR_OK)
@@ -63,7 +73,7 @@ enum err log_stop_write(struct log *log, struct fs *fs)
     char path[FS_PATH_MAX];
     size_t size, length;
     io_file file;
-    enum err err = log->sealed ? ERR_SEALED : log_stop_tails(log, fs);
+    enum err err = stop_complete_files(log, fs);
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
         err = write_index(log, fs, SEGMENT_OF(link));
     if (err != ERR_OK || !log->epochs_dirty)
@@ -89,6 +99,8 @@ enum err log_stop_together(struct log *log, struct fs *fs)
 {
     char from[FS_PATH_MAX], to[FS_PATH_MAX];
     enum err err = log->sealed ? ERR_SEALED : ERR_OK;
+    if (err == ERR_OK && log_has_buffered_bytes(log)) /* log_stop_write has failed, so they were not flushed */
+        err = ERR_IO;
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
         err = finish_segment(log, fs, SEGMENT_OF(link), fs_check_written);
     if (err == ERR_OK && log->epochs_dirty && !log->epochs_written)

@@ -124,7 +124,7 @@ static bool is_quiet(const struct log *log)
         log->cleaning != NULL)
         return false;
     LIST_EACH(link, &log->segments)
-    if (SEGMENT_OF(link)->settling || SEGMENT_OF(link)->index_load != NULL)
+    if (SEGMENT_OF(link)->settling || SEGMENT_OF(link)->is_evicting || SEGMENT_OF(link)->index_load != NULL)
         return false;
     return true;
 }
@@ -133,7 +133,7 @@ static bool is_quiet(const struct log *log)
 static bool is_void(struct log_cut *cut, enum err *err)
 {
     struct log *log = cut->_log;
-    if (log->journal == NULL || log->replay_offset == INT64_MAX)
+    if ((log->journal == NULL || log->replay_offset == INT64_MAX) && !log_has_buffered_bytes(log))
         return true;
     if (log->flushed_offset < log->end_offset) {
         log_flush(log);
@@ -181,6 +181,8 @@ static void quiet_step(struct log_cut *cut)
             cut_again(cut, SOON_NS);
         return;
     }
+    ASSERT(!log_has_buffered_bytes(log)); /* is_void has flushed them */
+    write_buffer_discard(log);
     if (log->journal != NULL)
         journal_leave(log->journal, &log->journal_source);
     if (cut->_restarts) {
@@ -399,7 +401,9 @@ static void shorten(struct log *log, struct segment *segment, int64_t pos, int64
     log->size_bytes -= segment->size - pos;
     segment->size = pos;
     segment->end_offset = end_offset;
-    segment->allocated_pos = 0;
+    if (segment->evicted_pos > pos)
+        segment->evicted_pos = pos;
+    log_forget_blocks(segment);
 }
 
 /* Both indexes say nothing of what is gone. */

@@ -32,6 +32,7 @@ enum { INDEX_ENTRY_BYTES = 8, TIME_ENTRY_BYTES = 12 };
 struct log_ref {
     struct log *log;
     int32_t count;
+    bool is_write_buffer; /* it is part of one, not of a segment */
 };
 
 struct segment {
@@ -45,6 +46,10 @@ struct segment {
     int64_t created_ms;           /* Used without first_timestamp. After a restart it is an estimate. */
     int64_t settled_pos;          /* the device has been told of what lies below */
     int64_t allocated_pos;        /* blocks were asked for below; 0: never */
+    int64_t reserved_pos;         /* blocks are known to be allocated below */
+    int64_t allocation_retry_pos; /* the size at which a failed allocation is tried again */
+    struct preallocation *preallocation; /* the job that is allocating blocks; NULL: none */
+    int64_t evicted_pos;          /* what lies below was evicted from the page cache */
     int64_t unindexed_bytes;
     int64_t hidden_timestamp;  /* max_timestamp when a much older batch last got an offset entry; 0: never */
     int64_t flushed_timestamp; /* .timeindex is durable up to it */
@@ -70,6 +75,7 @@ struct segment {
     bool swapping;     /* made by compaction: its files may still be named .swap */
     bool replaced;     /* by compaction: its name belongs to another segment now */
     bool settling;     /* it is being told of more */
+    bool is_evicting;
     bool hole_told;    /* offsets are missing at its end, or behind it, and that is known */
     bool dirty;        /* has bytes that are not durable */
     bool named;        /* its name is durable */

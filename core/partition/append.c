@@ -116,6 +116,7 @@ bool partition_cancel_append(struct partition_append *append)
 static int64_t confirmed_end(const struct partition *partition)
 {
     bool flushed = partition->config->durability == CONFIG_DURABILITY_FLUSHED;
+    flushed = flushed || log_has_buffered_bytes(partition->log); /* from before a change of the durability */
     int64_t durable = flushed ? log_durable_offset(partition->log) : log_end_offset(partition->log);
     bool is_replicated = partition->replicas != NULL || partition->replica_count > 1; /* also without memory to lead */
     return is_replicated && partition->high_watermark < durable ? partition->high_watermark : durable;
@@ -235,6 +236,7 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
     struct log_piece *piece = &group->pieces[group->count];
     group->before[group->count].id = BATCH_NO_PRODUCER_ID;
     *piece = (struct log_piece){.data = append->records, .header = header};
+    piece->awaits_durability = append->acks == -1 && partition->config->durability == CONFIG_DURABILITY_FLUSHED;
     if (header->producer_id == BATCH_NO_PRODUCER_ID)
         return true;
     struct producer_terms terms = {.by_client = !append->by_coordinator,
@@ -492,7 +494,8 @@ static void write_group(struct partition *partition, struct append_group *group)
     int appended = 0;
     if (group->count == 0)
         return;
-    if (group->path == WRITE_BY_THREAD && write_by_thread(partition, group))
+    if (group->path == WRITE_BY_THREAD && !log_can_buffer(partition->log, group->pieces, group->count) &&
+        write_by_thread(partition, group))
         return;
     struct io *io = partition->_context->io;
     int64_t begin_ns = io_recent_ns(io);

@@ -292,9 +292,11 @@ static int admit(struct partition_follow *follow)
     struct producer_state *producers = &follow->_partition->producers;
     struct log_batches *batches = &follow->_room->batches;
     int64_t now_ms = io_wall_ms(follow->_partition->_context->io);
+    bool is_flushed = follow->_partition->config->durability == CONFIG_DURABILITY_FLUSHED;
     for (int i = 0; i < batches->count; i++) {
         const struct batch_header *header = &batches->headers[i];
         struct log_piece *piece = &batches->pieces[i];
+        piece->awaits_durability = is_flushed;
         follow->_room->before[i].id = BATCH_NO_PRODUCER_ID;
         if (header->producer_id == BATCH_NO_PRODUCER_ID)
             continue;
@@ -443,7 +445,7 @@ static void append_step(struct partition_follow *follow)
         int count = admit(follow);
         if (count == 0)
             break;
-        if (path == WRITE_BY_THREAD) {
+        if (path == WRITE_BY_THREAD && !log_can_buffer(partition->log, batches->pieces, count)) {
             follow->_write = (struct log_write){.done = thread_write_done, .pieces = batches->pieces, .count = count};
             write_queue_begin(partition);
             log_write(partition->log, &follow->_write);

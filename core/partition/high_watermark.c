@@ -11,6 +11,7 @@ int64_t partition_counted_end(const struct partition *partition)
     /* With followers it is a promise: they flush before they ask for more, and so does their leader. */
     bool shows_all = partition->config->durability != CONFIG_DURABILITY_FLUSHED ||
                      (!has_journal && partition->replica_count <= 1) || partition->_context->is_stopping;
+    shows_all = shows_all && !log_has_buffered_bytes(partition->log);
     return shows_all ? log_end_offset(partition->log) : log_durable_offset(partition->log);
 }
 

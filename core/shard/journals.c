@@ -31,11 +31,13 @@ void journals_open(struct io_hook *hook)
             bytes = config->ringmain_journal_bytes < room ? config->ringmain_journal_bytes : room;
     if (bytes == 0 || !journals_fit_descriptors(data))
         return;
+    data->budget.write_buffer_bytes = config->ringmain_write_buffer_bytes;
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
         const struct journal_options options = {.directory = log_dirs_path(dirs, dir),
                                                 .directory_id = log_dirs_id(dirs, dir),
                                                 .bytes = bytes,
                                                 .delay_ns = DELAY_MS * MS,
+                                                .linger_ns = (int64_t)config->ringmain_journal_linger_us * 1000,
                                                 .age_ns =
                                                     (int64_t)config->log_flush_offset_checkpoint_interval_ms * MS};
         if (log_dirs_is_offline(dirs, dir))

@@ -167,6 +167,7 @@ struct fs_backend {
     enum err (*write)(struct fs *fs, io_file file, const void *buffer, size_t length, int64_t pos);
     enum err (*sync)(struct fs *fs, io_file file);
     enum err (*check_written)(struct fs *fs, io_file file);
+    void (*evict)(struct fs *fs, io_file file, int64_t pos, int64_t end_pos); /* may be NULL */
     enum err (*drop_cache)(struct fs *fs, io_file file, int64_t pos);
     enum err (*truncate)(struct fs *fs, io_file file, int64_t size);
     enum err (*allocate)(struct fs *fs, io_file file, int64_t pos, int64_t length);

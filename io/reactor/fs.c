@@ -49,6 +49,13 @@ void fs_read_ahead(struct fs *fs, io_file file, int64_t pos, int64_t length)
         fs->backend->read_ahead(fs, file, pos, length);
 }
 
+void fs_evict(struct fs *fs, io_file file, int64_t pos, int64_t end_pos)
+{
+    ASSERT(0 <= pos && pos < end_pos);
+    if (fs->backend->evict != NULL)
+        fs->backend->evict(fs, file, pos, end_pos);
+}
+
 void fs_in_lanes(struct fs *fs, fs_lane_work work, void *context)
 {
     if (fs->backend->in_lanes != NULL) {

@@ -41,6 +41,8 @@ enum err fs_check_written(struct fs *fs, io_file file) MUST_CHECK;
 enum err fs_drop_cache(struct fs *fs, io_file file, int64_t pos) MUST_CHECK;
 /* A hint: these bytes are wanted soon. Does not wait for them. */
 void fs_read_ahead(struct fs *fs, io_file file, int64_t pos, int64_t length);
+/* A hint: nothing before end_pos needs to stay in the page cache. An earlier call has covered what is before pos. */
+void fs_evict(struct fs *fs, io_file file, int64_t pos, int64_t end_pos);
 enum err fs_truncate(struct fs *fs, io_file file, int64_t size) MUST_CHECK;
 enum err fs_allocate(struct fs *fs, io_file file, int64_t pos, int64_t length) MUST_CHECK; /* size is kept */
 enum err fs_file_info(struct fs *fs, io_file file, struct fs_info *info) MUST_CHECK;

@@ -272,6 +272,7 @@ void io_stop(struct io *io);
  *   on the data path, served from the page cache (the inline calls)
  *     append        pwritev2, and fallocate ahead of large writes, unless a thread writes
  *                   (core/partition/write_queue.h); ! after an allocation failure
+ *     write buffer  pwritev2 before a roll, and for readers other than Fetch (core/log/write_buffer.h)
  *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks, also when a thread writes
  *     read          open of a closed segment or index; read of a transaction index
  *   on metadata of the file system, where a job would let the log and its files disagree in between

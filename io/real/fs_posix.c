@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -159,10 +160,19 @@ static enum err posix_check_written(struct fs *fs, io_file file)
 
 /* posix_fadvise(2): pages that are dirty stay. So does a folio that reaches over the range's begin; the largest have
  * 2048 pages (MAX_PAGECACHE_ORDER) and lie aligned. */
+static int64_t posix_folio_floor(int64_t pos)
+{
+    return pos - pos % (2048 * (int64_t)sysconf(_SC_PAGESIZE));
+}
+
+static void posix_evict(struct fs *fs, io_file file, int64_t pos, int64_t end_pos)
+{
+    (void)posix_fadvise(file, posix_folio_floor(pos), end_pos - posix_folio_floor(pos), POSIX_FADV_DONTNEED);
+}
+
 static enum err posix_drop_cache(struct fs *fs, io_file file, int64_t pos)
 {
-    int64_t folio_bytes = 2048 * (int64_t)sysconf(_SC_PAGESIZE);
-    int error = posix_fadvise(file, pos - pos % folio_bytes, 0, POSIX_FADV_DONTNEED);
+    int error = posix_fadvise(file, posix_folio_floor(pos), 0, POSIX_FADV_DONTNEED);
     return error == 0 ? ERR_OK : err_from_errno(error);
 }
 
@@ -171,8 +181,12 @@ static enum err posix_truncate(struct fs *fs, io_file file, int64_t size)
     return result_of(ftruncate(file, size));
 }
 
+/* Callers rely on being able to write there, but FALLOC_FL_KEEP_SIZE is not checked against RLIMIT_FSIZE. */
 static enum err posix_allocate(struct fs *fs, io_file file, int64_t pos, int64_t length)
 {
+    struct rlimit size;
+    if (getrlimit(RLIMIT_FSIZE, &size) == 0 && (rlim_t)(pos + length) > size.rlim_cur)
+        return ERR_LIMIT;
     int result;
     do
         result = fallocate(file, FALLOC_FL_KEEP_SIZE, pos, length);
@@ -339,6 +353,7 @@ const struct fs_backend fs_posix_backend = {
     .write = posix_write,
     .sync = posix_sync,
     .check_written = posix_check_written,
+    .evict = posix_evict,
     .drop_cache = posix_drop_cache,
     .truncate = posix_truncate,
     .allocate = posix_allocate,

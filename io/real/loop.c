@@ -216,7 +216,7 @@ static void publish_messages(struct loop *loop)
 static void enter(struct loop *loop)
 {
     if (loop->epoll == NULL)
-        uring_enter(loop);
+        uring_poll(loop);
     else
         epoll_loop_wait(loop, 0);
 }

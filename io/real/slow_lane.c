@@ -65,10 +65,10 @@ static void finish(struct slow_lane *lane, struct io_job *job)
 }
 
 /* What the last jobs left behind in the thread's memory goes back when there is nothing to do. */
-static void rest(struct slow_lane *lane, struct lane_thread *self, bool *used)
+static void rest(struct slow_lane *lane, struct lane_thread *self, uint64_t *trimmed_allocs)
 {
-    if (*used) {
-        *used = false;
+    if (*trimmed_allocs != self->mem->allocs) {
+        *trimmed_allocs = self->mem->allocs;
         pthread_mutex_unlock(&lane->mutex);
         mem_real_trim(self->mem);
         pthread_mutex_lock(&lane->mutex);
@@ -99,13 +99,13 @@ static void *run(void *argument)
 {
     struct lane_thread *self = argument;
     struct slow_lane *lane = self->lane;
-    bool used = false;
+    uint64_t trimmed_allocs = 0;
     pthread_setname_np(pthread_self(), "slow-lane");
     pthread_mutex_lock(&lane->mutex);
     while (!lane->closing) {
         struct list *link = next_job(lane, self);
         if (link == NULL) {
-            rest(lane, self, &used);
+            rest(lane, self, &trimmed_allocs);
             continue;
         }
         struct io_job *job = CONTAINER_OF(link, struct io_job, _link);
@@ -116,7 +116,6 @@ static void *run(void *argument)
         job->_mem = self->mem;
         job->work(job, lane->options.fs);
         ASSERT(self->mem->used == 0);
-        used = true;
         finish(lane, job);
         pthread_mutex_lock(&lane->mutex);
         lane->queues[self->kind].busy_count--;

@@ -64,7 +64,8 @@ void uring_submit(struct loop *loop, struct io_op *op);
 void uring_submit_backlog(struct loop *loop);
 void uring_cancel(struct loop *loop, struct io_op *op);
 void uring_ring_doorbell(struct loop *loop, const struct loop *peer);
-void uring_enter(struct loop *loop);                      /* submits, and makes the kernel post what has completed */
+void uring_poll(struct loop *loop);  /* uring_enter, unless there is nothing to submit or to collect */
+void uring_enter(struct loop *loop); /* submits, and makes the kernel post what has completed */
 void uring_sleep(struct loop *loop, int64_t deadline_ns); /* the same, waiting for a completion; INT64_MAX: no limit */
 void uring_reap(struct loop *loop);
 void uring_limit_workers(struct loop *loop, unsigned limit, bool is_raised);

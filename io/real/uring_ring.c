@@ -291,6 +291,17 @@ static bool ring_goes_on(int result)
            result == -ENOMEM;
 }
 
+/* A request passes through several iterations, and most of them have nothing for the kernel. The flags are only a hint,
+ * so the ring is entered regularly whatever they say. */
+void uring_poll(struct loop *loop)
+{
+    enum { ENTER_EVERY = 8 };
+    unsigned flags = __atomic_load_n(loop->uring.ring.sq.kflags, __ATOMIC_RELAXED);
+    if (io_uring_sq_ready(&loop->uring.ring) > 0 || (flags & (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW)) != 0 ||
+        loop->io.stats.turns % ENTER_EVERY == 0)
+        uring_enter(loop);
+}
+
 void uring_enter(struct loop *loop)
 {
     int result = io_uring_submit_and_get_events(&loop->uring.ring);

@@ -134,6 +134,7 @@ void cluster_open_node(struct cluster *cluster, int i)
     }
     set(&settings, "ringmain.journal.bytes=%d",
         cluster_between(cluster, 0, 1) * (shape->is_large ? SHAPE_JOURNAL_BYTES : 1 << 20));
+    set(&settings, "ringmain.write.buffer.bytes=%d", 256 << cluster_between(cluster, 0, 4));
     set(&settings, "replica.lag.time.max.ms=%d",
         cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));
     set(&settings, "replica.fetch.backoff.ms=%d", cluster_between(cluster, 10, 1000));

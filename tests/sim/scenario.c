@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SETTINGS_DRAWN = 18, LARGE_EVERY = 41 };
+enum { SETTINGS_DRAWN = 19, LARGE_EVERY = 41 };
 
 /* ---- draws
  * -------------------------------------------------------------------------------------------------------------- */
@@ -176,6 +176,7 @@ static void open_host(struct world *world)
     if (journal && !world->shape.is_large)
         journal_bytes = 32768 << world_between(world, 1, 7);
     snprintf(drawn[count++], 80, "ringmain.journal.bytes=%d", journal ? journal_bytes : 0);
+    snprintf(drawn[count++], 80, "ringmain.write.buffer.bytes=%d", 256 << world_between(world, 0, 8));
     world->dirs = draw_dirs(world);
     shape_log_dirs_setting(world->dirs, log_dirs);
     world_say(world, "%s, %zu MiB of memory", log_dirs, node.memory_bytes >> 20);

@@ -150,6 +150,7 @@ static void open_world(struct walk *walk, const struct walk_options *options)
         "log.cleaner.backoff.ms=15",
         "log.roll.ms=40",
         "ringmain.journal.bytes=131072",
+        "ringmain.write.buffer.bytes=2048",
     };
     struct world *world = &walk->world;
     world->seed = options->seed;

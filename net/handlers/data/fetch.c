@@ -184,6 +184,7 @@ static void set_read(struct fetch *fetch, struct fetch_part *part)
     read->current_leader_epoch = part->position.current_leader_epoch;
     read->last_fetched_epoch = part->position.last_fetched_epoch;
     read->replica_id = fetch->replica_id;
+    read->accepts_buffered = true;
     read->may_follow = fetch->request->header.version >= VERSION_OF_FOLLOWERS;
     if (read->replica_id >= 0) {
         read->replica_epoch = fetch->message.replica_state.replica_epoch;

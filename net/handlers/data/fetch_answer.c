@@ -33,6 +33,26 @@ static bool fill_aborted(struct fetch *fetch, const struct fetch_part *part, par
     return true;
 }
 
+/* A range of the segment file, followed by what is in memory: the log's write buffer, or remote records. */
+static bool fill_records(struct fetch *fetch, struct fetch_part *part, struct wire_records *out)
+{
+    const struct partition_read *read = &part->read;
+    struct slice memory =
+        read->file == IO_NONE ? slice_of(read->data, part->take) : log_ref_buffered(read->ref, read->pos, part->take);
+    size_t file_bytes = part->take - memory.length;
+    int count = (file_bytes > 0) + (memory.length > 0);
+    struct wire_file_range *ranges =
+        count == 1 ? &part->range : ARENA_ARRAY(&fetch->request->arena, struct wire_file_range, 2);
+    if (ranges == NULL)
+        return false;
+    if (file_bytes > 0)
+        ranges[0] = (struct wire_file_range){read->file, read->hot, .pos = read->pos, .length = file_bytes};
+    if (memory.length > 0)
+        ranges[count - 1] = (struct wire_file_range){.file = IO_NONE, .data = memory.data, .length = memory.length};
+    *out = (struct wire_records){.data = SLICE_NULL, .ranges = ranges, .range_count = count};
+    return true;
+}
+
 static bool fill_part(struct fetch *fetch, struct fetch_part *part, partition_answer *out)
 {
     const struct partition_read *read = &part->read;
@@ -56,15 +76,7 @@ static bool fill_part(struct fetch *fetch, struct fetch_part *part, partition_an
         out->aborted_transactions.count = -1; /* for what is not there the list is empty, as Kafka's */
     else if (!fill_aborted(fetch, part, out))
         return false;
-    if (part->take > 0) {
-        part->range = (struct wire_file_range){.file = read->file, .hot = read->hot, .length = part->take};
-        if (read->file == IO_NONE)
-            part->range.data = read->data;
-        else
-            part->range.pos = read->pos;
-        out->records = (struct wire_records){.data = SLICE_NULL, .ranges = &part->range, .range_count = 1};
-    }
-    return true;
+    return part->take == 0 || fill_records(fetch, part, &out->records);
 }
 
 /* In an incremental answer only what is new; everything is noted in the session. */

@@ -1,0 +1,395 @@
+/* Goal: a busy log merges small appends into aligned writes, and neither a reader, a crash nor a full disk can tell.
+ * Its journal delays only concurrent appends, and a follower leaves the page cache to the leaders. */
+#include "core/log/log_internal.h"
+#include "io/reactor/backend.h"
+#include "tests/unit/core/log/room.h"
+
+enum { CHUNK = 256 << 10, SMALL = 16000, MODEL_BYTES = 8 << 20, BATCHES_MAX = 4096, MS = 1000000 };
+#define SEGMENT_PATH "/log/00000000000000000000.log"
+
+static struct journal *journal;
+static struct log *tested;
+static struct log_budget budget;
+static uint8_t model[MODEL_BYTES], actual[MODEL_BYTES]; /* the segment; each batch has one record */
+static int64_t positions[BATCHES_MAX];                  /* by offset */
+static struct batch_header header;
+
+static void buffer_open(uint64_t seed)
+{
+    room_open(seed);
+    config.segment_bytes = 1 << 30;
+    config.index_interval_bytes = 4096;
+    budget = (struct log_budget){.limit_bytes = 1 << 30, .write_buffer_bytes = CHUNK};
+    const struct journal_options options = {.directory = "/data", .bytes = 64 << 20, .linger_ns = MS};
+    assert_int_equal(fs_make_directory(io_fs(io), options.directory), ERR_OK);
+    assert_int_equal(journal_open(io, &options, &journal), ERR_OK);
+    while (journal_is_coming(journal))
+        step(node);
+    const struct log_options log_options = {
+        .directory = "/log", .topic_id = {{1}}, .journal = journal, .config = &config, .budget = &budget};
+    assert_int_equal(log_open(io, io_fs(io), &log_options, &tested), ERR_OK);
+}
+
+static int buffer_set_up(void **state)
+{
+    buffer_open(1);
+    return 0;
+}
+
+static int buffer_tear_down(void **state)
+{
+    sim_close(sim);
+    return 0;
+}
+
+static void buffer_run_for(int64_t ns)
+{
+    sim_node_wake(node);
+    sim_run_for(sim, ns);
+    log_check(tested);
+}
+
+static struct log_piece buffer_next_piece(size_t size)
+{
+    static uint8_t value[CHUNK];
+    struct batch_builder builder;
+    int64_t offset = log_end_offset(tested);
+    uint8_t *bytes = model + positions[offset];
+    assert_true(offset + 1 < BATCHES_MAX);
+    memset(value, (int)prng_below(sim_prng(sim), 256), size);
+    batch_builder_init(&builder, bytes, (size_t)(MODEL_BYTES - positions[offset]));
+    assert_true(batch_builder_add(&builder, 1000 + offset, SLICE_NULL, slice_of(value, size), SLICE_NULL, 0));
+    struct slice batch = batch_builder_finish(&builder, NULL);
+    batch_set_offset(bytes, offset, 0);
+    assert_int_equal(batch_read_header(batch.data, batch.length, &header), ERR_OK);
+    positions[offset + 1] = positions[offset] + (int64_t)batch.length;
+    log_await(tested);
+    return (struct log_piece){.data = bytes, .header = &header, .awaits_durability = true};
+}
+
+static enum err buffer_append(struct log_piece piece)
+{
+    int appended;
+    return log_append(tested, &piece, 1, 0, &appended);
+}
+
+static void buffer_commit(void)
+{
+    log_commit(tested);
+    for (int i = 0; log_durable_offset(tested) < log_end_offset(tested); i++) {
+        assert_true(i < 100000);
+        buffer_run_for(MS / 50);
+    }
+}
+
+static void buffer_produce(int count)
+{
+    for (int i = 0; i < count; i++) {
+        assert_int_equal(buffer_append(buffer_next_piece(SMALL)), ERR_OK);
+        buffer_commit();
+    }
+}
+
+static void buffer_fill(void)
+{
+    buffer_produce(40);
+    buffer_run_for(INT64_C(5) * MS);
+    assert_true(log_has_buffered_bytes(tested));
+}
+
+static int64_t buffer_file_size(void)
+{
+    struct fs_info info;
+    assert_int_equal(fs_info(sim_disk_fs(sim_node_disk(node)), SEGMENT_PATH, &info), ERR_OK);
+    return info.size;
+}
+
+static void buffer_expect_in_file(int64_t end_offset)
+{
+    struct fs *fs = sim_disk_fs(sim_node_disk(node));
+    io_file file;
+    size_t got;
+    assert_int_equal(fs_open(fs, SEGMENT_PATH, FS_READ, &file), ERR_OK);
+    assert_int_equal(fs_read(fs, file, actual, (size_t)positions[end_offset], 0, &got), ERR_OK);
+    fs_close(fs, file);
+    assert_int_equal(got, positions[end_offset]);
+    assert_int_equal(memcmp(actual, model, got), 0);
+}
+
+static struct log_read buffer_read(int64_t offset, int64_t below, bool accepts_buffered)
+{
+    struct log_read read = {.done = read_done,
+                            .offset = offset,
+                            .below = below,
+                            .max_bytes = MODEL_BYTES,
+                            .accepts_buffered = accepts_buffered};
+    for (is_read = log_read(tested, &read); !is_read;)
+        step(node);
+    assert_int_equal(read.err, ERR_OK);
+    assert_int_equal(read.pos, positions[offset]);
+    assert_int_equal(read.length, positions[below] - positions[offset]);
+    return read;
+}
+
+static void buffer_finish_read(struct log_read read)
+{
+    struct slice memory = log_ref_buffered(read.ref, read.pos, read.length);
+    size_t got;
+    assert_true(read.accepts_buffered || memory.length == 0);
+    assert_int_equal(fs_read(io_fs(io), read.file, actual, read.length - memory.length, read.pos, &got), ERR_OK);
+    assert_int_equal(got + memory.length, read.length);
+    assert_int_equal(memcmp(actual, model + read.pos, got), 0);
+    assert_true(memory.length == 0 || memcmp(memory.data, model + read.pos + got, memory.length) == 0);
+    log_ref_release(read.ref);
+}
+
+static bool buffer_find_log(struct journal_replay *replay, struct uuid id, int32_t partition, char path[FS_PATH_MAX])
+{
+    snprintf(path, FS_PATH_MAX, "/log");
+    return true;
+}
+
+static void buffer_crash(enum sim_crash how)
+{
+    int64_t durable_offset = log_durable_offset(tested);
+    sim_node_crash(node, how);
+    sim_node_start(node, 0);
+    io = sim_node_io(node, 0);
+    struct journal_replay replay = {.find = buffer_find_log, .fs = io_fs(io), .mem = io_mem(io), .directory = "/data"};
+    assert_int_equal(journal_replay(&replay), ERR_OK);
+    buffer_expect_in_file(durable_offset);
+}
+
+static void the_file_of_a_busy_log_grows_by_whole_chunks_while_its_end_is_read(void **state)
+{
+    buffer_fill();
+    for (int64_t offset = log_end_offset(tested); offset < 100; offset++) {
+        buffer_produce(1);
+        buffer_finish_read(buffer_read(offset, offset + 1, true));
+        assert_int_equal(buffer_file_size(), log_size_bytes(tested) / CHUNK * CHUNK);
+    }
+}
+
+static void an_append_that_is_acknowledged_at_once_is_in_the_file(void **state)
+{
+    buffer_fill();
+    struct log_piece piece = buffer_next_piece(100);
+    piece.awaits_durability = false;
+    assert_int_equal(buffer_append(piece), ERR_OK);
+    buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void an_idle_log_completes_its_file_and_frees_its_buffer(void **state)
+{
+    buffer_fill();
+    size_t used = io_mem(io)->used;
+    buffer_run_for(INT64_C(1100) * MS);
+    buffer_expect_in_file(log_end_offset(tested));
+    assert_true(io_mem(io)->used < used - CHUNK);
+}
+
+static void a_log_is_not_buffered_when_memory_is_short(void **state)
+{
+    buffer_fill();
+    io_mem(io)->limit = io_mem(io)->used + CHUNK / 2;
+    buffer_produce(20);
+    buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void a_stopped_log_has_a_complete_file(void **state)
+{
+    buffer_fill();
+    assert_int_equal(log_stop_write(tested, io_fs(io)), ERR_OK);
+    buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void a_retired_log_has_a_complete_file(void **state)
+{
+    buffer_fill();
+    log_retire(tested);
+    settle_log(node, tested);
+    buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void a_rolled_segment_has_a_complete_file(void **state)
+{
+    buffer_fill();
+    assert_int_equal(log_roll(tested), ERR_OK);
+    buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void a_full_disk_has_room_for_every_append_that_succeeded(void **state)
+{
+    buffer_fill();
+    sim_disk_set_free(sim_node_disk(node), 0);
+    while (buffer_append(buffer_next_piece(SMALL)) == ERR_OK)
+        buffer_commit();
+    assert_false(log_is_sealed(tested));
+    buffer_crash(SIM_KILL);
+}
+
+static void a_failed_write_seals_the_log_and_loses_nothing(void **state)
+{
+    buffer_fill();
+    sim_disk_fail(sim_node_disk(node), 1, ERR_IO, false);
+    buffer_run_for(INT64_C(1100) * MS);
+    assert_true(log_is_sealed(tested) && log_has_buffered_bytes(tested));
+    buffer_finish_read(buffer_read(0, log_end_offset(tested), true));
+    buffer_crash(SIM_POWER_CUT);
+}
+
+static void buffer_write_done(struct log_write *write)
+{
+    assert_int_equal(write->err, ERR_OK);
+}
+
+static void buffer_random_append(struct prng *prng)
+{
+    struct log_piece piece = buffer_next_piece(1 + prng_below(prng, prng_chance(prng, 20000) ? 150000 : 20000));
+    piece.awaits_durability = !prng_chance(prng, 20000);
+    if (prng_chance(prng, 300000) && !log_can_buffer(tested, &piece, 1)) {
+        struct log_write write = {.done = buffer_write_done, .pieces = &piece, .count = 1};
+        for (log_write(tested, &write); log_is_writing(tested);)
+            step(node);
+        return;
+    }
+    sim_disk_fail(sim_node_disk(node), prng_chance(prng, 100000), ERR_NO_SPACE, false);
+    enum err err = buffer_append(piece);
+    assert_true(err == ERR_OK || err == ERR_NO_SPACE);
+    sim_disk_fail(sim_node_disk(node), 0, ERR_OK, false);
+}
+
+static void buffer_random_step(struct prng *prng, struct log_read *held)
+{
+    int64_t end = log_end_offset(tested), offset = end - 1 - (int64_t)prng_below(prng, end < 40 ? end : 40);
+    uint64_t choice = prng_below(prng, 100);
+    if (choice < 12 && held->ref != NULL) {
+        buffer_finish_read(*held);
+        held->ref = NULL;
+    }
+    if (choice == 0 && offset > 0) {
+        settle_log(node, tested);
+        assert_int_equal(cut(node, tested, offset, false), ERR_OK);
+    } else if (choice < 12) {
+        *held = buffer_read(offset, offset + 1 + (int64_t)prng_below(prng, end - offset), choice > 2);
+    } else if (choice < 14) {
+        log_flush(tested);
+    } else if (choice < 15) {
+        buffer_run_for((int64_t)prng_below(prng, 1200) * MS);
+    } else if (choice < 50) {
+        buffer_commit();
+    } else {
+        buffer_random_append(prng);
+    }
+    log_check(tested);
+}
+
+static void random_operations_keep_every_read_and_every_durable_record_intact(void **state)
+{
+    int buffered_crashes = 0;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct log_read held = {0};
+        buffer_open(seed);
+        buffer_fill();
+        sim_disk_faults(sim_node_disk(node))->cold_ppm = 300000;
+        for (int i = 0; i < 600; i++)
+            buffer_random_step(sim_prng(sim), &held);
+        buffered_crashes += log_has_buffered_bytes(tested);
+        buffer_crash(seed % 2 == 0 ? SIM_KILL : SIM_POWER_CUT);
+        sim_close(sim);
+    }
+    assert_true(buffered_crashes >= 5);
+}
+
+/* ---- group commit ------------------------------------------------------------------------------------------------ */
+
+static uint64_t buffer_journal_writes(void)
+{
+    struct journal_stats stats;
+    journal_read_stats(journal, &stats);
+    return stats.writes;
+}
+
+/* A simulated write takes 150 us on average. */
+static void concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed(void **state)
+{
+    for (int i = 0; i < 1000; i++) {
+        assert_int_equal(buffer_append(buffer_next_piece(100)), ERR_OK);
+        log_commit(tested);
+        buffer_run_for(MS / 10);
+    }
+    assert_in_range(buffer_journal_writes(), 50, 250);
+    buffer_produce(60);
+    int64_t began_ns = sim_now_ns(sim);
+    buffer_produce(30);
+    assert_in_range((sim_now_ns(sim) - began_ns) / 30, 0, MS * 3 / 10);
+}
+
+/* ---- eviction ---------------------------------------------------------------------------------------------------- */
+
+static int64_t evicted_pos;
+
+static void buffer_note_eviction(struct fs *fs, io_file file, int64_t pos, int64_t end_pos)
+{
+    assert_int_equal(pos, evicted_pos);
+    evicted_pos = end_pos;
+}
+
+static void buffer_follow(int count)
+{
+    for (int i = 0; i < count; i++) {
+        struct log_piece piece = buffer_next_piece(SMALL);
+        piece.is_taken = true;
+        assert_int_equal(buffer_append(piece), ERR_OK);
+        buffer_commit();
+    }
+    flush(node, tested);
+}
+
+static void only_a_follower_without_readers_is_evicted_from_the_page_cache(void **state)
+{
+    static struct fs_backend noting;
+    noting = *io_fs(io)->backend;
+    noting.evict = buffer_note_eviction;
+    io_fs(io)->backend = &noting;
+    buffer_produce(100);
+    flush(node, tested);
+    assert_int_equal(evicted_pos, 0);
+    buffer_follow(100);
+    assert_in_range(log_size_bytes(tested) - evicted_pos, 128 << 10, 1 << 20);
+    struct log_read cold = buffer_read(100, 101, true), tail = buffer_read(199, 200, true);
+    assert_true(!cold.hot && tail.hot);
+    buffer_finish_read(cold);
+    buffer_finish_read(tail);
+    int64_t before = evicted_pos;
+    buffer_follow(100);
+    assert_int_equal(evicted_pos, before);
+}
+
+static void a_backlog_in_the_active_segment_is_not_assumed_to_be_cached(void **state)
+{
+    buffer_produce(400);
+    assert_false(buffer_read(0, 60, true).hot);
+    assert_true(buffer_read(340, 400, true).hot);
+}
+
+int main(void)
+{
+#define BUFFER_TEST(name) cmocka_unit_test_setup_teardown(name, buffer_set_up, buffer_tear_down)
+    const struct CMUnitTest tests[] = {
+        BUFFER_TEST(the_file_of_a_busy_log_grows_by_whole_chunks_while_its_end_is_read),
+        BUFFER_TEST(an_append_that_is_acknowledged_at_once_is_in_the_file),
+        BUFFER_TEST(an_idle_log_completes_its_file_and_frees_its_buffer),
+        BUFFER_TEST(a_log_is_not_buffered_when_memory_is_short),
+        BUFFER_TEST(a_stopped_log_has_a_complete_file),
+        BUFFER_TEST(a_retired_log_has_a_complete_file),
+        BUFFER_TEST(a_rolled_segment_has_a_complete_file),
+        BUFFER_TEST(a_full_disk_has_room_for_every_append_that_succeeded),
+        BUFFER_TEST(a_failed_write_seals_the_log_and_loses_nothing),
+        cmocka_unit_test(random_operations_keep_every_read_and_every_durable_record_intact),
+        BUFFER_TEST(concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed),
+        BUFFER_TEST(only_a_follower_without_readers_is_evicted_from_the_page_cache),
+        BUFFER_TEST(a_backlog_in_the_active_segment_is_not_assumed_to_be_cached),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
