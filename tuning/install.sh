@@ -31,7 +31,7 @@ template_unit() {
 
 share=$PREFIX/share/ringmain doc=$PREFIX/share/doc/ringmain
 generate 755 "$PREFIX/bin/ringmain" cat "${binary-}"
-generate 644 "$PREFIX/share/bash-completion/completions/ringmain" cat net/cli/completion.bash
+generate 644 "$PREFIX/share/bash-completion/completions/ringmain" cat net/tools/cli/completion.bash
 generate 644 "$PREFIX/share/man/man1/ringmain.1" tuning/manual.py commands "${binary-}"
 generate 644 "$PREFIX/share/man/man5/ringmain.properties.5" tuning/manual.py keys "${binary-}"
 generate 644 "$PREFIX/lib/sysusers.d/ringmain.conf" cat tuning/ringmain.sysusers

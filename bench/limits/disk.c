@@ -1,6 +1,6 @@
 /* Limits without a network: durable writes, and copying memory. */
 #include "bench/limits/limit.h"
-#include "net/cli/bench/hdr.h"
+#include "net/tools/cli/bench/hdr.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -114,7 +114,7 @@ static enum err load_directories(struct broker_config *config, struct arena *are
     return ERR_OK;
 }
 
-/* Among dynamic settings, only those of TLS and SASL are resolved (core/login/config_providers.h). */
+/* Among dynamic settings, only those of TLS and SASL are resolved (core/auth/login/config_providers.h). */
 static enum err check_variables(const struct broker_config *config, struct arena *arena,
                                 struct config_problems *problems, const struct config_settings *dynamic)
 {

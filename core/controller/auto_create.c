@@ -1,5 +1,5 @@
 /* Topics that come into being because they are needed (AutoTopicCreationManager). */
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "core/controller/internal.h"
 
 typedef struct create_topics_request_creatable_topic asked_topic;
@@ -95,7 +95,7 @@ static bool set_share_topic(struct controller *controller, asked_topic *topic, s
     return bytes != NULL && min_isr_text != NULL;
 }
 
-/* Its old records are deleted by replication/tiering, never by retention. */
+/* Its old records are deleted by replication/tier/segments, never by retention. */
 static bool set_catalog_topic(struct controller *controller, asked_topic *topic, struct settings *settings)
 {
     const struct broker_config *config = controller->image->config;

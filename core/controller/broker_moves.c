@@ -1,5 +1,5 @@
 /* What follows for the partitions when a broker comes, goes, or loses a directory. */
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"

@@ -1,6 +1,6 @@
 /* The delegation token APIs (KIP-48, KIP-373) and the removal of expired tokens. */
 #include "core/controller/security.h"
-#include "core/credential/token_hmac.h"
+#include "core/auth/credential/token_hmac.h"
 #include "core/meta/acl.h"
 #include "core/meta/credentials.h"
 

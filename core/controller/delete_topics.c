@@ -1,4 +1,4 @@
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "core/controller/internal.h"
 
 struct deletion {

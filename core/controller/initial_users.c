@@ -1,7 +1,7 @@
 #include "core/controller/initial_users.h"
 
 #include "core/config/listener_keys.h"
-#include "core/credential/scram_keys.h"
+#include "core/auth/credential/scram_keys.h"
 #include "core/meta/credentials.h"
 
 #define INITIAL_USERS_RESOURCE "-1"

@@ -3,7 +3,7 @@
  *
  * The metadata does not record why a topic has few replicas. A partition grows only at the first registration of a
  * broker, and only if every broker has a replica of it until then: so a factor that somebody chose is left alone. */
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "core/controller/internal.h"
 
 /* A controller without the broker role does not see the brokers' settings, so its default means nothing. */

@@ -2,7 +2,7 @@
  * mechanisms of one user, which is what kafka-configs sends when it is given both. */
 #include "core/controller/internal.h"
 #include "core/controller/security.h"
-#include "core/credential/scram_keys.h"
+#include "core/auth/credential/scram_keys.h"
 #include "core/meta/credentials.h"
 
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #define RINGMAIN_CORE_LOG_LOG_EXPORT_H
 
 #include "core/log/log.h"
-#include "core/s3/s3.h"
+#include "core/tier/s3/s3.h"
 
 struct log_export {
     /* Set by the caller, with body.digest: */

@@ -1,6 +1,6 @@
 #include "core/meta/credentials.h"
 
-#include "core/credential/token_hmac.h"
+#include "core/auth/credential/token_hmac.h"
 #include "core/meta/internal.h"
 #include "core/wire/varint.h"
 

@@ -22,7 +22,7 @@ struct follow_room;
 struct log_history;
 struct remote_shard;
 
-/* Serves consumers the offsets below the local start (core/remote_read). */
+/* Serves consumers the offsets below the local start (core/tier/read). */
 struct partition_remote_reader {
     /* Never waits: it fills in bytes, an error or `awaits_remote`. No batch at or above `below` is returned.
      * False: no remote record follows the fetch offset, so the read continues at the local start. */

@@ -3,8 +3,8 @@
  *   log start          local start            tiered end            log end
  *       [ only in the store |  in the store and here  |   only here    ]
  *
- * replication/tiering keeps each shard's catalog up to date, for leaders and followers alike. A shard has the segments
- * of every partition that shard_map_find() gives it, also of those without a replica on this broker.
+ * replication/tier/segments keeps each shard's catalog up to date, for leaders and followers alike. A shard has the
+ * segments of every partition that shard_map_find() gives it, also of those without a replica on this broker.
  *
  * Core: the partition's shard. Memory: segments and names are valid until the event loop runs anything else, so a
  * caller copies what it needs. The partition must have a log.
@@ -12,10 +12,10 @@
 #ifndef RINGMAIN_CORE_PARTITION_REMOTE_LOG_H
 #define RINGMAIN_CORE_PARTITION_REMOTE_LOG_H
 
-#include "core/catalog/catalog.h"
+#include "core/tier/catalog/catalog.h"
 #include "core/metrics/metrics.h"
-#include "core/objects/chunks.h"
-#include "core/s3/s3.h"
+#include "core/tier/objects/chunks.h"
+#include "core/tier/s3/s3.h"
 
 struct partition;
 struct partition_context;

@@ -1,6 +1,6 @@
 #include "core/peer/peer_login.h"
 
-#include "core/login/login.h"
+#include "core/auth/login/login.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 

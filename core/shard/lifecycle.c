@@ -1,6 +1,6 @@
 /* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
  * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs_near.h"
 #include "core/log/log_stall.h"

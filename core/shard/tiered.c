@@ -1,4 +1,4 @@
-/* What the shard does for the replicas of tiered topics (KIP-405); replication/tiering does the rest.
+/* What the shard does for the replicas of tiered topics (KIP-405); replication/tier/segments does the rest.
  *
  * A broker without tiered storage can neither read nor expire remote segments. It does not open such a replica: the
  * partition is offline, and its files and checkpoint entries stay as they are. */
@@ -26,7 +26,7 @@ static void tiered_switch_off(struct partition *partition)
 {
     log_mark_expendable(partition->log, 0);
     partition->_snapshots_known = false; /* the one at the local start is removed with the next that is written */
-    if (partition->_follow != NULL)      /* it may be truncating; replication/tiering moves the start later */
+    if (partition->_follow != NULL)      /* it may be truncating; replication/tier/segments moves the start later */
         return;
     enum err err = log_advance_start(partition->log, log_local_start_offset(partition->log));
     MAYBE(err != ERR_OK); /* the start has moved; files go later */

@@ -6,8 +6,8 @@
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
-#include "replication/bucket/bucket.h"
-#include "replication/tiering/tiering.h"
+#include "replication/tier/bucket/bucket.h"
+#include "replication/tier/segments/tiering.h"
 
 #include <stdio.h>
 

@@ -15,7 +15,7 @@
 #include "net/broker/shard.h"
 #include "net/broker/txn_ask.h"
 #include "replication/quorum/metadata.h"
-#include "replication/tiering/tiering.h"
+#include "replication/tier/segments/tiering.h"
 
 struct groups;
 struct txns;
@@ -47,7 +47,7 @@ struct control {
     struct cluster_member member;
     struct forwardable forwardable;
     struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
-    struct bucket *bucket;           /* NULL: no tiered storage; replication/bucket/bucket.h */
+    struct bucket *bucket;           /* NULL: no tiered storage; replication/tier/bucket/bucket.h */
     struct control_monitor *monitor; /* NULL: there is none */
     bool has_unenforced_acls;        /* and has logged that */
 };

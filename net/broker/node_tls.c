@@ -1,7 +1,7 @@
 #include "net/broker/node_tls.h"
 
 #include "core/config/listener_keys.h"
-#include "core/login/config_providers.h"
+#include "core/auth/login/config_providers.h"
 #include "io/reactor/diag.h"
 #include "io/stream/tls_stores.h"
 #include "net/broker/shard.h"

@@ -21,7 +21,7 @@ struct node_tls;
 struct shard;
 
 /* The contexts exist from here on, but may be used only after node_tls_load. `config` outlives them, and so does
- * `unresolved` (core/login/config_providers.h), which may be NULL. */
+ * `unresolved` (core/auth/login/config_providers.h), which may be NULL. */
 enum err node_tls_open(struct shard *control, const struct broker_config *config,
                        const struct config_settings *unresolved, struct node_tls **tls) MUST_CHECK;
 /* Blocks. ERR_TLS: the node must not start. Dynamic settings alone never cause that. */

@@ -63,9 +63,9 @@ struct broker {
     const char *cluster_id; /* any text */
     struct log_dirs *dirs;
     struct shard_map *shard_map;
-    struct tiering *tiering; /* NULL: no tiered storage; replication/tiering/tiering.h */
+    struct tiering *tiering; /* NULL: no tiered storage; replication/tier/segments/tiering.h */
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */
-    struct authenticator *authenticator; /* NULL: no SASL listener; net/sasl/authenticator.h */
+    struct authenticator *authenticator; /* NULL: no SASL listener; net/auth/authenticator.h */
     struct peer_security to_brokers, to_controllers; /* of its connections to other nodes */
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */

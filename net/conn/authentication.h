@@ -17,7 +17,7 @@
 #define RINGMAIN_NET_CONN_AUTHENTICATION_H
 
 #include "net/conn/request.h"
-#include "net/sasl/exchange.h"
+#include "net/auth/exchange.h"
 
 enum { AUTHENTICATION_TIMEOUT_MS = 30000 };
 

@@ -1,4 +1,4 @@
-/* SaslHandshake and SaslAuthenticate. net/conn/authentication.h decides when they may come, and net/sasl/exchange.h
+/* SaslHandshake and SaslAuthenticate. net/conn/authentication.h decides when they may come, and net/auth/exchange.h
  * runs the mechanism. The error messages are Kafka's, because users search for them. */
 #include "core/wire/error.h"
 #include "core/wire/messages.h"

@@ -15,7 +15,7 @@
 #define RINGMAIN_NET_HTTP_HTTP_LOGIN_H
 
 #include "net/http/viewer.h"
-#include "net/sasl/credential_check.h"
+#include "net/auth/credential_check.h"
 
 #include <microhttpd.h>
 

@@ -1,8 +1,8 @@
 /* The report for `ringmain tier status`: the tiered partitions that this node leads, and the state of the bucket. */
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "net/http/report.h"
-#include "replication/bucket/bucket.h"
-#include "replication/tiering/health.h"
+#include "replication/tier/bucket/bucket.h"
+#include "replication/tier/segments/health.h"
 
 static void report_tier_partition(struct emit *emit, const char *topic, const struct metrics_partition *partition)
 {

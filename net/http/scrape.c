@@ -9,7 +9,7 @@
 #include "net/http/history.h"
 #include "net/http/lag.h"
 #include "net/http/process_stats.h"
-#include "replication/tiering/tiering.h"
+#include "replication/tier/segments/tiering.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -14,7 +14,7 @@
 #include "net/broker/control.h"
 #include "net/broker/txn_ids.h"
 #include "net/start/broker.h"
-#include "replication/bucket/bucket.h"
+#include "replication/tier/bucket/bucket.h"
 
 enum boot_stage {
     BOOT_NEW,

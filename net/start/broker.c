@@ -4,7 +4,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "core/dirs/places.h"
-#include "core/s3/from_config.h"
+#include "core/tier/s3/from_config.h"
 #include "io/reactor/diag.h"
 #include "net/handlers/api.h"
 #include "net/handlers/pipeline.h"
@@ -12,14 +12,14 @@
 #include "net/broker/features.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
-#include "net/sasl/authenticator.h"
+#include "net/auth/authenticator.h"
 #include "net/start/initial_users.h"
 #include "net/start/link_security.h"
 #include "net/start/missing_dirs.h"
-#include "replication/bucket/bucket.h"
-#include "replication/partitions/fetchers.h"
+#include "replication/tier/bucket/bucket.h"
+#include "replication/follower/fetchers.h"
 #include "replication/quorum/formatted.h"
-#include "replication/tiering/tiering.h"
+#include "replication/tier/segments/tiering.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 #include "net/start/link_security.h"
 
 #include "core/config/listener_keys.h"
-#include "core/login/login.h"
+#include "core/auth/login/login.h"
 #include "net/broker/node_tls.h"
 
 #include <stdio.h>

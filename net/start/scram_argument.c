@@ -1,8 +1,8 @@
 #include "net/start/scram_argument.h"
 
 #include "core/controller/security.h"
-#include "core/credential/scram_keys.h"
-#include "core/login/config_providers.h"
+#include "core/auth/credential/scram_keys.h"
+#include "core/auth/login/config_providers.h"
 #include "core/wire/text.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 #include "net/start/secret_files.h"
 
-#include "core/login/settings.h"
+#include "core/auth/login/settings.h"
 #include "io/real/private_files.h"
 #include "net/start/environment.h"
 

@@ -1,7 +1,7 @@
 #include "net/start/settings.h"
 
 #include "core/config/listener_keys.h"
-#include "core/login/config_providers.h"
+#include "core/auth/login/config_providers.h"
 #include "io/reactor/fs.h"
 #include "net/start/directory_check.h"
 #include "net/start/environment.h"

@@ -1,4 +1,4 @@
-#include "net/sasl/authenticator.h"
+#include "net/auth/authenticator.h"
 #include "net/start/start.h"
 
 #include "io/real/build_info.h"

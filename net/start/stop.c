@@ -5,10 +5,10 @@
 #include "core/coordinator/txns.h"
 #include "io/reactor/diag.h"
 #include "net/broker/share/service.h"
-#include "net/sasl/authenticator.h"
-#include "replication/partitions/fetchers.h"
-#include "replication/bucket/bucket.h"
-#include "replication/tiering/tiering.h"
+#include "net/auth/authenticator.h"
+#include "replication/follower/fetchers.h"
+#include "replication/tier/bucket/bucket.h"
+#include "replication/tier/segments/tiering.h"
 
 #include <stdio.h>
 

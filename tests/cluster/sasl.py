@@ -1,4 +1,4 @@
-"""SASL with real clients. tests/unit/net/sasl covers the exchange itself, byte by byte."""
+"""SASL with real clients. tests/unit/net/auth covers the exchange itself, byte by byte."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 /* Any bytes as a series of records of __remote_log_metadata, each preceded by its length in one byte. */
-#include "core/catalog/catalog.h"
+#include "core/tier/catalog/catalog.h"
 #include "tests/fuzz/fuzz.h"
 
 static int64_t fuzz_epoch_end(const struct catalog_lineage *lineage, int32_t epoch)

@@ -1,7 +1,7 @@
 /* A record's value as JSON. The scanner must agree with jansson wherever jansson has no limit of its own, and whatever
  * the writer makes of the bytes must be valid again. */
-#include "core/codec/json_scan.h"
-#include "core/codec/json_write.h"
+#include "core/json/json_scan.h"
+#include "core/json/json_write.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <jansson.h>

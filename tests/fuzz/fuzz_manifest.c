@@ -1,6 +1,6 @@
 /* Any bytes as a manifest, as custom metadata, as a key, as the chunks of a segment, and as a backup. */
-#include "core/objects/backup.h"
-#include "core/objects/chunks.h"
+#include "core/tier/objects/backup.h"
+#include "core/tier/objects/chunks.h"
 #include "tests/fuzz/fuzz.h"
 
 static void fuzz_chunks(const struct manifest *manifest, struct slice input, struct mem *mem)

@@ -1,7 +1,7 @@
 /* Any bytes as a remote segment's records, offset index, time index and leader epochs. With the first byte's high bit
  * the first batch gets a valid length and CRC, so that what lies behind those checks is reached. */
 #include "core/log/log_tiered.h"
-#include "core/remote_read/segment_format.h"
+#include "core/tier/read/segment_format.h"
 #include "core/wire/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 

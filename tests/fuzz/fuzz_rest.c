@@ -1,6 +1,6 @@
 /* Any bytes as an HTTP request of the REST gateway: the head, a chunked body, and the body as records of v2 and v3. */
 #include "core/wire/batch.h"
-#include "net/rest/record.h"
+#include "net/tools/rest/record.h"
 #include "tests/fuzz/fuzz.h"
 
 /* A record that was accepted can be written back, as valid JSON. */

@@ -1,5 +1,5 @@
 /* Any bytes as a response of S3 or of a source of credentials. */
-#include "core/s3/documents.h"
+#include "core/tier/s3/documents.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

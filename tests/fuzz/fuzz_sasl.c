@@ -1,11 +1,11 @@
 /* Any bytes as what a peer sends before it has authenticated, and as a JAAS text, a key set or a token's claims. The
  * first byte selects the parser. Nobody gets in without the secret. */
-#include "core/sasl/base64.h"
-#include "core/sasl/jwt.h"
-#include "core/sasl/kerberos_rules.h"
-#include "core/sasl/oauthbearer.h"
-#include "core/sasl/plain.h"
-#include "core/sasl/scram.h"
+#include "core/auth/sasl/base64.h"
+#include "core/auth/sasl/jwt.h"
+#include "core/auth/sasl/kerberos_rules.h"
+#include "core/auth/sasl/oauthbearer.h"
+#include "core/auth/sasl/plain.h"
+#include "core/auth/sasl/scram.h"
 #include "tests/fuzz/fuzz.h"
 
 static char text[32 * 1024];

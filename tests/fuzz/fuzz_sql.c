@@ -1,12 +1,12 @@
 /* What `ringmain sql` parses without SQLite: a statement's own clauses and expressions, times, JSON paths, headers,
  * and the text of a cell. The first line is the path, and the rest is everything else. */
-#include "core/codec/utf8.h"
-#include "net/sql/format.h"
-#include "net/sql/headers.h"
-#include "net/sql/path.h"
-#include "net/sql/statement.h"
-#include "net/sql/syntax.h"
-#include "net/sql/times.h"
+#include "core/json/utf8.h"
+#include "net/tools/sql/format.h"
+#include "net/tools/sql/headers.h"
+#include "net/tools/sql/path.h"
+#include "net/tools/sql/statement.h"
+#include "net/tools/sql/syntax.h"
+#include "net/tools/sql/times.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_path(struct slice operand, struct slice text, struct json_writer *path, struct json_writer *room)

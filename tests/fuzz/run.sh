@@ -10,7 +10,7 @@ clang=$(command -v clang || command -v clang-14 || echo clang)
 require fuzz "$clang"
 mkdir -p "$build"
 # Everything but the command line goes into one archive, from which a target takes what it needs.
-sources=$(find io core replication net tests/sim/host.c -name "*.c" ! -path 'net/cli/*' | sort)
+sources=$(find io core replication net tests/sim/host.c -name "*.c" ! -path 'net/tools/cli/*' | sort)
 libs="-lz -llz4 -lzstd -lsnappy -lssl -lcrypto -ljansson -lexpat -lpcre2-8 -lmicrohttpd -lgnutls -luring -lm"
 flags=$build/flags # a file of arguments, so that no shell reads the quotes in it
 cat >"$flags.new" <<'EOF'

@@ -121,7 +121,7 @@ def formats():
 
 def completion():
     """What the shell offers is what --help lists, of every command."""
-    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../net/cli/completion.bash")
+    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../net/tools/cli/completion.bash")
     def offered(*words):
         line = "COMP_WORDS=(%s %s); COMP_CWORD=%d; _ringmain; printf '%%s\\n' \"${COMPREPLY[@]}\"" % (ringmain, " ".join(words), len(words))
         return set(sh("source %s; %s" % (script, line)).stdout.split())

@@ -2,7 +2,7 @@
 
 #include "core/meta/image.h"
 #include "core/wire/error.h"
-#include "net/client/coordinator.h"
+#include "net/tools/client/coordinator.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #define RINGMAIN_TESTS_SIM_CLUSTER_SHARE_H
 
 #include "io/base/prng.h"
-#include "net/client/share_consumer.h"
+#include "net/tools/client/share_consumer.h"
 #include "tests/sim/cluster_txns.h"
 
 struct cluster_share {

@@ -3,7 +3,7 @@
 #ifndef RINGMAIN_TESTS_SIM_CLUSTER_STORED_H
 #define RINGMAIN_TESTS_SIM_CLUSTER_STORED_H
 
-#include "core/objects/names.h"
+#include "core/tier/objects/names.h"
 #include "io/sim/sim.h"
 
 struct cluster_stored {

@@ -5,7 +5,7 @@
 
 #include "core/partition/remote_log.h"
 #include "io/sim/sim_store.h"
-#include "replication/tiering/tiering.h"
+#include "replication/tier/segments/tiering.h"
 #include "tests/sim/cluster_stored.h"
 #include "tests/sim/cluster_switch.h"
 #include "tests/sim/cluster_walk.h"

@@ -1,4 +1,5 @@
-/* core/wire/schema/remote_log_records.h -- records of __remote_log_metadata (KIP-405); see core/catalog/record.h. */
+/* core/wire/schema/remote_log_records.h -- records of __remote_log_metadata (KIP-405); see core/tier/catalog/record.h.
+ * */
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_REMOTE_LOG_RECORDS_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_REMOTE_LOG_RECORDS_H
 

@@ -18,7 +18,7 @@
 #define RINGMAIN_NET_BROKER_SHARE_PARTITION_H
 
 #include "core/meta/group_config.h"
-#include "core/remote_read/remote_find.h"
+#include "core/tier/read/remote_find.h"
 #include "core/share/window.h"
 #include "io/reactor/scatter.h"
 #include "net/broker/share/service.h"

@@ -5,7 +5,7 @@
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/shard.h"
-#include "net/sasl/authenticator.h"
+#include "net/auth/authenticator.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* DeleteRecords: moves the start of logs (KIP-107). */
-#include "core/catalog/record.h"
+#include "core/tier/catalog/record.h"
 #include "core/partition/lead.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"

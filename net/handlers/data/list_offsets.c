@@ -4,7 +4,7 @@
 #include "core/log/log_tiered.h"
 #include "core/partition/leadership_check.h"
 #include "core/partition/remote_log.h"
-#include "core/remote_read/remote_find.h"
+#include "core/tier/read/remote_find.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"

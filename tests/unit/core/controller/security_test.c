@@ -2,7 +2,7 @@
  * expire when Kafka's would. Method: decisions are committed to an image. tests/conformance/acls.py compares the
  * responses with Kafka's. */
 #include "core/controller/security.h"
-#include "core/credential/scram_keys.h"
+#include "core/auth/credential/scram_keys.h"
 #include "core/meta/acl_index.h"
 #include "core/meta/credentials.h"
 #include "tests/unit/core/controller/cluster.h"

@@ -2,7 +2,7 @@
  * Method: one simulated shard follows a leader, which the test plays. Then a file is corrupt or the log truncated. */
 #include "core/log/log_tiered.h"
 #include "core/partition/internal.h"
-#include "tests/unit/core/remote_read/fixture.h"
+#include "tests/unit/core/tier/read/fixture.h"
 
 enum { IDLE = 5, ABORTING = 7, LARGE_BYTES = 600000 };
 

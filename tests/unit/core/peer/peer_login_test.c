@@ -1,7 +1,7 @@
 /* Goal:   a peer logs in, stays logged in while its sessions expire, and can be closed or run out of memory at any step
  *         of a login without losing a call or a byte of memory.
  * Method: a whole broker with a SASL listener on a simulated node. Its SCRAM user comes from the configuration. */
-#include "core/login/login.h"
+#include "core/auth/login/login.h"
 #include "core/peer/peer.h"
 #include "core/wire/messages.h"
 #include "tests/support/sim_broker.h"

@@ -1,5 +1,5 @@
 /* Goal: --add-scram reads every form that kafka-storage reads, and its errors never quote a secret. */
-#include "core/credential/scram_keys.h"
+#include "core/auth/credential/scram_keys.h"
 #include "net/start/scram_argument.h"
 #include "tests/support/test.h"
 

@@ -1,8 +1,8 @@
 /* Goal:   on a broker with the shards of a large server, one partition or connection can use a whole limit.
  * Method: a simulated broker and store. */
-#include "core/remote_read/internal.h"
-#include "replication/tiering/internal.h"
-#include "tests/unit/replication/tiering/fixture.h"
+#include "core/tier/read/internal.h"
+#include "replication/tier/segments/internal.h"
+#include "tests/unit/replication/tier/segments/fixture.h"
 
 enum { MANY_SHARDS = 52 };
 

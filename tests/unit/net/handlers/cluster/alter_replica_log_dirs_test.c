@@ -1,7 +1,8 @@
-/* AlterReplicaLogDirs on a whole simulated broker with two log directories: partitions move, and each is answered once. */
+/* AlterReplicaLogDirs on a whole simulated broker with two log directories: partitions move, and each is answered once.
+ * */
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
-#include "net/client/client.h"
+#include "net/tools/client/client.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 

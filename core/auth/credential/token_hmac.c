@@ -1,0 +1,21 @@
+#include "core/auth/credential/token_hmac.h"
+
+#include "core/auth/credential/scram_keys.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+
+bool token_hmac(const char *secret_key, struct slice token_id, uint8_t out[TOKEN_HMAC_BYTES])
+{
+    return scram_hmac(SCRAM_SHA_512, slice_from_string(secret_key), token_id, out);
+}
+
+bool token_password(const char *secret_key, struct slice token_id, char out[TOKEN_PASSWORD_SIZE])
+{
+    uint8_t hmac[TOKEN_HMAC_BYTES];
+    if (!token_hmac(secret_key, token_id, hmac))
+        return false;
+    EVP_EncodeBlock((unsigned char *)out, hmac, sizeof hmac);
+    OPENSSL_cleanse(hmac, sizeof hmac);
+    return true;
+}

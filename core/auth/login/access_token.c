@@ -1,0 +1,159 @@
+/* The token that a client presents with OAUTHBEARER: from the client credentials grant (RFC 6749 section 4.4), from a
+ * file that something else keeps current, or unsecured. */
+#include "core/auth/login/internal.h"
+
+#include "core/auth/sasl/jwt.h"
+#include "core/auth/sasl/oauthbearer.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <stdio.h>
+
+enum { ACCESS_TOKEN_RESPONSE_MAX = 256 * 1024, ACCESS_TOKEN_FRESH_PERCENT = 80, ACCESS_TOKEN_POLL_MS = 1000 };
+
+static const char access_token_url_key[] = "sasl.oauthbearer.token.endpoint.url";
+
+/* ---- settings ---------------------------------------------------------------------------------------------------- */
+
+static const char *access_token_form(struct arena *arena, const char *scope)
+{
+    size_t size = 64 + (scope == NULL ? 0 : 3 * strlen(scope));
+    struct page form = {arena_alloc(arena, size), 0, size};
+    if (form.text == NULL)
+        return NULL;
+    page_add(&form, "grant_type=client_credentials%s", scope == NULL ? "" : "&scope=");
+    for (const unsigned char *c = (const unsigned char *)scope; c != NULL && *c != '\0'; c++)
+        page_add(&form, isalnum(*c) ? "%c" : "%%%02X", *c);
+    return form.text;
+}
+
+static const char *access_token_setting(struct sasl_settings *settings, const struct jaas_module *module,
+                                        const char *key, const char *option)
+{
+    const char *value = sasl_settings_text(settings, key);
+    return value != NULL ? value : jaas_option(module, option);
+}
+
+static bool access_token_configure_grant(struct sasl_settings *settings, struct login_options *options)
+{
+    static const char id_key[] = "sasl.oauthbearer.client.credentials.client.id";
+    struct url_request *request = &options->token_endpoint.request;
+    const struct jaas_module *module = options->module;
+    request->user = access_token_setting(settings, module, id_key, "clientId");
+    request->password =
+        access_token_setting(settings, module, "sasl.oauthbearer.client.credentials.client.secret", "clientSecret");
+    request->form =
+        access_token_form(settings->arena, access_token_setting(settings, module, "sasl.oauthbearer.scope", "scope"));
+    request->max_bytes = ACCESS_TOKEN_RESPONSE_MAX;
+    options->cache = ARENA_NEW(settings->arena, struct access_token_cache);
+    if (request->user == NULL || request->password == NULL)
+        return sasl_settings_fail(settings, id_key,
+                                  "the token endpoint needs a client id and a secret, from these keys or from clientId "
+                                  "and clientSecret in sasl.jaas.config; assertions are not supported");
+    return sasl_settings_are_valid(settings);
+}
+
+bool access_token_configure(struct sasl_settings *settings, struct login_options *options)
+{
+    sasl_settings_class(settings, "sasl.oauthbearer.jwt.retriever.class",
+                        "DefaultJwtRetriever ClientCredentialsJwtRetriever FileJwtRetriever");
+    if (sasl_settings_text(settings, access_token_url_key) != NULL)
+        return sasl_settings_endpoint(settings, access_token_url_key, options->module, &options->token_endpoint) &&
+               (options->token_endpoint.path != NULL || access_token_configure_grant(settings, options));
+    const char *problem = jwt_make_unsecured(options->module, 0, &(struct page){0});
+    return problem == NULL || sasl_settings_fail(settings, "sasl.jaas.config", "%s", problem);
+}
+
+/* ---- getting a token --------------------------------------------------------------------------------------------- */
+
+static bool access_token_fail(char why[SASL_WHY_SIZE], const char *cause)
+{
+    snprintf(why, SASL_WHY_SIZE, "no token from %s: %s", access_token_url_key, cause);
+    return false;
+}
+
+static bool access_token_keep(struct slice text, char token[ACCESS_TOKEN_SIZE], char why[SASL_WHY_SIZE])
+{
+    if (!oauthbearer_is_token(text) || text.length >= ACCESS_TOKEN_SIZE)
+        return access_token_fail(why, "the token is missing, malformed or longer than 24 KiB");
+    memcpy(token, text.data, text.length);
+    token[text.length] = '\0';
+    return true;
+}
+
+static bool access_token_read(const char *path, struct fs *fs, struct mem *mem, char token[ACCESS_TOKEN_SIZE],
+                              char why[SASL_WHY_SIZE])
+{
+    void *text;
+    size_t length;
+    enum err err = fs_read_file(fs, mem, path, ACCESS_TOKEN_RESPONSE_MAX, &text, &length);
+    if (err != ERR_OK)
+        return access_token_fail(why, err_text(err));
+    bool is_kept = access_token_keep(slice_trim(slice_of(text, length)), token, why);
+    mem_free(mem, text, length + 1);
+    return is_kept;
+}
+
+static bool access_token_request(const struct url_request *request, char token[ACCESS_TOKEN_SIZE],
+                                 char why[SASL_WHY_SIZE])
+{
+    char cause[URL_TRANSFER_WHY_SIZE] = "out of memory";
+    struct url_transfer *transfer = url_transfer_start(request);
+    struct slice body = SLICE_NULL;
+    enum err err = transfer == NULL ? ERR_NO_MEMORY : ERR_AGAIN;
+    while (err == ERR_AGAIN)
+        err = url_transfer_advance(transfer, ACCESS_TOKEN_POLL_MS, &body, cause);
+    json_t *response = err == ERR_OK ? json_loadb((const char *)body.data, body.length, 0, NULL) : NULL;
+    url_transfer_end(transfer);
+    struct slice text = slice_from_string(json_string_value(json_object_get(response, "access_token")));
+    bool is_kept = err == ERR_OK ? access_token_keep(text, token, why) : access_token_fail(why, cause);
+    json_decref(response);
+    return is_kept;
+}
+
+/* Copies the cached token if it has not expired. Returns until when it needs no refresh; 0: there is none. */
+static int64_t access_token_recall(struct access_token_cache *cache, int64_t now_ms, char token[ACCESS_TOKEN_SIZE])
+{
+    if (atomic_flag_test_and_set(&cache->is_in_use))
+        return 0;
+    int64_t fresh_until_ms = now_ms < cache->expires_ms ? cache->fresh_until_ms : 0;
+    if (fresh_until_ms != 0)
+        memcpy(token, cache->token, strlen(cache->token) + 1);
+    atomic_flag_clear(&cache->is_in_use);
+    return fresh_until_ms;
+}
+
+static void access_token_remember(struct access_token_cache *cache, int64_t now_ms, int64_t expires_ms,
+                                  const char *token)
+{
+    if (expires_ms <= now_ms || atomic_flag_test_and_set(&cache->is_in_use))
+        return;
+    cache->expires_ms = expires_ms;
+    cache->fresh_until_ms = now_ms + (expires_ms - now_ms) / 100 * ACCESS_TOKEN_FRESH_PERCENT;
+    memcpy(cache->token, token, strlen(token) + 1);
+    atomic_flag_clear(&cache->is_in_use);
+}
+
+bool access_token_get(const struct login_options *options, int64_t now_ms, struct fs *fs, struct mem *mem,
+                      char token[ACCESS_TOKEN_SIZE], char why[SASL_WHY_SIZE])
+{
+    const struct sasl_endpoint *endpoint = &options->token_endpoint;
+    if (options->given_token != NULL) {
+        snprintf(token, ACCESS_TOKEN_SIZE, "%s", options->given_token);
+        return true;
+    }
+    if (endpoint->request.url == NULL) {
+        const char *problem = jwt_make_unsecured(options->module, now_ms, &(struct page){token, 0, ACCESS_TOKEN_SIZE});
+        snprintf(why, SASL_WHY_SIZE, "%s", problem != NULL ? problem : "");
+        return problem == NULL;
+    }
+    if (endpoint->path != NULL)
+        return access_token_read(endpoint->path, fs, mem, token, why);
+    int64_t fresh_until_ms = access_token_recall(options->cache, now_ms, token);
+    if (now_ms < fresh_until_ms)
+        return true;
+    if (!access_token_request(&endpoint->request, token, why))
+        return fresh_until_ms != 0; /* the old token serves until it expires */
+    access_token_remember(options->cache, now_ms, jwt_peek_expiry_ms(slice_from_string(token), mem), token);
+    return true;
+}

@@ -1,0 +1,47 @@
+/* core/json/utf8.h -- single characters of UTF-8 (RFC 3629). Pure; any core. */
+#ifndef RINGMAIN_CORE_JSON_UTF8_H
+#define RINGMAIN_CORE_JSON_UTF8_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { UTF8_CHARACTER_MAX_BYTES = 4, UTF8_REPLACEMENT = 0xfffd };
+
+/* The length of the character at `at`, which is before `end`. 0: it is invalid or incomplete. */
+static inline size_t utf8_decode(const uint8_t *at, const uint8_t *end, uint32_t *code)
+{
+    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
+    *code = at[0];
+    if (at[0] < 0x80)
+        return 1;
+    size_t length = at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
+    if (at[0] < 0xc2 || at[0] > 0xf4 || (size_t)(end - at) < length)
+        return 0;
+    uint32_t value = at[0] & (0x7fU >> length);
+    for (size_t i = 1; i < length; i++) {
+        if ((at[i] & 0xc0) != 0x80)
+            return 0;
+        value = value << 6 | (at[i] & 0x3fU);
+    }
+    *code = value;
+    return value < least[length] || value > 0x10ffff || (value >= 0xd800 && value <= 0xdfff) ? 0 : length;
+}
+
+static inline size_t utf8_encode(uint32_t code, uint8_t to[UTF8_CHARACTER_MAX_BYTES])
+{
+    static const uint8_t marks[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    size_t length = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    for (size_t i = length - 1; i > 0; i--, code >>= 6)
+        to[i] = (uint8_t)(0x80 | (code & 0x3f));
+    to[0] = (uint8_t)(marks[length] | code);
+    return length;
+}
+
+/* C0, DEL and C1: the characters that a terminal may interpret. */
+static inline bool utf8_is_control(uint32_t code)
+{
+    return code < 0x20 || (code >= 0x7f && code <= 0x9f);
+}
+
+#endif

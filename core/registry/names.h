@@ -1,0 +1,33 @@
+/* core/registry/names.h -- the named types of one schema and of the schemas that it refers to, and its first error.
+ *
+ * Pure; any core. Memory: everything is in the arena, including the copies of all text.
+ */
+#ifndef RINGMAIN_CORE_REGISTRY_NAMES_H
+#define RINGMAIN_CORE_REGISTRY_NAMES_H
+
+#include "io/base/arena.h"
+#include "io/base/bytes.h"
+
+enum { SCHEMA_DEPTH_MAX = 100, SCHEMA_NAME_MAX = 1024, SCHEMA_NAME_BUCKETS = 128 };
+
+struct schema_name;
+
+struct schema_names {
+    struct arena *arena;
+    const char *why; /* the first error; NULL: none */
+    struct schema_name *_buckets[SCHEMA_NAME_BUCKETS];
+};
+
+/* Records an error, followed by the name if that is not null. */
+void schema_fail(struct schema_names *names, const char *why, struct slice name);
+/* Zeroed. NULL, with an error: the arena is full. */
+void *schema_alloc(struct schema_names *names, size_t count, size_t size) MUST_CHECK;
+/* A copy of "scope.name", or of the name alone if the scope is empty. Empty after an error. */
+struct slice schema_qualify(struct schema_names *names, struct slice scope, struct slice name);
+/* What precedes the last dot; empty if there is none. */
+struct slice schema_scope_of(struct slice full_name);
+/* full_name must be in the arena. If it is defined already, the first definition stays. */
+void schema_define(struct schema_names *names, struct slice full_name, const void *type);
+const void *schema_find(const struct schema_names *names, struct slice scope, struct slice name); /* NULL: none */
+
+#endif

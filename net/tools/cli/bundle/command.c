@@ -1,0 +1,266 @@
+/* `ringmain bundle`: its options, and what a running broker and the system's tools contribute. */
+#include "io/real/capture.h"
+#include "net/tools/cli/admin_commands.h"
+#include "net/tools/cli/bundle/bundle.h"
+#include "net/tools/client/http.h"
+
+#include <sys/stat.h>
+#include <time.h>
+
+#define BUNDLE_DEFAULT_CONFIG "/etc/ringmain/ringmain.properties"
+#define BUNDLE_WORDS(...)     ((const char *const[]){__VA_ARGS__, NULL})
+
+enum { BUNDLE_RUN_TIMEOUT_MS = 60000, BUNDLE_ADDRESS_BYTES = 300 };
+
+struct bundle_options {
+    const char *output, *metrics, *log, *unit, *interval;
+    const char *dirs[CLI_REPEAT_MAX];
+    int dir_count;
+    int64_t interval_ms;
+    char bootstrap_text[BUNDLE_ADDRESS_BYTES], metrics_text[BUNDLE_ADDRESS_BYTES], output_text[64];
+};
+
+static void bundle_add_output(struct bundle *bundle, const char *name, const char *const *words)
+{
+    bundle_run(bundle, words, BUNDLE_RUN_TIMEOUT_MS);
+    bundle_finish_entry(bundle, name);
+}
+
+/* For a command that exits with 1 when its JSON document has findings, which is no failure here. */
+static void bundle_add_findings(struct bundle *bundle, const char *name, const char *const *words)
+{
+    bundle_run(bundle, words, BUNDLE_RUN_TIMEOUT_MS);
+    json_t *document = json_loadb(bundle->data, bundle->length, 0, NULL);
+    if (document != NULL)
+        bundle->note[0] = '\0';
+    json_decref(document);
+    bundle_finish_entry(bundle, name);
+}
+
+static bool bundle_add_page(struct bundle *bundle, const char *name, const char *address, const char *path)
+{
+    struct arena arena;
+    struct slice body;
+    arena_init(&arena, bundle->cli->arena.mem, bundle->cli->arena.limit);
+    enum err err = http_get(&bundle->cli->client, address, path, &arena, &body);
+    if (err == ERR_OK) {
+        bundle->length = size_min(body.length, BUNDLE_ENTRY_BYTES);
+        memcpy(bundle->data, body.data, bundle->length);
+        if (bundle->length < body.length)
+            bundle_note(bundle, "It was truncated at %d MiB.", BUNDLE_ENTRY_BYTES >> 20);
+    } else {
+        bundle_note(bundle, "%s", bundle->cli->client.why);
+    }
+    arena_fini(&arena);
+    bundle_finish_entry(bundle, name);
+    return err == ERR_OK;
+}
+
+static void bundle_add_monitoring(struct bundle *bundle, const struct bundle_options *options)
+{
+    if (!bundle_add_page(bundle, "broker/metrics-1.txt", options->metrics, "/metrics"))
+        return;
+    client_pause(&bundle->cli->client, (int)options->interval_ms);
+    bundle_add_page(bundle, "broker/metrics-2.txt", options->metrics, "/metrics");
+    bundle_add_page(bundle, "broker/slow.json", options->metrics, "/slow");
+    bundle_add_page(bundle, "broker/node.json", options->metrics, "/api/node");
+}
+
+/* Each command is a process of its own, so that it is exactly what an operator would run. The first one needs
+ * nothing but a response of the broker; without that the others are left out. */
+static void bundle_add_cluster(struct bundle *bundle)
+{
+    static const char *const commands[][3] = {
+        {"cluster/features.json", "features", "describe"},
+        {"cluster/describe.json", "cluster", "describe"},
+        {"cluster/voters.json", "cluster", "voters"},
+        {"cluster/topics.json", "topic", "describe"},
+        {"cluster/log-dirs.json", "log-dirs", "describe"},
+        {"cluster/groups.json", "group", "list"},
+        {"cluster/lag.json", "group", "lag"},
+        {"cluster/quotas.json", "quota", "describe"},
+    };
+    struct cli *cli = bundle->cli;
+    char timeout[16];
+    snprintf(timeout, sizeof timeout, "%d", cli->client.timeout_ms);
+    for (size_t i = 0; i < COUNT_OF(commands); i++) {
+        bundle_run(bundle,
+                   BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, commands[i][1], commands[i][2], "--json", "--timeout", timeout,
+                                "--bootstrap", cli->bootstrap, cli->command_config == NULL ? NULL : "--command-config",
+                                cli->command_config),
+                   BUNDLE_RUN_TIMEOUT_MS);
+        bool is_unreachable = i == 0 && bundle->note[0] != '\0';
+        if (is_unreachable)
+            snprintf(bundle->note, sizeof bundle->note,
+                     "The broker at %.300s does not respond, so cluster/ has nothing else.", cli->bootstrap);
+        bundle_finish_entry(bundle, commands[i][0]);
+        if (is_unreachable)
+            return;
+    }
+}
+
+static void bundle_add_logs(struct bundle *bundle, const struct bundle_options *options)
+{
+    if (options->log != NULL)
+        bundle_append_tail(bundle, options->log);
+    else /* the newest lines first, so that the limit on an entry's size drops the oldest */
+        bundle_run(bundle,
+                   BUNDLE_WORDS("journalctl", "--no-pager", "--reverse", "--output=short-iso-precise", "--since=-24h",
+                                "--unit", options->unit),
+                   BUNDLE_RUN_TIMEOUT_MS);
+    bundle_finish_entry(bundle, "broker/log.txt");
+}
+
+static void bundle_add_storage(struct bundle *bundle, const struct bundle_options *options)
+{
+    const struct broker_config *config = bundle->config;
+    if (options->dir_count > 0) {
+        bundle_add_log_dirs(bundle, options->dirs, options->dir_count);
+        bundle_add_metadata(bundle, options->dirs[0]);
+    } else if (config != NULL) {
+        bundle_add_log_dirs(bundle, config->log_dirs_parsed, config->log_dir_count);
+        bundle_add_metadata(bundle, config->metadata_dir);
+    } else {
+        bundle_note(bundle, "The log directories are unknown. Give a valid configuration file, or --log-dir.");
+        bundle_finish_entry(bundle, "storage/");
+    }
+}
+
+static void bundle_add_machine(struct bundle *bundle)
+{
+    const char *file = bundle->config_file;
+    bundle_add_findings(
+        bundle, "system/tune-check.json",
+        BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "check", "--json", file == NULL ? NULL : "--config", file));
+    bundle_add_findings(bundle, "system/tune-drift.json",
+                        BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "drift", "--json"));
+    bundle_add_output(
+        bundle, "system/drives.txt",
+        BUNDLE_WORDS("lsblk", "--output", "NAME,TYPE,SIZE,ROTA,SCHED,RQ-SIZE,MODEL,REV,FSTYPE,MOUNTPOINT"));
+    bundle_add_output(bundle, "system/free-space.txt", BUNDLE_WORDS("df", "--local", "--output"));
+    bundle_add_output(bundle, "system/sockets.txt", BUNDLE_WORDS("ss", "--tcp", "--all", "--numeric", "--info"));
+    bundle_add_output(bundle, "system/kernel-log.txt", BUNDLE_WORDS("dmesg"));
+    bundle_add_system(bundle);
+}
+
+static const char *bundle_address(const char *scheme, const char *host, int port, char text[BUNDLE_ADDRESS_BYTES])
+{
+    host = host == NULL || config_is_any_host(host) ? "127.0.0.1" : host;
+    snprintf(text, BUNDLE_ADDRESS_BYTES, strchr(host, ':') != NULL ? "%s[%s]:%d" : "%s%s:%d", scheme, host, port);
+    return text;
+}
+
+/* The addresses that the command line leaves open are those of the configuration. */
+static void bundle_fill_in(struct bundle *bundle, struct bundle_options *options)
+{
+    const struct broker_config *config = bundle->config;
+    time_t now = io_wall_ms(bundle->cli->client.io) / 1000;
+    struct tm utc;
+    strftime(options->output_text, sizeof options->output_text, "ringmain-bundle-%Y%m%dT%H%M%SZ.tar.gz",
+             gmtime_r(&now, &utc));
+    options->output = options->output != NULL ? options->output : options->output_text;
+    if (options->metrics == NULL && config == NULL) {
+        options->metrics = "http://127.0.0.1:9404";
+    } else if (options->metrics == NULL) {
+        const char *secured_as = config->ringmain_http_listener_name;
+        options->metrics =
+            bundle_address(secured_as == NULL || secured_as[0] == '\0' ? "http://" : "", config->ringmain_metrics_host,
+                           config->ringmain_metrics_port, options->metrics_text);
+    }
+    if (bundle->cli->has_bootstrap || config == NULL || config->inter_broker_listener < 0)
+        return;
+    const struct config_listener *listener = &config->listeners_parsed[config->inter_broker_listener];
+    bundle->cli->bootstrap = bundle_address("", listener->host, listener->port, options->bootstrap_text);
+}
+
+static void bundle_report(const struct bundle *bundle, const char *path)
+{
+    size_t index;
+    json_t *entry;
+    if (bundle->cli->json) {
+        cli_print_json(json_pack("{s:o,s:I,s:O}", "file", cli_json_word(path), "bytes", (json_int_t)bundle->file_bytes,
+                                 "entries", bundle->summary));
+        return;
+    }
+    json_array_foreach(bundle->summary, index, entry)
+    {
+        if (json_is_string(json_object_get(entry, "note")))
+            printf("%s: %s\n", json_string_value(json_object_get(entry, "name")),
+                   json_string_value(json_object_get(entry, "note")));
+    }
+    printf("Wrote %s (%.1f MB). It has no records and no passwords, but names of hosts, topics, groups and users.\n",
+           path, (double)bundle->file_bytes / 1e6);
+}
+
+static bool bundle_write(struct bundle *bundle, struct bundle_options *options)
+{
+    struct config_settings settings = {0};
+    struct config_problems problems = {0};
+    if (!bundle_read_config(bundle, &settings, &problems))
+        return false;
+    bundle_fill_in(bundle, options);
+    umask(077); /* the journal and the kernel log are not for every user of the machine */
+    enum err err = bundle_open(bundle, options->output);
+    if (err != ERR_OK)
+        return cli_error("Cannot create %s: %s.", options->output, err_text(err));
+    bundle_add_output(bundle, "version.json", BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "version", "--json"));
+    bundle_add_config(bundle, &settings, &problems);
+    bundle_add_monitoring(bundle, options);
+    bundle_add_cluster(bundle);
+    bundle_add_logs(bundle, options);
+    bundle_add_storage(bundle, options);
+    bundle_add_machine(bundle);
+    err = bundle_close(bundle);
+    if (err == ERR_OK)
+        bundle_report(bundle, options->output);
+    json_decref(bundle->summary);
+    if (err == ERR_OK)
+        return true;
+    bool is_removed = fs_unlink(bundle->fs, options->output) == ERR_OK;
+    return cli_error("Cannot write %s: %s.%s", options->output, err_text(err),
+                     is_removed ? "" : " The file is incomplete.");
+}
+
+int bundle_command(int argc, char **argv)
+{
+    struct bundle_options options = {.unit = "ringmain*", .interval = "10000"};
+    const struct cli_option list[] = {
+        {"-o, --output", "FILE", "Write to FILE (default: ringmain-bundle-TIME.tar.gz).", .texts = &options.output},
+        {"--log-dir", "DIRECTORY",
+         "Read this log directory instead of those in CONFIG. May be repeated;\nthe first one has the metadata log.",
+         .texts = options.dirs, .count = &options.dir_count},
+        {"--log", "FILE", "Take the broker's log from FILE instead of the systemd journal.", .texts = &options.log},
+        {"--unit", "NAME", "Take the last 24 hours of this systemd unit (default: ringmain*).", .texts = &options.unit},
+        {"--metrics", "HOST:PORT", "Read the metrics at this address instead of the one in CONFIG.",
+         .texts = &options.metrics},
+        {"--interval", "MS", "Wait MS milliseconds between the two scrapes (default 10000).",
+         .texts = &options.interval},
+    };
+    struct cli cli = {.usage = "ringmain bundle [CONFIG] [OPTION]...\n\n"
+                               "Collects the configuration, metrics, logs and the state of this machine into one file\n"
+                               "for a bug report, without secrets or records. The broker need not be running.\n"
+                               "CONFIG is its configuration file (default: " BUNDLE_DEFAULT_CONFIG ").",
+                      .examples = "  sudo ringmain bundle\n"
+                                  "  ringmain bundle server.properties --log broker.log --output report.tar.gz\n",
+                      .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
+                      .options = list,
+                      .option_count = COUNT_OF(list)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count > 1)
+        return cli_misused(&cli);
+    if (!cli_number_in("--interval", options.interval, 0, 3600000, &options.interval_ms))
+        return CLI_USAGE;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    struct fs_info info;
+    struct bundle bundle = {.cli = &cli, .fs = io_fs(cli.client.io), .config_file = cli.words[0]};
+    if (cli.word_count == 0 && fs_info(bundle.fs, BUNDLE_DEFAULT_CONFIG, &info) == ERR_OK)
+        bundle.config_file = BUNDLE_DEFAULT_CONFIG;
+    cli.client.timeout_ms = cli_status_timeout_ms(&cli);
+    cli.client.on_slow = NULL;
+    bool ok = bundle_write(&bundle, &options);
+    cli_disconnect(&cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,128 @@
+/* Two measures keep secrets out of a bundle. A value is written only if its key is known and not sensitive. And
+ * because logs and other programs may repeat a secret, those of the configuration are overwritten in every entry. */
+#include "net/tools/cli/bundle/bundle.h"
+#include "net/start/settings.h"
+
+enum { BUNDLE_SECRET_MIN_BYTES = 4 }; /* overwriting shorter ones would make every entry unreadable */
+
+static bool bundle_contains(struct slice text, const char *part)
+{
+    return text.length > 0 && memmem(text.data, text.length, part, strlen(part)) != NULL;
+}
+
+static const struct config_key *bundle_key(struct slice name)
+{
+    const struct config_key *key = config_broker_key(name);
+    return key != NULL ? key : config_topic_key(name);
+}
+
+/* A URL may hold a password or a token. */
+static bool bundle_is_url_with_secret(struct slice value)
+{
+    return bundle_contains(value, "://") && (bundle_contains(value, "@") || bundle_contains(value, "?"));
+}
+
+bool bundle_may_show(struct slice key, struct slice value)
+{
+    return bundle_key(key) != NULL && !config_key_sensitive(bundle_key(key)) && !bundle_is_url_with_secret(value);
+}
+
+/* Anything else is probably the rest of a value whose previous line lacks its backslash. */
+static bool bundle_looks_like_key(const char *name)
+{
+    return strchr(name, '.') != NULL && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-")] == '\0';
+}
+
+static bool bundle_is_secret(const struct config_setting *setting)
+{
+    static const char *const signs[] = {"password", "secret", "token", "key", "jaas", "credential", "user.info"};
+    struct slice name = slice_from_string(setting->name), value = slice_from_string(setting->value);
+    if (bundle_key(name) != NULL)
+        return !bundle_may_show(name, value);
+    for (size_t i = 0; i < COUNT_OF(signs); i++)
+        if (bundle_contains(name, signs[i]))
+            return true;
+    return !bundle_looks_like_key(setting->name) || bundle_is_url_with_secret(value);
+}
+
+static bool bundle_remember(struct bundle *bundle, struct slice text)
+{
+    if (text.length < BUNDLE_SECRET_MIN_BYTES || slice_equal_string(text, "true") || slice_equal_string(text, "false"))
+        return true;
+    struct bundle_secret *secret = ARENA_NEW(&bundle->cli->arena, struct bundle_secret);
+    if (secret == NULL)
+        return false;
+    *secret = (struct bundle_secret){text, bundle->secrets};
+    bundle->secrets = secret;
+    return true;
+}
+
+/* The value, and the quoted options of a JAAS line other than the user's name. The whole value is overwritten first. */
+static bool bundle_remember_value(struct bundle *bundle, const char *value)
+{
+    static const char user[] = "username=";
+    const char *start = strchr(value, '"'), *end;
+    for (; start != NULL && (end = strchr(start + 1, '"')) != NULL; start = strchr(end + 1, '"')) {
+        bool is_user =
+            (size_t)(start - value) >= strlen(user) && strncmp(start - strlen(user), user, strlen(user)) == 0;
+        if (!is_user && !bundle_remember(bundle, slice_of(start + 1, (size_t)(end - start - 1))))
+            return false;
+    }
+    return bundle_remember(bundle, slice_from_string(value));
+}
+
+bool bundle_read_config(struct bundle *bundle, struct config_settings *settings, struct config_problems *problems)
+{
+    const struct settings_source source = {.file = bundle->config_file, .is_for_files = true};
+    const struct config_layers layers = {.node = settings};
+    struct arena *arena = &bundle->cli->arena;
+    if (bundle->config_file == NULL)
+        return true;
+    enum err err = settings_read(bundle->fs, &source, arena, settings, problems);
+    if (err != ERR_OK && settings->count == 0)
+        return cli_error("Cannot read %s: %s", bundle->config_file,
+                         problems->count > 0 ? problems->items[0].text : err_text(err));
+    for (int i = 0; i < settings->count; i++) {
+        const struct config_setting *setting = &settings->items[i];
+        if ((bundle_is_secret(setting) && !bundle_remember_value(bundle, setting->value)) ||
+            (!bundle_looks_like_key(setting->name) && bundle_key(slice_from_string(setting->name)) == NULL &&
+             !bundle_remember(bundle, slice_from_string(setting->name))))
+            return cli_out_of_memory();
+    }
+    if (err != ERR_OK || config_load(&layers, arena, problems, &bundle->config) != ERR_OK)
+        bundle->config = NULL;
+    return true;
+}
+
+void bundle_add_config(struct bundle *bundle, const struct config_settings *settings,
+                       const struct config_problems *problems)
+{
+    if (bundle->config_file == NULL)
+        bundle_note(bundle, "No configuration file was given.");
+    else if (bundle->config == NULL)
+        bundle_note(bundle, "The configuration is not valid.");
+    for (int i = 0; i < problems->count; i++)
+        bundle_printf(bundle, "# %s in line %d: %s\n", problems->items[i].is_error ? "error" : "warning",
+                      problems->items[i].line, problems->items[i].text);
+    for (int i = 0; i < settings->count; i++) {
+        const struct config_setting *setting = &settings->items[i];
+        struct slice name = slice_from_string(setting->name);
+        if (bundle_may_show(name, slice_from_string(setting->value)))
+            bundle_printf(bundle, "%s=%s\n", setting->name, setting->value);
+        else if (bundle_key(name) != NULL || bundle_looks_like_key(setting->name))
+            bundle_printf(bundle, "%s=[hidden]\n", setting->name);
+        else
+            bundle_printf(bundle, "# line %d is hidden\n", setting->line);
+    }
+    bundle_finish_entry(bundle, "config/server.properties");
+}
+
+void bundle_mask(struct bundle *bundle)
+{
+    const char *end = bundle->data + bundle->length;
+    for (const struct bundle_secret *secret = bundle->secrets; secret != NULL; secret = secret->next)
+        for (char *at = bundle->data;
+             (at = memmem(at, (size_t)(end - at), secret->text.data, secret->text.length)) != NULL;
+             at += secret->text.length)
+            memset(at, '*', secret->text.length);
+}

@@ -1,0 +1,360 @@
+#include "net/tools/cli/cli.h"
+
+#include "core/wire/error.h"
+#include "io/real/console.h"
+#include "net/tools/cli/command_config.h"
+#include "net/handlers/api.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { COMMON_OPTIONS = 3 };
+
+static bool cli_lost_document; /* a JSON document that could not be printed */
+
+static const struct cli_ground *cli_ground;
+
+void cli_begin(const struct console_calls *calls, const struct cli_ground *ground)
+{
+    cli_ground = ground;
+    console_begin(calls);
+    json_set_alloc_funcs(console_alloc, console_free);
+}
+
+static void print_help(const struct cli *cli)
+{
+    printf("usage: %s\n\noptions:\n", cli->usage);
+    for (int i = 0; i < cli->option_count; i++) {
+        char left[64];
+        const struct cli_option *option = &cli->options[i];
+        snprintf(left, sizeof left, "%s%s%s", option->name, option->value == NULL ? "" : " ",
+                 option->value == NULL ? "" : option->value);
+        for (const char *line = option->help; line != NULL; left[0] = '\0') { /* later lines are indented */
+            int length = (int)strcspn(line, "\n");
+            printf("  %-28s %.*s\n", left, length, line);
+            line = line[length] == '\0' ? NULL : line + length + 1;
+        }
+    }
+    if (!cli->local) {
+        printf("  %-28s %s\n", "--bootstrap HOST:PORT",
+               "Connect to one of these brokers, separated by commas (default 127.0.0.1:9092).");
+        printf("  %-28s %s\n", "--command-config FILE",
+               "Read TLS and SASL settings and bootstrap.servers from Kafka client properties.");
+        printf("  %-28s %s\n", "--timeout MS",
+               cli->timeout_help == NULL ? "Wait at most MS milliseconds for each response (default 30000)."
+                                         : cli->timeout_help);
+        printf("  %-28s %s\n", "--json",
+               cli->json_help == NULL ? "Print the result as one JSON document." : cli->json_help);
+    }
+    if (cli->examples != NULL)
+        printf("\nexamples:\n%s", cli->examples);
+}
+
+static bool is_called(const struct cli_option *option, const char *name)
+{
+    const char *long_name = strstr(option->name, "--");
+    return strcmp(long_name, name) == 0 ||
+           (long_name > option->name && strlen(name) == 2 && strncmp(option->name, name, 2) == 0);
+}
+
+static const struct cli_option *find_option(struct cli *cli, struct cli_option of_all[COMMON_OPTIONS], const char *name)
+{
+    of_all[0] = (struct cli_option){.name = "--bootstrap", .value = "", .texts = &cli->bootstrap};
+    of_all[1] = (struct cli_option){.name = "--timeout", .value = "", .texts = &cli->timeout};
+    of_all[2] = (struct cli_option){.name = "--command-config", .value = "", .texts = &cli->command_config};
+    for (int i = 0; i < COMMON_OPTIONS && !cli->local; i++)
+        if (strcmp(of_all[i].name, name) == 0)
+            return &of_all[i];
+    for (int i = 0; i < cli->option_count; i++)
+        if (is_called(&cli->options[i], name))
+            return &cli->options[i];
+    return NULL;
+}
+
+static int wrong(const struct cli *cli, const char *what, const char *argument)
+{
+    fprintf(stderr, "ringmain: '%s' %s\n", argument, what);
+    return cli_misused(cli);
+}
+
+static int take_value(struct cli *cli, const struct cli_option *option, const char *text)
+{
+    if (option->count == NULL) {
+        *option->texts = text;
+        cli->has_bootstrap |= option->texts == &cli->bootstrap;
+    } else {
+        if (*option->count == CLI_REPEAT_MAX)
+            return wrong(cli, "is given too many times.", option->name);
+        option->texts[(*option->count)++] = text;
+    }
+    return -1;
+}
+
+static int check_timeout(const struct cli *cli)
+{
+    int64_t timeout_ms;
+    if (cli->timeout == NULL)
+        return -1;
+    return cli_number_in("--timeout", cli->timeout, 1, INT32_MAX, &timeout_ms) ? -1 : CLI_USAGE;
+}
+
+int cli_parse(struct cli *cli, int argc, char **argv)
+{
+    cli->bootstrap = "127.0.0.1:9092";
+    for (int i = 1; i < argc; i++) {
+        const char *argument = argv[i];
+        if (strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0) {
+            print_help(cli);
+            return CLI_OK;
+        }
+        if (argument[0] != '-' || argument[1] == '\0') {
+            if (cli->word_count == CLI_WORDS_MAX)
+                return wrong(cli, "is one argument too many.", argument);
+            cli->words[cli->word_count++] = argument;
+            continue;
+        }
+        if (strcmp(argument, "--json") == 0 && !cli->local) {
+            cli->json = true;
+            continue;
+        }
+        struct cli_option of_all[COMMON_OPTIONS];
+        const struct cli_option *option = find_option(cli, of_all, argument);
+        if (option == NULL)
+            return wrong(cli, "is an unknown option.", argument);
+        if (option->value == NULL) {
+            *option->flag = true;
+            continue;
+        }
+        if (i + 1 == argc)
+            return wrong(cli, "needs a value.", argument);
+        int code = take_value(cli, option, argv[++i]);
+        if (code >= 0)
+            return code;
+    }
+    return check_timeout(cli);
+}
+
+bool cli_number(const char *option, const char *text, int64_t *value)
+{
+    char *end;
+    errno = 0;
+    long long number = strtoll(text, &end, 10);
+    if (*text == '\0' || *end != '\0' || errno != 0) {
+        fprintf(stderr, "ringmain: %s needs a whole number, not '%s'.\n", option, text);
+        return false;
+    }
+    *value = number;
+    return true;
+}
+
+bool cli_number_in(const char *option, const char *text, int64_t least, int64_t most, int64_t *value)
+{
+    int64_t number;
+    if (!cli_number(option, text, &number))
+        return false;
+    if (number < least || number > most) {
+        fprintf(stderr, "ringmain: %s needs a number from %lld to %lld, not %s.\n", option, (long long)least,
+                (long long)most, text);
+        return false;
+    }
+    *value = number;
+    return true;
+}
+
+bool cli_out_of_memory(void)
+{
+    fprintf(stderr, "ringmain: Out of memory.\n");
+    return false;
+}
+
+bool cli_unfit(const char *api)
+{
+    fprintf(stderr, "ringmain: The broker's %s response does not match the request.\n", api);
+    return false;
+}
+
+int cli_misused(const struct cli *cli)
+{
+    fprintf(stderr, "usage: %s\n\nAdd --help to see the options.\n", cli->usage);
+    return CLI_USAGE;
+}
+
+bool cli_error(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    fputs("ringmain: ", stderr);
+    vfprintf(stderr, format, args);
+    fputc('\n', stderr);
+    va_end(args);
+    return false;
+}
+
+int cli_status_timeout_ms(const struct cli *cli)
+{
+    return cli->timeout != NULL ? cli->client.timeout_ms : CLIENT_SLOW_MS;
+}
+
+/* The command keeps waiting, since an election may be about to end, but the operator learns what for. */
+static void cli_report_slow(const char *host, uint16_t port, int16_t api_key)
+{
+    const struct handler *handler = api_key < 0 ? NULL : handler_find(api_key, AT_BROKERS);
+    if (api_key < 0)
+        cli_error("The broker at %s:%u does not respond to a new connection. Still waiting.", host, (unsigned)port);
+    else if (handler != NULL && (handler->flags & FORWARDABLE) != 0)
+        cli_error("The broker at %s:%u has not responded to %s yet. This request needs the active controller, so the "
+                  "controller quorum may be down: run `ringmain cluster describe`. Still waiting.",
+                  host, (unsigned)port, wire_api_find(api_key)->name);
+    else
+        cli_error("The broker at %s:%u has not responded to %s yet: run `ringmain cluster describe` to check the "
+                  "cluster. Still waiting.",
+                  host, (unsigned)port, wire_api_find(api_key)->name);
+}
+
+static void cli_report_retrying(const char *reason)
+{
+    cli_error("%s Run `ringmain cluster describe` to check the cluster. Still retrying.", reason);
+}
+
+bool cli_connect(struct cli *cli)
+{
+    int64_t timeout = 30000;
+    if (cli->timeout != NULL && !cli_number("--timeout", cli->timeout, &timeout))
+        return false;
+    enum err err = cli_ground != NULL ? client_open_on(&cli->client, cli_ground->io, cli_ground->turn, cli->bootstrap,
+                                                       (int)timeout)
+                   : cli->is_server ? client_open_serving(&cli->client, cli->bootstrap, (int)timeout)
+                   : cli->catch_signals ? client_open_catching(&cli->client, cli->bootstrap, (int)timeout)
+                                        : client_open(&cli->client, cli->bootstrap, (int)timeout);
+    if (err != ERR_OK)
+        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (err != ERR_OK || (cli->command_config != NULL && !command_config_apply(cli, cli->command_config))) {
+        client_close(&cli->client);
+        return false;
+    }
+    cli->client.on_slow = cli_report_slow;
+    cli->client.on_retrying = cli_report_retrying;
+    arena_init(&cli->arena, cli->client.mem, (size_t)1 << 30);
+    return true;
+}
+
+void cli_disconnect(struct cli *cli)
+{
+    arena_fini(&cli->arena);
+    client_close(&cli->client);
+}
+
+bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *request, void *response)
+{
+    if (client_call(&cli->client, node, api_key, request, response, &cli->arena) == ERR_OK)
+        return true;
+    if (cli->client.interrupts == 0) /* else it was meant to end */
+        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    return false;
+}
+
+bool cli_await_coordinator(struct cli *cli, int16_t error, int64_t *until_ns)
+{
+    enum { PAUSE_MS = 50 };
+    struct client *client = &cli->client;
+    if (*until_ns == 0)
+        *until_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
+    if (error != KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS || client_gives_up(client, *until_ns))
+        return false;
+    client_retry(client, PAUSE_MS, *until_ns, error);
+    return true;
+}
+
+bool cli_refused(const char *what, struct slice name, int16_t error, struct slice message)
+{
+    fprintf(stderr, "ringmain: %s", what);
+    if (!slice_is_null(name))
+        fprintf(stderr, " '%.*s'", SLICE_ARG(name));
+    fprintf(stderr, ": %s: ", kafka_error_name(error));
+    if (message.length > 0)
+        fprintf(stderr, "%.*s", SLICE_ARG(message));
+    else
+        fprintf(stderr, "%s", kafka_error_text(error));
+    if (error == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        fprintf(stderr, " (`ringmain topic list` shows the existing topics.)");
+    else if (error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE)
+        fprintf(stderr, " (Offsets are per partition: select one with --partition N, or use --beginning.)");
+    else if (kafka_error_retriable(error))
+        fprintf(stderr, " (This error is retriable.)");
+    fprintf(stderr, "\n");
+    return false;
+}
+
+int cli_order(struct slice a, struct slice b)
+{
+    int order = memcmp(a.data, b.data, size_min(a.length, b.length));
+    return order != 0 ? order : (a.length > b.length) - (a.length < b.length);
+}
+
+/* Memory that was refused anywhere may have left something out: such a document is not printed; cli_flush says so. */
+void cli_print_json(json_t *document)
+{
+    char *text = json_dumps(document, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
+    bool is_whole = text != NULL && !console_was_refused_memory();
+    if (is_whole)
+        puts(text);
+    cli_lost_document |= !is_whole;
+    console_free(text);
+    json_decref(document);
+}
+
+json_t *cli_json_text(struct slice text)
+{
+    if (slice_is_null(text))
+        return json_null();
+    json_t *string = json_stringn((const char *)text.data, text.length);
+    if (string != NULL)
+        return string;
+    json_t *numbers = json_array(); /* it is not UTF-8 */
+    for (size_t i = 0; i < text.length; i++)
+        json_array_append_new(numbers, json_integer(text.data[i]));
+    return numbers;
+}
+
+json_t *cli_json_word(const char *word)
+{
+    return cli_json_text(slice_from_string(word));
+}
+
+FILE *cli_open_file(const char *path)
+{
+    const char *why;
+    FILE *file = console_open(path, &why);
+    if (file == NULL)
+        fprintf(stderr, "ringmain: Cannot open %s: %s.\n", path, why);
+    return file;
+}
+
+void cli_close_file(FILE *file)
+{
+    console_close(file);
+}
+
+bool cli_flush(void)
+{
+    int flushed = fflush(stdout), error = console_output_error();
+    if (flushed == 0 && !ferror(stdout) && !cli_lost_document)
+        return true;
+    if (cli_lost_document)
+        fprintf(stderr, "ringmain: Out of memory.\n");
+    else if (error != EPIPE)
+        fprintf(stderr, "ringmain: Cannot write to standard output: %s.\n", strerror(error));
+    return false;
+}
+
+bool cli_is_terminal(void)
+{
+    return console_is_terminal();
+}
+
+void cli_print_bytes(struct slice bytes)
+{
+    console_print(bytes.data, bytes.length);
+}

@@ -1,0 +1,70 @@
+#include "net/tools/cli/command_config.h"
+
+#include "net/tools/client/security.h"
+#include "core/auth/login/config_providers.h"
+
+enum { COMMAND_CONFIG_BYTES = 1 << 20, COMMAND_CONFIG_ARENA_BYTES = 64 << 20 };
+
+/* The file may be a pipe, as in --command-config <(vault read ...), so its size is not known in advance. */
+static bool command_config_read(const char *path, struct arena *arena, struct slice *text)
+{
+    uint8_t *bytes = arena_reserve(arena, COMMAND_CONFIG_BYTES + 1);
+    if (bytes == NULL)
+        return cli_out_of_memory();
+    FILE *file = cli_open_file(path);
+    if (file == NULL)
+        return false;
+    const char *why = NULL;
+    size_t length = 0, got = 0;
+    bool is_read;
+    do {
+        is_read = console_read(file, bytes + length, COMMAND_CONFIG_BYTES + 1 - length, &got, &why);
+        length += is_read ? got : 0;
+    } while (is_read && got > 0 && length <= COMMAND_CONFIG_BYTES);
+    cli_close_file(file);
+    if (!is_read || length > COMMAND_CONFIG_BYTES)
+        return cli_error("Cannot read %s: %s.", path, is_read ? "it is larger than 1 MiB" : why);
+    *text = slice_of(bytes, length);
+    return true;
+}
+
+bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties)
+{
+    struct slice text = SLICE_NULL;
+    struct config_problems problems = {0};
+    if (!command_config_read(path, arena, &text))
+        return false;
+    enum err err = config_parse_properties(text, arena, properties, &problems);
+    if (err == ERR_OK)
+        err = config_providers_resolve(io_fs(cli->client.io), arena, properties, &problems);
+    for (int i = 0; i < problems.count; i++)
+        if (problems.items[i].is_error)
+            cli_error("%s:%d: %s.", path, problems.items[i].line, problems.items[i].text);
+    return problems.error_count == 0 && (err == ERR_OK || cli_out_of_memory());
+}
+
+bool command_config_use_servers(struct cli *cli, const char *path, const struct config_settings *properties)
+{
+    struct client *client = &cli->client;
+    const char *servers = config_setting(properties, "bootstrap.servers");
+    if (servers == NULL || cli->has_bootstrap)
+        return true;
+    if (client_set_bootstrap(client, servers) != ERR_OK)
+        return cli_error("%s: bootstrap.servers: %s", path, client->why);
+    cli->bootstrap = client->bootstrap;
+    cli->has_bootstrap = true;
+    return true;
+}
+
+bool command_config_apply(struct cli *cli, const char *path)
+{
+    struct arena arena;
+    struct config_settings properties = {0};
+    arena_init(&arena, cli->client.mem, COMMAND_CONFIG_ARENA_BYTES);
+    bool is_applied =
+        command_config_parse(cli, path, &arena, &properties) &&
+        (client_use_properties(&cli->client, &properties) == ERR_OK || cli_error("%s: %s", path, cli->client.why)) &&
+        command_config_use_servers(cli, path, &properties);
+    arena_fini(&arena);
+    return is_applied;
+}

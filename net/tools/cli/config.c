@@ -1,0 +1,188 @@
+/* ringmain config describe|alter topic|broker|group NAME */
+#include "core/wire/error.h"
+#include "net/tools/cli/cli.h"
+#include "net/tools/cli/key_hints.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32, OPERATION_SET = 0, OPERATION_DELETE = 1 };
+
+/* A broker's settings are its own affair: the others refuse to speak for it. */
+static bool find_node(struct cli *cli, int8_t type, const char *name, int32_t *node)
+{
+    struct metadata_response metadata;
+    char *end;
+    long id = strtol(name, &end, 10);
+    *node = CLIENT_ANY_BROKER;
+    if (type != RESOURCE_BROKER || *name == '\0' || *end != '\0')
+        return true;
+    if (client_metadata(&cli->client, NULL, 0, false, &metadata, &cli->arena) != ERR_OK) {
+        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+        return false;
+    }
+    for (int32_t i = 0; i < metadata.brokers.count; i++)
+        if (metadata.brokers.items[i].node_id == id)
+            *node = (int32_t)id;
+    return true;
+}
+
+static const char *source_name(int8_t source)
+{
+    static const char *const names[] = {"?",       "topic",  "broker", "cluster", "file",
+                                        "default", "logger", "client", "group"};
+    return source > 0 && source < (int)COUNT_OF(names) ? names[source] : names[0];
+}
+
+typedef struct describe_configs_response_describe_configs_resource_result shown_config;
+
+static int by_name(const void *a, const void *b)
+{
+    const shown_config *left = a, *right = b;
+    return cli_order(left->name, right->name);
+}
+
+static bool is_shown(const shown_config *config, bool all)
+{
+    enum { SOURCE_DEFAULT = 5 };
+    return all || config->config_source != SOURCE_DEFAULT;
+}
+
+static int describe(struct cli *cli, int8_t type, const char *name, bool all)
+{
+    struct describe_configs_request_describe_configs_resource resource;
+    struct describe_configs_request request;
+    struct describe_configs_response response;
+    int32_t node;
+    wire_set_defaults(&describe_configs_request_describe_configs_resource_struct, &resource);
+    WIRE_DEFAULTS(describe_configs_request_schema, &request);
+    resource.resource_type = type;
+    resource.resource_name = slice_from_string(name);
+    resource.configuration_keys.count = -1;
+    request.resources.items = &resource;
+    request.resources.count = 1;
+    if (!find_node(cli, type, name, &node) || !cli_call(cli, node, API_DESCRIBE_CONFIGS, &request, &response) ||
+        (response.results.count != 1 && !cli_unfit("DescribeConfigs")))
+        return CLI_FAILED;
+    const struct describe_configs_response_describe_configs_result *result = &response.results.items[0];
+    if (result->error_code != KAFKA_ERROR_NONE) {
+        cli_refused("Cannot describe the configuration of", resource.resource_name, result->error_code,
+                    result->error_message);
+        return CLI_FAILED;
+    }
+    json_t *list = json_array();
+    size_t name_width = 0, value_width = 0;
+    enum { VALUE_WIDTH_MAX = 40 };
+    if (result->configs.count > 1)
+        qsort(result->configs.items, (size_t)result->configs.count, sizeof *result->configs.items, by_name);
+    for (int32_t i = 0; i < result->configs.count; i++)
+        if (is_shown(&result->configs.items[i], all)) {
+            name_width = size_max(name_width, result->configs.items[i].name.length);
+            value_width = size_max(value_width, size_min(result->configs.items[i].value.length, VALUE_WIDTH_MAX));
+        }
+    for (int32_t i = 0; i < result->configs.count; i++) {
+        const shown_config *c = &result->configs.items[i];
+        if (!is_shown(c, all))
+            continue;
+        if (!cli->json)
+            printf("%-*.*s  %-*.*s  %s%s\n", (int)name_width, SLICE_ARG(c->name), (int)value_width, SLICE_ARG(c->value),
+                   source_name(c->config_source), c->read_only ? ", read-only" : "");
+        json_array_append_new(list, json_pack("{s:o,s:o,s:s}", "name", cli_json_text(c->name), "value",
+                                              cli_json_text(c->value), "source", source_name(c->config_source)));
+    }
+    if (cli->json)
+        cli_print_json(list);
+    else
+        json_decref(list);
+    return CLI_OK;
+}
+
+typedef struct incremental_alter_configs_request_alterable_config alterable;
+
+static int alter(struct cli *cli, int8_t type, const char *name, const char **sets, int set_count, const char **deletes,
+                 int delete_count)
+{
+    struct incremental_alter_configs_request_alter_configs_resource resource;
+    struct incremental_alter_configs_request request;
+    struct incremental_alter_configs_response response;
+    int32_t node;
+    alterable *changes = ARENA_ARRAY(&cli->arena, alterable, (size_t)(set_count + delete_count) + 1);
+    if (changes == NULL)
+        return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
+    if (type == RESOURCE_TOPIC)
+        key_hints_for_topic(sets, set_count);
+    else if (type == RESOURCE_BROKER)
+        key_hints_for_broker(sets, set_count);
+    int count = 0;
+    for (int i = 0; i < set_count; i++) {
+        const char *equals = strchr(sets[i], '=');
+        if (equals == NULL) {
+            fprintf(stderr, "ringmain: '%s' is not of the form key=value.\n", sets[i]);
+            return CLI_USAGE;
+        }
+        changes[count++] = (alterable){.name = slice_of(sets[i], (size_t)(equals - sets[i])),
+                                       .config_operation = OPERATION_SET,
+                                       .value = slice_from_string(equals + 1)};
+    }
+    for (int i = 0; i < delete_count; i++)
+        changes[count++] = (alterable){.name = slice_from_string(deletes[i]), .config_operation = OPERATION_DELETE};
+    wire_set_defaults(&incremental_alter_configs_request_alter_configs_resource_struct, &resource);
+    WIRE_DEFAULTS(incremental_alter_configs_request_schema, &request);
+    resource.resource_type = type;
+    resource.resource_name = slice_from_string(name);
+    resource.configs.items = changes;
+    resource.configs.count = count;
+    request.resources.items = &resource;
+    request.resources.count = 1;
+    if (!find_node(cli, type, name, &node) ||
+        !cli_call(cli, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response) ||
+        (response.responses.count != 1 && !cli_unfit("IncrementalAlterConfigs")))
+        return CLI_FAILED;
+    if (response.responses.items[0].error_code != KAFKA_ERROR_NONE) {
+        cli_refused("Cannot alter the configuration of", resource.resource_name, response.responses.items[0].error_code,
+                    response.responses.items[0].error_message);
+        return CLI_FAILED;
+    }
+    if (cli->json)
+        cli_print_json(json_pack("{s:o,s:i}", "name", cli_json_word(name), "changed", count));
+    else
+        printf("changed %d setting%s of %s\n", count, count == 1 ? "" : "s", name);
+    return CLI_OK;
+}
+
+int config_command(int argc, char **argv)
+{
+    const char *sets[CLI_REPEAT_MAX], *deletes[CLI_REPEAT_MAX];
+    int set_count = 0, delete_count = 0;
+    bool all = false;
+    const struct cli_option options[] = {
+        {"--all", NULL, "Also describe the keys that have their default value.", .flag = &all},
+        {"--set", "KEY=VALUE", "Set a key. May be repeated.", .texts = sets, .count = &set_count},
+        {"--delete", "KEY", "Reset a key to its default. May be repeated.", .texts = deletes, .count = &delete_count},
+    };
+    struct cli cli = {.usage = "ringmain config describe|alter topic|broker|group NAME [OPTION]...",
+                      .examples = "  ringmain config describe topic orders --all\n"
+                                  "  ringmain config alter topic orders --set retention.ms=3600000\n"
+                                  "  ringmain config alter broker 1 --delete log.retention.ms\n"
+                                  "  ringmain config alter group workers --set share.auto.offset.reset=earliest\n",
+                      .options = options,
+                      .option_count = COUNT_OF(options)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    bool is_topic = cli.word_count == 3 && strcmp(cli.words[1], "topic") == 0;
+    bool is_broker = cli.word_count == 3 && strcmp(cli.words[1], "broker") == 0;
+    bool is_group = cli.word_count == 3 && strcmp(cli.words[1], "group") == 0;
+    bool is_describe = cli.word_count == 3 && strcmp(cli.words[0], "describe") == 0;
+    bool is_alter = cli.word_count == 3 && strcmp(cli.words[0], "alter") == 0;
+    if ((!is_topic && !is_broker && !is_group) || (!is_describe && !is_alter) ||
+        (is_alter && set_count + delete_count == 0))
+        return cli_misused(&cli);
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    int8_t type = is_topic ? RESOURCE_TOPIC : is_group ? RESOURCE_GROUP : RESOURCE_BROKER;
+    code = is_describe ? describe(&cli, type, cli.words[2], all)
+                       : alter(&cli, type, cli.words[2], sets, set_count, deletes, delete_count);
+    cli_disconnect(&cli);
+    return code;
+}

@@ -1,0 +1,279 @@
+/* `ringmain features`: shows and changes the finalized feature levels of a cluster (KIP-584, KIP-778). */
+#include "core/wire/error.h"
+#include "net/tools/cli/admin_commands.h"
+#include "net/start/format_dirs.h"
+
+#include <stdlib.h>
+
+typedef struct api_versions_response_supported_feature_key features_range;
+typedef struct update_features_request_feature_update_key features_update;
+
+enum { FEATURES_UPGRADE = 1, FEATURES_SAFE_DOWNGRADE = 2, FEATURES_UNSAFE_DOWNGRADE = 3 };
+enum { FEATURES_LEVEL_BYTES = 32, FEATURES_PAUSE_MS = 100 };
+
+struct features {
+    struct cli cli;
+    const char *release, *wanted[CLI_REPEAT_MAX];
+    int wanted_count;
+    bool is_dry_run, is_unsafe;
+    struct api_versions_response versions; /* of the bootstrap node */
+    struct update_features_request request;
+};
+
+static bool features_is_metadata(struct slice name)
+{
+    return slice_equal_string(name, METADATA_VERSION_FEATURE);
+}
+
+static int features_compare(const void *a, const void *b)
+{
+    return slice_compare(((const features_range *)a)->name, ((const features_range *)b)->name);
+}
+
+static bool features_read(struct cli *cli, struct api_versions_response *versions)
+{
+    struct api_versions_request request;
+    WIRE_DEFAULTS(api_versions_request_schema, &request);
+    request.client_software_name = SLICE_LITERAL("ringmain");
+    request.client_software_version = SLICE_LITERAL(RINGMAIN_VERSION);
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_VERSIONS, &request, versions))
+        return false;
+    if (versions->error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot describe the features", SLICE_NULL, versions->error_code, SLICE_NULL);
+    if (versions->supported_features.count > 1)
+        qsort(versions->supported_features.items, (size_t)versions->supported_features.count, sizeof(features_range),
+              features_compare);
+    return true;
+}
+
+static int16_t features_finalized(const struct api_versions_response *versions, struct slice name)
+{
+    for (int32_t i = 0; i < versions->finalized_features.count; i++)
+        if (slice_equal(versions->finalized_features.items[i].name, name))
+            return versions->finalized_features.items[i].max_version_level;
+    return 0;
+}
+
+/* NULL: the level has no name. */
+static const char *features_release_of(struct slice name, int16_t level)
+{
+    const char *release = format_release_name(level);
+    return features_is_metadata(name) && format_release(release) == level && level > 0 ? release : NULL;
+}
+
+static const char *features_level_text(struct slice name, int16_t level, char text[FEATURES_LEVEL_BYTES])
+{
+    snprintf(text, FEATURES_LEVEL_BYTES, "%d", level);
+    return features_release_of(name, level) != NULL ? features_release_of(name, level) : text;
+}
+
+static void features_describe(const struct features *features)
+{
+    const struct api_versions_response *versions = &features->versions;
+    json_t *list = features->cli.json ? json_array() : NULL;
+    if (!features->cli.json)
+        printf("%-34s %-10s %s\n", "feature", "finalized", "supported");
+    for (int32_t i = 0; i < versions->supported_features.count; i++) {
+        const features_range *range = &versions->supported_features.items[i];
+        int16_t level = features_finalized(versions, range->name);
+        char texts[3][FEATURES_LEVEL_BYTES];
+        if (features->cli.json)
+            json_array_append_new(list, json_pack("{s:o,s:i,s:s?,s:i,s:i}", "feature", cli_json_text(range->name),
+                                                  "level", level, "release", features_release_of(range->name, level),
+                                                  "min", range->min_version, "max", range->max_version));
+        else
+            printf("%-34.*s %-10s %s to %s\n", SLICE_ARG(range->name),
+                   features_level_text(range->name, level, texts[0]),
+                   features_level_text(range->name, range->min_version, texts[1]),
+                   features_level_text(range->name, range->max_version, texts[2]));
+    }
+    if (features->cli.json)
+        cli_print_json(
+            json_pack("{s:I,s:o}", "epoch", (json_int_t)versions->finalized_features_epoch, "features", list));
+}
+
+/* ---- changing ---------------------------------------------------------------------------------------------------- */
+
+static void features_add(struct features *features, struct slice name, int16_t level, int8_t type)
+{
+    struct update_features_request *request = &features->request;
+    request->feature_updates.items[request->feature_updates.count++] = (features_update){
+        .feature = name, .max_version_level = level, .upgrade_type = type, .allow_downgrade = type != FEATURES_UPGRADE};
+}
+
+/* NAME=LEVEL; the level of metadata.version may be a release. */
+static bool features_add_named(struct features *features, const char *text, int8_t type)
+{
+    const char *equals = strchr(text, '=');
+    if (equals == NULL || equals == text)
+        return cli_error("--feature '%s' is not of the form NAME=LEVEL.", text);
+    struct slice name = slice_of(text, (size_t)(equals - text));
+    int64_t level = features_is_metadata(name) ? format_release(equals + 1) : 0;
+    if (level == 0 && !cli_number_in("--feature", equals + 1, 0, INT16_MAX, &level))
+        return false;
+    features_add(features, name, (int16_t)level, type);
+    return true;
+}
+
+/* The levels with which `ringmain format` would start a cluster of that release, where they are higher. */
+static bool features_add_release(struct features *features)
+{
+    struct meta_records levels = {0};
+    char why[512];
+    int16_t version = 0;
+    if (features->release != NULL && (version = format_release(features->release)) == 0)
+        return cli_error("--release-version '%s' is not a Kafka release that this build knows.", features->release);
+    if (!format_levels(version, NULL, 0, &features->cli.arena, &levels, why))
+        return cli_error("Cannot upgrade to that release: %s. Use --feature to set a level by itself.", why);
+    for (int i = 0; i < levels.count; i++) {
+        const struct feature_level_record *wanted = &levels.items[i].feature_level;
+        if (wanted->feature_level > features_finalized(&features->versions, wanted->name))
+            features_add(features, wanted->name, wanted->feature_level, FEATURES_UPGRADE);
+    }
+    return true;
+}
+
+static bool features_send(struct features *features, features_update *updates, int32_t count)
+{
+    struct update_features_request request = {.timeout_ms = features->cli.client.timeout_ms,
+                                              .feature_updates = {updates, count},
+                                              .validate_only = features->is_dry_run};
+    struct update_features_response response;
+    if (count == 0)
+        return true;
+    if (!cli_call(&features->cli, CLIENT_ANY_BROKER, API_UPDATE_FEATURES, &request, &response))
+        return false;
+    bool ok = response.error_code == KAFKA_ERROR_NONE ||
+              cli_refused("Cannot change the features", SLICE_NULL, response.error_code, response.error_message);
+    for (int32_t i = 0; ok && i < response.results.count; i++)
+        if (response.results.items[i].error_code != KAFKA_ERROR_NONE)
+            ok = cli_refused("Cannot change feature", response.results.items[i].feature,
+                             response.results.items[i].error_code, response.results.items[i].error_message);
+    return ok;
+}
+
+/* The other features of a release depend on its metadata.version, and the controller checks them against the finalized
+ * level. So that one goes first, and a dry run cannot validate what follows it. */
+static bool features_apply(struct features *features)
+{
+    features_update *updates = features->request.feature_updates.items;
+    int32_t count = features->request.feature_updates.count;
+    if (features->wanted_count > 0 || count < 2 || !features_is_metadata(updates[0].feature))
+        return features_send(features, updates, count);
+    return features_send(features, updates, 1) &&
+           (features->is_dry_run || features_send(features, updates + 1, count - 1));
+}
+
+/* The bootstrap broker learns of the change a moment after the controller has committed it. */
+static void features_await(struct features *features)
+{
+    struct client *client = &features->cli.client;
+    int64_t until_ns = io_now_ns(client->io) + CLIENT_SLOW_MS * (int64_t)1000000;
+    struct api_versions_response now;
+    while (features_read(&features->cli, &now) && !client_gives_up(client, until_ns)) {
+        bool is_visible = true;
+        for (int32_t i = 0; i < features->request.feature_updates.count; i++) {
+            const features_update *update = &features->request.feature_updates.items[i];
+            is_visible &= features_finalized(&now, update->feature) == update->max_version_level;
+        }
+        if (is_visible)
+            return;
+        client_pause(client, FEATURES_PAUSE_MS);
+    }
+}
+
+static void features_report(const struct features *features)
+{
+    json_t *list = features->cli.json ? json_array() : NULL;
+    for (int32_t i = 0; i < features->request.feature_updates.count; i++) {
+        const features_update *update = &features->request.feature_updates.items[i];
+        int16_t old = features_finalized(&features->versions, update->feature);
+        char texts[2][FEATURES_LEVEL_BYTES];
+        if (features->cli.json)
+            json_array_append_new(list, json_pack("{s:o,s:i,s:i}", "feature", cli_json_text(update->feature), "from",
+                                                  old, "to", update->max_version_level));
+        else
+            printf("%.*s %s from %s to %s.\n", SLICE_ARG(update->feature),
+                   features->is_dry_run ? "would change" : "changed",
+                   features_level_text(update->feature, old, texts[0]),
+                   features_level_text(update->feature, update->max_version_level, texts[1]));
+    }
+    if (features->cli.json)
+        cli_print_json(list);
+    else if (features->request.feature_updates.count == 0)
+        printf("All features are already at the levels of that release, or higher.\n");
+}
+
+static int features_change(struct features *features, int8_t type)
+{
+    features_update updates[CLI_REPEAT_MAX];
+    features->request.feature_updates.items = updates;
+    for (int i = 0; i < features->wanted_count; i++)
+        if (!features_add_named(features, features->wanted[i], type))
+            return CLI_USAGE;
+    if (!features_read(&features->cli, &features->versions))
+        return CLI_FAILED;
+    if (features->wanted_count == 0 && !features_add_release(features))
+        return CLI_USAGE;
+    if (!features_apply(features))
+        return CLI_FAILED;
+    if (!features->is_dry_run)
+        features_await(features);
+    features_report(features);
+    return CLI_OK;
+}
+
+static int features_run(struct features *features, const char *what)
+{
+    if (strcmp(what, "upgrade") == 0)
+        return features_change(features, FEATURES_UPGRADE);
+    if (strcmp(what, "downgrade") == 0)
+        return features_change(features, features->is_unsafe ? FEATURES_UNSAFE_DOWNGRADE : FEATURES_SAFE_DOWNGRADE);
+    if (!features_read(&features->cli, &features->versions))
+        return CLI_FAILED;
+    features_describe(features);
+    return CLI_OK;
+}
+
+static bool features_is_well_formed(const struct features *features, const char *what)
+{
+    bool has_release = features->release != NULL, has_named = features->wanted_count > 0;
+    if (strcmp(what, "upgrade") == 0)
+        return !(has_release && has_named) && !features->is_unsafe;
+    if (strcmp(what, "downgrade") == 0)
+        return has_named && !has_release;
+    return strcmp(what, "describe") == 0 && !has_release && !has_named && !features->is_unsafe;
+}
+
+int features_command(int argc, char **argv)
+{
+    struct features features = {0};
+    const struct cli_option options[] = {
+        {"--release-version", "NAME",
+         "Upgrade all features to the levels of this Kafka release, such as 4.1\n(default: the levels of a new cluster "
+         "of this build).",
+         .texts = &features.release},
+        {"--feature", "NAME=LEVEL", "Change only this feature. Level 0 disables it. May be repeated.",
+         .texts = features.wanted, .count = &features.wanted_count},
+        {"--unsafe", NULL, "Allow a downgrade that may lose metadata.", .flag = &features.is_unsafe},
+        {"--dry-run", NULL, "Validate the change without making it.", .flag = &features.is_dry_run},
+    };
+    features.cli = (struct cli){.usage = "ringmain features describe|upgrade|downgrade [OPTION]...\n\n"
+                                         "Shows and changes the feature levels of the cluster. An upgrade of\n"
+                                         "metadata.version cannot be undone.",
+                                .examples = "  ringmain features describe\n"
+                                            "  ringmain features upgrade --release-version 4.1 --dry-run\n"
+                                            "  ringmain features downgrade --feature transaction.version=1\n",
+                                .options = options,
+                                .option_count = COUNT_OF(options)};
+    int code = cli_parse(&features.cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (features.cli.word_count != 1 || !features_is_well_formed(&features, features.cli.words[0]))
+        return cli_misused(&features.cli);
+    if (!cli_connect(&features.cli))
+        return CLI_FAILED;
+    code = features_run(&features, features.cli.words[0]);
+    cli_disconnect(&features.cli);
+    return code;
+}

@@ -1,0 +1,258 @@
+/* ringmain format: gives the data directories of a node of a cluster their identity, with the options of
+ * kafka-storage.sh, and makes the same files. */
+#include "io/real/own_name.h"
+#include "io/real/private_files.h"
+#include "net/tools/cli/cli.h"
+#include "net/start/format_dirs.h"
+#include "net/start/scram_argument.h"
+#include "net/start/settings.h"
+
+#include <stdlib.h>
+
+struct storage {
+    struct cli cli;
+    struct format_dirs format;
+    struct config_settings settings;
+    const char *config_file, *cluster_id, *initial, *release;
+    const char *features[CLI_REPEAT_MAX], *scram_users[CLI_REPEAT_MAX];
+    int feature_count, scram_user_count;
+    bool standalone, no_initial, ignore_formatted;
+};
+
+static bool complain(const char *text)
+{
+    fprintf(stderr, "ringmain: %s\n", text);
+    return false;
+}
+
+/* id@host:port:directory */
+static bool read_voter(struct slice item, struct arena *arena, struct formatted_voter *voter)
+{
+    char *text = arena_string(arena, item.data, item.length);
+    char *at = text == NULL ? NULL : strchr(text, '@');
+    char *last = at == NULL ? NULL : strrchr(at, ':'), *end;
+    if (last == NULL || last == at + 1)
+        return false;
+    *at = *last = '\0';
+    char *colon = strrchr(at + 1, ':');
+    if (colon == NULL || !uuid_parse(last + 1, &voter->directory))
+        return false;
+    *colon = '\0';
+    long id = strtol(text, &end, 10);
+    bool has_id = *text >= '0' && *text <= '9' && *end == '\0' && id <= INT32_MAX;
+    long port = strtol(colon + 1, &end, 10);
+    bool has_port = colon[1] >= '0' && colon[1] <= '9' && *end == '\0' && port > 0 && port <= 65535;
+    char *host = at + 1;
+    if (host[0] == '[' && host[strlen(host) - 1] == ']') {
+        host[strlen(host) - 1] = '\0';
+        host++;
+    }
+    voter->id = (int32_t)id;
+    voter->port = (uint16_t)port;
+    voter->host = slice_from_string(host);
+    return has_id && has_port && host[0] != '\0';
+}
+
+static bool read_voters(struct storage *storage)
+{
+    int capacity = 1, count = 0;
+    for (const char *c = storage->initial; *c != '\0'; c++)
+        capacity += *c == ',';
+    struct formatted_voter *voters = ARENA_ARRAY(&storage->cli.arena, struct formatted_voter, (size_t)capacity);
+    if (voters == NULL)
+        return cli_out_of_memory();
+    for (const char *at = storage->initial; at != NULL;) {
+        size_t length = strcspn(at, ",");
+        if (!read_voter(slice_of(at, length), &storage->cli.arena, &voters[count++])) {
+            fprintf(stderr,
+                    "ringmain: The entry '%.*s' of --initial-controllers is not of the form id@host:port:directory.\n",
+                    (int)length, at);
+            return false;
+        }
+        for (int i = 0; i < count - 1; i++)
+            if (voters[i].id == voters[count - 1].id || uuid_equal(voters[i].directory, voters[count - 1].directory))
+                return complain("--initial-controllers lists a node id or a directory id twice.");
+        at = at[length] == ',' ? at + length + 1 : NULL;
+    }
+    storage->format.voters = voters;
+    storage->format.voter_count = count;
+    return true;
+}
+
+/* This node votes alone, under the address that its controller's listener is told by. */
+static bool stand_alone(struct storage *storage)
+{
+    const struct broker_config *config = storage->format.config;
+    struct formatted_voter *voter = ARENA_NEW(&storage->cli.arena, struct formatted_voter);
+    char *own = arena_alloc(&storage->cli.arena, OWN_NAME_SIZE);
+    if (voter == NULL || own == NULL)
+        return cli_out_of_memory();
+    if (!config->is_controller || config->controller_listener < 0)
+        return complain("--standalone needs a controller: check process.roles and controller.listener.names.");
+    const struct config_listener *listener = &config->listeners_parsed[config->controller_listener];
+    if (listener->advertised_host[0] == '\0')
+        own_name(own);
+    uint64_t high = io_random(storage->format.io);
+    *voter = (struct formatted_voter){
+        .id = config->node,
+        .directory = uuid_from_random(high, io_random(storage->format.io)),
+        .host = slice_from_string(listener->advertised_host[0] == '\0' ? own : listener->advertised_host),
+        .port = listener->advertised_port};
+    if (voter->port == 0)
+        return complain("--standalone needs a controller listener with a fixed port.");
+    storage->format.voters = voter;
+    storage->format.voter_count = 1;
+    return true;
+}
+
+static bool choose_voters(struct storage *storage)
+{
+    const struct broker_config *config = storage->format.config;
+    int ways = storage->standalone + storage->no_initial + (storage->initial != NULL);
+    if (ways > 1)
+        return complain("--standalone, --initial-controllers and --no-initial-controllers exclude each other.");
+    if (config->voter_count > 0 && (storage->standalone || storage->initial != NULL))
+        return complain("controller.quorum.voters defines a static quorum. --standalone and --initial-controllers are "
+                        "for a dynamic quorum, which uses controller.quorum.bootstrap.servers instead.");
+    if (storage->standalone)
+        return stand_alone(storage);
+    if (storage->initial != NULL)
+        return read_voters(storage);
+    if (config->voter_count == 0 && config->is_controller && !storage->no_initial)
+        return complain("controller.quorum.voters is not set on this controller, so give one of --standalone, "
+                        "--initial-controllers and --no-initial-controllers.");
+    return true;
+}
+
+/* The first active controller writes them into the metadata log, after the feature levels. */
+static bool add_scram_users(struct storage *storage, struct meta_records *records)
+{
+    char why[512];
+    if (storage->scram_user_count > 0 && records->items[0].feature_level.feature_level < METADATA_VERSION_SCRAM)
+        return complain("--add-scram needs metadata.version 3.5-IV2 or later.");
+    for (int i = 0; i < storage->scram_user_count; i++)
+        if (!scram_argument_parse(storage->format.io, slice_from_string(storage->scram_users[i]), &storage->cli.arena,
+                                  records, why))
+            return cli_error("--add-scram number %d is not valid: %s.", i + 1, why);
+    return true;
+}
+
+static bool choose_levels(struct storage *storage)
+{
+    struct meta_records levels = {0};
+    char why[512];
+    int16_t version = storage->release == NULL ? 0 : format_release(storage->release);
+    if (storage->release != NULL && version == 0) {
+        fprintf(stderr, "ringmain: --release-version '%s' is not a Kafka release that this build supports.\n",
+                storage->release);
+        return false;
+    }
+    int count = 0;
+    bool is_dynamic = storage->format.voter_count > 0 || storage->no_initial;
+    const char *wanted[CLI_REPEAT_MAX];
+    for (int i = 0; i < storage->feature_count; i++) {
+        if (strncmp(storage->features[i], "kraft.version=", 14) != 0)
+            wanted[count++] = storage->features[i];
+        else if (strcmp(storage->features[i] + 14, is_dynamic ? "1" : "0") != 0)
+            return complain("--feature kraft.version must be 0 with controller.quorum.voters, and 1 otherwise.");
+    }
+    if (!format_levels(version, wanted, count, &storage->cli.arena, &levels, why))
+        return complain(why);
+    if (!add_scram_users(storage, &levels))
+        return false;
+    storage->format.levels = levels.items;
+    storage->format.level_count = levels.count;
+    return true;
+}
+
+static bool format(struct storage *storage)
+{
+    struct format_dirs *format = &storage->format;
+    const char *overrides[1];
+    const struct settings_source source = {.file = storage->config_file, .overrides = overrides, .is_for_files = true};
+    char why[512];
+    format->io = storage->cli.client.io;
+    format->arena = &storage->cli.arena;
+    format->cluster_id = storage->cluster_id;
+    if (settings_load(format->io, &source, format->arena, &storage->settings, &format->config) > 0 ||
+        !choose_voters(storage) || !choose_levels(storage))
+        return false;
+    if (format_dirs_look(format, why) != ERR_OK)
+        return complain(why);
+    int left = 0;
+    for (int i = 0; i < format->count; i++) {
+        left += !format->is_formatted[i];
+        if (!format->is_formatted[i] || storage->ignore_formatted)
+            continue;
+        fprintf(stderr, "ringmain: %s is already formatted. Use --ignore-formatted to skip it and format the others.\n",
+                format->paths[i]);
+        return false;
+    }
+    if (storage->scram_user_count > 0)
+        private_files_hide_from_others();
+    if (format_dirs_write(format, why) != ERR_OK)
+        return complain(why);
+    for (int i = 0; i < format->count; i++)
+        if (!format->is_formatted[i])
+            printf("Formatted %s for node %d of cluster %s with metadata.version %s.\n", format->paths[i],
+                   format->config->node, format->cluster_id,
+                   format_release_name(format->levels[0].feature_level.feature_level));
+    if (left == 0)
+        printf("All log directories are already formatted.\n");
+    return true;
+}
+
+static int random_uuid(struct cli *cli)
+{
+    char text[UUID_TEXT_SIZE];
+    uint64_t high = io_random(cli->client.io);
+    uuid_format(uuid_from_random(high, io_random(cli->client.io)), text);
+    puts(text);
+    return CLI_OK;
+}
+
+int format_command(int argc, char **argv)
+{
+    struct storage storage = {0};
+    const struct cli_option options[] = {
+        {"-c, --config", "FILE", "Read the node's configuration from FILE.", .texts = &storage.config_file},
+        {"-t, --cluster-id", "ID", "Use this cluster id, which is the same on every node.",
+         .texts = &storage.cluster_id},
+        {"-s, --standalone", NULL, "Make this controller the only voter of a new dynamic quorum.",
+         .flag = &storage.standalone},
+        {"-I, --initial-controllers", "LIST", "Start a dynamic quorum with these voters: id@host:port:directory,...",
+         .texts = &storage.initial},
+        {"-N, --no-initial-controllers", NULL, "Format a controller that is added to an existing quorum later.",
+         .flag = &storage.no_initial},
+        {"-g, --ignore-formatted", NULL, "Skip directories that are already formatted.",
+         .flag = &storage.ignore_formatted},
+        {"-f, --feature", "NAME=LEVEL", "Set the initial level of a feature. May be repeated.",
+         .texts = storage.features, .count = &storage.feature_count},
+        {"-S, --add-scram", "USER",
+         "Create a SCRAM user: SCRAM-SHA-512=[name=NAME,password=PASSWORD]. May be repeated.",
+         .texts = storage.scram_users, .count = &storage.scram_user_count},
+        {"-r, --release-version", "NAME", "Use the feature levels of this Kafka release, such as 4.1.",
+         .texts = &storage.release},
+    };
+    storage.cli = (struct cli){.usage = "ringmain format --cluster-id ID --config FILE [OPTION]...\n"
+                                        "       ringmain format random-uuid\n\n"
+                                        "Writes the cluster id and the node id into the log directories, as Kafka's\n"
+                                        "kafka-storage.sh does. A single node does not need to be formatted.",
+                               .examples = "  ringmain format random-uuid\n"
+                                           "  ringmain format -t vZ0kXXP2SAuK0O5qMYFJLw -c node1.properties\n",
+                               .options = options,
+                               .option_count = COUNT_OF(options),
+                               .local = true};
+    int code = cli_parse(&storage.cli, argc, argv);
+    if (code >= 0)
+        return code;
+    bool is_uuid = storage.cli.word_count == 1 && strcmp(storage.cli.words[0], "random-uuid") == 0;
+    if (!is_uuid && (storage.cli.word_count > 0 || storage.config_file == NULL || storage.cluster_id == NULL ||
+                     storage.cluster_id[0] == '\0' || strlen(storage.cluster_id) >= CHECKPOINT_CLUSTER_ID_SIZE))
+        return cli_misused(&storage.cli);
+    if (!cli_connect(&storage.cli)) /* connects to nothing */
+        return CLI_FAILED;
+    code = is_uuid ? random_uuid(&storage.cli) : format(&storage) ? CLI_OK : CLI_FAILED;
+    cli_disconnect(&storage.cli);
+    return code;
+}

@@ -1,0 +1,152 @@
+#include "net/tools/cli/print.h"
+
+#include "net/tools/cli/cli.h"
+
+#include <inttypes.h>
+
+static int hex_digit(char c)
+{
+    return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;
+}
+
+const char *format_check(const char *format)
+{
+    for (const char *at = format; *at != '\0'; at++) {
+        if (*at == '%' && (at[1] == '\0' || strchr("kvsKStpoTh%", *++at) == NULL))
+            return "% must be followed by one of k v s K S t p o T h %";
+        if (*at == '\\' && at[1] == 'x') {
+            if (hex_digit(at[2]) < 0 || hex_digit(at[3]) < 0)
+                return "\\x must be followed by two hexadecimal digits";
+            at += 3;
+        } else if (*at == '\\' && (at[1] == '\0' || strchr("ntr\\0", *++at) == NULL)) {
+            return "\\ must be followed by one of n t r \\ 0 or xHH";
+        }
+    }
+    return NULL;
+}
+
+static void put_slice(FILE *out, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.length; i++)
+        putc_unlocked(bytes.data[i], out);
+}
+
+static void put_headers(FILE *out, const struct batch_record *record)
+{
+    struct slice left = record->headers, key, value;
+    for (int32_t i = 0; i < record->header_count && batch_next_header(&left, &key, &value); i++) {
+        if (i > 0)
+            putc_unlocked(',', out);
+        put_slice(out, key);
+        putc_unlocked('=', out);
+        put_slice(out, value);
+    }
+}
+
+static int64_t length_of(struct slice bytes)
+{
+    return slice_is_null(bytes) ? -1 : (int64_t)bytes.length;
+}
+
+static void put_field(FILE *out, char letter, const struct format_record *record)
+{
+    switch (letter) {
+    case 'k':
+        put_slice(out, record->record->key);
+        break;
+    case 'v':
+    case 's':
+        put_slice(out, record->record->value);
+        break;
+    case 'K':
+        fprintf(out, "%" PRId64, length_of(record->record->key));
+        break;
+    case 'S':
+        fprintf(out, "%" PRId64, length_of(record->record->value));
+        break;
+    case 't':
+        put_slice(out, record->topic);
+        break;
+    case 'p':
+        fprintf(out, "%" PRId32, record->partition);
+        break;
+    case 'o':
+        fprintf(out, "%" PRId64, record->offset);
+        break;
+    case 'T':
+        fprintf(out, "%" PRId64, record->timestamp);
+        break;
+    case 'h':
+        put_headers(out, record->record);
+        break;
+    default:
+        putc_unlocked('%', out);
+    }
+}
+
+/* The character that an escape stands for; *length: of the escape, 0: it is none. */
+static char escaped(const char *at, size_t *length)
+{
+    static const char letters[] = "ntr\\0", meant[] = "\n\t\r\\";
+    *length = 0;
+    if (at[0] != '\\' || at[1] == '\0')
+        return '\0';
+    if (at[1] == 'x' && hex_digit(at[2]) >= 0 && hex_digit(at[3]) >= 0) {
+        *length = 4;
+        return (char)(hex_digit(at[2]) * 16 + hex_digit(at[3]));
+    }
+    const char *letter = strchr(letters, at[1]);
+    *length = letter == NULL ? 0 : 2;
+    return letter == NULL ? '\0' : meant[letter - letters];
+}
+
+size_t format_unescape(char *text)
+{
+    size_t to = 0, length;
+    for (const char *at = text; *at != '\0'; at += length) {
+        char meant = escaped(at, &length);
+        text[to++] = length == 0 ? *at : meant;
+        length = size_max(length, 1);
+    }
+    text[to] = '\0';
+    return to;
+}
+
+void format_print(FILE *out, const char *format, const struct format_record *record)
+{
+    size_t length;
+    for (const char *at = format; *at != '\0'; at += length) {
+        char meant = escaped(at, &length);
+        if (*at == '%') {
+            put_field(out, at[1], record);
+            length = 2;
+            continue;
+        }
+        putc_unlocked(length == 0 ? *at : meant, out);
+        length = size_max(length, 1);
+    }
+}
+
+static json_t *json_headers(const struct batch_record *record)
+{
+    json_t *list = json_array();
+    struct slice left = record->headers, key, value;
+    for (int32_t i = 0; i < record->header_count && batch_next_header(&left, &key, &value); i++)
+        json_array_append_new(list, json_pack("{s:o,s:o}", "key", cli_json_text(key), "value", cli_json_text(value)));
+    return list;
+}
+
+bool format_print_json(FILE *out, const struct format_record *record)
+{
+    json_t *line = json_pack("{s:o,s:i,s:I,s:I,s:o,s:o,s:o}", "topic", cli_json_text(record->topic), "partition",
+                             record->partition, "offset", (json_int_t)record->offset, "timestamp",
+                             (json_int_t)record->timestamp, "key", cli_json_text(record->record->key), "value",
+                             cli_json_text(record->record->value), "headers", json_headers(record->record));
+    char *text = line == NULL ? NULL : json_dumps(line, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    bool is_whole = text != NULL && !console_was_refused_memory();
+    if (is_whole)
+        fprintf(out, "%s\n", text);
+    console_free(text);
+    json_decref(line);
+    return is_whole;
+}

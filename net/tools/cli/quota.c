@@ -1,0 +1,259 @@
+/* `ringmain quota describe|alter|delete`: client quotas (DescribeClientQuotas and AlterClientQuotas, KIP-546). */
+#include "core/meta/quotas.h"
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/tools/cli/admin_commands.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+typedef struct describe_client_quotas_response_entry quota_entry;
+typedef struct describe_client_quotas_response_value quota_value;
+typedef struct alter_client_quotas_request_op quota_op;
+
+enum { QUOTA_MATCH_EXACT = 0, QUOTA_MATCH_DEFAULT = 1, QUOTA_NAME_BYTES = 512 };
+
+struct quota_command {
+    struct cli cli;
+    const char *names[QUOTA_PART_COUNT];
+    bool is_default[QUOTA_PART_COUNT];
+    const char *sets[CLI_REPEAT_MAX], *deletes[CLI_REPEAT_MAX];
+    int set_count, delete_count;
+    bool is_dry_run;
+    struct quota_entity entity;
+    quota_op ops[2 * CLI_REPEAT_MAX];
+    int32_t op_count;
+};
+
+/* "user=alice client-id=<default>" */
+static void quota_print_entity(const struct quota_entity *entity)
+{
+    char name[QUOTA_NAME_BYTES];
+    const char *separator = "";
+    for (int part = 0; part < QUOTA_PART_COUNT; part++)
+        if (entity->has[part]) {
+            printf("%s%s=%s", separator, quota_entity_types[part],
+                   slice_is_null(entity->names[part]) ? "<default>"
+                                                      : text_quotable(entity->names[part], name, sizeof name));
+            separator = " ";
+        }
+}
+
+/* The default entity has the name null. */
+static json_t *quota_json_entity(const struct quota_entity *entity)
+{
+    json_t *object = json_object();
+    for (int part = 0; part < QUOTA_PART_COUNT; part++)
+        if (entity->has[part])
+            json_object_set_new(object, quota_entity_types[part], cli_json_text(entity->names[part]));
+    return object;
+}
+
+static json_t *quota_json_number(double value)
+{
+    return !isfinite(value)                              ? json_null()
+           : value == floor(value) && fabs(value) < 1e18 ? json_integer((json_int_t)value)
+                                                         : json_real(value);
+}
+
+/* ---- describe ---------------------------------------------------------------------------------------------------- */
+
+static struct quota_entity quota_entity_of(const quota_entry *entry)
+{
+    struct quota_entity entity = {0};
+    for (int32_t i = 0; i < entry->entity.count; i++) {
+        int part = quota_part_named(entry->entity.items[i].entity_type);
+        if (part >= 0) {
+            entity.has[part] = true;
+            entity.names[part] = entry->entity.items[i].entity_name;
+        }
+    }
+    return entity;
+}
+
+static int quota_compare_entries(const void *a, const void *b)
+{
+    struct quota_entity x = quota_entity_of(a), y = quota_entity_of(b);
+    return quota_entity_compare(&x, &y);
+}
+
+static int quota_compare_values(const void *a, const void *b)
+{
+    return slice_compare(((const quota_value *)a)->key, ((const quota_value *)b)->key);
+}
+
+static void quota_show_entry(const struct cli *cli, quota_entry *entry, json_t *list)
+{
+    struct quota_entity entity = quota_entity_of(entry);
+    json_t *values = cli->json ? json_object() : NULL;
+    if (entry->values.count > 1)
+        qsort(entry->values.items, (size_t)entry->values.count, sizeof(quota_value), quota_compare_values);
+    if (!cli->json) {
+        quota_print_entity(&entity);
+        printf("\n");
+    }
+    for (int32_t i = 0; i < entry->values.count; i++) {
+        const quota_value *value = &entry->values.items[i];
+        char key[QUOTA_NAME_BYTES];
+        text_quotable(value->key, key, sizeof key);
+        if (cli->json)
+            json_object_set_new(values, key, quota_json_number(value->value));
+        else
+            printf("  %s=%.15g\n", key, value->value);
+    }
+    if (cli->json)
+        json_array_append_new(list, json_pack("{s:o,s:o}", "entity", quota_json_entity(&entity), "quotas", values));
+}
+
+static bool quota_describe(struct quota_command *command)
+{
+    struct describe_client_quotas_request_component components[QUOTA_PART_COUNT];
+    struct describe_client_quotas_request request = {.components = {components, 0}};
+    struct describe_client_quotas_response response;
+    const struct quota_entity *entity = &command->entity;
+    for (int part = 0; part < QUOTA_PART_COUNT; part++)
+        if (entity->has[part])
+            components[request.components.count++] = (struct describe_client_quotas_request_component){
+                .entity_type = slice_from_string(quota_entity_types[part]),
+                .match_type = slice_is_null(entity->names[part]) ? QUOTA_MATCH_DEFAULT : QUOTA_MATCH_EXACT,
+                .match = entity->names[part]};
+    if (!cli_call(&command->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CLIENT_QUOTAS, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot describe the quotas", SLICE_NULL, response.error_code, response.error_message);
+    if (response.entries.count > 1)
+        qsort(response.entries.items, (size_t)response.entries.count, sizeof(quota_entry), quota_compare_entries);
+    json_t *list = command->cli.json ? json_array() : NULL;
+    for (int32_t i = 0; i < response.entries.count; i++)
+        quota_show_entry(&command->cli, &response.entries.items[i], list);
+    if (command->cli.json)
+        cli_print_json(list);
+    else if (response.entries.count <= 0)
+        printf("There are no %squotas.\n", request.components.count > 0 ? "such " : "");
+    return true;
+}
+
+/* ---- alter and delete -------------------------------------------------------------------------------------------- */
+
+/* The broker ignores the removal of an unknown key, so a typo would go unnoticed. */
+static bool quota_check_key(struct slice key)
+{
+    if (quota_kind_named(key) >= 0)
+        return true;
+    fprintf(stderr, "ringmain: There is no quota '%.*s'. The quotas are", SLICE_ARG(key));
+    for (int kind = 0; kind < QUOTA_KIND_COUNT; kind++)
+        fprintf(stderr, " %s%s", quota_keys[kind], kind + 1 < QUOTA_KIND_COUNT ? "," : ".\n");
+    return false;
+}
+
+static bool quota_read_ops(struct quota_command *command)
+{
+    for (int i = 0; i < command->set_count; i++) {
+        const char *equals = strchr(command->sets[i], '=');
+        char *end = NULL;
+        double value = equals == NULL ? 0 : strtod(equals + 1, &end);
+        if (equals == NULL || end == equals + 1 || *end != '\0' || !isfinite(value))
+            return cli_error("--set '%s' is not of the form KEY=NUMBER.", command->sets[i]);
+        command->ops[command->op_count++] =
+            (quota_op){.key = slice_of(command->sets[i], (size_t)(equals - command->sets[i])), .value = value};
+    }
+    for (int i = 0; i < command->delete_count; i++)
+        command->ops[command->op_count++] = (quota_op){.key = slice_from_string(command->deletes[i]), .remove = true};
+    for (int32_t i = 0; i < command->op_count; i++)
+        if (!quota_check_key(command->ops[i].key))
+            return false;
+    return true;
+}
+
+static bool quota_alter(struct quota_command *command)
+{
+    struct alter_client_quotas_request_entity parts[QUOTA_PART_COUNT];
+    struct alter_client_quotas_request_entry entry = {.entity = {parts, 0}, .ops = {command->ops, command->op_count}};
+    const struct alter_client_quotas_request request = {.entries = {&entry, 1}, .validate_only = command->is_dry_run};
+    struct alter_client_quotas_response response;
+    for (int part = 0; part < QUOTA_PART_COUNT; part++)
+        if (command->entity.has[part])
+            parts[entry.entity.count++] = (struct alter_client_quotas_request_entity){
+                .entity_type = slice_from_string(quota_entity_types[part]), .entity_name = command->entity.names[part]};
+    if (!cli_call(&command->cli, CLIENT_ANY_BROKER, API_ALTER_CLIENT_QUOTAS, &request, &response))
+        return false;
+    if (response.entries.count != 1)
+        return cli_unfit("AlterClientQuotas");
+    if (response.entries.items[0].error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot alter the quotas", SLICE_NULL, response.entries.items[0].error_code,
+                           response.entries.items[0].error_message);
+    if (command->cli.json) {
+        cli_print_json(
+            json_pack("{s:o,s:b}", "entity", quota_json_entity(&command->entity), "applied", !command->is_dry_run));
+        return true;
+    }
+    printf("%s the quotas of ", command->is_dry_run ? "would update" : "updated");
+    quota_print_entity(&command->entity);
+    printf("\n");
+    return true;
+}
+
+/* ---- the command ------------------------------------------------------------------------------------------------- */
+
+/* -1: go on; otherwise the exit code. */
+static int quota_read_arguments(struct quota_command *command, const char *what)
+{
+    int part_count = 0, change_count = command->set_count + command->delete_count;
+    for (int part = 0; part < QUOTA_PART_COUNT; part++) {
+        if (command->names[part] != NULL && command->is_default[part])
+            return cli_misused(&command->cli);
+        command->entity.has[part] = command->names[part] != NULL || command->is_default[part];
+        command->entity.names[part] = slice_from_string(command->names[part]);
+        part_count += command->entity.has[part];
+    }
+    if (strcmp(what, "describe") == 0 && change_count == 0)
+        return -1;
+    if (strcmp(what, "alter") == 0 && part_count > 0 && change_count > 0)
+        return quota_read_ops(command) ? -1 : CLI_USAGE;
+    if (strcmp(what, "delete") != 0 || part_count == 0 || change_count > 0)
+        return cli_misused(&command->cli);
+    for (int kind = 0; kind < QUOTA_KIND_COUNT; kind++)
+        if ((kind == QUOTA_CONNECTION) == command->entity.has[QUOTA_IP])
+            command->ops[command->op_count++] = (quota_op){.key = slice_from_string(quota_keys[kind]), .remove = true};
+    return -1;
+}
+
+int quota_command(int argc, char **argv)
+{
+    struct quota_command command = {0};
+    const struct cli_option options[] = {
+        {"--user", "NAME", "Select this user: the name of the principal, without User:.",
+         .texts = &command.names[QUOTA_USER]},
+        {"--client-id", "ID", "Select this client id.", .texts = &command.names[QUOTA_CLIENT_ID]},
+        {"--ip", "ADDRESS", "Select this IP address.", .texts = &command.names[QUOTA_IP]},
+        {"--user-defaults", NULL, "Select the default for all users.", .flag = &command.is_default[QUOTA_USER]},
+        {"--client-id-defaults", NULL, "Select the default for all client ids.",
+         .flag = &command.is_default[QUOTA_CLIENT_ID]},
+        {"--ip-defaults", NULL, "Select the default for all IP addresses.", .flag = &command.is_default[QUOTA_IP]},
+        {"--set", "KEY=NUMBER",
+         "Set producer_byte_rate, consumer_byte_rate, request_percentage or\ncontroller_mutation_rate, or "
+         "connection_creation_rate of an address.\nMay be repeated.",
+         .texts = command.sets, .count = &command.set_count},
+        {"--delete", "KEY", "Remove one quota. May be repeated.", .texts = command.deletes,
+         .count = &command.delete_count},
+        {"--dry-run", NULL, "Validate the change without making it.", .flag = &command.is_dry_run},
+    };
+    command.cli = (struct cli){.usage = "ringmain quota describe|alter|delete [OPTION]...\n\n"
+                                        "Shows, changes or removes the quotas of a user, a client id, both, or an IP\n"
+                                        "address. Each broker enforces them separately.",
+                               .examples = "  ringmain quota alter --user alice --set producer_byte_rate=10000000\n"
+                                           "  ringmain quota alter --client-id-defaults --set request_percentage=50\n"
+                                           "  ringmain quota describe --json\n"
+                                           "  ringmain quota delete --user alice\n",
+                               .options = options,
+                               .option_count = COUNT_OF(options)};
+    int code = cli_parse(&command.cli, argc, argv);
+    const char *what = command.cli.word_count == 1 ? command.cli.words[0] : "";
+    if (code >= 0 || (code = quota_read_arguments(&command, what)) >= 0)
+        return code;
+    if (!cli_connect(&command.cli))
+        return CLI_FAILED;
+    bool ok = strcmp(what, "describe") == 0 ? quota_describe(&command) : quota_alter(&command);
+    cli_disconnect(&command.cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,283 @@
+#include "net/tools/cli/rest.h"
+
+#include "core/config/listener_keys.h"
+#include "io/reactor/diag.h"
+#include "io/stream/tls_context.h"
+#include "net/tools/cli/command_config.h"
+#include "net/tools/client/security.h"
+#include "net/tools/rest/gateway.h"
+#include "net/start/secret_files.h"
+
+enum { REST_STOP_MS = 20000, REST_PEM_MAX_BYTES = 1 << 20, REST_TLS_ARENA_BYTES = 16 << 20, REST_URL_MAX_BYTES = 1024 };
+
+struct rest_arguments {
+    const char *listen, *dialect, *advertised_url, *certificate, *key;
+    const char *max_connections, *max_instances, *max_users, *max_body, *memory, *instance_timeout;
+    bool allows_anonymous;
+    struct config_settings properties; /* of --command-config, which may be a pipe and is read once */
+};
+
+static bool rest_limit(const char *option, const char *text, int64_t least, int64_t most, int64_t *value)
+{
+    return text == NULL || cli_number_in(option, text, least, most, value);
+}
+
+static bool rest_choose_limits(const struct rest_arguments *arguments, struct rest_options *options)
+{
+    int64_t connections = 4096, instances = 2000, users = 256, body = 16 << 20, memory_mib = 512;
+    options->instance_timeout_ms = 300000;
+    if (!rest_limit("--max-connections", arguments->max_connections, 1, 1000000, &connections) ||
+        !rest_limit("--max-instances", arguments->max_instances, 0, 1000000, &instances) ||
+        !rest_limit("--max-users", arguments->max_users, 1, 1000000, &users) ||
+        !rest_limit("--max-body", arguments->max_body, 1024, 256 << 20, &body) ||
+        !rest_limit("--memory-mib", arguments->memory, 16, 1 << 20, &memory_mib) ||
+        !rest_limit("--instance-timeout-ms", arguments->instance_timeout, 1, INT32_MAX, &options->instance_timeout_ms))
+        return false;
+    options->max_connections = (int)connections;
+    options->max_instances = (int)instances;
+    options->max_users = (int)users;
+    options->max_body_bytes = (size_t)body;
+    options->memory_bytes = (size_t)memory_mib << 20;
+    return true;
+}
+
+static bool rest_choose(const struct rest_arguments *arguments, struct rest_options *options)
+{
+    const char *dialect = arguments->dialect == NULL ? "confluent" : arguments->dialect,
+               *url = arguments->advertised_url;
+    options->dialect = strcmp(dialect, "strimzi") == 0 ? REST_STRIMZI : REST_CONFLUENT;
+    options->allows_anonymous = arguments->allows_anonymous;
+    options->advertised_url = url;
+    if (options->dialect == REST_CONFLUENT && strcmp(dialect, "confluent") != 0)
+        return cli_error("--dialect must be confluent or strimzi, not '%s'.", dialect);
+    if ((arguments->certificate == NULL) != (arguments->key == NULL))
+        return cli_error("--tls-certificate and --tls-key need each other.");
+    if (url != NULL && ((strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) ||
+                        url[strlen(url) - 1] == '/' || strlen(url) > REST_URL_MAX_BYTES))
+        return cli_error("--advertised-url must begin with http:// or https://, and must not end with a slash.");
+    return rest_choose_limits(arguments, options);
+}
+
+/* Unlike other commands, this one needs no credentials of its own: requests bring theirs. */
+static bool rest_use_config(struct cli *cli, const char *path, struct config_settings *properties,
+                            struct rest_options *options)
+{
+    struct client *client = &cli->client;
+    if (!command_config_parse(cli, path, &cli->arena, properties))
+        return false;
+    const char *mechanism = config_setting(properties, "sasl.mechanism");
+    bool has_login = options->allows_anonymous || config_setting(properties, "sasl.jaas.config") != NULL;
+    if ((has_login ? client_use_properties(client, properties) : client_use_transport(client, properties)) != ERR_OK)
+        return cli_error("%s: %s", path, client->why);
+    if (mechanism != NULL && !sasl_mechanism_parse(slice_from_string(mechanism), &options->basic_mechanism))
+        return cli_error("%s: sasl.mechanism must be one of " SASL_MECHANISM_NAMES ".", path);
+    if (mechanism == NULL || options->basic_mechanism == SASL_OAUTHBEARER || options->basic_mechanism == SASL_GSSAPI)
+        options->basic_mechanism = SASL_PLAIN;
+    return command_config_use_servers(cli, path, properties);
+}
+
+/* ---- certificates ---- */
+
+static enum err rest_read_pem(struct arena *arena, struct io *io, const char *path, const char **pem,
+                              char why[TLS_WHY_SIZE])
+{
+    void *text;
+    size_t length;
+    enum err err = fs_read_file(io_fs(io), arena->mem, path, REST_PEM_MAX_BYTES, &text, &length);
+    if (err == ERR_OK) {
+        *pem = arena_string(arena, text, length);
+        mem_free(arena->mem, text, length + 1);
+        err = *pem == NULL ? ERR_NO_MEMORY : ERR_OK;
+    }
+    if (err != ERR_OK)
+        snprintf(why, TLS_WHY_SIZE, "Cannot read %s: %s.", path, err_text(err));
+    return err;
+}
+
+/* TLS_SERVER: for HTTPS. TLS_CLIENT: for the connections to the brokers. */
+static enum err rest_load_tls(struct io *io, const struct rest_arguments *arguments, enum tls_role role,
+                              struct tls_context **context, char why[TLS_WHY_SIZE])
+{
+    struct config_setting items[] = {
+        {"ssl.keystore.type", "PEM", 0}, {"ssl.keystore.certificate.chain", NULL, 0}, {"ssl.keystore.key", NULL, 0}};
+    struct config_settings own = {items, COUNT_OF(items), COUNT_OF(items)};
+    struct config_layers layers = {.node = role == TLS_SERVER ? &own : &arguments->properties};
+    struct tls_settings settings;
+    struct arena arena;
+    arena_init(&arena, io_mem(io), REST_TLS_ARENA_BYTES);
+    snprintf(why, TLS_WHY_SIZE, "%s", err_text(ERR_NO_MEMORY));
+    enum err err =
+        role == TLS_SERVER ? rest_read_pem(&arena, io, arguments->certificate, &items[1].value, why) : ERR_OK;
+    if (err == ERR_OK && role == TLS_SERVER)
+        err = rest_read_pem(&arena, io, arguments->key, &items[2].value, why);
+    if (err == ERR_OK)
+        err = config_tls_settings(&layers, NULL, &arena, &settings);
+    if (err == ERR_OK)
+        err = tls_context_open(role, &settings, io_fs(io), io_mem(io), context, why);
+    arena_fini(&arena);
+    return err;
+}
+
+static bool rest_open_tls(struct cli *cli, const struct rest_arguments *arguments, struct rest_options *options)
+{
+    char why[TLS_WHY_SIZE];
+    enum err err = rest_load_tls(cli->client.io, arguments, TLS_SERVER, &options->tls, why);
+    if (err == ERR_TLS)
+        return cli_error("Cannot use %s and %s: %s", arguments->certificate, arguments->key, why);
+    return err == ERR_OK || cli_error("%s", why);
+}
+
+/* Open connections keep the old certificates, and so do new ones if the files are not usable. */
+static void rest_reload_tls(struct io *io, const struct rest_arguments *arguments, enum tls_role role,
+                            struct tls_context *current)
+{
+    const char *use = role == TLS_SERVER ? "https" : "brokers";
+    struct tls_context *next = NULL;
+    char why[TLS_WHY_SIZE];
+    if (current == NULL)
+        return;
+    if (rest_load_tls(io, arguments, role, &next, why) == ERR_OK && tls_context_check_dates(next, why) == ERR_OK) {
+        tls_context_replace(current, next);
+        DIAG(io, DIAG_INFO, "TLS certificates were loaded", "for=%s", use);
+    } else {
+        DIAG(io, DIAG_ERROR, "TLS certificates were not reloaded", "for=%s reason=\"%s\"", use, why);
+    }
+    tls_context_close(next);
+}
+
+/* ---- serving ---- */
+
+static bool rest_resolve(struct cli *cli, const char *listen, struct io_address *address)
+{
+    struct slice host;
+    uint16_t port;
+    const char *problem = config_parse_address(slice_from_string(listen), &host, &port);
+    if (problem != NULL)
+        return cli_error("--listen %s: %s.", listen, problem);
+    const char *name = arena_printf(&cli->arena, "%.*s", SLICE_ARG(host));
+    if (name == NULL)
+        return cli_out_of_memory();
+    enum err err = io_address_parse(name, port, address) ? ERR_OK : io_resolve(cli->client.io, name, port, address);
+    return err == ERR_OK || cli_error("Cannot listen on %s: %s.", listen, err_text(err));
+}
+
+static void rest_announce(const struct cli *cli, const struct rest_options *options, uint16_t port)
+{
+    char host[IO_ADDRESS_TEXT_SIZE], url[IO_ADDRESS_TEXT_SIZE + 32];
+    struct io *io = cli->client.io;
+    bool uses_sasl = peer_protocol_uses_sasl(cli->client.security.protocol);
+    io_address_format(&options->address, host);
+    snprintf(url, sizeof url, options->address.is_ipv6 ? "%s://[%s]:%u" : "%s://%s:%u",
+             options->tls != NULL ? "https" : "http", host, (unsigned)port);
+    DIAG(io, DIAG_INFO, "the REST gateway is ready", "url=%s bootstrap=%s dialect=%s", url, cli->bootstrap,
+         options->dialect == REST_STRIMZI ? "strimzi" : "confluent");
+    if (!rest_address_is_loopback(&options->address) && (!uses_sasl || options->allows_anonymous))
+        DIAG_EVENT(io, DIAG_WARN, "whoever reaches this address can use the cluster without credentials");
+    if (!rest_address_is_loopback(&options->address) && uses_sasl && options->tls == NULL)
+        DIAG_EVENT(io, DIAG_WARN, "passwords reach this address unencrypted; see --tls-certificate");
+    if (cli->json) {
+        cli_print_json(json_pack("{s:s}", "url", url));
+        (void)cli_flush();
+    }
+}
+
+static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, const char *listen,
+                      struct rest_options *options)
+{
+    struct client *client = &cli->client;
+    struct rest_gateway *gateway;
+    enum err err = rest_gateway_open(options, &gateway);
+    if (err != ERR_OK) {
+        cli_error("Cannot listen on %s: %s.", listen, err_text(err));
+        return CLI_FAILED;
+    }
+    rest_announce(cli, options, rest_gateway_port(gateway));
+    while (client->interrupts == 0) {
+        if (client->hangups > 0) {
+            client->hangups = 0;
+            rest_reload_tls(client->io, arguments, TLS_SERVER, options->tls);
+            rest_reload_tls(client->io, arguments, TLS_CLIENT, client->security.tls);
+        }
+        client->turn(client);
+    }
+    rest_gateway_stop(gateway);
+    int64_t until_ns = io_now_ns(client->io) + (int64_t)REST_STOP_MS * 1000000;
+    while (!rest_gateway_has_stopped(gateway) && client->interrupts == 1 && io_now_ns(client->io) < until_ns)
+        client->turn(client);
+    if (!rest_gateway_has_stopped(gateway)) {
+        cli_error("Stopped before all requests had ended and all consumer instances had left their groups.");
+        return CLI_FAILED;
+    }
+    rest_gateway_free(gateway);
+    return CLI_OK;
+}
+
+static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct rest_options *options)
+{
+    const char *config = cli->command_config;
+    const char *usual = options->dialect == REST_STRIMZI ? "127.0.0.1:8080" : "127.0.0.1:8082";
+    const char *listen = arguments->listen != NULL ? arguments->listen : usual;
+    cli->command_config = NULL;
+    cli->is_server = true;
+    if (!cli_connect(cli))
+        return CLI_FAILED;
+    options->client = &cli->client;
+    int code = CLI_USAGE;
+    if (rest_resolve(cli, listen, &options->address)) {
+        bool is_ready = (config == NULL || rest_use_config(cli, config, &arguments->properties, options)) &&
+                        (arguments->certificate == NULL || rest_open_tls(cli, arguments, options));
+        secret_files_warn_about(arguments->key, &cli->arena);
+        if (config != NULL)
+            secret_files_warn(io_fs(cli->client.io), &(struct settings_source){.file = config}, &arguments->properties,
+                              &cli->arena);
+        code = is_ready ? rest_serve(cli, arguments, listen, options) : CLI_FAILED;
+    }
+    cli_disconnect(cli);
+    tls_context_close(options->tls);
+    return code;
+}
+
+int rest_command(int argc, char **argv)
+{
+    struct rest_arguments given = {0};
+    struct rest_options options = {0};
+    const struct cli_option table[] = {
+        {"--listen", "HOST:PORT", "Serve HTTP there (default 127.0.0.1:8082, or port 8080 in Strimzi's dialect).",
+         .texts = &given.listen},
+        {"--dialect", "NAME", "Use the statuses and commit rule of confluent (default) or strimzi.",
+         .texts = &given.dialect},
+        {"--advertised-url", "URL", "Tell consumers to reach this gateway at URL, as behind a proxy.",
+         .texts = &given.advertised_url},
+        {"--tls-certificate", "FILE", "Serve HTTPS with this PEM certificate chain.", .texts = &given.certificate},
+        {"--tls-key", "FILE", "The PEM private key of that certificate.", .texts = &given.key},
+        {"--allow-anonymous", NULL, "With SASL, serve requests without credentials as the user in --command-config.",
+         .flag = &given.allows_anonymous},
+        {"--max-body", "BYTES", "Refuse a larger request body or streamed record (default 16777216).",
+         .texts = &given.max_body},
+        {"--max-connections", "N", "Refuse further HTTP connections (default 4096).", .texts = &given.max_connections},
+        {"--max-instances", "N", "Refuse further consumer instances (default 2000).", .texts = &given.max_instances},
+        {"--max-users", "N", "Keep connections to the brokers for at most N users (default 256).",
+         .texts = &given.max_users},
+        {"--memory-mib", "N", "Refuse new work while the gateway uses more than N MiB (default 512).",
+         .texts = &given.memory},
+        {"--instance-timeout-ms", "MS",
+         "Remove a consumer instance after MS milliseconds without a request (default 300000).",
+         .texts = &given.instance_timeout},
+    };
+    struct cli cli = {.usage = "ringmain rest [OPTION]...",
+                      .examples =
+                          "  ringmain rest\n"
+                          "  ringmain rest --dialect strimzi --bootstrap kafka1:9092\n"
+                          "  ringmain rest --listen :8443 --tls-certificate gateway.pem --tls-key gateway.key \\\n"
+                          "      --command-config sasl.properties\n",
+                      .json_help = "Print the gateway's URL as one JSON document when it is ready.",
+                      .timeout_help = "Retry a request to the cluster for MS milliseconds (default 30000).",
+                      .options = table,
+                      .option_count = COUNT_OF(table)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count > 0)
+        return cli_misused(&cli);
+    return rest_choose(&given, &options) ? rest_run(&cli, &given, &options) : CLI_USAGE;
+}

@@ -1,0 +1,94 @@
+/* net/tools/cli/tier/restore.h -- `ringmain tier restore` writes the log directories of one node from a bucket.
+ *
+ *   restore.c           the command, and what it prints
+ *   restore_owner.c     whether the cluster that owns the bucket is still running
+ *   restore_metadata.c  the image of the new cluster: the backup, and the topics that only their objects prove
+ *   restore_segments.c  the catalog, from the manifests; each partition's offsets, leader epochs and producer state
+ *   restore_shares.c    the start offsets of share groups
+ *   restore_check.c     what else is lost or cannot be read
+ *   restore_files.c     the metadata log, __remote_log_metadata, __consumer_offsets, and the logs of all partitions
+ *
+ * The directories look like those of a node that has run alone and holds the only replica of every partition. Its logs
+ * are empty and begin where the uploaded records end. The node gets its meta.properties last, after the bucket has been
+ * given its new owner, so an interrupted restore cannot be mistaken for a finished one.
+ *
+ * A rehearsal leaves the owner object alone, and sets remote.log.copy.disable on __remote_log_metadata, which makes
+ * every broker of the new cluster read-only (replication/tier/bucket/bucket.h).
+ *
+ * Thread, memory, errors: see tier.h.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_TIER_RESTORE_H
+#define RINGMAIN_NET_TOOLS_CLI_TIER_RESTORE_H
+
+#include "core/tier/catalog/catalog.h"
+#include "core/meta/image.h"
+#include "net/tools/cli/tier/tier.h"
+
+struct restore_partition {
+    int64_t start_offset, end_offset; /* of the restored records; the local log begins at the end */
+    int64_t former_end_offset;        /* at the time of the backup */
+    int64_t former_start_offset;      /* the same */
+    int64_t uploaded_offset;          /* the same; the lowest that a replica has saved */
+    bool has_bounds;                  /* the backup has those three */
+    int32_t leader_epoch;             /* the highest one that is known to have been used */
+    struct manifest_epoch *epochs;
+    int epoch_count;
+    struct slice producer_snapshot; /* at the end offset; null: none */
+    int64_t gap_count;              /* offsets between the start and the end that are in no segment */
+    bool is_settled;
+};
+
+enum restore_mode { RESTORE_DRY_RUN, RESTORE_REHEARSAL, RESTORE_TAKEOVER };
+
+struct restore_object {
+    const char *key;
+    struct slice bytes;
+};
+
+struct restore {
+    struct cli cli;
+    struct tier_store store;
+    enum restore_mode mode;
+    bool is_forced, is_refused; /* only a dry run goes on after a refusal */
+    struct backup_owner former, owner;
+    struct uuid backup_id; /* zero: there is no backup */
+    int64_t backup_ms;     /* when its metadata was written, by the writer's clock */
+    struct slice metadata;
+    struct restore_object *bounds;
+    int bounds_count;
+    const char **notes;
+    int note_count;
+    bool has_lost_offsets; /* that had been uploaded */
+
+    struct image *image;
+    struct restore_partition **partitions; /* by the topic's position in the image, and by partition */
+    struct catalog catalog;
+    struct backup_share *shares; /* sorted by group */
+    int share_count;
+    int64_t next_producer_id;
+    int64_t offset_count, clamped_count, aborted_count;
+};
+
+/* After a listing of the backup folder, which it may replace. False: the owner is running, or that is not known. */
+bool restore_check_owner(struct restore *restore) MUST_CHECK;
+bool restore_read_metadata(struct restore *restore) MUST_CHECK; /* sets the image and allocates the partitions */
+bool restore_read_segments(struct restore *restore) MUST_CHECK;
+bool restore_read_shares(struct restore *restore) MUST_CHECK;       /* after the segments */
+bool restore_check_objects(struct restore *restore) MUST_CHECK;     /* after the segments; false: it cannot go on */
+bool restore_check_directories(struct restore *restore) MUST_CHECK; /* they must be empty or absent */
+bool restore_write_files(struct restore *restore) MUST_CHECK;
+
+/* The records of share groups for one of the `count` partitions of __share_group_state, and of __consumer_offsets. */
+void restore_add_share_state(const struct restore *restore, int32_t index, int32_t count, struct backup_writer *writer);
+void restore_add_share_groups(const struct restore *restore, int32_t index, struct arena *scratch,
+                              struct backup_writer *writer);
+
+/* NULL: the image has no such partition. `topic` may be NULL. */
+struct restore_partition *restore_partition_of(const struct restore *restore, const struct image_topic *topic,
+                                               int32_t partition);
+struct uuid restore_random_id(const struct restore *restore);
+/* Says that this object of the backup is damaged. Always false. */
+bool restore_damaged(struct restore *restore, const char *key);
+void restore_remark(struct restore *restore, const char *format, ...) PRINTF_LIKE(2, 3); /* what is not a problem */
+
+#endif

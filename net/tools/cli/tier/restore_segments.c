@@ -1,0 +1,352 @@
+/* A manifest is uploaded last and deleted first, so it proves a whole segment. A partition continues the segment with
+ * the highest leader epoch and, among those, the highest end. That segment's epoch history decides which of the others
+ * belong to the log, and its producer snapshot is the state at the end. */
+#include "core/dirs/checkpoint.h"
+#include "core/tier/objects/chunks.h"
+#include "core/producers/producer_state.h"
+#include "io/base/array.h"
+#include "net/tools/cli/tier/restore.h"
+
+enum { RESTORE_WINDOW = 512, RESTORE_INDEX_MAX_BYTES = 256 << 20 };
+
+struct restore_reader {
+    struct restore *restore;
+    struct arena scratch;
+    const struct chunks_private_key *keys;
+    struct tier_transfer manifests[RESTORE_WINDOW];
+    int count;
+};
+
+static void restore_skip(struct restore *restore, const char *key, const char *reason)
+{
+    char text[OBJECT_KEY_SIZE];
+    tier_problem(&restore->store, "The segment of %s is not restored: %s.", tier_printable(key, text), reason);
+}
+
+static bool restore_set_state(struct restore *restore, const struct object_name *name, enum catalog_state state)
+{
+    const struct catalog_record update = {.is_update = true, .state = state, .segment.name = *name};
+    return catalog_apply(&restore->catalog, &update, 0) == ERR_OK || cli_out_of_memory();
+}
+
+/* The segment is not written to the new catalog. Its objects stay. */
+static bool restore_drop(struct restore *restore, const struct object_name *name)
+{
+    return restore_set_state(restore, name, CATALOG_DELETE_STARTED);
+}
+
+/* ---- the catalog ---- */
+
+static bool restore_add_segment(struct restore_reader *reader, const struct tier_transfer *transfer)
+{
+    struct restore *restore = reader->restore;
+    struct manifest manifest;
+    if (transfer->err == ERR_NOT_FOUND) /* a cluster that is running has deleted it since the listing */
+        return true;
+    enum err err =
+        transfer->err != ERR_OK ? transfer->err : manifest_parse(transfer->bytes, &reader->scratch, &manifest);
+    if (err == ERR_NO_MEMORY)
+        return cli_out_of_memory();
+    const struct object_name *name = &manifest.segment.name;
+    const struct s3_entry *own =
+        err == ERR_OK && manifest.has_segment ? tier_store_find_object(&restore->store, name, OBJECT_MANIFEST) : NULL;
+    if (own == NULL || own->key != transfer->key) {
+        restore_skip(restore, transfer->key, "the manifest is damaged or does not describe the segment");
+        return true;
+    }
+    const struct s3_entry *log = tier_store_find_object(&restore->store, name, OBJECT_LOG);
+    if (log == NULL || log->size_bytes != manifest.object_bytes ||
+        tier_store_find_object(&restore->store, name, OBJECT_INDEXES) == NULL) {
+        restore_skip(restore, transfer->key, "an object is missing or has the wrong size");
+        return true;
+    }
+    struct catalog_record record = {.segment = manifest.segment, .size_bytes = (int32_t)manifest.segment_bytes};
+    record.segment.is_txn_index_empty = manifest.indexes[MANIFEST_TXN_INDEX].length == 0;
+    err = catalog_apply(&restore->catalog, &record, 0);
+    return err == ERR_OK ? restore_set_state(restore, name, CATALOG_COPY_FINISHED) : cli_out_of_memory();
+}
+
+static bool restore_read_window(struct restore_reader *reader)
+{
+    bool is_read = tier_store_transfer(&reader->restore->store, reader->manifests, reader->count, &reader->scratch);
+    for (int i = 0; is_read && i < reader->count; i++)
+        is_read = restore_add_segment(reader, &reader->manifests[i]);
+    reader->count = 0;
+    arena_reset(&reader->scratch);
+    return is_read;
+}
+
+static bool restore_read_manifests(struct restore_reader *reader)
+{
+    struct restore *restore = reader->restore;
+    const struct tier_store *store = &restore->store;
+    for (const struct s3_entry *entry = store->entries; entry < store->entries + store->entry_count; entry++) {
+        struct object_name name;
+        enum object_kind kind;
+        if (!object_key_parse(store->settings.prefix, entry->key, &name, &kind) || kind != OBJECT_MANIFEST)
+            continue;
+        const struct image_topic *topic = image_topic_by_id(restore->image, name.topic_id);
+        if (restore_partition_of(restore, topic, name.partition) == NULL || !topic->config.remote_storage_enable ||
+            !slice_equal_string(name.topic, topic->name))
+            continue;
+        if (entry->size_bytes == 0 || entry->size_bytes > MANIFEST_MAX_BYTES)
+            restore_skip(restore, entry->key, "the manifest is damaged");
+        else
+            reader->manifests[reader->count++] =
+                (struct tier_transfer){TIER_GET, entry->key, .range = {0, entry->size_bytes}};
+        if (reader->count == RESTORE_WINDOW && !restore_read_window(reader))
+            return false;
+    }
+    return restore_read_window(reader);
+}
+
+/* ---- the bounds of the backup ---- */
+
+static bool restore_apply_bounds(struct restore *restore, struct slice bytes)
+{
+    struct backup_reader reader = {.rest = bytes};
+    struct batch_record record;
+    struct backup_bounds bounds;
+    enum err err;
+    while ((err = backup_reader_next(&reader, &record)) == ERR_OK && backup_read_bounds(&record, &bounds)) {
+        const struct image_topic *topic = image_topic_by_id(restore->image, bounds.topic_id);
+        struct restore_partition *partition = restore_partition_of(restore, topic, bounds.partition);
+        if (partition == NULL)
+            continue;
+        if (bounds.start_offset > partition->start_offset)
+            partition->former_start_offset = partition->start_offset = partition->end_offset = bounds.start_offset;
+        if (bounds.end_offset > partition->former_end_offset)
+            partition->former_end_offset = bounds.end_offset;
+        /* After an unclean election, a former leader's offset may be one of records that were truncated. */
+        if (!partition->has_bounds || bounds.uploaded_offset < partition->uploaded_offset)
+            partition->uploaded_offset = bounds.uploaded_offset;
+        partition->has_bounds = true;
+    }
+    return err == ERR_NOT_FOUND;
+}
+
+static bool restore_read_bounds(struct restore *restore)
+{
+    for (int i = 0; i < restore->bounds_count; i++)
+        if (!restore_apply_bounds(restore, restore->bounds[i].bytes))
+            return restore_damaged(restore, restore->bounds[i].key);
+    return true;
+}
+
+/* ---- the end of each partition ---- */
+
+struct restore_lineage {
+    struct catalog_lineage lineage;
+    const struct restore_partition *partition;
+};
+
+static int64_t restore_epoch_end(const struct catalog_lineage *lineage, int32_t epoch)
+{
+    const struct restore_partition *partition = CONTAINER_OF(lineage, struct restore_lineage, lineage)->partition;
+    for (int i = 0; i < partition->epoch_count; i++)
+        if (partition->epochs[i].epoch == epoch)
+            return i + 1 < partition->epoch_count ? partition->epochs[i + 1].start_offset : partition->end_offset;
+    return -1;
+}
+
+/* Offsets before the first segment have expired. A later gap means lost objects, because a partition's manifests are
+ * both uploaded and deleted in order of offset. It stays, and reads of it fail. */
+static void restore_check_gaps(struct restore *restore, const struct catalog_log *log,
+                               struct restore_partition *partition)
+{
+    const struct restore_lineage lineage = {{restore_epoch_end}, partition};
+    for (int64_t offset = partition->start_offset; offset < partition->end_offset;) {
+        struct catalog_span span = catalog_span_from(log, &lineage.lineage, offset);
+        int64_t next = span.segment == NULL ? partition->end_offset : span.segment->start_offset;
+        if (next > offset && offset == partition->start_offset) {
+            partition->start_offset = next;
+        } else if (next > offset) {
+            restore->has_lost_offsets = true;
+            partition->gap_count += next - offset;
+            tier_problem(&restore->store,
+                         "Offsets %lld to %lld of %s-%d are in no segment. Consumers must seek past them.",
+                         (long long)offset, (long long)next - 1, log->topic, log->key.partition);
+        }
+        offset = span.segment == NULL ? partition->end_offset : span.end_offset;
+    }
+}
+
+static int32_t restore_last_epoch(const struct catalog_segment *segment)
+{
+    return segment->epochs[segment->epoch_count - 1].epoch;
+}
+
+static const struct catalog_segment *restore_newest_segment(const struct catalog_log *log)
+{
+    const struct catalog_segment *newest = NULL;
+    for (int32_t i = 0; i < log->count; i++) {
+        const struct catalog_segment *segment = log->segments[i];
+        if (segment->state == CATALOG_COPY_FINISHED &&
+            (newest == NULL || restore_last_epoch(segment) > restore_last_epoch(newest) ||
+             (restore_last_epoch(segment) == restore_last_epoch(newest) && segment->end_offset > newest->end_offset)))
+            newest = segment;
+    }
+    return newest;
+}
+
+static enum err restore_take_epochs(struct restore *restore, struct slice text, struct restore_partition *partition)
+{
+    struct checkpoint_reader reader;
+    struct manifest_epoch entry, last = {-1, 0};
+    enum err err = checkpoint_begin(&reader, text);
+    while (err == ERR_OK && (err = checkpoint_next_epoch(&reader, &entry.epoch, &entry.start_offset)) == ERR_OK) {
+        if (entry.epoch <= last.epoch || entry.start_offset < last.start_offset)
+            return ERR_CORRUPT;
+        if (entry.start_offset < partition->end_offset)
+            ARRAY_APPEND(&restore->cli.arena, partition->epochs, partition->epoch_count, &entry);
+        last = entry;
+    }
+    partition->leader_epoch = last.epoch > partition->leader_epoch ? last.epoch : partition->leader_epoch;
+    if (restore->cli.arena.failed)
+        return ERR_NO_MEMORY;
+    return err == ERR_NOT_FOUND && partition->epoch_count > 0 ? ERR_OK : ERR_CORRUPT;
+}
+
+static enum err restore_take_snapshot(struct restore *restore, struct slice bytes, struct restore_partition *partition)
+{
+    struct producer_state state;
+    producer_state_init(&state, restore->cli.client.mem);
+    enum err err = producer_snapshot_read(&state, bytes);
+    MAP_EACH(index, &state.entries)
+    {
+        int64_t id = ((const struct producer_entry *)state.entries.entries[index].value)->id;
+        if (id >= restore->next_producer_id && id < INT64_MAX / 2)
+            restore->next_producer_id = id + 1;
+    }
+    producer_state_fini(&state);
+    if (err == ERR_OK)
+        partition->producer_snapshot =
+            slice_of(arena_copy(&restore->cli.arena, bytes.data, bytes.length), bytes.length);
+    return restore->cli.arena.failed ? ERR_NO_MEMORY : err;
+}
+
+/* The work on one partition's newest segment. */
+struct restore_tip {
+    const struct catalog_log *log;
+    struct restore_partition *partition;
+    struct object_name name;
+    int64_t end_offset;
+    struct manifest manifest;
+};
+
+static enum err restore_take_tip(struct restore *restore, const struct restore_tip *tip,
+                                 const struct tier_transfer indexes[2])
+{
+    struct restore_partition settled = *tip->partition;
+    struct slice parts[2];
+    enum err err = ERR_OK;
+    for (int i = 0; i < 2 && err == ERR_OK; i++)
+        err = indexes[i].err != ERR_OK ? indexes[i].err
+                                       : chunks_decode_index(&tip->manifest, (uint8_t *)indexes[i].bytes.data,
+                                                             indexes[i].bytes.length, &parts[i]);
+    settled.end_offset = tip->end_offset;
+    err = err != ERR_OK ? err : restore_take_snapshot(restore, parts[0], &settled);
+    err = err != ERR_OK ? err : restore_take_epochs(restore, parts[1], &settled);
+    if (err != ERR_OK)
+        return err;
+    if (settled.epochs[0].start_offset > settled.start_offset) /* the history is cut at the log start */
+        settled.start_offset = settled.epochs[0].start_offset;
+    restore_check_gaps(restore, tip->log, &settled);
+    if (settled.start_offset >= settled.end_offset) { /* all that was uploaded had been deleted */
+        settled.end_offset = settled.start_offset;
+        settled.epoch_count = 0;
+        settled.producer_snapshot = SLICE_NULL;
+    }
+    settled.is_settled = true;
+    *tip->partition = settled;
+    return ERR_OK;
+}
+
+/* A range that is empty or absurd is replaced by one that fails. */
+static struct tier_transfer restore_index_transfer(const char *key, struct object_range range)
+{
+    bool is_usable = range.length > 0 && range.length <= RESTORE_INDEX_MAX_BYTES;
+    return (struct tier_transfer){TIER_GET, key, .range = is_usable ? range : (struct object_range){0, 1}};
+}
+
+static bool restore_read_tips(struct restore_reader *reader, struct restore_tip *tips)
+{
+    struct restore *restore = reader->restore;
+    struct tier_transfer *indexes = ARENA_ARRAY(&reader->scratch, struct tier_transfer, 2 * RESTORE_WINDOW);
+    if (indexes == NULL)
+        return cli_out_of_memory();
+    if (!tier_store_transfer(&restore->store, reader->manifests, reader->count, &reader->scratch))
+        return false;
+    for (size_t i = 0; i < (size_t)reader->count; i++) {
+        struct manifest *manifest = &tips[i].manifest;
+        if (reader->manifests[i].err != ERR_OK ||
+            manifest_parse(reader->manifests[i].bytes, &reader->scratch, manifest) != ERR_OK)
+            return tier_problem(&restore->store, "The objects of %s are changing. Is the old cluster still running?",
+                                tips[i].log->topic);
+        if (chunks_unlock(manifest, reader->keys, restore->store.config->private_key_file_count) != ERR_OK)
+            return tier_problem(
+                &restore->store,
+                "The segments of %s are encrypted, and no rsm.config.encryption.key.pairs.ID.private.key.file "
+                "has their key.",
+                tips[i].log->topic);
+        const char *key = tier_store_find_object(&restore->store, &tips[i].name, OBJECT_INDEXES)->key;
+        indexes[2 * i] = restore_index_transfer(key, manifest->indexes[MANIFEST_PRODUCER_SNAPSHOT]);
+        indexes[2 * i + 1] = restore_index_transfer(key, manifest->indexes[MANIFEST_LEADER_EPOCHS]);
+    }
+    if (!tier_store_transfer(&restore->store, indexes, 2 * reader->count, &reader->scratch))
+        return false;
+    for (size_t i = 0; i < (size_t)reader->count; i++) {
+        enum err err = restore_take_tip(restore, &tips[i], &indexes[2 * i]);
+        if (err == ERR_NO_MEMORY)
+            return cli_out_of_memory();
+        if (err == ERR_OK)
+            continue;
+        restore_skip(restore, indexes[2 * i].key, "its producer snapshot or its leader epochs are damaged");
+        if (!restore_drop(restore, &tips[i].name))
+            return false;
+    }
+    return true;
+}
+
+/* Fills the window with partitions that are not settled, also those whose newest segment has turned out damaged. */
+static void restore_gather_tips(struct restore_reader *reader, struct restore_tip *tips)
+{
+    struct restore *restore = reader->restore;
+    reader->count = 0;
+    for (int32_t t = 0; t < restore->image->topic_count; t++) {
+        const struct image_topic *topic = restore->image->topics[t];
+        for (int32_t p = 0; p < topic->partition_count && reader->count < RESTORE_WINDOW; p++) {
+            struct restore_partition *partition = &restore->partitions[t][p];
+            const struct catalog_log *log =
+                partition->is_settled ? NULL : catalog_find(&restore->catalog, topic->id, p);
+            const struct catalog_segment *segment = log == NULL ? NULL : restore_newest_segment(log);
+            partition->is_settled = segment == NULL;
+            if (segment == NULL)
+                continue;
+            struct restore_tip *tip = &tips[reader->count];
+            *tip = (struct restore_tip){log, partition, catalog_segment_name(log, segment),
+                                        .end_offset = segment->end_offset + 1};
+            const struct s3_entry *entry = tier_store_find_object(&restore->store, &tip->name, OBJECT_MANIFEST);
+            reader->manifests[reader->count++] =
+                (struct tier_transfer){TIER_GET, entry->key, .range = {0, entry->size_bytes}};
+        }
+    }
+}
+
+bool restore_read_segments(struct restore *restore)
+{
+    struct restore_reader reader = {.restore = restore};
+    struct restore_tip *tips = ARENA_ARRAY(&restore->cli.arena, struct restore_tip, RESTORE_WINDOW);
+    arena_init(&reader.scratch, restore->cli.client.mem, SIZE_MAX);
+    bool is_read = tier_store_read_keys(&restore->store, &reader.keys) && restore_read_bounds(restore) &&
+                   restore_read_manifests(&reader);
+    while (is_read) {
+        restore_gather_tips(&reader, tips);
+        if (reader.count == 0)
+            break;
+        is_read = restore_read_tips(&reader, tips);
+        arena_reset(&reader.scratch);
+    }
+    arena_fini(&reader.scratch);
+    return is_read;
+}

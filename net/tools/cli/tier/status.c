@@ -1,0 +1,299 @@
+/* `ringmain tier status`: merges the reports of all brokers (net/http/report_tier.c). */
+#include "core/tier/catalog/record.h"
+#include "core/config/ignored_records.h"
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/tools/cli/tier/tier.h"
+
+#include <stdlib.h>
+
+enum { STATUS_TEXT_SIZE = 512 };
+
+struct tier_status {
+    struct cli *cli;
+    json_t *partitions, *problems;
+    json_t *bad_records; /* one entry for each partition of __remote_log_metadata that has some */
+    bool is_enabled;
+};
+
+static long long status_number(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+static struct slice status_text(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return slice_from_string(text != NULL ? text : "");
+}
+
+static bool status_is_selected(const struct cli *cli, struct slice topic)
+{
+    for (int i = 0; i < cli->word_count; i++)
+        if (slice_equal_string(topic, cli->words[i]))
+            return true;
+    return cli->word_count == 0;
+}
+
+static bool status_is_before(const json_t *a, const json_t *b)
+{
+    int order = slice_compare(status_text(a, "topic"), status_text(b, "topic"));
+    return order != 0 ? order < 0 : status_number(a, "partition") < status_number(b, "partition");
+}
+
+static bool status_insert(json_t *partitions, json_t *partition, int32_t leader)
+{
+    size_t low = 0, high = json_array_size(partitions);
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (status_is_before(json_array_get(partitions, middle), partition))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return json_object_set_new(partition, "leader", json_integer(leader)) == 0 &&
+           json_array_insert(partitions, low, partition) == 0;
+}
+
+static bool status_is_set(const json_t *object, const char *name)
+{
+    return json_is_true(json_object_get(object, name));
+}
+
+/* All brokers read the same records. A later report replaces the first only if it alone stops the deletions. */
+static bool status_add_bad_records(json_t *all, json_t *bad)
+{
+    size_t at = 0;
+    while (at < json_array_size(all) &&
+           status_number(json_array_get(all, at), "partition") < status_number(bad, "partition"))
+        at++;
+    const json_t *known = json_array_get(all, at);
+    if (known == NULL || status_number(known, "partition") != status_number(bad, "partition"))
+        return json_array_insert(all, at, bad) == 0;
+    return status_is_set(known, "stops_deletions") || !status_is_set(bad, "stops_deletions") ||
+           json_array_set(all, at, bad) == 0;
+}
+
+static bool status_add_report(struct tier_status *status, const json_t *report, int32_t broker)
+{
+    json_t *partitions = json_object_get(report, "partitions"), *problem = json_object_get(report, "problem");
+    bool is_read = json_is_array(partitions);
+    const json_t *bad_records = json_object_get(report, "bad_records");
+    status->is_enabled |= status_is_set(report, "is_enabled");
+    for (size_t i = 0; is_read && i < json_array_size(bad_records); i++)
+        is_read = status_add_bad_records(status->bad_records, json_array_get(bad_records, i));
+    for (size_t i = 0; is_read && i < json_array_size(partitions); i++)
+        if (status_is_selected(status->cli, status_text(json_array_get(partitions, i), "topic")))
+            is_read = status_insert(status->partitions, json_array_get(partitions, i), broker);
+    if (is_read && json_is_string(problem))
+        is_read =
+            json_array_append_new(status->problems, json_pack("{sisO}", "broker", broker, "problem", problem)) == 0;
+    return is_read || cli_unfit("DescribeCluster");
+}
+
+static bool status_read_broker(struct tier_status *status, int32_t broker)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.ringmain_view = SLICE_LITERAL("tier");
+    if (!cli_call(status->cli, broker, API_DESCRIBE_CLUSTER, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE && response.error_code != KAFKA_ERROR_INVALID_REQUEST)
+        return cli_refused("Cannot describe tiered storage", SLICE_NULL, response.error_code, response.error_message);
+    if (slice_is_null(response.ringmain_report))
+        return cli_error("The partitions that broker %d leads are not shown: it is Apache Kafka or an older Ringmain, "
+                         "or has ringmain.metrics.enable=false.",
+                         broker);
+    json_t *report = json_loadb((const char *)response.ringmain_report.data, response.ringmain_report.length, 0, NULL);
+    bool is_read = status_add_report(status, report, broker);
+    json_decref(report);
+    return is_read;
+}
+
+/* Partitions without a leader are in no report. */
+static bool status_check_complete(const struct tier_status *status, const struct metadata_response *metadata)
+{
+    bool is_complete = true;
+    for (int32_t t = 0; t < metadata->topics.count; t++) {
+        int offline_count = 0;
+        char name[STATUS_TEXT_SIZE];
+        for (int32_t p = 0; p < metadata->topics.items[t].partitions.count; p++)
+            offline_count += metadata->topics.items[t].partitions.items[p].leader_id < 0;
+        if (offline_count > 0 && status_is_selected(status->cli, metadata->topics.items[t].name))
+            is_complete = cli_error("Topic %s has no leader for %d of its partitions. If it is tiered, its status "
+                                    "is incomplete.",
+                                    text_quotable(metadata->topics.items[t].name, name, sizeof name), offline_count);
+    }
+    for (int i = 0; is_complete && i < status->cli->word_count; i++) {
+        bool is_found = false;
+        for (size_t k = 0; !is_found && k < json_array_size(status->partitions); k++)
+            is_found =
+                slice_equal_string(status_text(json_array_get(status->partitions, k), "topic"), status->cli->words[i]);
+        is_complete = is_found || cli_error("There is no tiered topic named %s.", status->cli->words[i]);
+    }
+    return is_complete;
+}
+
+static const char *status_size(long long bytes, char text[16])
+{
+    static const char *const units[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
+    double size = (double)bytes;
+    size_t unit = 0;
+    for (; size >= 999.95; unit++)
+        size /= 1000;
+    snprintf(text, 16, "%.*f %s", unit > 0, size, units[unit]);
+    return text;
+}
+
+static void status_print(const struct tier_status *status)
+{
+    char texts[2][STATUS_TEXT_SIZE], sizes[3][16];
+    int width = (int)strlen("TOPIC");
+    for (size_t i = 0; i < json_array_size(status->partitions); i++)
+        width = (int)size_max((size_t)width, status_text(json_array_get(status->partitions, i), "topic").length);
+    if (json_array_size(status->partitions) > 0)
+        printf("%-*s  PARTITION  LEADER  %10s  %11s  %11s  %10s  %9s  %9s  %9s  UPLOAD\n", width, "TOPIC", "START",
+               "LOCAL-START", "UPLOADED-TO", "END", "LOCAL", "REMOTE", "LAG");
+    for (size_t i = 0; i < json_array_size(status->partitions); i++) {
+        const json_t *row = json_array_get(status->partitions, i);
+        printf("%-*s  %9lld  %6lld  %10lld  %11lld  %11lld  %10lld  %9s  %9s  %9s  %s\n", width,
+               text_quotable(status_text(row, "topic"), texts[0], STATUS_TEXT_SIZE), status_number(row, "partition"),
+               status_number(row, "leader"), status_number(row, "start_offset"),
+               status_number(row, "local_start_offset"), status_number(row, "pending_upload_offset"),
+               status_number(row, "end_offset"), status_size(status_number(row, "local_bytes"), sizes[0]),
+               status_size(status_number(row, "remote_bytes"), sizes[1]),
+               status_size(status_number(row, "copy_lag_bytes"), sizes[2]),
+               text_quotable(status_text(row, "copy_state"), texts[1], STATUS_TEXT_SIZE));
+    }
+    for (size_t i = 0; i < json_array_size(status->problems); i++) {
+        const json_t *problem = json_array_get(status->problems, i);
+        printf("Broker %lld cannot use the bucket: %s.\n", status_number(problem, "broker"),
+               text_quotable(status_text(problem, "problem"), texts[0], STATUS_TEXT_SIZE));
+    }
+}
+
+/* A state that is not listed here is a failure, so that one of a newer broker is not taken for success. */
+static bool status_is_failing(const json_t *partition)
+{
+    static const char *const healthy[] = {"up to date",
+                                          "uploading",
+                                          "queued",
+                                          "waiting for ",
+                                          "downloading ",
+                                          "checking the bucket's owner",
+                                          "a transaction is open",
+                                          "remote.log.copy.disable is set",
+                                          "the broker only reads the bucket"};
+    struct slice state = status_text(partition, "copy_state");
+    for (size_t i = 0; i < COUNT_OF(healthy); i++)
+        if (strncmp((const char *)state.data, healthy[i], strlen(healthy[i])) == 0)
+            return false;
+    return true;
+}
+
+static size_t status_count_failing(const struct tier_status *status)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(status->partitions); i++)
+        count += status_is_failing(json_array_get(status->partitions, i));
+    return count;
+}
+
+static bool status_has_stopped_deletions(const struct tier_status *status)
+{
+    for (size_t i = 0; i < json_array_size(status->bad_records); i++)
+        if (status_is_set(json_array_get(status->bad_records, i), "stops_deletions"))
+            return true;
+    return false;
+}
+
+/* The suggested value also has the records that are ignored already, because it replaces the current one. None is
+ * suggested while a batch is corrupt, because the segments that it lists would be lost. */
+static void status_print_bad_records(const struct tier_status *status)
+{
+    bool may_ignore = false, has_corrupt = false;
+    for (size_t i = 0; i < json_array_size(status->bad_records); i++) {
+        const json_t *bad = json_array_get(status->bad_records, i);
+        bool has_misplaced = status_is_set(bad, "has_misplaced");
+        if (!status_is_set(bad, "stops_deletions"))
+            continue;
+        bool is_corrupt = status_is_set(bad, "has_corrupt");
+        const char *fault = is_corrupt ? "are corrupt on a disk" : "cannot be decoded";
+        may_ignore |= !has_misplaced;
+        has_corrupt |= is_corrupt;
+        printf("Partition %lld of " CATALOG_TOPIC " has records that %s, so the remote segments that it lists do not "
+               "expire.\n",
+               status_number(bad, "partition"), has_misplaced ? "belong in another partition" : fault);
+    }
+    if (has_corrupt)
+        puts("Repair the corrupt replica, as docs/operating.md describes, and then restart the brokers.");
+    if (!may_ignore || has_corrupt)
+        return;
+    const char *separator = "If no broker wrote them, ignore them with:\n"
+                            "  ringmain config alter broker '' --set " IGNORED_RECORDS_KEY "=";
+    for (size_t i = 0; i < json_array_size(status->bad_records); i++) {
+        const json_t *bad = json_array_get(status->bad_records, i);
+        if (!json_is_integer(json_object_get(bad, "first_offset")))
+            continue;
+        printf("%s%lld:%lld", separator, status_number(bad, "partition"), status_number(bad, "first_offset"));
+        if (status_number(bad, "last_offset") > status_number(bad, "first_offset"))
+            printf("-%lld", status_number(bad, "last_offset"));
+        separator = ",";
+    }
+    putchar('\n');
+}
+
+static bool status_run(struct tier_status *status)
+{
+    struct cli *cli = status->cli;
+    struct metadata_response metadata;
+    if (status->partitions == NULL || status->problems == NULL || status->bad_records == NULL)
+        return cli_out_of_memory();
+    if (client_metadata(&cli->client, NULL, -1, false, &metadata, &cli->arena) != ERR_OK)
+        return cli_error("%s", cli->client.why);
+    bool is_complete = true;
+    for (int32_t i = 0; i < metadata.brokers.count; i++)
+        is_complete &= status_read_broker(status, metadata.brokers.items[i].node_id);
+    is_complete = is_complete && status_check_complete(status, &metadata);
+    size_t failing_count = status_count_failing(status);
+    bool is_ok = is_complete && json_array_size(status->problems) == 0 && failing_count == 0 &&
+                 !status_has_stopped_deletions(status);
+    if (cli->json)
+        cli_print_json(json_pack("{sbsbsOsOsO}", "is_ok", is_ok, "is_enabled", status->is_enabled, "partitions",
+                                 status->partitions, "problems", status->problems, "bad_records", status->bad_records));
+    else
+        status_print(status);
+    if (!cli->json && is_complete && json_array_size(status->partitions) == 0)
+        puts(status->is_enabled ? "No topic has remote.storage.enable=true."
+                                : "Tiered storage is off. Set ringmain.tier.url on all nodes to turn it on.");
+    if (!cli->json)
+        status_print_bad_records(status);
+    if (!cli->json && failing_count > 0)
+        printf("Partitions whose uploads or remote reads fail: %zu.\n", failing_count);
+    return is_ok;
+}
+
+int tier_status_command(int argc, char **argv)
+{
+    struct cli cli = {.usage = "ringmain tier status [TOPIC]... [OPTION]...\n\n"
+                               "Shows for each tiered partition which offsets are on the leader's disk and which are\n"
+                               "in the bucket, how much is waiting to be uploaded, and why. Exits with 1 if a broker\n"
+                               "cannot use the bucket or has found objects missing, uploads or deletions fail,\n"
+                               "or a partition cannot be shown.",
+                      .examples = "  ringmain tier status\n"
+                                  "  ringmain tier status orders --json\n"};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    struct tier_status status = {
+        .cli = &cli, .partitions = json_array(), .problems = json_array(), .bad_records = json_array()};
+    code = status_run(&status) ? CLI_OK : CLI_FAILED;
+    json_decref(status.partitions);
+    json_decref(status.problems);
+    json_decref(status.bad_records);
+    cli_disconnect(&cli);
+    return code;
+}

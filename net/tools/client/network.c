@@ -1,0 +1,511 @@
+#include "net/tools/client/network.h"
+
+#include "core/wire/error.h"
+
+#include <stdio.h>
+
+enum { NETWORK_ARENA_BYTES = 2 * PEER_ANSWER_MAX, NETWORK_FIRST_PATIENCE_MS = 500 };
+
+/* One connection. After its channel is closed it belongs to nobody, and frees itself when the peer is down. */
+struct network_link {
+    struct list link;
+    struct network *network;
+    bool is_orphan;
+    int32_t node;
+    struct list waiting; /* flights that are not sent yet */
+    struct peer peer;
+    bool was_up, has_responded;
+    /* While it connects to any broker: */
+    int address, tried_count;
+    int32_t patience_ms; /* for one address */
+    bool was_impatient;  /* an address of this round had less than the full timeout */
+    char why[NETWORK_WHY_SIZE];
+};
+
+/* A call while it is in flight. It owns what the peer points to, so that the call can be released at any time. */
+struct network_flight {
+    struct list link;          /* in network_link.waiting or network._finished; in no list while the peer has it */
+    struct network_call *call; /* NULL: released */
+    struct network *network;
+    struct network_link *sent_on;
+    int16_t api_key;
+    const void *request;
+    struct peer_call exchange;
+    struct arena arena;
+    enum err err;
+    const char *why;
+};
+
+static void network_link_connect(struct network_link *link);
+
+/* ---- addresses ---- */
+
+static struct network_address *network_address_of(const struct network *network, int32_t node)
+{
+    for (int i = 0; i < network->_address_count; i++)
+        if (network->_addresses[i].node == node)
+            return &network->_addresses[i];
+    return NULL;
+}
+
+static struct network_address *network_new_address(struct network *network)
+{
+    if (network->_address_count == network->_address_capacity) {
+        size_t old = (size_t)network->_address_capacity, capacity = size_max(2 * old, 4);
+        struct network_address *larger =
+            mem_resize(network->mem, network->_addresses, old * sizeof *larger, capacity * sizeof *larger);
+        if (larger == NULL)
+            return NULL;
+        network->_addresses = larger;
+        network->_address_capacity = (int)capacity;
+    }
+    return &network->_addresses[network->_address_count++];
+}
+
+enum err network_add_address(struct network *network, int32_t node, struct slice host, int32_t port)
+{
+    if (host.length == 0 || host.length >= IO_HOST_SIZE || port < 1 || port > UINT16_MAX)
+        return ERR_INVALID;
+    struct network_address *address = node == NETWORK_ANY_BROKER ? NULL : network_address_of(network, node);
+    if (address == NULL && network->_address_count == NETWORK_BROKERS_MAX)
+        return ERR_LIMIT;
+    if (address == NULL && (address = network_new_address(network)) == NULL)
+        return ERR_NO_MEMORY;
+    *address = (struct network_address){.node = node, .port = (uint16_t)port};
+    memcpy(address->host, host.data, host.length);
+    return ERR_OK;
+}
+
+/* A broker with an invalid address stays unknown, and calls to it say so. */
+static enum err network_learn_broker(struct network *network, int32_t node, struct slice host, int32_t port)
+{
+    enum err err = node < 0 ? ERR_OK : network_add_address(network, node, host, port);
+    return err == ERR_INVALID ? ERR_OK : err;
+}
+
+static enum err network_learn(struct network *network, int16_t api_key, const void *response)
+{
+    enum err err = ERR_OK;
+    if (api_key == API_METADATA) {
+        const struct metadata_response *metadata = response;
+        if (metadata->cluster_id.length > 0)
+            snprintf(network->cluster_id, sizeof network->cluster_id, "%.*s", SLICE_ARG(metadata->cluster_id));
+        for (int32_t i = 0; err == ERR_OK && i < metadata->brokers.count; i++)
+            err = network_learn_broker(network, metadata->brokers.items[i].node_id, metadata->brokers.items[i].host,
+                                       metadata->brokers.items[i].port);
+    } else if (api_key == API_FIND_COORDINATOR) {
+        const struct find_coordinator_response *found = response;
+        const struct find_coordinator_response_coordinator *first = found->coordinators.items;
+        err = found->coordinators.count > 0 ? network_learn_broker(network, first->node_id, first->host, first->port)
+                                            : network_learn_broker(network, found->node_id, found->host, found->port);
+    }
+    return err;
+}
+
+/* ---- results ---- */
+
+static void network_flight_free(struct network_flight *flight)
+{
+    list_remove(&flight->link);
+    arena_fini(&flight->arena);
+    MEM_DELETE(flight->network->mem, flight);
+}
+
+static void network_flight_deliver(struct network_flight *flight, void *response)
+{
+    struct network_call *call = flight->call;
+    call->err = flight->err;
+    call->why = flight->why;
+    call->was_sent = flight->sent_on != NULL;
+    call->response = response;
+    call->version = flight->exchange.version;
+    call->bytes = flight->exchange.body.length;
+    call->arena = flight->arena;
+    call->_flight = NULL;
+    list_remove(&flight->link);
+    MEM_DELETE(flight->network->mem, flight);
+    call->done(call);
+}
+
+/* Failures are delivered at the end of the iteration, when no link is in the middle of a change. */
+static void network_flight_fail(struct network_flight *flight, enum err err, const char *why)
+{
+    const char *copy = why == NULL ? NULL : arena_printf(&flight->arena, "%s", why);
+    flight->err = err;
+    flight->why = copy == NULL ? "Out of memory." : copy;
+    list_remove(&flight->link);
+    list_push_back(&flight->network->_finished, &flight->link);
+    io_at_turn_end(flight->network->io, &flight->network->_hook);
+}
+
+static void network_turn_end(struct io_hook *hook)
+{
+    struct network *network = CONTAINER_OF(hook, struct network, _hook);
+    struct list due;
+    list_init(&due);
+    list_splice(&due, &network->_finished);
+    while (!list_empty(&due))
+        network_flight_deliver(CONTAINER_OF(due.next, struct network_flight, link), NULL);
+    if (network->_closed == NULL || network->_link_count > 0 || !list_empty(&network->_finished))
+        return;
+    io_hook_stop(hook);
+    mem_free(network->mem, network->_addresses, (size_t)network->_address_capacity * sizeof *network->_addresses);
+    network->_closed(network);
+}
+
+/* A listener with another security protocol closes the connection without a response. */
+static const char *network_protocol_hint(const struct network_link *link, enum err err)
+{
+    bool is_cut = err == ERR_CLOSED || err == ERR_RESET;
+    enum stream_security protocol = link->network->_security->protocol;
+    if (!is_cut || link->has_responded || protocol == STREAM_SASL_SSL)
+        return "";
+    return protocol == STREAM_PLAINTEXT ? " If the listener uses TLS or SASL, use --command-config."
+                                        : " Check that security.protocol matches the listener.";
+}
+
+static void network_request_failed(struct network_link *link, struct network_flight *flight, enum err err)
+{
+    char why[NETWORK_WHY_SIZE + IO_HOST_SIZE];
+    snprintf(why, sizeof why, "The %s request to %s:%u failed: %s.%s", wire_api_find(flight->api_key)->name,
+             link->peer.endpoint.host, (unsigned)link->peer.endpoint.port,
+             err == ERR_UNSUPPORTED ? "the broker does not support it" : peer_failure_text(&link->peer, err),
+             network_protocol_hint(link, err));
+    network_flight_fail(flight, err, why);
+}
+
+static void network_exchange_done(struct peer_call *exchange)
+{
+    struct network_flight *flight = CONTAINER_OF(exchange, struct network_flight, exchange);
+    struct network_link *link = flight->sent_on;
+    enum err err = exchange->err;
+    void *response = NULL;
+    link->has_responded |= err == ERR_OK;
+    if (flight->call == NULL) {
+        network_flight_free(flight);
+        return;
+    }
+    if (err == ERR_OK && !slice_is_null(exchange->body)) {
+        response = arena_alloc(&flight->arena, wire_api_find(flight->api_key)->response->root->size);
+        err = response == NULL ? ERR_NO_MEMORY : peer_decode(exchange, response);
+        if (err == ERR_OK)
+            err = network_learn(flight->network, flight->api_key, response);
+    }
+    if (err == ERR_OK)
+        network_flight_deliver(flight, response);
+    else
+        network_request_failed(link, flight, err);
+}
+
+/* ---- connections ---- */
+
+static void network_link_send(struct network_link *link, struct network_flight *flight)
+{
+    const struct network_call *call = flight->call;
+    int version = peer_version(&link->peer, flight->api_key);
+    int64_t timeout_ms = (int64_t)link->network->timeout_ms + call->wait_ms;
+    if (call->version_max > 0 && version > call->version_max)
+        version = call->version_max;
+    flight->exchange = (struct peer_call){.done = network_exchange_done,
+                                          .arena = &flight->arena,
+                                          .timeout_ms = timeout_ms > INT32_MAX ? INT32_MAX : (int32_t)timeout_ms};
+    list_remove(&flight->link);
+    enum err err = version < 0
+                       ? ERR_UNSUPPORTED
+                       : peer_send(&link->peer, &flight->exchange, flight->api_key, (int16_t)version, flight->request);
+    if (err == ERR_OK)
+        flight->sent_on = link;
+    else
+        network_request_failed(link, flight, err);
+}
+
+static void network_link_fail_waiting(struct network_link *link, enum err err, const char *why)
+{
+    while (!list_empty(&link->waiting))
+        network_flight_fail(CONTAINER_OF(link->waiting.next, struct network_flight, link), err, why);
+}
+
+static void network_link_up(struct peer *peer)
+{
+    struct network_link *link = CONTAINER_OF(peer, struct network_link, peer);
+    link->was_up = true;
+    if (link->node == NETWORK_ANY_BROKER)
+        link->network->_preferred = link->address;
+    while (!list_empty(&link->waiting))
+        network_link_send(link, CONTAINER_OF(link->waiting.next, struct network_flight, link));
+}
+
+static void network_link_open(struct network_link *link, const struct network_address *address, int32_t timeout_ms)
+{
+    link->was_up = false;
+    link->peer.connect_timeout_ms = timeout_ms;
+    link->peer.client_id = link->network->client_id;
+    bool has_host = stream_endpoint_set(&link->peer.endpoint, slice_from_string(address->host), address->port);
+    enum err err = has_host ? peer_open(&link->peer) : ERR_UNKNOWN_HOST;
+    if (err != ERR_OK)
+        network_link_fail_waiting(link, err, err_text(err));
+}
+
+/* A silent address holds up the others only briefly. If all fail, those that were cut short get twice the time. */
+static void network_link_try_address(struct network_link *link)
+{
+    const struct network *network = link->network;
+    bool is_patient = network->_address_count == 1 || link->patience_ms >= network->timeout_ms;
+    link->address = (network->_preferred + link->tried_count++) % network->_address_count;
+    network_link_open(link, &network->_addresses[link->address], is_patient ? network->timeout_ms : link->patience_ms);
+}
+
+static void network_link_begin_round(struct network_link *link, int32_t patience_ms)
+{
+    link->tried_count = 0;
+    link->patience_ms = patience_ms;
+    link->was_impatient = false;
+    network_link_try_address(link);
+}
+
+static void network_link_connect(struct network_link *link)
+{
+    const struct network_address *address = network_address_of(link->network, link->node);
+    link->why[0] = '\0';
+    if (address == NULL) {
+        snprintf(link->why, sizeof link->why, "Broker %d is not among the live brokers of the cluster.", link->node);
+        network_link_fail_waiting(link, ERR_NOT_FOUND, link->why);
+    } else if (link->node == NETWORK_ANY_BROKER) {
+        network_link_begin_round(link, NETWORK_FIRST_PATIENCE_MS);
+    } else {
+        network_link_open(link, address, link->network->timeout_ms);
+    }
+}
+
+static void network_link_connect_failed(struct network_link *link, enum err err)
+{
+    const struct network *network = link->network;
+    const struct peer *peer = &link->peer;
+    char why[NETWORK_WHY_SIZE + IO_HOST_SIZE];
+    size_t length = strlen(link->why);
+    snprintf(why, sizeof why, "Cannot connect to %s:%u: %s.%s", peer->endpoint.host, (unsigned)peer->endpoint.port,
+             err == ERR_TIMEOUT ? "no response in time" : peer_failure_text(peer, err),
+             network_protocol_hint(link, err));
+    if (strstr(link->why, why) == NULL && length + 1 + strlen(why) < sizeof link->why)
+        memcpy(length == 0 ? link->why : stpcpy(link->why + length, " "), why, strlen(why) + 1);
+    link->was_impatient |= err == ERR_TIMEOUT && peer->connect_timeout_ms < network->timeout_ms;
+    bool may_go_on = link->node == NETWORK_ANY_BROKER && err != ERR_AUTHENTICATION;
+    if (may_go_on && link->tried_count < network->_address_count)
+        network_link_try_address(link);
+    else if (may_go_on && link->was_impatient && link->patience_ms <= network->timeout_ms / 4)
+        network_link_begin_round(link, 2 * link->patience_ms);
+    else
+        network_link_fail_waiting(link, err, err == ERR_AUTHENTICATION || link->why[0] == '\0' ? why : link->why);
+}
+
+static void network_link_free(struct network_link *link)
+{
+    struct network *network = link->network;
+    peer_fini(&link->peer);
+    MEM_DELETE(network->mem, link);
+    network->_link_count--;
+    if (network->_closed != NULL)
+        io_at_turn_end(network->io, &network->_hook);
+}
+
+static void network_link_down(struct peer *peer, enum err why)
+{
+    struct network_link *link = CONTAINER_OF(peer, struct network_link, peer);
+    struct network *network = link->network;
+    if (link->is_orphan) {
+        network_link_free(link);
+        return;
+    }
+    if (link->was_up && link->node == NETWORK_ANY_BROKER && why == ERR_TIMEOUT)
+        network->_preferred = (link->address + 1) % network->_address_count;
+    if (list_empty(&link->waiting))
+        return;
+    if (link->was_up)
+        network_link_connect(link);
+    else
+        network_link_connect_failed(link, why);
+}
+
+static struct network_link *network_link_of(struct network_channel *channel, int32_t node)
+{
+    struct network *network = channel->network;
+    for (struct list *it = channel->_links.next; it != &channel->_links; it = it->next)
+        if (CONTAINER_OF(it, struct network_link, link)->node == node)
+            return CONTAINER_OF(it, struct network_link, link);
+    struct network_link *link = MEM_NEW(network->mem, struct network_link);
+    if (link == NULL)
+        return NULL;
+    link->network = network;
+    link->node = node;
+    list_init(&link->waiting);
+    peer_init(&link->peer, network->io);
+    link->peer.security = network->_security;
+    link->peer.up = network_link_up;
+    link->peer.down = network_link_down;
+    list_push_back(&channel->_links, &link->link);
+    network->_link_count++;
+    return link;
+}
+
+static bool network_link_has_moved(const struct network_link *link)
+{
+    if (link->node == NETWORK_ANY_BROKER)
+        return false;
+    const struct network_address *address = network_address_of(link->network, link->node);
+    return address->port != link->peer.endpoint.port || strcmp(address->host, link->peer.endpoint.host) != 0;
+}
+
+/* ---- calls ---- */
+
+static struct network_flight *network_flight_new(struct network *network, struct network_call *call, int16_t api_key)
+{
+    ASSERT(call->done != NULL && call->_flight == NULL && network->_closed == NULL);
+    struct network_flight *flight = MEM_NEW(network->mem, struct network_flight);
+    if (flight == NULL)
+        return NULL;
+    list_init(&flight->link);
+    flight->call = call;
+    flight->network = network;
+    flight->api_key = api_key;
+    arena_init(&flight->arena, network->mem, NETWORK_ARENA_BYTES);
+    return flight;
+}
+
+/* Frees the flight if it fails. */
+static enum err network_flight_start(struct network_channel *channel, struct network_flight *flight, int32_t node)
+{
+    struct network_link *link = flight->arena.failed ? NULL : network_link_of(channel, node);
+    if (link == NULL) {
+        network_flight_free(flight);
+        return ERR_NO_MEMORY;
+    }
+    network_release(flight->call);
+    flight->call->_flight = flight;
+    list_push_back(&link->waiting, &flight->link);
+    if (link->peer.state == PEER_UP && network_link_has_moved(link))
+        peer_close(&link->peer);
+    if (link->peer.state == PEER_UP)
+        network_link_send(link, flight);
+    else if (link->peer.state == PEER_OFF)
+        network_link_connect(link);
+    return ERR_OK;
+}
+
+enum err network_send(struct network_channel *channel, struct network_call *call, int32_t node, int16_t api_key,
+                      const void *request)
+{
+    struct network_flight *flight = network_flight_new(channel->network, call, api_key);
+    if (flight == NULL)
+        return ERR_NO_MEMORY;
+    flight->request = request;
+    return network_flight_start(channel, flight, node);
+}
+
+enum err network_send_metadata(struct network *network, struct network_call *call, const struct slice *names, int count,
+                               bool may_create)
+{
+    struct network_flight *flight = network_flight_new(network, call, API_METADATA);
+    if (flight == NULL)
+        return ERR_NO_MEMORY;
+    struct arena *arena = &flight->arena;
+    struct metadata_request *request = ARENA_NEW(arena, struct metadata_request);
+    struct metadata_request_metadata_request_topic *topics =
+        ARENA_ARRAY(arena, struct metadata_request_metadata_request_topic, count < 0 ? 0 : (size_t)count);
+    if (request != NULL && topics != NULL) {
+        WIRE_DEFAULTS(metadata_request_schema, request);
+        request->allow_auto_topic_creation = may_create;
+        request->topics.items = count < 0 ? NULL : topics;
+        request->topics.count = count;
+        for (int i = 0; i < count; i++)
+            topics[i].name = slice_of(arena_copy(arena, names[i].data, names[i].length), names[i].length);
+    }
+    flight->request = request;
+    return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
+}
+
+enum err network_send_find_coordinator(struct network *network, struct network_call *call, struct slice group)
+{
+    struct network_flight *flight = network_flight_new(network, call, API_FIND_COORDINATOR);
+    if (flight == NULL)
+        return ERR_NO_MEMORY;
+    struct find_coordinator_request *request = ARENA_NEW(&flight->arena, struct find_coordinator_request);
+    if (request != NULL) {
+        WIRE_DEFAULTS(find_coordinator_request_schema, request);
+        request->key = slice_of(arena_copy(&flight->arena, group.data, group.length), group.length);
+        request->coordinator_keys.items = &request->key;
+        request->coordinator_keys.count = 1;
+    }
+    flight->request = request;
+    return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
+}
+
+int16_t network_coordinator(const struct network_call *call, int32_t *node)
+{
+    const struct find_coordinator_response *response = call->response;
+    bool is_batched = response->coordinators.count > 0;
+    int16_t error = is_batched ? response->coordinators.items[0].error_code : response->error_code;
+    *node = is_batched ? response->coordinators.items[0].node_id : response->node_id;
+    return error == KAFKA_ERROR_NONE && *node < 0 ? KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE : error;
+}
+
+int16_t network_error_code(enum err err)
+{
+    if (err == ERR_AUTHENTICATION)
+        return KAFKA_ERROR_SASL_AUTHENTICATION_FAILED;
+    if (err == ERR_UNSUPPORTED)
+        return KAFKA_ERROR_UNSUPPORTED_VERSION;
+    return network_may_retry(err) ? KAFKA_ERROR_NETWORK_EXCEPTION : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+}
+
+void network_release(struct network_call *call)
+{
+    struct network_flight *flight = call->_flight;
+    if (flight != NULL && list_empty(&flight->link))
+        flight->call = NULL; /* the peer has it */
+    else if (flight != NULL)
+        network_flight_free(flight);
+    arena_fini(&call->arena);
+    call->_flight = NULL;
+    call->response = NULL;
+    call->why = NULL;
+}
+
+/* ---- opening and closing ---- */
+
+void network_channel_init(struct network_channel *channel, struct network *network)
+{
+    channel->network = network;
+    list_init(&channel->_links);
+}
+
+void network_channel_close(struct network_channel *channel)
+{
+    for (struct list *it; (it = list_pop_front(&channel->_links)) != NULL;) {
+        struct network_link *link = CONTAINER_OF(it, struct network_link, link);
+        link->is_orphan = true;
+        network_link_fail_waiting(link, ERR_CANCELED, "The request was canceled.");
+        if (link->peer.state == PEER_OFF)
+            network_link_free(link);
+        else
+            peer_close(&link->peer);
+    }
+}
+
+void network_init(struct network *network, struct io *io, const struct peer_security *security, int32_t timeout_ms)
+{
+    *network = (struct network){.io = io,
+                                .mem = io_mem(io),
+                                .timeout_ms = timeout_ms,
+                                .client_id = SLICE_LITERAL("ringmain"),
+                                ._security = security,
+                                ._hook.run = network_turn_end};
+    list_init(&network->_finished);
+    network_channel_init(&network->shared, network);
+}
+
+void network_close(struct network *network, void (*closed)(struct network *network))
+{
+    network->_closed = closed;
+    network_channel_close(&network->shared);
+    io_at_turn_end(network->io, &network->_hook);
+}

@@ -1,0 +1,42 @@
+/* net/tools/client/probe.h -- requests to many nodes at the same time, for commands that must report on a broken
+ * cluster.
+ *
+ * Each probe is one request on a connection of its own, so a node that hangs, drops packets or waits for the active
+ * controller delays no other probe. Probes have no timeout: the caller runs the event loop (client_pause) until a
+ * deadline of its choice and then stops those that are left.
+ *
+ * Thread: the client's. Memory: probes and responses are in the arena; call client_probes_stop before it is reset.
+ * Errors: each probe has its own `err`.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLIENT_PROBE_H
+#define RINGMAIN_NET_TOOLS_CLIENT_PROBE_H
+
+#include "net/tools/client/client.h"
+
+struct client_probe {
+    bool is_done;
+    bool was_connected; /* the node completed the ApiVersions handshake */
+    enum err err;       /* once done; ERR_TIMEOUT if it was stopped, ERR_UNSUPPORTED if the node lacks the API */
+    void *response;     /* the API's response struct, valid once done with ERR_OK */
+    const void *_request;
+    int16_t _api_key;
+    struct peer _peer;
+    struct peer_call _call;
+    struct client_probe *_next;
+};
+
+struct client_probes {
+    struct client *client;
+    struct arena *arena;
+    struct client_probe *_first;
+};
+
+/* The request must stay valid until the probe is done. NULL: out of memory. */
+struct client_probe *client_probes_start(struct client_probes *probes, struct slice host, int32_t port, int16_t api_key,
+                                         const void *request);
+/* Closes every connection. Probes that were not done end with ERR_TIMEOUT. */
+void client_probes_stop(struct client_probes *probes);
+/* Why a probe has no response, as a phrase such as "connection refused". */
+const char *client_probe_failure(const struct client_probe *probe);
+
+#endif

@@ -1,0 +1,95 @@
+/* net/tools/rest/http1_server.h -- an HTTP/1.1 server on the event loop that can respond while it still receives.
+ *
+ *   on_request -> [http1_read_body -> on_body] -> http1_write_response, or http1_begin_stream and http1_write
+ *              -> http1_end
+ *
+ * The handler owns an exchange from on_request until it calls http1_end, also if the connection is lost before: what it
+ * writes is then discarded. A connection has one exchange at a time, so pipelined requests are answered in order.
+ * Every wait for the client has a deadline, and bodies and unsent responses are bounded by their handlers.
+ *
+ * Thread: the one that runs the io. Memory: an exchange and its arena are freed by http1_end.
+ */
+#ifndef RINGMAIN_NET_TOOLS_REST_HTTP1_SERVER_H
+#define RINGMAIN_NET_TOOLS_REST_HTTP1_SERVER_H
+
+#include "io/stream/stream.h"
+#include "net/tools/rest/http1.h"
+
+enum { HTTP1_HEAD_MAX_BYTES = 32 * 1024 };
+
+#define HTTP1_NO_MEMORY "The gateway has reached its memory limit."
+
+struct http1_connection;
+
+struct http1_exchange {
+    struct http1_server *server;
+    struct http1_head head;
+    struct http1_problem problem; /* of the head in on_request, of the body in on_body */
+    struct arena arena;
+    struct slice body; /* what has arrived and is not consumed; it moves between the calls of on_body */
+    bool is_body_complete;
+    bool is_lost; /* nothing reaches the client any more */
+    /* The handler's. All are optional. */
+    void *context;
+    bool is_essential;                                 /* a small body is accepted beyond memory_bytes too */
+    const char *extra_headers;                         /* whole lines, for the response */
+    void (*on_drain)(struct http1_exchange *exchange); /* all that was written has been sent */
+
+    void (*_on_interrupt)(struct http1_exchange *exchange);
+    struct http1_connection *_connection;
+    void (*_on_body)(struct http1_exchange *exchange);
+    bool _streams_body, _is_chunked_response;
+    struct http1_chunks _chunks;
+    uint8_t *_buffer;
+    size_t _capacity, _body_max_bytes;
+    int64_t _received_bytes;
+};
+
+struct http1_server {
+    /* Set before http1_server_start: */
+    void (*on_request)(struct http1_exchange *exchange);
+    void (*on_stopped)(struct http1_server *server);
+    struct tls_context *tls; /* NULL: plain HTTP */
+    int max_connections;     /* requests on further ones have a problem with status 503 */
+    size_t memory_bytes;     /* so have bodies that would grow while the shard uses more than this */
+
+    struct io_listener listener; /* has the port */
+    bool is_stopping;
+    struct io *_io;
+    struct list _connections;
+    int _connection_count;
+    bool _is_listening;
+    struct io_timer _sweep;
+    struct stream_tls_queue _handshakes;
+    int64_t _date_second;
+    char _date[48];
+};
+
+enum err http1_server_start(struct http1_server *server, struct io *io, const struct io_address *address) MUST_CHECK;
+/* Accepts no more requests, and interrupts the running ones. on_stopped follows when all connections have closed. */
+void http1_server_stop(struct http1_server *server);
+
+/* on_body is called once, with the whole body or a problem. It may run inside this call. */
+void http1_read_body(struct http1_exchange *exchange, size_t max_bytes,
+                     void (*on_body)(struct http1_exchange *exchange));
+/* on_body is called whenever bytes have been added, up to max_bytes, until the body is complete or has a problem. */
+void http1_stream_body(struct http1_exchange *exchange, size_t max_bytes,
+                       void (*on_body)(struct http1_exchange *exchange));
+void http1_consume(struct http1_exchange *exchange, size_t bytes); /* from the front of exchange->body */
+
+/* Called when the connection is lost, the client has closed its side, or the server is stopping; possibly for each of
+ * these, and also if the last two have happened before. Never inside this call. */
+void http1_on_interrupt(struct http1_exchange *exchange, void (*on_interrupt)(struct http1_exchange *exchange));
+/* Makes that call due as if the server were stopping. The connection closes after this exchange. */
+void http1_interrupt(struct http1_exchange *exchange);
+
+/* content_type NULL: the response has no body. None of these calls back. */
+void http1_write_response(struct http1_exchange *exchange, int status, const char *content_type, struct slice body);
+void http1_begin_stream(struct http1_exchange *exchange, const char *content_type); /* with status 200 */
+void http1_write(struct http1_exchange *exchange, struct slice bytes);
+/* The client has closed its side. It may still read, but usually it has given up. */
+bool http1_has_hung_up(const struct http1_exchange *exchange);
+size_t http1_unsent_bytes(const struct http1_exchange *exchange);
+void http1_end(struct http1_exchange *exchange);
+
+#endif

@@ -1,0 +1,345 @@
+#include "net/tools/sql/insert.h"
+
+#include "core/wire/batch.h"
+#include "core/wire/error.h"
+#include "net/tools/client/sender.h"
+#include "net/tools/sql/format.h"
+#include "net/tools/sql/headers.h"
+#include "net/tools/sql/topics.h"
+
+#include <strings.h>
+
+enum { SQL_TRANSACTION_TIMEOUT_MS = 60000, SQL_ABORT_TIMEOUT_MS = 700 };
+
+enum sql_role {
+    SQL_ROLE_KEY,
+    SQL_ROLE_VALUE,
+    SQL_ROLE_HEADERS,
+    SQL_ROLE_TIMESTAMP,
+    SQL_ROLE_PARTITION,
+    SQL_ROLE_OFFSET,
+    SQL_ROLE_COUNT
+};
+
+struct sql_insert {
+    struct sql_query *query;
+    const char *name;
+    int columns[SQL_ROLE_COUNT]; /* -1: the query has none */
+    struct sender *sender;
+    struct transaction transaction;
+    bool has_uncommitted;
+    struct arena requests;
+    struct json_writer value, headers;
+};
+
+static enum sql_role sql_role_named(const char *name)
+{
+    static const char *const names[] = {"key", "value", "headers", "timestamp", "partition", "offset"};
+    if (strcasecmp(name, "raw_key") == 0 || strcasecmp(name, "raw_value") == 0)
+        name += strlen("raw_");
+    int role = 0;
+    while (role < SQL_ROLE_COUNT && strcasecmp(name, names[role]) != 0)
+        role++;
+    return (enum sql_role)role;
+}
+
+static bool sql_insert_is_member(const struct sql_insert *insert, int column)
+{
+    return column != insert->columns[SQL_ROLE_KEY] && column != insert->columns[SQL_ROLE_HEADERS] &&
+           column != insert->columns[SQL_ROLE_TIMESTAMP];
+}
+
+static bool sql_insert_assign_columns(struct sql_insert *insert)
+{
+    struct sql_query *query = insert->query;
+    const struct names *given = &query->statement.target_columns;
+    const char *unassigned = NULL;
+    int member_count = 0;
+    if (given->count > 0 && given->count != query->column_count)
+        return sql_fail(query, "INSERT names %d columns, but the query has %d.", given->count, query->column_count);
+    for (int role = 0; role < SQL_ROLE_COUNT; role++)
+        insert->columns[role] = -1;
+    for (int i = 0; i < query->column_count; i++) {
+        query->columns[i].name = given->count > 0 ? given->items[i] : query->columns[i].name;
+        enum sql_role role = sql_role_named(query->columns[i].name);
+        if (role != SQL_ROLE_COUNT && insert->columns[role] < 0)
+            insert->columns[role] = i;
+        else
+            unassigned = query->columns[i].name;
+        member_count += sql_insert_is_member(insert, i);
+    }
+    if (insert->columns[SQL_ROLE_VALUE] >= 0 && unassigned != NULL)
+        return sql_fail(query,
+                        "A record has no place for the column '%s' beside `value`. Without `value`, the columns "
+                        "become a JSON object.",
+                        unassigned);
+    if (member_count == 0)
+        return sql_fail(query, "INSERT needs a column `value`, or other columns for a JSON object. NULL AS value "
+                               "writes tombstones.");
+    if (insert->columns[SQL_ROLE_VALUE] < 0)
+        insert->columns[SQL_ROLE_PARTITION] = -1;
+    return true;
+}
+
+static const char *sql_fencing_hint(int16_t error)
+{
+    bool is_fenced = error == KAFKA_ERROR_PRODUCER_FENCED || error == KAFKA_ERROR_INVALID_PRODUCER_EPOCH;
+    return is_fenced ? " Another process runs this statement, or the transaction has timed out." : "";
+}
+
+static bool sql_insert_check_sender(struct sql_insert *insert, enum err err)
+{
+    struct sql_query *query = insert->query;
+    if (err == ERR_OK)
+        return true;
+    if (err == ERR_NO_MEMORY)
+        return sql_fail_memory(query);
+    if (err == ERR_LIMIT)
+        return sql_fail(query, "Row %lld is too large for a record.", (long long)query->session->totals.row_count);
+    if (err != ERR_INVALID || insert->sender == NULL || query->client->interrupts > 0)
+        return sql_fail_client(query);
+    const struct sender_refusal *refusal = sender_refusal(insert->sender);
+    const char *hint = sql_fencing_hint(refusal->error);
+    return sql_fail(query, "Cannot write to topic '%s': %s: %s%s%s", query->statement.target,
+                    kafka_error_name(refusal->error),
+                    refusal->message[0] != '\0' ? refusal->message : kafka_error_text(refusal->error),
+                    hint[0] != '\0' ? "." : "", hint);
+}
+
+static bool sql_insert_check_transaction(struct sql_insert *insert, enum err err)
+{
+    struct sql_query *query = insert->query;
+    int16_t error = insert->transaction.error;
+    if (err == ERR_OK)
+        return true;
+    if (err == ERR_NO_MEMORY)
+        return sql_fail_memory(query);
+    if (err == ERR_UNSUPPORTED)
+        return sql_fail(query,
+                        "A continuous INSERT needs the transactions of Ringmain or of Apache Kafka 4.0 or newer.");
+    if (err != ERR_INVALID || query->client->interrupts > 0)
+        return sql_fail_client(query);
+    return sql_fail(query, "The transaction of %s failed: %s: %s.%s", insert->name, kafka_error_name(error),
+                    kafka_error_text(error), sql_fencing_hint(error));
+}
+
+static enum err sql_insert_take_over(struct sql_insert *insert)
+{
+    return transaction_open(&insert->transaction, insert->query->client, &insert->requests,
+                            slice_from_string(insert->name), SQL_TRANSACTION_TIMEOUT_MS);
+}
+
+bool sql_insert_open(struct sql_query *query)
+{
+    const struct sql_statement *statement = &query->statement;
+    struct sql_insert *insert = ARENA_NEW(&query->arena, struct sql_insert);
+    const char *name = query->options->name != NULL
+                           ? query->options->name
+                           : arena_printf(&query->arena, "ringmain-sql-%s-%016llx", statement->target,
+                                          (unsigned long long)statement->hash);
+    if (insert == NULL || name == NULL)
+        return sql_fail_memory(query);
+    *insert = (struct sql_insert){.query = query, .name = name};
+    arena_init(&insert->requests, query->mem, SIZE_MAX / 2);
+    json_writer_init(&insert->value, query->mem, SIZE_MAX / 2);
+    json_writer_init(&insert->headers, query->mem, SIZE_MAX / 2);
+    query->insert = insert;
+    if (!sql_insert_assign_columns(insert))
+        return false;
+    if (statement->is_continuous && !sql_insert_check_transaction(insert, sql_insert_take_over(insert)))
+        return false;
+    const struct sender_options options = {.topic = slice_from_string(statement->target),
+                                           .acks = -1,
+                                           .idempotent = true,
+                                           .transaction = statement->is_continuous ? &insert->transaction : NULL};
+    return sql_insert_check_sender(insert, sender_open(query->client, &options, &insert->sender));
+}
+
+/* An open transaction would hold up read_committed consumers until it times out. Requests may still be in flight, so
+ * the id is taken over, which fences them, instead of ending the transaction. After a failure another process may own
+ * the id, and only an abort with the old epoch leaves that one alone. */
+static void sql_insert_abort(struct sql_insert *insert)
+{
+    struct client *client = insert->query->client;
+    int timeout_ms = client->timeout_ms, interrupts = client->interrupts;
+    client_go_on(client);
+    client->timeout_ms = SQL_ABORT_TIMEOUT_MS;
+    enum err err = insert->query->outcome == SQL_INTERRUPTED
+                       ? sql_insert_take_over(insert)
+                       : transaction_end(&insert->transaction, client, &insert->requests, false);
+    MAYBE(err == ERR_OK); /* otherwise the coordinator or the next run aborts it */
+    client->timeout_ms = timeout_ms;
+    client->interrupts += interrupts;
+}
+
+void sql_insert_close(struct sql_insert *insert)
+{
+    if (insert == NULL)
+        return;
+    struct sql_query *query = insert->query;
+    int64_t written = insert->sender == NULL ? 0 : sender_answered(insert->sender);
+    if (query->outcome != SQL_DONE && !query->statement.is_continuous && written > 0)
+        sql_notice(query, "At least %lld records were written before the INSERT ended.", (long long)written);
+    sender_close(insert->sender);
+    if (query->statement.is_continuous && insert->has_uncommitted)
+        sql_insert_abort(insert);
+    arena_fini(&insert->requests);
+    json_writer_fini(&insert->value);
+    json_writer_fini(&insert->headers);
+}
+
+/* ---- rows -------------------------------------------------------------------------------------------------------- */
+
+static struct sql_value sql_insert_column(const struct sql_insert *insert, const struct sql_value *values,
+                                          enum sql_role role)
+{
+    return insert->columns[role] < 0 ? (struct sql_value){.type = SQL_NULL} : values[insert->columns[role]];
+}
+
+static struct slice sql_bytes_of(struct sql_value value, char buffer[JSON_NUMBER_SIZE])
+{
+    if (value.type == SQL_INTEGER)
+        return slice_of(buffer, json_format_int(buffer, value.integer));
+    if (value.type == SQL_REAL)
+        return slice_of(buffer, json_format_double(buffer, value.real));
+    return value.type == SQL_NULL ? SLICE_NULL : value.bytes;
+}
+
+static struct slice sql_insert_object(struct sql_insert *insert, const struct sql_value *values)
+{
+    const struct sql_query *query = insert->query;
+    json_writer_reset(&insert->value);
+    json_write_open(&insert->value, '{');
+    for (int i = 0; i < query->column_count; i++) {
+        struct sql_column column = query->columns[i];
+        struct sql_value value = values[i];
+        if (!sql_insert_is_member(insert, i))
+            continue;
+        column.is_json |= query->json_columns[i] >= 0;
+        if (query->json_columns[i] > i &&
+            !sql_value_from(sqlite.column_value(query->prepared, query->json_columns[i]), &value))
+            insert->value.failed = true;
+        else
+            sql_write_member(&insert->value, &column, &value);
+    }
+    json_write_close(&insert->value, '}');
+    return json_writer_text(&insert->value);
+}
+
+/* A copied record, which has an offset, keeps its partition only if both topics have equally many. */
+static bool sql_insert_partition(struct sql_insert *insert, const struct sql_value *values, struct slice key,
+                                 int32_t *partition)
+{
+    struct sql_query *query = insert->query;
+    struct sql_value wanted = sql_insert_column(insert, values, SQL_ROLE_PARTITION);
+    int32_t count = sender_partitions(insert->sender);
+    bool is_repartitioned = insert->columns[SQL_ROLE_OFFSET] >= 0 &&
+                            (query->topic_count != 1 || query->topics[0]->partition_count != count ||
+                             (wanted.type == SQL_INTEGER && wanted.integer >= count));
+    if (wanted.type == SQL_NULL || is_repartitioned) {
+        *partition = sender_choose(insert->sender, key);
+        return true;
+    }
+    if (wanted.type != SQL_INTEGER || wanted.integer < 0 || wanted.integer >= count)
+        return sql_fail(query, "The partition of row %lld is not a number from 0 to %d.",
+                        (long long)query->session->totals.row_count, count - 1);
+    *partition = (int32_t)wanted.integer;
+    return true;
+}
+
+/* Encoded bytes are a blob in a statement with a schema registry. Without one, `key` and `value` are those bytes. */
+static bool sql_insert_is_converted(const struct sql_insert *insert, const struct sql_value *values, enum sql_role role)
+{
+    const struct sql_query *query = insert->query;
+    enum sql_type type = sql_insert_column(insert, values, role).type;
+    if (query->topic_count == 0)
+        return false;
+    return insert->columns[role] < 0 || (query->options->registry != NULL && type != SQL_BLOB && type != SQL_NULL);
+}
+
+/* A header that names the schema of a key or value no longer applies once that has been decoded or replaced. */
+static void sql_insert_drop_schema_headers(struct sql_insert *insert, const struct sql_value *values, int32_t *count)
+{
+    bool drops_key = sql_insert_is_converted(insert, values, SQL_ROLE_KEY);
+    bool drops_value = sql_insert_is_converted(insert, values, SQL_ROLE_VALUE);
+    struct slice rest = json_writer_text(&insert->headers), name, value;
+    size_t length = 0;
+    if (!drops_key && !drops_value)
+        return;
+    for (const uint8_t *start = rest.data; rest.length > 0 && batch_next_header(&rest, &name, &value);
+         start = rest.data) {
+        if ((drops_key && slice_equal_string(name, "__key_schema_id")) ||
+            (drops_value && slice_equal_string(name, "__value_schema_id"))) {
+            (*count)--;
+            continue;
+        }
+        memmove(insert->headers.data + length, start, (size_t)(rest.data - start));
+        length += (size_t)(rest.data - start);
+    }
+    insert->headers.length = length;
+}
+
+bool sql_insert_row(struct sql_insert *insert, const struct sql_value *values)
+{
+    struct sql_query *query = insert->query;
+    char buffers[3][JSON_NUMBER_SIZE];
+    int32_t partition = 0;
+    struct sql_value time = sql_insert_column(insert, values, SQL_ROLE_TIMESTAMP);
+    struct slice headers = sql_bytes_of(sql_insert_column(insert, values, SQL_ROLE_HEADERS), buffers[0]);
+    struct sender_record record = {
+        .timestamp_ms = time.type == SQL_INTEGER && time.integer >= 0 ? time.integer : io_wall_ms(query->client->io),
+        .key = sql_bytes_of(sql_insert_column(insert, values, SQL_ROLE_KEY), buffers[1]),
+        .value = insert->columns[SQL_ROLE_VALUE] < 0
+                     ? sql_insert_object(insert, values)
+                     : sql_bytes_of(values[insert->columns[SQL_ROLE_VALUE]], buffers[2]),
+        .number = query->session->totals.row_count};
+    if (time.type != SQL_INTEGER && time.type != SQL_NULL)
+        return sql_fail(query, "The timestamp of row %lld is not a whole number of milliseconds.",
+                        (long long)record.number);
+    json_writer_reset(&insert->headers);
+    if (!slice_is_null(headers) && !sql_headers_from_json(&insert->headers, headers, &record.header_count))
+        return sql_fail(query,
+                        "The headers of row %lld are neither like {\"name\": \"text\"} nor like the column headers.",
+                        (long long)record.number);
+    if (insert->headers.failed || insert->value.failed)
+        return sql_fail_memory(query);
+    sql_insert_drop_schema_headers(insert, values, &record.header_count);
+    record.headers = json_writer_text(&insert->headers);
+    insert->has_uncommitted = true;
+    return sql_insert_partition(insert, values, record.key, &partition) &&
+           sql_insert_check_sender(insert, sender_add(insert->sender, partition, &record));
+}
+
+bool sql_insert_flush(struct sql_insert *insert)
+{
+    return sql_insert_check_sender(insert, sender_flush(insert->sender));
+}
+
+/* ---- transactions ------------------------------------------------------------------------------------------------ */
+
+const char *sql_insert_name(const struct sql_insert *insert)
+{
+    return insert->name;
+}
+
+bool sql_insert_read_positions(struct sql_insert *insert, struct group_position *positions, int32_t count)
+{
+    struct sql_query *query = insert->query;
+    return sql_insert_check_transaction(insert,
+                                        transaction_read_offsets(&insert->transaction, query->client, &query->arena,
+                                                                 slice_from_string(insert->name), positions, count));
+}
+
+bool sql_insert_commit(struct sql_insert *insert, const struct group_position *positions, int32_t count)
+{
+    struct client *client = insert->query->client;
+    if (!sql_insert_flush(insert))
+        return false;
+    insert->has_uncommitted = true;
+    enum err err =
+        transaction_add_offsets(&insert->transaction, client, slice_from_string(insert->name), positions, count);
+    if (err == ERR_OK)
+        err = transaction_end(&insert->transaction, client, &insert->requests, true);
+    insert->has_uncommitted = err != ERR_OK;
+    return sql_insert_check_transaction(insert, err);
+}

@@ -1,0 +1,153 @@
+/* What a Fetch asks for: every partition that is ready, or within a session those that differ from what the leader
+ * remembers, and those that it shall forget. Rules: Kafka's FetchSessionHandler. */
+#include "replication/follower/internal.h"
+
+#include "core/partition/stalled_disk.h"
+
+static bool is_same(const struct partition_position *a, const struct partition_position *b)
+{
+    return a->leader_epoch == b->leader_epoch && a->fetch_offset == b->fetch_offset &&
+           a->last_fetched_epoch == b->last_fetched_epoch && a->log_start_offset == b->log_start_offset;
+}
+
+typedef struct fetch_request_fetch_topic asked_topic;
+typedef struct fetch_request_fetch_partition asked_partition;
+typedef struct fetch_request_forgotten_topic forgotten_topic;
+
+struct plan {
+    struct leader *leader;
+    struct arena *arena;
+    asked_partition *partitions; /* one block, taken from the front */
+    int32_t *forgotten;
+    int taken, forgotten_taken;
+    bool is_ready;
+    int64_t pause_until_ns;
+};
+
+static void ask_for(struct plan *plan, struct following *following, const struct partition_position *position)
+{
+    struct fetch_request *request = &plan->leader->request;
+    asked_partition *part = &plan->partitions[plan->taken++];
+    asked_topic *topic = request->topics.count > 0 ? &request->topics.items[request->topics.count - 1] : NULL;
+    if (topic == NULL || !uuid_equal(topic->topic_id, following->topic_id)) {
+        topic = &request->topics.items[request->topics.count++];
+        wire_set_defaults(&fetch_request_fetch_topic_struct, topic);
+        topic->topic_id = following->topic_id;
+        topic->topic = slice_from_string(following->partition->topic);
+        topic->partitions.items = part;
+    }
+    topic->partitions.count++;
+    wire_set_defaults(&fetch_request_fetch_partition_struct, part);
+    part->partition = following->index;
+    part->current_leader_epoch = position->leader_epoch;
+    part->fetch_offset = position->fetch_offset;
+    part->last_fetched_epoch = position->last_fetched_epoch;
+    part->log_start_offset = position->log_start_offset;
+    part->partition_max_bytes = fetchers_image(plan->leader->fetchers)->config->replica_fetch_max_bytes;
+    following->sent = *position;
+}
+
+static void forget(struct plan *plan, const struct following *following)
+{
+    struct fetch_request *request = &plan->leader->request;
+    int32_t *index = &plan->forgotten[plan->forgotten_taken++];
+    forgotten_topic *topic = request->forgotten_topics_data.count > 0
+                                 ? &request->forgotten_topics_data.items[request->forgotten_topics_data.count - 1]
+                                 : NULL;
+    if (topic == NULL || !uuid_equal(topic->topic_id, following->topic_id)) {
+        topic = &request->forgotten_topics_data.items[request->forgotten_topics_data.count++];
+        wire_set_defaults(&fetch_request_forgotten_topic_struct, topic);
+        topic->topic_id = following->topic_id;
+        topic->partitions.items = index;
+    }
+    topic->partitions.count++;
+    *index = following->index;
+}
+
+enum { NOT_YET_NS = 50000000 }; /* until a log that is being opened or flushed is looked at again */
+
+static void look_at(struct plan *plan, struct following *following)
+{
+    int64_t now_ns = io_now_ns(plan->leader->fetchers->io);
+    struct partition_position position;
+    bool may = following->partition != NULL && !following->is_busy;
+    if (may && following->pause_until_ns > now_ns) {
+        may = false;
+        if (following->pause_until_ns < plan->pause_until_ns)
+            plan->pause_until_ns = following->pause_until_ns;
+    }
+    int64_t wait_ns = may ? partition_follow_wait_ns(following->partition) : 0;
+    if (may && wait_ns == 0)
+        wait_ns = partition_rejoin_wait_ns(following->partition);
+    if (wait_ns > 0) {
+        may = false;
+        if (now_ns + wait_ns < plan->pause_until_ns)
+            plan->pause_until_ns = now_ns + wait_ns;
+    }
+    if (may && !partition_follow_position(following->partition, &position)) {
+        may = false;
+        if (now_ns + NOT_YET_NS < plan->pause_until_ns)
+            plan->pause_until_ns = now_ns + NOT_YET_NS;
+    }
+    if (may && following_mends(following, &position)) {
+        may = false;
+        plan->pause_until_ns = now_ns;
+    }
+    following->is_asked = may;
+    if (may) {
+        plan->is_ready = true;
+        if (!following->in_session || !is_same(&position, &following->sent))
+            ask_for(plan, following, &position);
+    } else if (following->in_session) {
+        forget(plan, following);
+    }
+    following->in_session = may;
+    if (may && !partition_follow_is_throttled(following->partition)) {
+        list_remove(&following->link);
+        list_push_back(&plan->leader->settled, &following->link);
+    }
+}
+
+/* No longer than until a partition that pauses wants to be asked for. */
+static int32_t plan_wait_ms(const struct plan *plan, int32_t most_ms)
+{
+    int64_t pause_ms = (plan->pause_until_ns - io_now_ns(plan->leader->fetchers->io)) / 1000000 + 1;
+    return pause_ms < most_ms ? (int32_t)pause_ms : most_ms;
+}
+
+int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
+{
+    const struct broker_config *config = fetchers_image(leader->fetchers)->config;
+    struct fetch_request *request = &leader->request;
+    size_t count = 0;
+    if (leader->session_epoch == 0)
+        list_splice(&leader->due, &leader->settled);
+    LIST_EACH(link, &leader->due)
+    count++;
+    arena_reset(&leader->asked);
+    WIRE_DEFAULTS(fetch_request_schema, request);
+    struct plan plan = {.leader = leader, .arena = &leader->asked, .pause_until_ns = INT64_MAX};
+    plan.partitions = ARENA_ARRAY(plan.arena, asked_partition, count + 1);
+    plan.forgotten = ARENA_ARRAY(plan.arena, int32_t, count + 1);
+    request->topics.items = ARENA_ARRAY(plan.arena, asked_topic, count + 1);
+    request->forgotten_topics_data.items = ARENA_ARRAY(plan.arena, forgotten_topic, count + 1);
+    if (plan.partitions == NULL || plan.forgotten == NULL || request->topics.items == NULL ||
+        request->forgotten_topics_data.items == NULL)
+        return -1;
+    LIST_EACH(link, &leader->due)
+    {
+        struct following *following = CONTAINER_OF(link, struct following, link);
+        following->in_session = following->in_session && leader->session_epoch > 0;
+        look_at(&plan, following);
+    }
+    request->cluster_id = slice_from_string(leader->fetchers->options.cluster_id);
+    request->replica_id = request->replica_state.replica_id = leader->fetchers->options.node_id;
+    request->replica_state.replica_epoch = *leader->fetchers->options.broker_epoch;
+    request->max_wait_ms = plan_wait_ms(&plan, config->replica_fetch_wait_max_ms);
+    request->min_bytes = config->replica_fetch_min_bytes;
+    request->max_bytes = config->replica_fetch_response_max_bytes;
+    request->session_id = leader->session_id;
+    request->session_epoch = leader->session_epoch;
+    *pause_until_ns = plan.pause_until_ns;
+    return plan.is_ready || !list_empty(&leader->settled);
+}

@@ -1,0 +1,53 @@
+/* The heartbeat tells `ringmain tier restore` that this broker is running, which an idle cluster's backup does not. It
+ * has its own timer, because a restore after a crash waits for two intervals. The rounds report a store that fails. */
+#include "replication/tier/bucket/internal.h"
+
+static int64_t heartbeat_interval_ms(const struct bucket *bucket)
+{
+    int64_t interval_ms = bucket->image->config->ringmain_tier_backup_interval_ms;
+    return interval_ms < BACKUP_HEARTBEAT_MAX_MS ? interval_ms : BACKUP_HEARTBEAT_MAX_MS;
+}
+
+static enum err heartbeat_put(struct bucket *bucket, void (*done)(struct s3_request *request))
+{
+    struct bucket_heartbeat *heartbeat = &bucket->heartbeat;
+    const struct backup_heartbeat content = {io_wall_ms(bucket->node->io), heartbeat_interval_ms(bucket),
+                                             heartbeat->has_stopped};
+    char key[OBJECT_KEY_SIZE];
+    backup_key_format(bucket->prefix, bucket->id, BACKUP_HEARTBEAT, bucket->node->id, key);
+    s3_cancel(&heartbeat->request);
+    heartbeat->request = (struct s3_request){.done = done, .priority = S3_PRIORITY_BACKGROUND, .retry_ms = 1};
+    return s3_put(bucket->client, &heartbeat->request, key, backup_heartbeat_format(&content, heartbeat->text));
+}
+
+static void heartbeat_put_done(struct s3_request *request)
+{
+    MAYBE(request->err != ERR_OK); /* the next one follows anyway */
+}
+
+/* A request that is slow is left to finish, because otherwise none might ever arrive. */
+static void heartbeat_fire(struct io_timer *timer)
+{
+    struct bucket *bucket = CONTAINER_OF(timer, struct bucket, heartbeat.timer);
+    if (!bucket->is_owner)
+        return;
+    enum err err = s3_is_running(&bucket->heartbeat.request) ? ERR_OK : heartbeat_put(bucket, heartbeat_put_done);
+    MAYBE(err != ERR_OK);
+    err = bucket_timer_start(bucket, timer, heartbeat_interval_ms(bucket));
+    MAYBE(err != ERR_OK); /* the next round starts it again */
+}
+
+void bucket_heartbeat_start(struct bucket *bucket)
+{
+    struct bucket_heartbeat *heartbeat = &bucket->heartbeat;
+    heartbeat->timer.fire = heartbeat_fire;
+    if (!heartbeat->has_stopped && !io_timer_running(&heartbeat->timer))
+        heartbeat_fire(&heartbeat->timer);
+}
+
+enum err bucket_heartbeat_stop(struct bucket *bucket, void (*done)(struct s3_request *request))
+{
+    bucket->heartbeat.has_stopped = true;
+    io_timer_stop(bucket->node->io, &bucket->heartbeat.timer);
+    return heartbeat_put(bucket, done);
+}

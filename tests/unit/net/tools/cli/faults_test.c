@@ -1,0 +1,493 @@
+/* Goal: a command says success only when it is so. Whatever fails once on its way, exit code 0 means that all of its
+ * output is there, and any other comes with a reason.
+ * Method: a simulated broker with a topic, a group and transactions; from there each run of a command is a fork, in
+ * which one write, read, allocation, operation of the disk or connection goes wrong. */
+#include "core/wire/batch.h"
+#include "net/tools/cli/cli.h"
+#include "tests/support/sim_broker.h"
+#include "tests/support/test.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { OUT_MAX = 256 << 10, ERR_MAX = 8192, PICKS = 8, METRICS_PORT = 9404, LINES = 300 };
+
+enum fault_kind {
+    FAULT_NONE,
+    FAULT_WRITE,
+    FAULT_SHORT_WRITE,
+    FAULT_READ,
+    FAULT_JSON,
+    FAULT_MEMORY,
+    FAULT_DISK,
+    FAULT_NETWORK
+};
+
+struct fault {
+    enum fault_kind kind;
+    uint64_t at; /* the n-th; of the network: a seed */
+    int number;  /* errno */
+};
+
+struct result { /* shared with the forks */
+    int code;
+    size_t out_length, err_length;
+    uint64_t writes, reads, json_allocations, allocations, disk_operations;
+    char out[OUT_MAX], err[ERR_MAX];
+};
+
+static struct sim_broker host;
+static struct result *clean, *got;
+static struct fault fault;
+static const char *input;
+static size_t input_at;
+static int dishonesties;
+
+static const struct command {
+    const char *line, *input;
+} commands[] = {
+    {"topic create fresh --partitions 2", NULL},
+    {"topic create fresh --json", NULL},
+    {"topic list", NULL},
+    {"topic list --json", NULL},
+    {"topic describe t", NULL},
+    {"topic describe t --json", NULL},
+    {"topic alter t --partitions 5", NULL},
+    {"topic delete t --json", NULL},
+    {"config describe topic t --all", NULL},
+    {"config describe topic t --all --json", NULL},
+    {"config alter topic t --set retention.ms=100000", NULL},
+    {"config describe broker 1", NULL},
+    {"config alter broker 1 --set log.retention.ms=100000", NULL},
+    {"produce t --json --key-separator \\t", "k\tone\nk\ttwo\n\nk\tfour"},
+    {"produce t --json --transactional-id other", "one\ntwo\n"},
+    {"produce t --json /dev/null /dev/null", "the first\nfile\n"},
+    {"consume t --exit", NULL},
+    {"consume t --exit --json", NULL},
+    {"consume t --exit --group g2", NULL},
+    {"group list", NULL},
+    {"group list --json", NULL},
+    {"group describe g", NULL},
+    {"group describe g --json", NULL},
+    {"group reset-offsets g --to-earliest", NULL},
+    {"group reset-offsets g --by-duration 1000 --json", NULL},
+    {"group delete-offsets g --topic t", NULL},
+    {"group delete g", NULL},
+    {"txn list", NULL},
+    {"txn list --json", NULL},
+    {"txn describe x --json", NULL},
+    {"txn find-hanging t", NULL},
+    {"txn abort-hanging t --json", NULL},
+    {"cluster describe", NULL},
+    {"cluster describe --json", NULL},
+    {"cluster rebalance --json", NULL},
+    {"cluster cancel", NULL},
+    {"top --count 2 --metrics 127.0.0.1:9404", NULL},
+    {"top --count 2 --metrics 127.0.0.1:9404 --json", NULL},
+    {"dump --records /copy/00000000000000000000.log", NULL},
+    {"dump --verify /copy/00000000000000000000.index", NULL},
+    {"format --cluster-id vZ0kXXP2SAuK0O5qMYFJLw --config /node.properties --standalone", NULL},
+    {"recover /copy", NULL},
+};
+
+/* ---- the console ------------------------------------------------------------------------------------------------- */
+
+static bool strikes(enum fault_kind kind, uint64_t count)
+{
+    return fault.kind == kind && fault.at == count;
+}
+
+static ssize_t write_out(int fd, const void *bytes, size_t size)
+{
+    got->writes++;
+    if (strikes(FAULT_WRITE, got->writes)) {
+        errno = fault.number;
+        return -1;
+    }
+    if (strikes(FAULT_SHORT_WRITE, got->writes))
+        size = (size + 1) / 2;
+    ASSERT(got->out_length + size <= OUT_MAX);
+    memcpy(got->out + got->out_length, bytes, size);
+    got->out_length += size;
+    return (ssize_t)size;
+}
+
+static ssize_t read_in(int fd, void *buffer, size_t size)
+{
+    got->reads++;
+    if (strikes(FAULT_READ, got->reads)) {
+        errno = fault.number;
+        return -1;
+    }
+    size_t left = input == NULL ? 0 : strlen(input + input_at);
+    size = size_min(size, size_min(left, 7));
+    memcpy(buffer, input == NULL ? "" : input + input_at, size);
+    input_at += size;
+    return (ssize_t)size;
+}
+
+static bool has_input(int fd, int wait_ms)
+{
+    return true;
+}
+
+static void *json_alloc(size_t size)
+{
+    got->json_allocations++;
+    return strikes(FAULT_JSON, got->json_allocations) ? NULL : malloc(size);
+}
+
+static const struct console_calls calls = {
+    .read = read_in, .write = write_out, .has_input = has_input, .alloc = json_alloc, .buffer_bytes = 300};
+
+/* ---- metrics for `top` ------------------------------------------------------------------------------------------- */
+
+static const char metrics[] = "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
+                              "ringmain_build_info{version=\"1\",node=\"1\",cluster=\"c\"} 1\n"
+                              "ringmain_uptime_seconds 7\n"
+                              "ringmain_loop_turns_total{shard=\"0\"} 100\n"
+                              "ringmain_partition_produced_bytes_total{topic=\"t\",partition=\"0\"} 5\n"
+                              "ringmain_loop_idle_fraction NaN\n";
+
+static struct scraped {
+    struct io_listener listener;
+    struct io_receiver receiver;
+    struct io_send send;
+    struct io_piece piece;
+    io_socket socket;
+} scraped;
+
+static void scrape_over(struct io_receiver *receiver)
+{
+    io_close_socket(sim_broker_other_io(&host), scraped.socket);
+}
+
+static void scrape_sent(struct io_send *send)
+{
+    io_shutdown(sim_broker_other_io(&host), scraped.socket);
+}
+
+static void scrape_asked(struct io_receiver *receiver, const uint8_t *data, size_t length, enum err err)
+{
+    struct io *io = sim_broker_other_io(&host);
+    if (length == 0)
+        io_receive_stop(io, receiver);
+    else if (memchr(data, '\r', length) != NULL && scraped.piece.data == NULL) {
+        scraped.piece = (struct io_piece){.data = (const uint8_t *)metrics, .length = sizeof metrics - 1};
+        scraped.send = (struct io_send){.done = scrape_sent, .pieces = &scraped.piece, .count = 1};
+        io_send(io, &scraped.send, scraped.socket);
+    }
+}
+
+static void scrape_accepted(struct io_listener *listener, io_socket socket, const struct io_address *peer)
+{
+    scraped.socket = socket;
+    scraped.piece.data = NULL;
+    scraped.receiver = (struct io_receiver){.on_bytes = scrape_asked, .stopped = scrape_over};
+    io_receive_start(sim_broker_other_io(&host), &scraped.receiver, socket);
+}
+
+/* ---- running commands -------------------------------------------------------------------------------------------- */
+
+static void turn(struct client *client)
+{
+    sim_broker_turn(&host);
+}
+
+static bool needs_broker(const char *line)
+{
+    static const char *const alone[] = {"dump", "format", "recover", "top "};
+    for (size_t i = 0; i < COUNT_OF(alone); i++)
+        if (strncmp(line, alone[i], strlen(alone[i])) == 0)
+            return false;
+    return true;
+}
+
+static int call_command(const char *line)
+{
+    static const struct {
+        const char *name;
+        int (*run)(int argc, char **argv);
+    } known[] = {{"topic", topic_command},     {"config", config_command},   {"group", group_command},
+                 {"txn", txn_command},         {"produce", produce_command}, {"consume", consume_command},
+                 {"cluster", cluster_command}, {"top", top_command},         {"dump", dump_command},
+                 {"format", format_command},   {"recover", recover_command}};
+    char words[512], *argv[40], *rest = words;
+    int argc = 0;
+    snprintf(words, sizeof words, "%s%s", line,
+             needs_broker(line) ? " --bootstrap " SIM_BROKER_ADDRESS " --timeout 20000" : "");
+    for (char *word; (word = strsep(&rest, " ")) != NULL;)
+        argv[argc++] = word;
+    for (size_t i = 0; i < COUNT_OF(known); i++)
+        if (strcmp(known[i].name, argv[0]) == 0) {
+            int code = known[i].run(argc, argv);
+            return code != CLI_OK || cli_flush() ? code : CLI_FAILED; /* as main() */
+        }
+    UNREACHABLE();
+}
+
+static void run_here(const char *line, const char *text)
+{
+    const struct cli_ground ground = {.io = sim_broker_other_io(&host), .turn = turn};
+    char *said = NULL;
+    size_t length = 0;
+    FILE *real = stderr;
+    memset(got, 0, offsetof(struct result, out));
+    input = text;
+    input_at = 0;
+    stderr = open_memstream(&said, &length);
+    cli_begin(&calls, &ground);
+    got->code = call_command(line);
+    console_end();
+    fclose(stderr);
+    stderr = real;
+    got->err_length = size_min(length, ERR_MAX - 1);
+    memcpy(got->err, said, got->err_length);
+    got->err[got->err_length] = '\0';
+    free(said);
+    ASSERT(got->out_length < OUT_MAX);
+    got->out[got->out_length] = '\0';
+}
+
+static void arm(void)
+{
+    struct sim_disk *disk = sim_node_disk(host.other);
+    sim_node_fail_allocation(host.other, fault.kind == FAULT_MEMORY ? fault.at : 0, false);
+    sim_disk_fail(disk, fault.kind == FAULT_DISK ? fault.at : 0, ERR_IO, false);
+    if (fault.kind == FAULT_NETWORK)
+        sim_network(host.sim)->break_ppm = (uint32_t)(fault.at % 7 + 1) * 20000;
+}
+
+/* In a fork, with `fault`; the result is in *got. */
+static void run_forked(const struct command *command)
+{
+    fflush(NULL);
+    pid_t child = fork();
+    assert_true(child >= 0);
+    if (child == 0) {
+        for (uint64_t i = 0; fault.kind == FAULT_NETWORK && i < 3 * fault.at; i++)
+            sim_broker_turn(&host); /* other draws */
+        arm();
+        uint64_t before = sim_disk_operations(sim_node_disk(host.other));
+        run_here(command->line, command->input);
+        got->allocations = sim_node_allocations(host.other);
+        got->disk_operations = sim_disk_operations(sim_node_disk(host.other)) - before;
+        _exit(0);
+    }
+    int status = 0;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    if (status != 0)
+        fail_msg("'%s' crashes with fault %d at %llu", command->line, (int)fault.kind, (unsigned long long)fault.at);
+}
+
+/* Times and ids differ from run to run. */
+static void blur_numbers(char *text)
+{
+    char *to = text;
+    for (const char *at = text; *at != '\0'; at++) {
+        bool is_digit = isdigit((unsigned char)*at) != 0;
+        if (is_digit && to > text && to[-1] == '#')
+            continue;
+        *to++ = is_digit ? '#' : *at;
+    }
+    *to = '\0';
+}
+
+static bool is_same_output(void)
+{
+    if (got->out_length == clean->out_length && memcmp(got->out, clean->out, got->out_length) == 0)
+        return true;
+    blur_numbers(got->out);
+    blur_numbers(clean->out);
+    return strcmp(got->out, clean->out) == 0;
+}
+
+/* "ringmain: ", or what a start says of a configuration, and then at least a few words. */
+static bool says_why(void)
+{
+    static const char *const starts[] = {"ringmain: ", "level=error msg=\""};
+    for (size_t i = 0; i < COUNT_OF(starts); i++)
+        if (strncmp(got->err, starts[i], strlen(starts[i])) == 0)
+            return got->err_length > strlen(starts[i]) + 9 && strstr(got->err, ": :") == NULL;
+    return false;
+}
+
+static void expect_honesty(const struct command *command)
+{
+    const char *wrong = NULL;
+    bool is_quiet = fault.kind == FAULT_WRITE && fault.number == EPIPE;
+    bool must_fail = fault.kind == FAULT_WRITE || fault.kind == FAULT_READ;
+    if (got->code == CLI_OK && must_fail)
+        wrong = "says success";
+    else if (got->code == CLI_OK && !is_same_output())
+        wrong = "says success, and its output is another one";
+    else if (got->code != CLI_OK && fault.kind == FAULT_SHORT_WRITE)
+        wrong = "gives up where it could go on";
+    else if (got->code != CLI_OK && is_quiet && got->err_length > 0)
+        wrong = "complains to a reader who has gone";
+    else if (got->code != CLI_OK && !is_quiet && !says_why())
+        wrong = "does not say why it failed";
+    else if (must_fail && !is_quiet && strstr(got->err, strerror(fault.number)) == NULL)
+        wrong = "gives another reason";
+    if (wrong == NULL)
+        return;
+    print_error("'%s' %s (fault %d at %llu): code %d, '%s'\n", command->line, wrong, (int)fault.kind,
+                (unsigned long long)fault.at, got->code, got->err);
+    dishonesties++;
+}
+
+/* Each read and write; of the rest the first few, and some of the others. */
+static void walk(const struct command *command, enum fault_kind kind, uint64_t count, const int *numbers,
+                 int number_count)
+{
+    struct prng prng;
+    uint64_t picks = kind == FAULT_WRITE || kind == FAULT_SHORT_WRITE || kind == FAULT_READ ? count : PICKS;
+    prng_seed(&prng, (uint64_t)kind * 1000 + count);
+    for (uint64_t i = 1; i <= count && i <= picks; i++) {
+        uint64_t at = count <= picks || i <= picks / 2 ? i : 1 + prng_below(&prng, count);
+        fault = (struct fault){.kind = kind, .at = at, .number = numbers[i % (uint64_t)number_count]};
+        run_forked(command);
+        expect_honesty(command);
+    }
+}
+
+/* ---- the room ---------------------------------------------------------------------------------------------------- */
+
+static void expect_done(const char *line, const char *text)
+{
+    run_here(line, text);
+    if (got->code != CLI_OK)
+        fail_msg("%s: code %d, %s", line, got->code, got->err);
+}
+
+/* The broker's log beside the command's files, with an index of one entry, and what else commands read. */
+static void copy_log(void)
+{
+    static const char path[] = "/copy/00000000000000000000.log", meta[] = "version=1\nnode.id=1\ncluster.id=c\n";
+    static const char node[] = "process.roles=broker,controller\nnode.id=1\nlog.dirs=/fresh\n"
+                               "listeners=PLAINTEXT://h:9092,C://h:9093\ncontroller.listener.names=C\n";
+    struct fs *from = sim_disk_fs(sim_node_disk(host.node)), *to = sim_disk_fs(sim_node_disk(host.other));
+    struct batch_header first;
+    uint8_t entry[8] = {0};
+    struct mem *mem = test_mem();
+    void *data;
+    size_t length;
+    assert_int_equal(fs_read_file(from, mem, "/data/t-0/00000000000000000000.log", 1 << 30, &data, &length), ERR_OK);
+    assert_int_equal(fs_make_directory(to, "/copy"), ERR_OK);
+    assert_int_equal(fs_write_file(to, path, data, length), ERR_OK);
+    assert_int_equal(batch_read_header(data, length, &first), ERR_OK);
+    assert_int_equal(fs_write_file(to, "/copy/meta.properties", meta, sizeof meta - 1), ERR_OK);
+    assert_int_equal(fs_write_file(to, "/node.properties", node, sizeof node - 1), ERR_OK);
+    put_u32(entry, (uint32_t)batch_last_offset(&first));
+    assert_int_equal(fs_write_file(to, "/copy/00000000000000000000.index", entry, sizeof entry), ERR_OK);
+    mem_free(mem, data, length + 1);
+}
+
+static int open_room(void **state)
+{
+    static char lines[LINES * 8];
+    const char *const settings[] = {"auto.create.topics.enable=true", "transaction.state.log.num.partitions=2",
+                                    "offsets.topic.num.partitions=2", "group.initial.rebalance.delay.ms=0"};
+    struct io_address address;
+    clean = mmap(NULL, 2 * sizeof *clean, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    got = clean + 1;
+    sim_broker_open(&host, 1, settings, COUNT_OF(settings));
+    assert_true(io_address_parse("127.0.0.1", METRICS_PORT, &address));
+    scraped.listener.accepted = scrape_accepted;
+    scraped.listener.stopped = (void (*)(struct io_listener *))abort;
+    assert_int_equal(
+        io_listen(sim_broker_other_io(&host), &scraped.listener, &address, &(struct io_listen_options){.backlog = 4}),
+        ERR_OK);
+    for (int i = 0; i < LINES; i++)
+        snprintf(lines + strlen(lines), 8, "%d\n", i);
+    expect_done("topic create t --config index.interval.bytes=100 --config retention.ms=-1", NULL);
+    expect_done("produce t", lines);
+    expect_done("produce t --transactional-id x", "in a transaction\n");
+    expect_done("consume t --exit --group g", NULL);
+    copy_log();
+    return 0;
+}
+
+static void success_is_said_only_when_it_is_so(void **state)
+{
+    static const int write_errors[] = {ENOSPC, EPIPE, EIO, EBADF}, read_errors[] = {EIO, EISDIR}, none[] = {0};
+    for (size_t i = 0; i < COUNT_OF(commands); i++) {
+        const struct command *command = &commands[i];
+        fault = (struct fault){0};
+        run_forked(command);
+        if (got->code != CLI_OK || (got->out_length == 0 && strstr(command->line, "--verify") == NULL))
+            fail_msg("'%s': code %d, '%s', '%s'", command->line, got->code, got->out, got->err);
+        *clean = *got;
+        walk(command, FAULT_WRITE, clean->writes, write_errors, COUNT_OF(write_errors));
+        walk(command, FAULT_SHORT_WRITE, clean->writes, none, 1);
+        walk(command, FAULT_READ, clean->reads, read_errors, COUNT_OF(read_errors));
+        walk(command, FAULT_JSON, clean->json_allocations, none, 1);
+        walk(command, FAULT_MEMORY, clean->allocations, none, 1);
+        walk(command, FAULT_DISK, clean->disk_operations, none, 1);
+        walk(command, FAULT_NETWORK, PICKS, none, 1);
+    }
+    assert_int_equal(dishonesties, 0);
+}
+
+/* The group's other members get what this one could not write. */
+static void a_group_commits_only_what_was_written(void **state)
+{
+    static char first[OUT_MAX];
+    for (uint64_t at = 1; at <= 4; at++) {
+        fflush(NULL);
+        pid_t child = fork();
+        assert_true(child >= 0);
+        if (child == 0) {
+            fault = (struct fault){.kind = FAULT_WRITE, .at = at, .number = ENOSPC};
+            run_here("consume t --exit --group careful", NULL);
+            ASSERT(got->code == CLI_FAILED);
+            memcpy(first, got->out, got->out_length + 1);
+            fault = (struct fault){0};
+            run_here("consume t --exit --group careful", NULL);
+            ASSERT(got->code == CLI_OK);
+            for (int i = 0; i < LINES; i++) {
+                char line[16];
+                snprintf(line, sizeof line, "\n%d\n", i);
+                const char *begin = line + (i == 0);
+                ASSERT(strstr(first, begin) != NULL || strstr(got->out, begin) != NULL ||
+                       strncmp(got->out, line + 1, strlen(line + 1)) == 0);
+            }
+            _exit(0);
+        }
+        int status = -1;
+        assert_int_equal(waitpid(child, &status, 0), child);
+        assert_int_equal(status, 0);
+    }
+}
+
+static void commands_wait_for_coordinators_that_are_loading(void **state)
+{
+    static const char *const lines[][2] = {{"txn list --json", "\"x\""},
+                                           {"txn describe x --json", "\"x\""},
+                                           {"group list --json", "\"g\""},
+                                           {"group lag --json", "\"g\""}};
+    fault = (struct fault){0};
+    for (size_t i = 0; i < COUNT_OF(lines); i++) {
+        sim_broker_stop(&host);
+        sim_broker_boot(&host);
+        *sim_disk_faults(sim_node_disk(host.node)) = (struct sim_disk_faults){.slow_ppm = 1000000, .slow_ns = 50000000};
+        while (!host.ready)
+            sim_broker_turn(&host);
+        expect_done(lines[i][0], NULL);
+        assert_non_null(strstr(got->out, lines[i][1]));
+        *sim_disk_faults(sim_node_disk(host.node)) = (struct sim_disk_faults){0};
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(success_is_said_only_when_it_is_so),
+        cmocka_unit_test(a_group_commits_only_what_was_written),
+        cmocka_unit_test(commands_wait_for_coordinators_that_are_loading),
+    };
+    return cmocka_run_group_tests(tests, open_room, NULL);
+}

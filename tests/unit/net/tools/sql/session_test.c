@@ -1,0 +1,232 @@
+/* Statements against a whole simulated broker. tests/cluster/sql_*.py cover the language with real processes; here each
+ * kind of statement runs with failing allocations and breaking connections, and must be right or say that it failed. */
+#include "net/tools/sql/format.h"
+#include "net/tools/sql/session.h"
+#include "tests/support/sim_broker.h"
+#include "tests/support/test.h"
+
+#include <stdio.h>
+
+enum { FAULTS_PER_STATEMENT = 25 };
+
+static struct sim_broker host;
+static struct client client;
+static struct sql_session session;
+static struct sql_printer printer = {.format = SQL_FORMAT_CSV};
+
+static const struct {
+    const char *statement, *rows;
+} examples[] = {
+    {"SELECT count(*), sum(value->>'n') FROM t WHERE value REGEXP '\\d'", "300,45150\n"},
+    {"SELECT value->>'n' FROM t WHERE partition = 1 AND offset IN (0, 149, 999)", "1\n299\n"},
+    {"SELECT timestamp FROM t ORDER BY timestamp DESC LIMIT 2", "3000\n2990\n"},
+    {"SELECT offset FROM t WHERE value->>'n' < 4 ORDER BY offset DESC, partition LIMIT 1", "1\n"},
+    {"SELECT key, value->>'n', header(headers, 'h') FROM latest('t') WHERE timestamp > 2985 ORDER BY 2",
+     "9,299,x\n0,300,x\n"},
+    {"SELECT count(*) FROM t a JOIN t b ON b.key = a.value->>'n'", "270\n"},
+    {"SELECT windowstart, count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS)", "0,199\n2000,101\n"},
+    {"SELECT count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE offset >= 0 EMIT CHANGES LIMIT 2", "199\n101\n"},
+    {"SELECT value FROM t WHERE timestamp >= 3000 EMIT CHANGES LIMIT 1", "\"{\"\"n\"\":300}\"\n"},
+    {"SELECT sum(end_offset), (SELECT count(*) FROM kafka.lag WHERE topic = 'no') FROM kafka.partitions WHERE topic = "
+     "'t'",
+     "300,0\n"},
+    {"EXPLAIN SELECT * FROM t WHERE partition = 0 AND timestamp > 2990",
+     "READ topic t\n  partition 0: offsets 149 to 149\n"},
+    {"SELECT 'n' || value->>'n' AS size FROM t WHERE key IN (1, 2) AND value->>'n' + 1 < 3 AND t.size > 0", "n1\n"},
+    {"DESCRIBE t", "partition,integer,200\noffset,integer,200\ntimestamp,integer,200\nkey,text,200\nvalue,object,200\n"
+                   "value->>'n',integer,200\nheaders,array,200\n\"header(headers, 'h')\",text,200\n"},
+    {"INSERT INTO objects SELECT value->>'n' AS n, headers FROM t WHERE offset = 0", "2\n"},
+    {"INSERT INTO copy SELECT * FROM t WHERE offset < 2", "4\n"},
+};
+
+static bool take_columns(struct sql_listener *listener, const struct sql_column *columns, int count)
+{
+    assert_true(sql_printer_begin(&printer, columns, count));
+    json_writer_reset(&printer.out);
+    return true;
+}
+
+static bool take_row(struct sql_listener *listener, const struct sql_value *values)
+{
+    return sql_printer_row(&printer, values);
+}
+
+static bool go_on(struct sql_listener *listener, bool is_continuous)
+{
+    return true;
+}
+
+static void ignore_notice(struct sql_listener *listener, const char *sentence)
+{
+    assert_true(strlen(sentence) > 10);
+}
+
+static struct sql_listener listener = {take_columns, take_row, go_on, ignore_notice};
+
+static void turn(struct client *one)
+{
+    sim_broker_turn(&host);
+}
+
+/* False: it failed, and has said why. */
+static bool run(const char *statement, const char *rows)
+{
+    enum sql_outcome outcome = sql_session_run(&session, slice_from_string(statement));
+    if (outcome == SQL_DONE && !slice_equal_string(json_writer_text(&printer.out), rows))
+        fail_msg("%s gives %.*s", statement, SLICE_ARG(json_writer_text(&printer.out)));
+    if (outcome != SQL_DONE && (outcome != SQL_FAILED || strlen(session.why) < 10))
+        fail_msg("%s ends with %d and '%s'", statement, (int)outcome, session.why);
+    sql_printer_fini(&printer);
+    return outcome == SQL_DONE;
+}
+
+static void expect(const char *statement, const char *rows)
+{
+    if (!run(statement, rows))
+        fail_msg("%s: %s", statement, session.why);
+}
+
+static int open_session(void **state)
+{
+    const char *const settings[] = {"auto.create.topics.enable=true",
+                                    "num.partitions=2",
+                                    "ringmain.durability=os",
+                                    "log.retention.ms=-1",
+                                    "transaction.state.log.num.partitions=1",
+                                    "offsets.topic.num.partitions=1"};
+    const struct sql_options options = {.memory_bytes = 64 << 20, .max_disorder_ms = -1, .name = "job"};
+    sim_broker_open(&host, 1, settings, COUNT_OF(settings));
+    assert_int_equal(client_open_on(&client, sim_broker_other_io(&host), turn, SIM_BROKER_ADDRESS, 20000), ERR_OK);
+    assert_true(sql_session_open(&session, &client, &options, &listener));
+    sql_printer_init(&printer, test_mem());
+    expect(
+        "INSERT INTO t (partition, timestamp, key, value, headers) WITH RECURSIVE c(n) AS (VALUES (1) UNION ALL "
+        "SELECT n + 1 FROM c WHERE n < 300) SELECT n % 2, 10 * n, n % 10, json_object('n', n), '{\"h\":\"x\"}' FROM c",
+        "300\n");
+    return 0;
+}
+
+static int close_session(void **state)
+{
+    struct mem *mem = client.mem;
+    sql_session_close(&session);
+    client_close(&client);
+    assert_true(mem->used < 4096); /* the timers' heap stays */
+    sim_broker_close(&host);
+    return 0;
+}
+
+static void a_failed_allocation_gives_an_error_and_never_other_rows(void **state)
+{
+    struct prng prng;
+    int failures = 0;
+    prng_seed(&prng, 1);
+    for (size_t i = 0; i < COUNT_OF(examples); i++) {
+        uint64_t before = client.mem->allocs;
+        expect(examples[i].statement, examples[i].rows);
+        uint64_t count = client.mem->allocs - before;
+        for (int fault = 0; fault < FAULTS_PER_STATEMENT; fault++) {
+            sim_node_fail_allocation(host.other, 1 + prng_below(&prng, count), false);
+            failures += !run(examples[i].statement, examples[i].rows);
+            sim_node_fail_allocation(host.other, 0, false);
+        }
+    }
+    assert_true(failures > FAULTS_PER_STATEMENT);
+}
+
+static void broken_connections_do_not_change_the_rows(void **state)
+{
+    int successes = 0;
+    sim_network(host.sim)->break_ppm = 30000;
+    for (size_t i = 0; i < 3 * COUNT_OF(examples); i++)
+        successes += run(examples[i / 3].statement, examples[i / 3].rows);
+    sim_network(host.sim)->break_ppm = 0;
+    assert_true(successes > 2 * (int)COUNT_OF(examples));
+}
+
+static void a_continuous_insert_that_keeps_failing_writes_each_record_once(void **state)
+{
+    static const char statement[] =
+        "INSERT INTO once SELECT * FROM t WHERE offset BETWEEN 0 AND 149 EMIT CHANGES LIMIT 40";
+    struct prng prng;
+    prng_seed(&prng, 2);
+    sim_network(host.sim)->break_ppm = 20000;
+    for (int attempt = 0;; attempt++) {
+        assert_true(attempt < 200);
+        sim_node_fail_allocation(host.other, attempt % 2 == 0 ? 1 + prng_below(&prng, 2500) : 0, false);
+        enum sql_outcome outcome = sql_session_run(&session, SLICE_LITERAL(statement));
+        sql_printer_fini(&printer);
+        if (outcome == SQL_DONE && session.totals.row_count == 0)
+            break;
+    }
+    sim_node_fail_allocation(host.other, 0, false);
+    sim_network(host.sim)->break_ppm = 0;
+    client_pause(&client, 1000);
+    expect("SELECT count(*), count(DISTINCT value) FROM once", "300,300\n");
+    expect("SELECT group_id, sum(lag) FROM kafka.lag", "job,0\n");
+}
+
+static void a_resumed_insert_counts_ago_from_its_first_start(void **state)
+{
+    static const char statement[] = "INSERT INTO recent SELECT value FROM aging WHERE timestamp >= ago('1m') "
+                                    "AND partition = 1 AND offset <= 1 EMIT CHANGES LIMIT 1";
+    session.options.name = "aging";
+    expect("INSERT INTO aging (partition, value) VALUES (1, 'first'), (1, 'backlog')", "2\n");
+    expect(statement, "1\n");
+    sim_node_jump_clock(host.other, 120000);
+    expect(statement, "1\n");
+    sim_node_jump_clock(host.other, -120000);
+    client_pause(&client, 1000);
+    expect("SELECT value FROM recent ORDER BY 1", "backlog\nfirst\n");
+    session.options.name = "job";
+}
+
+static void an_insert_that_would_resume_behind_unwritten_rows_is_refused(void **state)
+{
+    static const char *const statements[] = {
+        "INSERT INTO cut SELECT key, count(*) AS n FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE offset >= 0 "
+        "GROUP BY key EMIT CHANGES LIMIT 3",
+        "INSERT INTO cut SELECT e.value FROM t, json_each('[1,2]') e WHERE offset >= 0 EMIT CHANGES LIMIT 3",
+        "INSERT INTO cut SELECT e.value FROM t, json_each(t.value) e WHERE offset >= 0 LIMIT 3 EMIT CHANGES",
+        "INSERT INTO cut SELECT value FROM t WHERE offset >= 0 LIMIT 3 OFFSET 2 EMIT CHANGES",
+    };
+    session.options.name = "cut";
+    for (size_t i = 0; i < COUNT_OF(statements); i++) {
+        assert_false(run(statements[i], "3\n"));
+        assert_non_null(strstr(session.why, "when it is resumed"));
+    }
+    expect("INSERT INTO cut SELECT e.value FROM t, json_each(t.value) e WHERE offset BETWEEN 0 AND 1 EMIT CHANGES",
+           "4\n");
+    expect("SELECT count(*) FROM t, json_each(t.value) LIMIT 1", "300\n");
+    session.options.name = "job";
+}
+
+static void times_are_read_as_iso_8601(void **state)
+{
+    expect("SELECT ts('2026-09-21'), ts('2026-09-21T10:00:00.25+02:00'), iso(-1), ts('2026-02-' || 30), ago('1h') - "
+           "ago('1 hour 30s')",
+           "1789948800000,1789977600250,1969-12-31T23:59:59.999Z,,30000\n");
+    assert_false(run("SELECT ts('2026-02-30')", ""));
+    assert_false(run("SELECT ago('5')", ""));
+}
+
+static void predicates_may_use_the_bounds_of_the_window(void **state)
+{
+    expect("SELECT windowstart, count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE windowstart >= 2000 GROUP BY 1",
+           "2000,101\n");
+    expect("SELECT count(*) FROM t WINDOW TUMBLING (SIZE 2 SECONDS) WHERE timestamp < windowstart + 100", "9\n10\n");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_failed_allocation_gives_an_error_and_never_other_rows),
+        cmocka_unit_test(broken_connections_do_not_change_the_rows),
+        cmocka_unit_test(a_continuous_insert_that_keeps_failing_writes_each_record_once),
+        cmocka_unit_test(a_resumed_insert_counts_ago_from_its_first_start),
+        cmocka_unit_test(an_insert_that_would_resume_behind_unwritten_rows_is_refused),
+        cmocka_unit_test(times_are_read_as_iso_8601),
+        cmocka_unit_test(predicates_may_use_the_bounds_of_the_window),
+    };
+    return cmocka_run_group_tests(tests, open_session, close_session);
+}

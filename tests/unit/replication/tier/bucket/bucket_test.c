@@ -1,0 +1,311 @@
+/* The owner object and the backup, on a simulated broker with the default intervals. */
+#include "replication/tier/bucket/bucket.h"
+
+#include "core/tier/objects/backup.h"
+#include "net/broker/control.h"
+#include "tests/unit/replication/tier/segments/fixture.h"
+
+enum { MINUTE_MS = 60000, BACKUP_MS = 5 * MINUTE_MS + SETTLE_MS };
+
+static struct slice backup_object(enum backup_kind kind, int32_t number)
+{
+    char key[OBJECT_KEY_SIZE];
+    backup_key_format("", catalog_topic().id, kind, number, key);
+    return sim_store_get(handler.host.sim, key);
+}
+
+static bool metadata_contains(const char *text)
+{
+    struct slice bytes = backup_object(BACKUP_METADATA, 0);
+    return memmem(bytes.data, bytes.length, text, strlen(text)) != NULL;
+}
+
+static const char *problem(void)
+{
+    return bucket_problem(broker_control(handler.host.broker)->control->bucket);
+}
+
+static struct backup_heartbeat heartbeat(void)
+{
+    struct backup_heartbeat content;
+    assert_true(backup_heartbeat_parse(backup_object(BACKUP_HEARTBEAT, 1), &content));
+    return content;
+}
+
+static void expect_only_heartbeats(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method,
+                                   const char *key)
+{
+    assert_true(method == IO_HTTP_GET || strstr(key, "/heartbeat-") != NULL);
+}
+
+static void a_backup_follows_changes_and_is_not_written_without_any(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    produce(5);
+    pass(SETTLE_MS);
+    assert_true(metadata_contains("remote.storage.enable"));
+    alter(SETTINGS("retention.ms=987654321"));
+    delete_records(&topic, 2);
+    pass(BACKUP_MS);
+    assert_true(metadata_contains("987654321"));
+    struct backup_reader reader = {.rest = backup_object(BACKUP_BOUNDS, 1)};
+    struct batch_record record;
+    struct backup_bounds bounds;
+    assert_int_equal(backup_reader_next(&reader, &record), ERR_OK);
+    assert_true(backup_read_bounds(&record, &bounds) && bounds.start_offset == 2 && bounds.end_offset == 5);
+    sim_store_set_watch(handler.host.sim, &(struct sim_store_watch){expect_only_heartbeats});
+    pass(BACKUP_MS);
+    sim_store_set_watch(handler.host.sim, NULL);
+}
+
+static void commit_offset(const char *metadata)
+{
+    struct slice group_id = SLICE_LITERAL("g");
+    struct find_coordinator_request find = {.coordinator_keys = {&group_id, 1}};
+    struct find_coordinator_response found;
+    handler_ask(API_FIND_COORDINATOR, &find, &found); /* creates __consumer_offsets */
+    pass(SETTLE_MS);
+    struct offset_commit_request_offset_commit_request_partition partition = {
+        .committed_offset = 1, .committed_metadata = slice_from_string(metadata)};
+    struct offset_commit_request_offset_commit_request_topic of = {
+        .name = topic.name, .topic_id = topic.id, .partitions = {&partition, 1}};
+    struct offset_commit_request request;
+    struct offset_commit_response response;
+    WIRE_DEFAULTS(offset_commit_request_schema, &request);
+    request.group_id = group_id;
+    request.topics.items = &of;
+    request.topics.count = 1;
+    handler_ask(API_OFFSET_COMMIT, &request, &response);
+    assert_int_equal(response.topics.items[0].partitions.items[0].error_code, KAFKA_ERROR_NONE);
+}
+
+/* Kafka Streams keeps a partition's stream time there. */
+static void the_backup_of_an_offset_has_its_metadata(void **state)
+{
+    enum { OFFSETS_PARTITION = 'g' % 50 };
+    const char *metadata = "stream time";
+    create(SETTINGS(TIERED, SMALL));
+    commit_offset(metadata);
+    pass(BACKUP_MS);
+    struct slice bytes = backup_object(BACKUP_OFFSETS, OFFSETS_PARTITION);
+    assert_true(bytes.length > 0);
+    assert_non_null(memmem(bytes.data, bytes.length, metadata, strlen(metadata)));
+}
+
+static void the_prefix_of_another_cluster_is_left_alone(void **state)
+{
+    char text[BACKUP_OWNER_BYTES];
+    create(SETTINGS(TIERED, SMALL));
+    produce(3);
+    pass(SETTLE_MS);
+    sim_store_put(handler.host.sim, BACKUP_OWNER,
+                  backup_owner_format(&(struct backup_owner){"other", .id = topic.id}, text));
+    restart();
+    const struct sim_store_stats before = *sim_store_stats(handler.host.sim);
+    pass(SETTLE_MS);
+    produce(3);
+    delete_records(&topic, 2);
+    pass(SETTLE_MS);
+    assert_non_null(strstr(problem(), "the cluster other"));
+    assert_true(status().is_blocked);
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, before.puts);
+    assert_int_equal(sim_store_stats(handler.host.sim)->deletes, before.deletes);
+    sim_store_delete(handler.host.sim, BACKUP_OWNER);
+    pass(MINUTE_MS);
+    assert_false(status().is_blocked);
+    assert_null(problem());
+    assert_int_equal(object_count(), 3 * 3);
+}
+
+static void create_with_remote_records(int count)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=-1"));
+    produce(count);
+    pass(SETTLE_MS);
+    assert_int_equal(status().local_start_offset, count);
+}
+
+static void expect_only_reads_of_three_remote_records(void)
+{
+    const struct sim_store_stats before = *sim_store_stats(handler.host.sim);
+    produce(3);
+    delete_records(&topic, 1);
+    pass(SETTLE_MS);
+    expect_readable(1, 6);
+    assert_int_equal(status().local_start_offset, 3);
+    assert_string_equal(status().copy_state, "the broker only reads the bucket");
+    assert_null(problem());
+    delete_topic();
+    pass(SETTLE_MS);
+    restart();
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, before.puts);
+    assert_int_equal(sim_store_stats(handler.host.sim)->deletes, before.deletes);
+}
+
+static void a_read_only_broker_reads_the_prefix_of_another_cluster(void **state)
+{
+    char text[BACKUP_OWNER_BYTES];
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.read.only=true");
+    sim_store_put(handler.host.sim, BACKUP_OWNER,
+                  backup_owner_format(&(struct backup_owner){"other", .id = topic.id}, text));
+    expect_only_reads_of_three_remote_records();
+}
+
+static void a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner(void **state)
+{
+    create_with_remote_records(3);
+    alter_catalog(SETTINGS("remote.log.copy.disable=true"));
+    sim_store_delete(handler.host.sim, BACKUP_OWNER);
+    restart();
+    expect_only_reads_of_three_remote_records();
+}
+
+static void a_broker_with_another_prefix_writes_nothing_until_it_is_corrected(void **state)
+{
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.url=s3://" SIM_STORE_BUCKET "/mistyped");
+    uint64_t puts = sim_store_stats(handler.host.sim)->puts;
+    produce(3);
+    pass(SETTLE_MS);
+    assert_non_null(strstr(problem(), "s3://bucket/mistyped/ has neither"));
+    assert_int_equal(status().local_start_offset, 3);
+    restart_with("ringmain.tier.url=s3://" SIM_STORE_BUCKET);
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, puts);
+    pass(SETTLE_MS);
+    assert_null(problem());
+    assert_int_equal(status().local_start_offset, 6);
+    expect_readable(0, 6);
+}
+
+static void another_prefix_is_claimed_once_the_remote_records_are_given_up(void **state)
+{
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.url=s3://" SIM_STORE_BUCKET "/new");
+    pass(SETTLE_MS);
+    alter(SETTINGS("remote.storage.enable=false", "remote.log.delete.on.disable=true"));
+    pass(3 * SETTLE_MS);
+    alter(SETTINGS(TIERED));
+    produce(2);
+    pass(SETTLE_MS);
+    assert_null(problem());
+    assert_int_equal(status().local_start_offset, 5);
+    expect_readable(3, 5);
+}
+
+static void a_store_that_denies_missing_objects_is_claimed(void **state)
+{
+    sim_store_faults(handler.host.sim)->denies_missing = true;
+    create_with_remote_records(3);
+    assert_null(problem());
+}
+
+static void a_clean_shutdown_saves_the_latest_offsets_and_settings(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    commit_offset("early");
+    pass(BACKUP_MS);
+    commit_offset("latest");
+    alter(SETTINGS("retention.ms=987654321"));
+    assert_false(metadata_contains("987654321"));
+    restart_with("ringmain.tier.read.only=true");
+    struct slice bytes = backup_object(BACKUP_OFFSETS, 'g' % 50);
+    assert_non_null(memmem(bytes.data, bytes.length, "latest", strlen("latest")));
+    assert_true(metadata_contains("987654321"));
+}
+
+static void an_idle_broker_has_a_heartbeat_until_it_stops_cleanly(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    pass(SETTLE_MS);
+    for (int i = 0; i < 3; i++) {
+        int64_t last_ms = heartbeat().time_ms;
+        pass(BACKUP_HEARTBEAT_MAX_MS + 100);
+        assert_true(heartbeat().time_ms > last_ms && !heartbeat().has_stopped);
+    }
+    restart();
+    pass(SETTLE_MS);
+    assert_false(heartbeat().has_stopped);
+    restart_with("ringmain.tier.read.only=true");
+    pass(MINUTE_MS);
+    assert_true(heartbeat().has_stopped);
+}
+
+static void the_status_names_a_remote_segment_that_cannot_be_read(void **state)
+{
+    create_with_remote_records(3);
+    sim_store_faults(handler.host.sim)->get_refusal = "InvalidObjectState";
+    assert_int_equal(handler_fetch(&topic, 0, 0, 500)->records.data.length, 0);
+    assert_string_equal(status().copy_state, "a remote segment is archived, or access to it is denied");
+    sim_store_faults(handler.host.sim)->get_refusal = NULL;
+    pass(SETTLE_MS);
+    expect_readable(0, 3);
+    assert_string_equal(status().copy_state, "up to date");
+}
+
+static void the_last_backup_has_a_time_limit(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    for (int stalls = 0; stalls <= 1; stalls++) {
+        *sim_store_faults(handler.host.sim) = (struct sim_store_faults){0};
+        pass(MINUTE_MS);
+        *sim_store_faults(handler.host.sim) = (struct sim_store_faults){.is_stalled = stalls, .is_down = !stalls};
+        int64_t before_ns = sim_now_ns(handler.host.sim);
+        restart();
+        assert_in_range((sim_now_ns(handler.host.sim) - before_ns) / 1000000, 0, stalls ? 6000 : 1000);
+    }
+}
+
+static void a_broker_stops_while_the_store_stalls(void **state)
+{
+    create(SETTINGS(TIERED, SMALL));
+    pass(SETTLE_MS);
+    sim_store_faults(handler.host.sim)->is_stalled = true;
+    restart();
+    pass(MINUTE_MS);
+    assert_non_null(strstr(problem(), "unavailable"));
+    int64_t before_ns = sim_now_ns(handler.host.sim);
+    restart();
+    assert_in_range(sim_now_ns(handler.host.sim) - before_ns, 0, 5000000000);
+}
+
+static void records_span_batches_and_damage_is_noticed(void **state)
+{
+    enum { COUNT = 5000 };
+    struct backup_writer writer;
+    struct batch_record record;
+    struct backup_bounds bounds;
+    backup_writer_init(&writer, test_mem(), 1, 0);
+    for (int i = 0; i < COUNT; i++)
+        backup_add_bounds(&writer, &(struct backup_bounds){.partition = i});
+    struct slice bytes = backup_writer_finish(&writer);
+    struct backup_reader reader = {.rest = bytes};
+    for (int i = 0; i < COUNT; i++)
+        assert_true(backup_reader_next(&reader, &record) == ERR_OK && backup_read_bounds(&record, &bounds) &&
+                    bounds.partition == i);
+    assert_int_equal(backup_reader_next(&reader, &record), ERR_NOT_FOUND);
+    ((uint8_t *)bytes.data)[100] ^= 1;
+    assert_int_equal(backup_reader_next(&(struct backup_reader){.rest = bytes}, &record), ERR_CORRUPT);
+    backup_writer_fini(&writer);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TIERING_TEST(a_backup_follows_changes_and_is_not_written_without_any),
+        TIERING_TEST(the_backup_of_an_offset_has_its_metadata),
+        TIERING_TEST(the_prefix_of_another_cluster_is_left_alone),
+        TIERING_TEST(a_read_only_broker_reads_the_prefix_of_another_cluster),
+        TIERING_TEST(a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner),
+        TIERING_TEST(a_broker_with_another_prefix_writes_nothing_until_it_is_corrected),
+        TIERING_TEST(another_prefix_is_claimed_once_the_remote_records_are_given_up),
+        TIERING_TEST(a_store_that_denies_missing_objects_is_claimed),
+        TIERING_TEST(a_clean_shutdown_saves_the_latest_offsets_and_settings),
+        TIERING_TEST(an_idle_broker_has_a_heartbeat_until_it_stops_cleanly),
+        TIERING_TEST(the_status_names_a_remote_segment_that_cannot_be_read),
+        TIERING_TEST(the_last_backup_has_a_time_limit),
+        TIERING_TEST(a_broker_stops_while_the_store_stalls),
+        cmocka_unit_test(records_span_batches_and_damage_is_noticed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,105 @@
+/* Goal:   the remote fetch quota delays only remote records, and the metrics count them for every kind of consumer.
+ * Method: a simulated broker and store; see fixture.h. */
+#include "tests/support/share_test.h"
+#include "tests/unit/replication/tier/segments/fixture.h"
+
+enum { RECORD_BYTES = 50000, REMOTE_COUNT = 3, LOCAL_OFFSET = REMOTE_COUNT, LOCAL_FETCH_MS = 10, WAIT_MS = 2000 };
+
+static int64_t now_ms(void)
+{
+    return io_now_ns(handler.client.io) / 1000000;
+}
+
+/* Each record has a segment of its own. Only the last one is local. */
+static void create_with_remote_records(void)
+{
+    struct slice value = slice_of(arena_alloc(&handler.arena, RECORD_BYTES), RECORD_BYTES);
+    create(SETTINGS(TIERED, "internal.segment.bytes=60000", "local.retention.bytes=1"));
+    for (int i = 0; i <= LOCAL_OFFSET; i++)
+        assert_int_equal(handler_produce(&topic, 0, handler_batch(SLICE_NULL, value, NULL), -1)->error_code, 0);
+    pass(SETTLE_MS);
+    assert_int_equal(status().local_start_offset, LOCAL_OFFSET);
+}
+
+static uint64_t total_of(enum metric metric)
+{
+    uint64_t total = 0;
+    for (int i = 0; i < handler.host.broker->data_shards; i++)
+        total += handler.host.broker->shards[i].metrics.values[metric];
+    return total;
+}
+
+static void expect_no_remote_records(const fetched *answer)
+{
+    assert_int_equal(answer->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(answer->records.data.length, 0);
+}
+
+/* One request for a throttled offset of the tiered topic and for the first offset of `local`. */
+static void expect_local_records_beside_throttled_ones(const struct topic *local)
+{
+    struct fetch_request request, other;
+    struct fetch_response response;
+    handler_fetch_request(&topic, 0, 1, WAIT_MS, &request);
+    handler_fetch_request(local, 0, 0, WAIT_MS, &other);
+    struct fetch_request_fetch_topic both[] = {request.topics.items[0], other.topics.items[0]};
+    request.topics.items = both;
+    request.topics.count = 2;
+    handler_ask(API_FETCH, &request, &response);
+    assert_int_equal(response.throttle_time_ms, 0);
+    assert_int_equal(response.responses.count, 2);
+    expect_no_remote_records(response.responses.items[0].partitions.items);
+    assert_true(response.responses.items[1].partitions.items->records.data.length > 0);
+}
+
+static void an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers(void **state)
+{
+    struct topic local = handler_topic("local", 1, NULL);
+    create_with_remote_records();
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("remote.log.manager.fetch.max.bytes.per.second=1000"))->error_code,
+                     KAFKA_ERROR_NONE);
+    expect_readable(0, 1); /* uses the quota of the next 50 seconds */
+    for (int round = 0; round < 10; round++) {
+        expect_no_remote_records(handler_fetch(&topic, 0, 1, WAIT_MS));
+        int64_t began_ms = now_ms();
+        assert_int_equal(handler_produce(&local, 0, handler_text("value"), 1)->error_code, KAFKA_ERROR_NONE);
+        assert_true(handler_fetch(&topic, 0, LOCAL_OFFSET, WAIT_MS)->records.data.length > RECORD_BYTES);
+        expect_local_records_beside_throttled_ones(&local);
+        assert_in_range(now_ms() - began_ms, 0, 3 * LOCAL_FETCH_MS);
+    }
+    assert_true(total_of(METRIC_REMOTE_FETCH_THROTTLED) > 0);
+    expect_readable(1, 2);
+}
+
+static void expect_remote_fetch_bytes(uint64_t bytes)
+{
+    assert_int_equal(total_of(METRIC_REMOTE_FETCH_BYTES), bytes);
+    assert_int_equal(*metrics_remote_at(replica_of(topic.id)->remote_counts, METRIC_REMOTE_FETCH_BYTES), bytes);
+}
+
+static void the_remote_bytes_of_share_consumers_are_counted_for_each_delivery(void **state)
+{
+    static const char *const deliveries[] = {"0-0/1", "1-1/1", "2-2/1", "3-3/1"};
+    struct share_test_member member;
+    create_with_remote_records();
+    uint64_t batch_bytes = object_of(0, OBJECT_LOG).length;
+    share_test_initialize(&topic, 0, 1, 0);
+    share_test_join(&member, "a", &topic, 1);
+    member.request.max_wait_ms = WAIT_MS;
+    for (size_t offset = 0; offset <= LOCAL_OFFSET; offset++) {
+        assert_string_equal(share_test_fetch(&member), deliveries[offset]);
+        expect_remote_fetch_bytes(size_min(offset + 1, REMOTE_COUNT) * batch_bytes);
+    }
+    assert_int_equal(share_test_acknowledge(&member, 1, 1, SHARE_RELEASE), KAFKA_ERROR_NONE);
+    assert_string_equal(share_test_fetch(&member), "1-1/2");
+    expect_remote_fetch_bytes((REMOTE_COUNT + 1) * batch_bytes);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TIERING_TEST(an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers),
+        TIERING_TEST(the_remote_bytes_of_share_consumers_are_counted_for_each_delivery),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
