@@ -4,7 +4,7 @@
 #include "core/wire/crc32c.h"
 #include "io/base/arena.h"
 #include "io/base/prng.h"
-#include "io/real/mailbox.h"
+#include "io/real/loop/mailbox.h"
 #include "io/real/mem_real.h"
 
 #include <stdlib.h>

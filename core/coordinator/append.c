@@ -14,7 +14,7 @@
 #include "core/coordinator/internal.h"
 
 #include "core/machine/batch_limit.h"
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "core/wire/batch.h"
 #include "core/wire/marker.h"
 #include "io/reactor/scatter.h"

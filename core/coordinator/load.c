@@ -6,7 +6,7 @@
 #include "core/coordinator/internal.h"
 
 #include "core/machine/batch_limit.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/wire/batch.h"
 #include "core/wire/compress.h"
 #include "core/wire/old_messages.h"

@@ -3,8 +3,8 @@
 #include "core/wire/crc32c.h"
 #include "io/reactor/diag.h"
 
-/* More at once keep the device busy; fewer let the bytes of more turns share a write. io/real/write_lane.h has a thread
- * for each. */
+/* More at once keep the device busy; fewer let the bytes of more turns share a write. io/real/loop/write_lane.h has a
+ * thread for each. */
 enum { GOING_MAX = 3 };
 
 static struct journal_write *write_of(struct journal *journal, uint64_t number)

@@ -1,6 +1,6 @@
 /* Which leader epoch began at which offset, and leader-epoch-checkpoint. */
 #include "core/dirs/checkpoint.h"
-#include "core/log/log_follow.h"
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 
 #include <stdio.h>

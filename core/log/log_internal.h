@@ -18,7 +18,7 @@
 #include "core/log/index_file.h"
 #include "core/log/log_stall.h"
 #include "core/log/log_tiered.h"
-#include "core/log/write_buffer.h"
+#include "core/log/append/write_buffer.h"
 
 enum {
     LOG_RECENT = 16,            /* last batches whose place is known without a look at the disk */

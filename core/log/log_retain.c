@@ -1,5 +1,5 @@
 /* The start of the log: moved by DeleteRecords and by retention; whole segments below it go. */
-#include "core/log/log_follow.h"
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 
 /* After a crash a tiered log begins at its saved start. Segments between the remote ones and a newer start must then

@@ -1,7 +1,7 @@
 /* The local part of a tiered log: deleting segments that remote storage has, and beginning where it ends. */
 #include "core/log/log_tiered.h"
 
-#include "core/log/log_follow.h"
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 
 void log_mark_expendable(struct log *log, int64_t offset)

@@ -8,7 +8,7 @@
 #define RINGMAIN_CORE_META_CREDENTIALS_H
 
 #include "core/meta/image.h"
-#include "core/wire/schema/metadata_records.h"
+#include "core/wire/schema/cluster/metadata_records.h"
 
 /* mechanism: enum scram_mechanism. False: the user has no such credential. */
 bool image_scram_credential(const struct image *image, struct slice name, int8_t mechanism,

@@ -12,7 +12,7 @@
 #define RINGMAIN_CORE_META_RECORD_H
 
 #include "core/meta/version.h"
-#include "core/wire/schema/metadata_records.h"
+#include "core/wire/schema/cluster/metadata_records.h"
 
 /*    api key, NAME, struct and schema prefix, member, entity (internal.h), first metadata.version that has it */
 #define META_RECORD_TABLE(R)                                                                                      \

@@ -10,12 +10,12 @@
  */
 #include "core/partition/partition.h"
 
-#include "core/log/log_follow.h"
-#include "core/partition/lead.h"
+#include "core/log/follower/log_follow.h"
+#include "core/partition/leader/lead.h"
 #include "core/partition/internal.h"
 #include "core/partition/remote_log.h"
-#include "core/partition/stalled_disk.h"
-#include "core/partition/stalled_followers.h"
+#include "core/partition/leader/stalled_disk.h"
+#include "core/partition/leader/stalled_followers.h"
 #include "core/partition/write_copy.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"

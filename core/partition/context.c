@@ -2,7 +2,7 @@
 #include "core/partition/context.h"
 
 #include "core/partition/internal.h"
-#include "core/partition/stalled_followers.h"
+#include "core/partition/leader/stalled_followers.h"
 
 enum err partition_context_init(struct partition_context *context)
 {

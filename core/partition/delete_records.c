@@ -1,7 +1,7 @@
 /* DeleteRecords, like Kafka's DelayedDeleteRecords. A follower learns the new log start offset from one fetch response
  * and reports its own in the next request; the response to the client waits for that. For a tiered topic it also waits
  * for the checkpoint, which is the only record of a log start offset below the local segments. */
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "core/partition/internal.h"
 #include "core/wire/error.h"
 

@@ -2,9 +2,9 @@
 #include "core/partition/partition.h"
 
 #include "core/partition/remote_log.h"
-#include "core/partition/replicas.h"
+#include "core/partition/leader/replicas.h"
 #include "core/partition/internal.h"
-#include "core/partition/stalled_disk.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/wire/error.h"
 
 static bool has_id(const int32_t *ids, int32_t count, int32_t id)

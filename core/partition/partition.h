@@ -86,7 +86,7 @@ struct partition {
     uint64_t bytes_in, records_in, bytes_out; /* since the log was opened here, for metrics */
     uint64_t produce_count, fetch_count;      /* likewise */
     struct metrics_remote *remote_counts;     /* likewise, of tiered storage; NULL until the first is counted */
-    int64_t next_index_repair_ns;             /* replication/tier/segments tries no earlier to rebuild a transaction index */
+    int64_t next_index_repair_ns;             /* tiering tries no earlier to rebuild a transaction index */
 
     struct producer_state producers;
     struct partition_context *_context;

@@ -5,7 +5,7 @@
  * newer one may refer to lost batches, which is why the last two are kept. A tiered log also keeps the one at its
  * local start (local_start.h). */
 #include "core/log/log_stall.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
 #include "core/partition/local_start.h"
 

@@ -4,7 +4,7 @@
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs_near.h"
 #include "core/log/log_stall.h"
-#include "core/partition/stalled_disk.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"

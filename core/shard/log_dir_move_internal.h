@@ -2,7 +2,7 @@
 #ifndef RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_INTERNAL_H
 #define RINGMAIN_CORE_SHARD_LOG_DIR_MOVE_INTERNAL_H
 
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/shard/internal.h"
 
 enum { MOVE_PAUSE_NS = 1000000000 }; /* before what something was short for is tried again */

@@ -1,7 +1,7 @@
 /* The shard's table of partitions: applies metadata images, reports to the checkpoint files, and runs the timers for
  * retention and producer id expiration. */
 #include "core/log/log_tiered.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/partition/shard_map.h"
 #include "core/shard/internal.h"
 #include "io/base/interval.h"

@@ -8,7 +8,7 @@
 #ifndef RINGMAIN_CORE_SHARE_STATE_BATCHES_H
 #define RINGMAIN_CORE_SHARE_STATE_BATCHES_H
 
-#include "core/wire/schema/share_common.h"
+#include "core/wire/schema/share/share_common.h"
 
 struct share_batches {
     struct share_state_batch *items;

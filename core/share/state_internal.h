@@ -4,7 +4,7 @@
 
 #include "core/share/state.h"
 #include "core/share/state_batches.h"
-#include "core/wire/schema/share_state_records.h"
+#include "core/wire/schema/share/share_state_records.h"
 
 struct share_entry {
     struct share_key key;

@@ -18,7 +18,7 @@
 #ifndef RINGMAIN_CORE_SHARE_STATE_REQUEST_H
 #define RINGMAIN_CORE_SHARE_STATE_REQUEST_H
 
-#include "core/wire/schema/share_common.h"
+#include "core/wire/schema/share/share_common.h"
 #include "io/base/list.h"
 
 enum share_action { SHARE_INITIALIZE, SHARE_READ, SHARE_WRITE, SHARE_DELETE, SHARE_SUMMARIZE, SHARE_ACTION_COUNT };

@@ -10,7 +10,7 @@
 #ifndef RINGMAIN_CORE_WIRE_FETCH_CODEC_H
 #define RINGMAIN_CORE_WIRE_FETCH_CODEC_H
 
-#include "core/wire/schema/fetch.h"
+#include "core/wire/schema/data/fetch.h"
 
 bool fetch_codec_decode(int16_t version, struct slice in, struct arena *arena, struct fetch_request *message,
                         size_t *consumed) MUST_CHECK;

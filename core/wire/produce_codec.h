@@ -9,7 +9,7 @@
 #ifndef RINGMAIN_CORE_WIRE_PRODUCE_CODEC_H
 #define RINGMAIN_CORE_WIRE_PRODUCE_CODEC_H
 
-#include "core/wire/schema/produce.h"
+#include "core/wire/schema/data/produce.h"
 
 bool produce_codec_decode(int16_t version, struct slice in, struct arena *arena, struct produce_request *message,
                           size_t *consumed) MUST_CHECK;

@@ -1,7 +1,7 @@
 /* io/reactor/http.h -- one HTTP exchange, as the S3 client needs it.
  *
- * The real machine runs libcurl on threads that are started on demand (io/real/http_lane.h). In the simulation every
- * URL leads to a model of an object store (io/sim/sim_store.h). Redirects are not followed.
+ * The real machine runs libcurl on threads that are started on demand (io/real/http/http_lane.h). In the simulation
+ * every URL leads to a model of an object store (io/sim/sim_store.h). Redirects are not followed.
  *
  * Core: any shard. The exchange belongs to io from io_http_start until done() or io_http_cancel.
  * Errors: `err` is about the transport, and is ERR_OK for a complete response with any status. ERR_LIMIT: the body is

@@ -102,7 +102,7 @@ void io_post(struct io *io, int target_shard, struct io_msg *msg); /* target may
  * the blocking file calls and must touch only what the job owns. done() runs on the submitting shard. */
 struct io_job {
     struct list _link;
-    /* An fsync is never held up by jobs of other kinds, and a deletion holds up none of them (io/real/slow_lane.h).
+    /* An fsync is never held up by jobs of other kinds, and a deletion holds up none (io/real/loop/slow_lane.h).
      * Authentication, which computes but touches no disk, neither waits for other kinds nor holds them up. */
     enum io_job_kind { IO_JOB_GENERAL, IO_JOB_FSYNC, IO_JOB_DELETE, IO_JOB_AUTHENTICATION } kind;
     void (*work)(struct io_job *job, struct fs *fs);
@@ -272,7 +272,7 @@ void io_stop(struct io *io);
  *   on the data path, served from the page cache (the inline calls)
  *     append        pwritev2, and fallocate ahead of large writes, unless a thread writes
  *                   (core/partition/write_queue.h); ! after an allocation failure
- *     write buffer  pwritev2 before a roll, and for readers other than Fetch (core/log/write_buffer.h)
+ *     write buffer  pwritev2 before a roll, and for readers other than Fetch (core/log/append/write_buffer.h)
  *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks, also when a thread writes
  *     read          open of a closed segment or index; read of a transaction index
  *   on metadata of the file system, where a job would let the log and its files disagree in between
@@ -281,14 +281,14 @@ void io_stop(struct io *io);
  *     retention     rename of a segment to .deleted (core/log/log_files.c); stat of one without timestamps, or of a
  *                   tiered one with timestamps in the future
  *     compaction    read of a segment's first header and transaction index; open of the cleaned segment
- *     catch-up      stat of a compacted follower's newest segment (core/partition/refetch.c)
+ *     catch-up      stat of a compacted follower's newest segment (core/partition/follower/refetch.c)
  *   rare, after a failure or a change of leader
  *     truncation    renames, a read of the producer snapshot and of the batches after the last index entry
- *                   (core/log/log_truncate.c)
+ *                   (core/log/follower/log_truncate.c)
  *     failed write  ! ftruncate of the partial batch
  *     corruption    ! creation and removal of the .damaged marker
  *     index         a rebuild of one that its job could not load
- *     offset gap    ! one fsync when a leader's log skips more than 2^31 offsets (core/log/log_append.c)
+ *     offset gap    ! one fsync when a leader's log skips more than 2^31 offsets (core/log/append/log_append.c)
  *     metadata log  ! log_open of the empty log that replaces a failed one (replication/quorum/quorum.c)
  *     upload        a read of the local producer snapshot if the remote one is lost or a transaction index is corrupt
  *                   (core/partition/local_start.h)

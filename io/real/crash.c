@@ -3,7 +3,7 @@
 #include "io/base/bytes.h"
 #include "io/base/check.h"
 #include "io/real/build_info.h"
-#include "io/real/systemd.h"
+#include "io/real/host/systemd.h"
 
 #include <execinfo.h>
 #include <poll.h>

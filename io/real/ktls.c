@@ -1,7 +1,7 @@
 #include "io/real/ktls.h"
 
 #include "io/real/fs_posix.h"
-#include "io/real/loop_send.h"
+#include "io/real/loop/loop_send.h"
 
 #include <errno.h>
 #include <fcntl.h>

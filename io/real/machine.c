@@ -1,14 +1,14 @@
 /* The real machine: an event loop, a memory and a thread per shard; signals; the slow lane. */
 #include "io/real/machine.h"
 
-#include "io/real/affinity.h"
-#include "io/real/container.h"
+#include "io/real/host/affinity.h"
+#include "io/real/host/container.h"
 #include "io/real/crash.h"
 #include "io/real/fs_posix.h"
-#include "io/real/http_lane.h"
-#include "io/real/loop.h"
+#include "io/real/http/http_lane.h"
+#include "io/real/loop/loop.h"
 #include "io/real/mem_real.h"
-#include "io/real/topology.h"
+#include "io/real/host/topology.h"
 
 #include <errno.h>
 #include <pthread.h>

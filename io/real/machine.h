@@ -13,7 +13,7 @@
 
 #include "io/base/layout.h"
 #include "io/reactor/io.h"
-#include "io/real/cpu_claim.h"
+#include "io/real/host/cpu_claim.h"
 
 struct machine;
 
@@ -47,7 +47,7 @@ struct machine_options {
     bool yields_cpus;      /* pin nothing if another broker has pinned a shard to one of the same CPUs */
     const char *const *directories; /* shards are placed on the NUMA nodes of their drives first */
     int directory_count;
-    const char *root;      /* for tests: a tree that describes the topology (io/real/sysfs.h); NULL: this machine */
+    const char *root;      /* for tests: a tree with the topology (io/real/host/sysfs.h); NULL: this machine */
     size_t memory_limit;   /* bytes, for all shards together; 0: a share of the machine's or the container's */
     int slow_lane_threads; /* 0: they grow with the shards */
     int spin_us;           /* before sleeping; 0: none */

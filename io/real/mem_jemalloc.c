@@ -1,6 +1,6 @@
 #include "io/real/mem_real.h"
 
-#include "io/real/affinity.h"
+#include "io/real/host/affinity.h"
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 #include "io/real/resolver.h"
 
-#include "io/real/affinity.h"
+#include "io/real/host/affinity.h"
 #include "io/real/fs_posix.h"
-#include "io/real/loop.h"
+#include "io/real/loop/loop.h"
 
 #include <errno.h>
 #include <netdb.h>

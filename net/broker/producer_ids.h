@@ -9,7 +9,7 @@
 #ifndef RINGMAIN_NET_BROKER_PRODUCER_IDS_H
 #define RINGMAIN_NET_BROKER_PRODUCER_IDS_H
 
-#include "core/wire/schema/allocate_producer_ids.h"
+#include "core/wire/schema/txns/allocate_producer_ids.h"
 #include "io/reactor/scatter.h"
 #include "replication/cluster/controller_channel.h"
 

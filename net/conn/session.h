@@ -11,7 +11,7 @@
 #ifndef RINGMAIN_NET_CONN_SESSION_H
 #define RINGMAIN_NET_CONN_SESSION_H
 
-#include "core/wire/schema/default_principal.h"
+#include "core/wire/schema/security/default_principal.h"
 #include "io/reactor/io.h"
 
 enum session_origin {

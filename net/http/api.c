@@ -1,7 +1,7 @@
 #include "net/http/api.h"
 
 #include "core/wire/error.h"
-#include "net/http/cluster_view.h"
+#include "net/http/status/cluster_view.h"
 
 #include <errno.h>
 #include <microhttpd.h>

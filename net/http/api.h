@@ -13,8 +13,8 @@
 #ifndef RINGMAIN_NET_HTTP_API_H
 #define RINGMAIN_NET_HTTP_API_H
 
-#include "net/http/records.h"
-#include "net/http/report.h"
+#include "net/http/status/records.h"
+#include "net/http/status/report.h"
 
 /* Zero-initialise, then set all up to `count`. What they point to stays until the query has finished. */
 struct api_query {

@@ -6,7 +6,7 @@
 #ifndef RINGMAIN_NET_HTTP_PROBES_H
 #define RINGMAIN_NET_HTTP_PROBES_H
 
-#include "net/http/monitor.h"
+#include "net/http/status/monitor.h"
 #include "net/http/response.h"
 
 /* How far the node has come. */

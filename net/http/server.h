@@ -25,7 +25,7 @@
 #ifndef RINGMAIN_NET_HTTP_SERVER_H
 #define RINGMAIN_NET_HTTP_SERVER_H
 
-#include "net/http/monitor.h"
+#include "net/http/status/monitor.h"
 
 enum { HTTP_CONNECTIONS = 64, HTTP_CONNECTION_BYTES = 32 * 1024, HTTP_IDLE_SECONDS = 30 };
 

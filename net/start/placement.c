@@ -2,7 +2,7 @@
 
 #include "core/dirs/log_dirs_near.h"
 #include "io/reactor/diag.h"
-#include "io/real/affinity.h"
+#include "io/real/host/affinity.h"
 #include "net/start/boot.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "net/start/quorum_check.h"
 
 #include "io/reactor/fs.h"
-#include "io/real/own_name.h"
+#include "io/real/host/own_name.h"
 
 #include <stdio.h>
 #include <strings.h>

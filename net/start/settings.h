@@ -7,7 +7,7 @@
 
 #include "core/config/config.h"
 #include "io/reactor/io.h"
-#include "net/start/bootstrap.h"
+#include "net/start/bootstrap/bootstrap.h"
 
 struct settings_source {
     const char *file;       /* NULL: none */

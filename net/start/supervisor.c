@@ -1,7 +1,7 @@
 #include "net/start/supervisor.h"
 
 #include "io/reactor/diag.h"
-#include "io/real/systemd.h"
+#include "io/real/host/systemd.h"
 #include "net/start/boot.h"
 
 #include <stdio.h>

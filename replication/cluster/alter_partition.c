@@ -2,7 +2,7 @@
 
 #include "core/controller/resignation.h"
 #include "core/metrics/metrics.h"
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 

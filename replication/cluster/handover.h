@@ -1,6 +1,6 @@
 /* replication/cluster/handover.h -- hands leadership to other in-sync replicas when a log directory is full or stalled.
  *
- *   poll: the directory is below its reserve, or stalled (core/partition/stalled_disk.h)
+ *   poll: the directory is below its reserve, or stalled (core/partition/leader/stalled_disk.h)
  *      -> for each partition in it that has min.insync.replicas other replicas in sync: alter_partition_resign
  *      -> the controller removes this broker from the ISR and elects one of them -> partition_step_down
  *
@@ -13,7 +13,7 @@
 #define RINGMAIN_REPLICATION_CLUSTER_HANDOVER_H
 
 #include "core/dirs/log_dirs.h"
-#include "core/partition/stalled_disk.h"
+#include "core/partition/leader/stalled_disk.h"
 
 struct handover_dir {
     int64_t attempted_ns; /* 0: never */

@@ -1,7 +1,8 @@
 /* replication/follower/fetchers.h -- the replica fetchers of one data shard: they copy the partitions that other
  * brokers lead.
  *
- *   fetchers_role (a new image) -> one Fetch in flight to each leader -> core/partition/follow.h appends the records
+ *   fetchers_role (a new image) -> one Fetch in flight to each leader -> core/partition/follower/follow.h appends the
+ *   records
  *                                           ^                                         |
  *                                           +---- all partitions of the response <----+
  *                                                 are appended, and fsynced

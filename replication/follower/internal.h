@@ -3,7 +3,7 @@
 #define RINGMAIN_REPLICATION_FOLLOWER_INTERNAL_H
 
 #include "core/meta/image.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/shard/shard_data.h"
 #include "core/peer/node_link.h"
 #include "core/wire/messages.h"

@@ -2,7 +2,7 @@
  * remembers, and those that it shall forget. Rules: Kafka's FetchSessionHandler. */
 #include "replication/follower/internal.h"
 
-#include "core/partition/stalled_disk.h"
+#include "core/partition/leader/stalled_disk.h"
 
 static bool is_same(const struct partition_position *a, const struct partition_position *b)
 {

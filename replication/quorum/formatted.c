@@ -1,7 +1,7 @@
 #include "replication/quorum/formatted.h"
 
 #include "core/wire/batch.h"
-#include "core/wire/schema/quorum_records.h"
+#include "core/wire/schema/quorum/quorum_records.h"
 
 enum { KEY_BYTES = 4, CONTROL_HEADER = 3, CONTROL_FOOTER = 4, CONTROL_KRAFT_VERSION = 5, CONTROL_VOTERS = 6 };
 

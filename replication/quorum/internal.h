@@ -2,7 +2,7 @@
 #ifndef RINGMAIN_REPLICATION_QUORUM_INTERNAL_H
 #define RINGMAIN_REPLICATION_QUORUM_INTERNAL_H
 
-#include "core/log/log_follow.h"
+#include "core/log/follower/log_follow.h"
 #include "core/peer/node_link.h"
 #include "core/wire/batch.h"
 #include "replication/quorum/quorum.h"

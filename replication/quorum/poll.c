@@ -6,7 +6,7 @@
  */
 #include "replication/quorum/internal.h"
 
-#include "core/wire/schema/quorum_records.h"
+#include "core/wire/schema/quorum/quorum_records.h"
 #include "io/reactor/diag.h"
 
 void quorum_event(struct quorum *quorum)

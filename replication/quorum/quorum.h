@@ -31,7 +31,7 @@
 #include "core/log/log.h"
 #include "core/meta/builder.h"
 #include "core/peer/node_link.h"
-#include "core/wire/schema/api_versions.h"
+#include "core/wire/schema/cluster/api_versions.h"
 #include "io/reactor/fs.h"
 #include "replication/raft/raft.h"
 

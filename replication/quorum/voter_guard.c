@@ -6,7 +6,7 @@
  * quorum-state does not list them. */
 #include "replication/quorum/internal.h"
 
-#include "core/wire/schema/quorum_records.h"
+#include "core/wire/schema/quorum/quorum_records.h"
 #include "replication/quorum/formatted.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  */
 #include "replication/quorum/internal.h"
 
-#include "core/wire/schema/quorum_records.h"
+#include "core/wire/schema/quorum/quorum_records.h"
 
 #include <stdio.h>
 

@@ -4,8 +4,8 @@
 #include "net/tools/sql/format.h"
 #include "net/tools/sql/headers.h"
 #include "net/tools/sql/path.h"
-#include "net/tools/sql/statement.h"
-#include "net/tools/sql/syntax.h"
+#include "net/tools/sql/parse/statement.h"
+#include "net/tools/sql/parse/syntax.h"
 #include "net/tools/sql/times.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -37,7 +37,7 @@ def body(direction, key, version, frame, flexible):
 
 def flexible_from():
     found = {}
-    for name in glob.glob("core/wire/schema/*.h"):
+    for name in glob.glob("core/wire/schema/*/*.h"):
         for line in open(name, encoding="utf-8"):
             if line.startswith("WIRE_SCHEMA(") and "Request," in line:
                 args = [a.strip() for a in line[12:].rstrip(")\n").split(",")]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the message tables (core/wire/schema/*.h) with Kafka's own schemas, field by field in every version.
+"""Compares the message tables (core/wire/schema/*/*.h) with Kafka's own schemas, field by field in every version.
 
 usage: compare_schemas.py FOLDER...
 
@@ -9,6 +9,7 @@ transaction-coordinator in Kafka's sources. Subfolders are looked into. For ever
 names, order, types, nullability, tags, defaults and the first flexible version must be the same in every version that
 both describe. Differences are printed; exit code 1 when there are any.
 """
+import glob
 import json
 import os
 import re
@@ -27,7 +28,7 @@ def number(text):
 
 def read_tables(folder):
     structs, schemas = {}, []
-    for name in sorted(os.listdir(folder)):
+    for name in sorted(glob.glob("*/*.h", root_dir=folder), key=os.path.basename):
         text = open(os.path.join(folder, name), encoding="utf-8").read().replace("\\\n", " ")
         macros = {}
         for macro, body in re.findall(r"^#define (\w+)\(ONE, LIST, MANY, PART, M\)(.*)$", text, re.M):

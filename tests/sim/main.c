@@ -4,7 +4,7 @@
  * --large with any of these: every seed has a large machine, shape.h.
  * sim --walk cuts|io|allocations|quorum|tiering [--workers N] [--compacts] [--moves] [--every N] [--first SEED]:
  * walk.c; every N-th step of it, or --step N --variant N. docs/simulation.md says how to read a failure. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 #include "tests/sim/world.h"
 
 #include <inttypes.h>

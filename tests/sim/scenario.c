@@ -1,5 +1,5 @@
 /* One seed: its draws, its faults, and the end of it, when everything must come right. */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 #include "tests/sim/world.h"
 
 #include "core/wire/compress.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/shape.h"
 
-#include "io/real/dirty_room.h"
+#include "io/real/host/dirty_room.h"
 
 #include <stdio.h>
 

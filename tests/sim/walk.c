@@ -6,7 +6,7 @@
  *   io           each operation fails once, as a bad or as a full disk
  *   allocations  each allocation fails once
  */
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 #include "tests/sim/world.h"
 
 #include "io/base/hash.h"

@@ -16,7 +16,7 @@
 #include "core/auth/sasl/sasl.h"
 #include "io/reactor/fs.h"
 #include "io/real/kerberos.h"
-#include "io/real/url_transfer.h"
+#include "io/real/http/url_transfer.h"
 
 struct sasl_settings {
     const struct config_layers *layers;

@@ -7,7 +7,7 @@
 #ifndef RINGMAIN_CORE_GROUP_SHARE_PARTITIONS_H
 #define RINGMAIN_CORE_GROUP_SHARE_PARTITIONS_H
 
-#include "core/wire/schema/group_common.h"
+#include "core/wire/schema/groups/group_common.h"
 
 struct share_group_partition {
     struct uuid topic_id;

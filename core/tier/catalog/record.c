@@ -2,7 +2,7 @@
 #define WIRE_DEFINE_TABLES
 #include "core/tier/catalog/record.h"
 
-#include "core/wire/schema/remote_log_records.h"
+#include "core/wire/schema/data/remote_log_records.h"
 #include "io/base/hash.h"
 
 enum { RECORD_FRAME_VERSION = 1, RECORD_SEGMENT = 0, RECORD_UPDATE = 1, RECORD_PREFIX_BYTES = 3, TOPIC_NAME_MAX = 249 };

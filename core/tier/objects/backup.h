@@ -18,7 +18,7 @@
 
 #include "core/tier/objects/names.h"
 #include "core/wire/batch.h"
-#include "core/wire/schema/group_records.h"
+#include "core/wire/schema/groups/group_records.h"
 
 #define BACKUP_FOLDER "ringmain/"
 #define BACKUP_OWNER  BACKUP_FOLDER "owner"

@@ -12,7 +12,7 @@
 #ifndef RINGMAIN_NET_BROKER_SHARE_ACQUIRE_H
 #define RINGMAIN_NET_BROKER_SHARE_ACQUIRE_H
 
-#include "core/partition/leadership_check.h"
+#include "core/partition/leader/leadership_check.h"
 #include "net/broker/share/partition.h"
 
 /* What one request knows of one share partition. Zero-initialise. */

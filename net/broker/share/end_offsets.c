@@ -1,7 +1,7 @@
 #include "net/broker/share/end_offsets.h"
 
 #include "core/wire/error.h"
-#include "core/wire/schema/list_offsets.h"
+#include "core/wire/schema/data/list_offsets.h"
 
 #define QUERY_OF(link) CONTAINER_OF(link, struct share_end_offset, _link)
 

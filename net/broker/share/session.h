@@ -9,7 +9,7 @@
 #ifndef RINGMAIN_NET_BROKER_SHARE_SESSION_H
 #define RINGMAIN_NET_BROKER_SHARE_SESSION_H
 
-#include "core/wire/schema/share_fetch.h"
+#include "core/wire/schema/share/share_fetch.h"
 #include "io/reactor/scatter.h"
 #include "net/broker/share/service.h"
 

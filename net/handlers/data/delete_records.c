@@ -1,6 +1,6 @@
 /* DeleteRecords: moves the start of logs (KIP-107). */
 #include "core/tier/catalog/record.h"
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"

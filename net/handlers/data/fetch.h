@@ -15,7 +15,7 @@
 #ifndef RINGMAIN_NET_HANDLERS_DATA_FETCH_H
 #define RINGMAIN_NET_HANDLERS_DATA_FETCH_H
 
-#include "core/partition/idle_followers.h"
+#include "core/partition/leader/idle_followers.h"
 #include "core/wire/messages.h"
 #include "io/reactor/scatter.h"
 #include "net/conn/request.h"

@@ -1,4 +1,4 @@
-/* A follower's session leaves out the partitions that rest (core/partition/idle_followers.h).
+/* A follower's session leaves out the partitions that rest (core/partition/leader/idle_followers.h).
  * Slices bring home which of them were stirred, with a fetch's first read and with the end of each wait; those
  * become parts of that fetch. */
 #include "net/handlers/data/fetch.h"

@@ -5,8 +5,8 @@
  */
 #include "net/handlers/data/fetch.h"
 
-#include "core/partition/lead.h"
-#include "core/partition/leadership_check.h"
+#include "core/partition/leader/lead.h"
+#include "core/partition/leader/leadership_check.h"
 #include "core/wire/error.h"
 
 static bool fetch_slice_is_local(const struct fetch_slice *slice)

@@ -1,8 +1,8 @@
 /* ListOffsets: where a log begins and ends, and offsets by time (KIP-79, KIP-207, KIP-396, KIP-734, KIP-405, KIP-1005).
  */
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "core/log/log_tiered.h"
-#include "core/partition/leadership_check.h"
+#include "core/partition/leader/leadership_check.h"
 #include "core/partition/remote_log.h"
 #include "core/tier/read/remote_find.h"
 #include "core/wire/error.h"

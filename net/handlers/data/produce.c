@@ -14,7 +14,7 @@
  * Frame, arena and everything in it stay this shard's memory; a slice belongs to the owner's shard from its message
  * until it comes back. Rules: Kafka's KafkaApis.handleProduceRequest; KIP-98, KIP-467, KIP-516, KIP-951.
  */
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "core/wire/produce_codec.h"

@@ -1,7 +1,7 @@
 /* The responses of ShareFetch and ShareAcknowledge. Records are ranges of segment files, which are held until the
  * response has been sent. */
 #include "core/wire/error.h"
-#include "core/wire/schema/share_acknowledge.h"
+#include "core/wire/schema/share/share_acknowledge.h"
 #include "net/broker/endpoints.h"
 #include "net/broker/quotas.h"
 #include "net/handlers/share/share_call.h"

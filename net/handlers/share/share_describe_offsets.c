@@ -5,7 +5,7 @@
  * As in Kafka, a partition whose summary cannot be read is shown like one without state. */
 #include "core/coordinator/share_groups.h"
 #include "core/wire/error.h"
-#include "core/wire/schema/describe_share_group_offsets.h"
+#include "core/wire/schema/share/describe_share_group_offsets.h"
 #include "net/broker/share/end_offsets.h"
 #include "net/handlers/api.h"
 

@@ -1,6 +1,6 @@
 /* ShareFetch and ShareAcknowledge (KIP-932, KIP-1206, KIP-1222): the checks in Kafka's order, and the session. */
 #include "core/wire/error.h"
-#include "core/wire/schema/share_acknowledge.h"
+#include "core/wire/schema/share/share_acknowledge.h"
 #include "net/broker/quotas.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"

@@ -2,8 +2,8 @@
  * makes the change. */
 #include "core/coordinator/share_groups.h"
 #include "core/wire/error.h"
-#include "core/wire/schema/alter_share_group_offsets.h"
-#include "core/wire/schema/delete_share_group_offsets.h"
+#include "core/wire/schema/share/alter_share_group_offsets.h"
+#include "core/wire/schema/share/delete_share_group_offsets.h"
 #include "net/broker/share/service.h"
 #include "net/handlers/api.h"
 

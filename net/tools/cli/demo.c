@@ -1,7 +1,7 @@
 /* ringmain demo [DIRECTORY]: a cluster of three on this machine, for trying; Ctrl-C ends it. */
 #include "io/real/children.h"
 #include "net/tools/cli/command_config.h"
-#include "net/tools/cli/secure.h"
+#include "net/tools/cli/security/secure.h"
 
 #include <errno.h>
 

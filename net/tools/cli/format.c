@@ -1,6 +1,6 @@
 /* ringmain format: gives the data directories of a node of a cluster their identity, with the options of
  * kafka-storage.sh, and makes the same files. */
-#include "io/real/own_name.h"
+#include "io/real/host/own_name.h"
 #include "io/real/private_files.h"
 #include "net/tools/cli/cli.h"
 #include "net/start/format_dirs.h"

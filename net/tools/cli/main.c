@@ -1,15 +1,15 @@
 /* The one binary: `ringmain COMMAND`. */
 #include "io/real/build_info.h"
 #include "io/real/private_files.h"
-#include "net/tools/cli/access.h"
+#include "net/tools/cli/security/access.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cli.h"
-#include "net/tools/cli/slow.h"
+#include "net/tools/cli/top/slow.h"
 #include "net/tools/cli/rest.h"
-#include "net/tools/cli/setup.h"
+#include "net/tools/cli/setup/setup.h"
 #include "net/tools/cli/sql.h"
 #include "net/tools/cli/tier/tier.h"
-#include "net/tools/cli/tune.h"
+#include "net/tools/cli/tune/tune.h"
 #include "net/start/start.h"
 
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #include "io/real/terminal.h"
 #include "net/tools/client/registry.h"
 #include "net/tools/sql/times.h"
-#include "net/tools/sql/tokens.h"
+#include "net/tools/sql/parse/tokens.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "net/tools/cli/sql.h"
 
 #include "io/real/terminal.h"
-#include "net/tools/sql/tokens.h"
+#include "net/tools/sql/parse/tokens.h"
 
 enum { SQL_WRITE_BYTES = 64 << 10, SQL_PROGRESS_AFTER_MS = 1000 };
 

@@ -1,7 +1,7 @@
 #include "net/tools/cli/sql.h"
 
 #include "io/real/terminal.h"
-#include "net/tools/sql/tokens.h"
+#include "net/tools/sql/parse/tokens.h"
 
 #include <ctype.h>
 #include <limits.h>

@@ -1,8 +1,8 @@
 /* ringmain topic create|list|describe|alter|delete|delete-records */
 #include "core/wire/error.h"
 #include "net/tools/cli/admin_commands.h"
-#include "net/tools/cli/cluster.h"
-#include "net/tools/cli/cluster_health.h"
+#include "net/tools/cli/cluster/cluster.h"
+#include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/key_hints.h"
 
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "core/wire/batch.h"
 #include "io/base/array.h"
 #include "io/base/hash.h"
-#include "io/real/url_transfer.h"
+#include "io/real/http/url_transfer.h"
 
 #include <ctype.h>
 #include <stdarg.h>

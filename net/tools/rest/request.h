@@ -9,8 +9,8 @@
 #include "core/json/json_scan.h"
 #include "core/json/json_write.h"
 #include "io/base/hash.h"
-#include "net/tools/client/producer.h"
-#include "net/tools/client/reader.h"
+#include "net/tools/client/produce/producer.h"
+#include "net/tools/client/consume/reader.h"
 #include "net/tools/rest/gateway.h"
 #include "net/tools/rest/http1_server.h"
 

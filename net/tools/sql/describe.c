@@ -1,10 +1,10 @@
 #include "net/tools/sql/describe.h"
 
 #include "core/wire/batch.h"
-#include "net/tools/sql/keys.h"
+#include "net/tools/sql/parse/keys.h"
 #include "net/tools/sql/prepare.h"
-#include "net/tools/sql/plan.h"
-#include "net/tools/sql/source.h"
+#include "net/tools/sql/scan/plan.h"
+#include "net/tools/sql/scan/source.h"
 #include "net/tools/sql/times.h"
 
 #include <ctype.h>

@@ -1,9 +1,9 @@
 #include "net/tools/sql/explain.h"
 
-#include "net/tools/sql/live.h"
+#include "net/tools/sql/scan/live.h"
 #include "net/tools/sql/prepare.h"
 #include "net/tools/sql/rows.h"
-#include "net/tools/sql/scan.h"
+#include "net/tools/sql/scan/scan.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "net/tools/sql/catalog.h"
 
 #include "core/wire/error.h"
-#include "net/tools/sql/topics.h"
+#include "net/tools/sql/scan/topics.h"
 
 #include <stdlib.h>
 

@@ -4,13 +4,13 @@
 #include "net/tools/sql/catalog.h"
 #include "net/tools/sql/describe.h"
 #include "net/tools/sql/functions.h"
-#include "net/tools/sql/guards.h"
-#include "net/tools/sql/keys.h"
-#include "net/tools/sql/live.h"
-#include "net/tools/sql/mistakes.h"
-#include "net/tools/sql/operands.h"
-#include "net/tools/sql/plan.h"
-#include "net/tools/sql/rewrite.h"
+#include "net/tools/sql/parse/guards.h"
+#include "net/tools/sql/parse/keys.h"
+#include "net/tools/sql/scan/live.h"
+#include "net/tools/sql/parse/mistakes.h"
+#include "net/tools/sql/parse/operands.h"
+#include "net/tools/sql/scan/plan.h"
+#include "net/tools/sql/parse/rewrite.h"
 
 #include <stdlib.h>
 #include <strings.h>

@@ -11,7 +11,7 @@
 #include "net/tools/client/network.h"
 #include "net/tools/sql/session.h"
 #include "net/tools/sql/sqlite.h"
-#include "net/tools/sql/statement.h"
+#include "net/tools/sql/parse/statement.h"
 
 enum { SQL_PAUSE_MS = 100 };
 

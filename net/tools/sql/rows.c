@@ -1,7 +1,7 @@
 #include "net/tools/sql/rows.h"
 
 #include "net/tools/sql/insert.h"
-#include "net/tools/sql/keys.h"
+#include "net/tools/sql/parse/keys.h"
 
 bool sql_rows_are_enough(const struct sql_query *query)
 {

@@ -3,10 +3,10 @@
 #include "net/tools/sql/describe.h"
 #include "net/tools/sql/explain.h"
 #include "net/tools/sql/insert.h"
-#include "net/tools/sql/live.h"
+#include "net/tools/sql/scan/live.h"
 #include "net/tools/sql/prepare.h"
 #include "net/tools/sql/rows.h"
-#include "net/tools/sql/scan.h"
+#include "net/tools/sql/scan/scan.h"
 #include "net/tools/sql/spill.h"
 #include "net/tools/sql/window.h"
 

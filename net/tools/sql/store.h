@@ -7,7 +7,7 @@
 #ifndef RINGMAIN_NET_TOOLS_SQL_STORE_H
 #define RINGMAIN_NET_TOOLS_SQL_STORE_H
 
-#include "net/tools/sql/row.h"
+#include "net/tools/sql/scan/row.h"
 
 enum { SQL_STORE_KEYS = 4 };
 

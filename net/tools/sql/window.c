@@ -1,8 +1,8 @@
 #include "net/tools/sql/window.h"
 
-#include "net/tools/sql/live.h"
+#include "net/tools/sql/scan/live.h"
 #include "net/tools/sql/rows.h"
-#include "net/tools/sql/scan.h"
+#include "net/tools/sql/scan/scan.h"
 
 /* The stream time counts only if two ticks in a row have reached it, so that the other partitions' share of a burst can
  * arrive. It stands still while the brokers do not respond. */

@@ -11,7 +11,7 @@
 #ifndef RINGMAIN_NET_TOOLS_SQL_WINDOW_H
 #define RINGMAIN_NET_TOOLS_SQL_WINDOW_H
 
-#include "net/tools/sql/row.h"
+#include "net/tools/sql/scan/row.h"
 
 /* The parameters that rewrite.c puts in place of WINDOWSTART and WINDOWEND. */
 #define SQL_WINDOW_START_PARAMETER "?1"

@@ -4,7 +4,7 @@
 #ifndef RINGMAIN_NET_TOOLS_TUNE_HOST_H
 #define RINGMAIN_NET_TOOLS_TUNE_HOST_H
 
-#include "io/real/topology.h"
+#include "io/real/host/topology.h"
 #include "net/tools/tune/tune.h"
 
 enum { TUNE_DEEP_IDLE_US = 100 };

@@ -5,7 +5,7 @@
 #ifndef RINGMAIN_NET_TOOLS_TUNE_MEASUREMENTS_H
 #define RINGMAIN_NET_TOOLS_TUNE_MEASUREMENTS_H
 
-#include "io/real/sysfs.h"
+#include "io/real/host/sysfs.h"
 #include "net/tools/tune/profile.h"
 
 #include <jansson.h>

@@ -1,6 +1,6 @@
 #include "net/tools/tune/profile.h"
 
-#include "io/real/sysfs.h"
+#include "io/real/host/sysfs.h"
 #include "net/tools/tune/value.h"
 
 #include <stdarg.h>

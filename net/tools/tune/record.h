@@ -17,7 +17,7 @@
 #ifndef RINGMAIN_NET_TOOLS_TUNE_RECORD_H
 #define RINGMAIN_NET_TOOLS_TUNE_RECORD_H
 
-#include "io/real/sysfs.h"
+#include "io/real/host/sysfs.h"
 #include "net/tools/tune/tune.h"
 
 #define TUNE_RECORD_DIRECTORY "/run/ringmain-tune"

@@ -1,11 +1,11 @@
 /* net/tools/tune/value.h -- the values of kernel settings, in a form that can be compared and written back.
  *
  * A file does not always show what is written to it: "none [mq-deadline]" means mq-deadline, and "00000000,0000000f"
- * means the mask f. Core, memory and errors are those of io/real/sysfs.h. */
+ * means the mask f. Core, memory and errors are those of io/real/host/sysfs.h. */
 #ifndef RINGMAIN_NET_TOOLS_TUNE_VALUE_H
 #define RINGMAIN_NET_TOOLS_TUNE_VALUE_H
 
-#include "io/real/sysfs.h"
+#include "io/real/host/sysfs.h"
 
 const char *tune_value_read(struct sysfs *sysfs, const char *path); /* NULL: see the error of the sysfs */
 const char *tune_value_normalize(struct sysfs *sysfs, const char *path, const char *text);

@@ -1,7 +1,7 @@
 /* The producer snapshot that is uploaded with a segment is the previous segment's snapshot with this segment's batches
  * replayed. The leader keeps the latest one. A new leader downloads it, so no snapshot is written when a log rolls. */
 #include "core/log/log_tiered.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/partition/local_start.h"
 #include "replication/tier/segments/internal.h"
 

@@ -6,7 +6,7 @@
  * A removal is HELD until the manifests of the earlier ones are gone, so a restore never finds a gap.
  * When tiering has been turned off, a purge marker comes first; it takes only the last two steps.
  * A removal that fails is dropped. The catalog shows how far it came, so any later visit or leader resumes it. */
-#include "core/partition/lead.h"
+#include "core/partition/leader/lead.h"
 #include "replication/tier/segments/internal.h"
 
 enum { REMOVAL_RETRY_MS = 5000, REMOVAL_PAUSE_MS = 1000, REMOVAL_QUIET_MS = 10000, REMOVAL_ARENA_BYTES = 2 << 20 };

@@ -5,8 +5,8 @@
 #include "core/group/modern.h"
 #include "core/group/share/partitions.h"
 #include "core/share/state_request.h"
-#include "core/wire/schema/share_group_records.h"
-#include "core/wire/schema/share_state_records.h"
+#include "core/wire/schema/share/share_group_records.h"
+#include "core/wire/schema/share/share_state_records.h"
 #include "io/base/array.h"
 #include "net/tools/cli/tier/restore.h"
 

@@ -1,4 +1,4 @@
-/* `ringmain tier status`: merges the reports of all brokers (net/http/report_tier.c). */
+/* `ringmain tier status`: merges the reports of all brokers (net/http/status/report_tier.c). */
 #include "core/tier/catalog/record.h"
 #include "core/config/ignored_records.h"
 #include "core/wire/error.h"

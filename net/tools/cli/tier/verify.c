@@ -12,7 +12,7 @@
 #include "io/base/array.h"
 #include "net/tools/cli/tier/gaps.h"
 #include "net/tools/cli/tier/inspect.h"
-#include "net/tools/client/reader.h"
+#include "net/tools/client/consume/reader.h"
 
 enum verify_kind {
     VERIFY_MISSING,

@@ -5,7 +5,7 @@
 #include "core/coordinator/coordinator.h"
 #include "core/dirs/log_dirs.h"
 #include "core/meta/internal.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/wire/batch_retain.h"
 #include "core/wire/error.h"
 #include "core/wire/marker.h"

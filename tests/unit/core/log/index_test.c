@@ -1,5 +1,5 @@
 /* The index files are appended to and searched, and memory holds only their last entries. */
-#include "core/log/log_follow.h"
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 #include "tests/unit/core/log/fixture.h"
 

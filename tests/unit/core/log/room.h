@@ -2,7 +2,7 @@
 #ifndef RINGMAIN_TESTS_UNIT_CORE_LOG_ROOM_H
 #define RINGMAIN_TESTS_UNIT_CORE_LOG_ROOM_H
 
-#include "core/log/log_follow.h"
+#include "core/log/follower/log_follow.h"
 #include "io/sim/sim.h"
 #include "tests/support/test.h"
 

@@ -3,7 +3,7 @@
  * Method: a shard on a simulated machine; every step of a truncation, in turn. */
 #include "core/dirs/log_dirs.h"
 #include "core/meta/image.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
 #include "core/wire/marker.h"

@@ -1,6 +1,6 @@
 /* Goal: a leader with followers shows and confirms what all of the ISR have, and no more. The test is the followers. */
 #include "core/partition/internal.h"
-#include "core/partition/stalled_disk.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "io/reactor/backend.h"
 #include "tests/unit/core/partition/replicated.h"

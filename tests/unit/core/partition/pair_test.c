@@ -3,8 +3,8 @@
  * fetcher is what follow.h asks for, and no more. */
 #include "core/dirs/log_dirs.h"
 #include "core/meta/image.h"
-#include "core/partition/follow.h"
-#include "core/partition/lead.h"
+#include "core/partition/follower/follow.h"
+#include "core/partition/leader/lead.h"
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "io/sim/sim.h"

@@ -1,6 +1,6 @@
 /* Goal: a follower that holds up acks=all leaves the ISR in time, and nothing else does. Replicas are 1 (the leader), 2
  * and 3; times are in milliseconds; ringmain.replica.stall.time.max.ms is 2000. */
-#include "core/partition/replica_stall.h"
+#include "core/partition/leader/replica_stall.h"
 #include "tests/support/test.h"
 
 enum { STALL_MS = 2000, CHECK_MS = STALL_MS / REPLICA_STALL_CHECKS, NEVER = -1, LONG_MS = 20000 };

@@ -1,6 +1,6 @@
 /* Goal: a leader's rules of Kafka 4.3.1 for high watermark and ISR, each by hand. Replicas are 1 (the leader), 2 and 3;
  * times are in milliseconds, replica.lag.time.max.ms is 30000. */
-#include "core/partition/replicas.h"
+#include "core/partition/leader/replicas.h"
 #include "tests/support/test.h"
 
 static const int32_t ids[] = {1, 2, 3, 4};

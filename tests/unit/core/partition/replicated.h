@@ -2,8 +2,8 @@
 #ifndef RINGMAIN_TESTS_UNIT_CORE_PARTITION_REPLICATED_H
 #define RINGMAIN_TESTS_UNIT_CORE_PARTITION_REPLICATED_H
 
-#include "core/partition/follow.h"
-#include "core/partition/lead.h"
+#include "core/partition/follower/follow.h"
+#include "core/partition/leader/lead.h"
 #include "core/wire/marker.h"
 #include "tests/unit/core/partition/fixture.h"
 

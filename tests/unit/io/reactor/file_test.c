@@ -1,6 +1,6 @@
 /* Goal: the file calls of the real machine do what io.h and fs.h say: inline, through the ring and blocking; whole
  * writes, short reads at the end, right errors. Method: one shard turned by the test on a scratch directory. */
-#include "io/real/loop.h"
+#include "io/real/loop/loop.h"
 #include "tests/unit/io/reactor/scratch.h"
 #include "tests/unit/io/reactor/turning.h"
 

@@ -1,5 +1,5 @@
 /* Limits of control groups, as files of made-up machines and containers say them. */
-#include "io/real/container.h"
+#include "io/real/host/container.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>

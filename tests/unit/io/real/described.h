@@ -1,8 +1,8 @@
-/* A temporary directory that describes a machine, for io/real/sysfs.h. */
+/* A temporary directory that describes a machine, for io/real/host/sysfs.h. */
 #ifndef RINGMAIN_TESTS_UNIT_IO_REAL_DESCRIBED_H
 #define RINGMAIN_TESTS_UNIT_IO_REAL_DESCRIBED_H
 
-#include "io/real/sysfs.h"
+#include "io/real/host/sysfs.h"
 #include "tests/support/test.h"
 
 #include <ftw.h>

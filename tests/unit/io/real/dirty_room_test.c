@@ -1,5 +1,5 @@
 /* How much may be dirty before a writer has to wait: the kernel's rule, and that this machine says something. */
-#include "io/real/dirty_room.h"
+#include "io/real/host/dirty_room.h"
 #include "tests/support/test.h"
 
 enum { MIB = 1 << 20 };

@@ -1,6 +1,6 @@
 /* Real threads on a described machine with two NUMA nodes, each of which has one of this machine's CPUs. Only node 0
  * has to exist, so the test also shows that a refused memory policy does no harm. */
-#include "io/real/affinity.h"
+#include "io/real/host/affinity.h"
 #include "io/real/machine.h"
 #include "tests/unit/io/real/described.h"
 

@@ -1,6 +1,6 @@
 /* Goal: durable writes to a hung drive do not delay those to another one.
  * Method: a full pipe stands in for the hung drive; position -1 makes pwritev2 accept it. */
-#include "io/real/write_lane.h"
+#include "io/real/loop/write_lane.h"
 #include "tests/support/test.h"
 
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 
 #include "core/wire/batch.h"
 #include "net/tools/client/client.h"
-#include "net/http/monitor.h"
+#include "net/http/status/monitor.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 

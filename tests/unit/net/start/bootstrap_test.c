@@ -1,6 +1,6 @@
 /* Goal: the same list of hosts on every machine makes nodes that fit together, and a list that cannot be meant starts
  * nothing. Method: addresses of this machine; the settings that follow. */
-#include "net/start/bootstrap.h"
+#include "net/start/bootstrap/bootstrap.h"
 #include "tests/unit/io/reactor/scratch.h"
 #include "tests/unit/io/reactor/turning.h"
 

@@ -1,6 +1,6 @@
 /* Goal: a configuration that names other nodes does not start a cluster of its own, and data is found under the name
  * that its owner gave it. Method: settings as files have them; real directories of the test's own. */
-#include "io/real/own_name.h"
+#include "io/real/host/own_name.h"
 #include "net/start/directory_check.h"
 #include "net/start/quorum_check.h"
 #include "tests/unit/io/reactor/scratch.h"

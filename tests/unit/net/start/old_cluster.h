@@ -5,8 +5,8 @@
 
 #include "core/coordinator/coordinator.h"
 #include "core/group/modern.h"
-#include "core/wire/schema/consumer_group_records.h"
-#include "core/wire/schema/transaction_records.h"
+#include "core/wire/schema/groups/consumer_group_records.h"
+#include "core/wire/schema/txns/transaction_records.h"
 #include "tests/support/handler_test.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "core/log/log_internal.h"
 #include "core/metrics/metrics.h"
 #include "core/partition/context.h"
-#include "core/partition/follow.h"
+#include "core/partition/follower/follow.h"
 #include "core/partition/remote_log.h"
 #include "core/tier/read/remote_read.h"
 #include "core/wire/error.h"

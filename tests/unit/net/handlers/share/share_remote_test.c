@@ -4,7 +4,7 @@
 #include "core/controller/controller.h"
 #include "core/coordinator/shares.h"
 #include "core/share/state_messages.h"
-#include "net/http/share_progress.h"
+#include "net/http/status/share_progress.h"
 #include "tests/support/share_test.h"
 #include "tests/support/sim_far.h"
 

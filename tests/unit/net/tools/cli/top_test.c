@@ -1,5 +1,5 @@
 /* What `ringmain top` makes of two readings of a broker's metrics, and of answers that are none. */
-#include "net/tools/cli/top_sample.h"
+#include "net/tools/cli/top/top_sample.h"
 #include "net/tools/client/http.h"
 #include "tests/support/test.h"
 

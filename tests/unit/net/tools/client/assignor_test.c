@@ -1,6 +1,6 @@
 /* Goal: assignments are balanced, sticky and cooperative: no partition has two owners, none moves without need.
  * Method: a small group whose members follow what they are told, changed by hand and at random. */
-#include "net/tools/client/assignor.h"
+#include "net/tools/client/consume/assignor.h"
 
 #include "io/base/prng.h"
 #include "tests/support/test.h"

@@ -1,7 +1,7 @@
 /* The reader against a whole simulated broker. Each record's value starts with its offset. */
 #include "core/wire/error.h"
 #include "net/tools/client/client.h"
-#include "net/tools/client/reader.h"
+#include "net/tools/client/consume/reader.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 

@@ -1,5 +1,5 @@
 /* Writing to a topic over a network that breaks: nothing lost, nothing twice, nothing out of order. */
-#include "net/tools/client/sender.h"
+#include "net/tools/client/produce/sender.h"
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
 #include "tests/support/sim_broker.h"

@@ -1,9 +1,9 @@
 /* Transactions of a client over a network that breaks, with a whole simulated broker: what was committed is read once
  * and in order, what was aborted is not. */
-#include "net/tools/client/transaction.h"
+#include "net/tools/client/produce/transaction.h"
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
-#include "net/tools/client/sender.h"
+#include "net/tools/client/produce/sender.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 

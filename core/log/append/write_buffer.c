@@ -1,0 +1,351 @@
+#include "core/log/append/write_buffer.h"
+
+#include "core/log/log_internal.h"
+
+enum {
+    RESERVE_MIN_CHUNKS = 4,
+    RESERVE_MAX_CHUNKS = 16,
+    FILL_MAX_S = 8, /* a log that takes longer to fill a chunk gets no buffer */
+    IDLE_NS = 500000000,
+};
+
+static int64_t write_buffer_chunk_bytes(const struct log *log)
+{
+    return log->budget == NULL ? 0 : log->budget->write_buffer_bytes;
+}
+
+static struct write_buffer *write_buffer_of(const struct segment *segment)
+{
+    struct write_buffer *buffer = segment->ref.log->buffer;
+    return buffer != NULL && buffer->segment == segment ? buffer : NULL;
+}
+
+int64_t write_buffer_base_pos(const struct segment *segment)
+{
+    const struct write_buffer *buffer = write_buffer_of(segment);
+    return buffer == NULL ? segment->size : buffer->base_pos;
+}
+
+int64_t write_buffer_written_pos(const struct segment *segment)
+{
+    const struct write_buffer *buffer = write_buffer_of(segment);
+    return buffer == NULL ? segment->size : buffer->written_pos;
+}
+
+static struct slice write_buffer_unwritten(const struct write_buffer *buffer)
+{
+    return slice_of(buffer->data + (buffer->written_pos - buffer->base_pos),
+                    (size_t)(buffer->segment->size - buffer->written_pos));
+}
+
+bool log_has_buffered_bytes(const struct log *log)
+{
+    return log->buffer != NULL && log->buffer->written_pos < log->buffer->segment->size;
+}
+
+/* ---- lifetime ---------------------------------------------------------------------------------------------------- */
+
+static void write_buffer_check_idle(struct io_timer *timer)
+{
+    struct write_buffer *buffer = CONTAINER_OF(timer, struct write_buffer, idle_timer);
+    struct log *log = buffer->ref.log;
+    bool is_idle = buffer->idle_pos == buffer->segment->size;
+    buffer->idle_pos = buffer->segment->size;
+    if (io_timer_start(log->io, timer, io_now_ns(log->io) + IDLE_NS) != ERR_OK)
+        UNREACHABLE(); /* it has just left its place in the heap */
+    if (is_idle)
+        write_buffer_close_by_job(log);
+}
+
+/* Requests need the memory more, so all buffers of a node together never get more than a third of it. */
+static bool write_buffer_has_memory(const struct log *log)
+{
+    return mem_available(log->mem) > log->mem->limit / 3 * 2;
+}
+
+static void write_buffer_free(struct write_buffer *buffer)
+{
+    struct log *log = buffer->ref.log;
+    ASSERT(buffer->ref.count == 0 && buffer != log->buffer);
+    io_timer_stop(log->io, &buffer->idle_timer);
+    mem_free(log->mem, buffer, sizeof(*buffer) + buffer->capacity);
+}
+
+static struct write_buffer *write_buffer_new(struct log *log)
+{
+    /* A chunk, and the part of the first append that lies before it. */
+    size_t capacity = (size_t)(write_buffer_chunk_bytes(log) * 3 / 2);
+    struct write_buffer *buffer = write_buffer_has_memory(log) ? mem_alloc(log->mem, sizeof(*buffer) + capacity) : NULL;
+    if (buffer == NULL)
+        return NULL;
+    *buffer = (struct write_buffer){.ref = {.log = log, .is_write_buffer = true},
+                                    .segment = log_active(log),
+                                    .capacity = capacity,
+                                    .idle_timer.fire = write_buffer_check_idle};
+    if (io_timer_start(log->io, &buffer->idle_timer, io_now_ns(log->io) + IDLE_NS) == ERR_OK)
+        return buffer;
+    write_buffer_free(buffer);
+    return NULL;
+}
+
+/* The buffer begins at the segment's end. The append in progress has written the file up to written_pos. */
+static void write_buffer_attach(struct log *log, struct write_buffer *buffer, int64_t written_pos)
+{
+    int64_t chunk_bytes = write_buffer_chunk_bytes(log);
+    ASSERT(buffer->ref.count == 0);
+    if (log->buffer != buffer)
+        write_buffer_discard(log);
+    log->buffer = buffer;
+    buffer->base_pos = buffer->segment->size;
+    buffer->written_pos = written_pos;
+    buffer->limit_pos = (written_pos / chunk_bytes + 1) * chunk_bytes;
+    ASSERT(buffer->limit_pos - buffer->base_pos <= (int64_t)buffer->capacity);
+}
+
+void write_buffer_discard(struct log *log)
+{
+    struct write_buffer *buffer = log->buffer;
+    if (buffer == NULL)
+        return;
+    log->buffer = NULL;
+    io_timer_stop(log->io, &buffer->idle_timer);
+    if (buffer->ref.count == 0)
+        write_buffer_free(buffer);
+}
+
+struct log_ref *write_buffer_hold(struct write_buffer *buffer)
+{
+    log_hold(buffer->segment);
+    buffer->ref.count++;
+    return &buffer->ref;
+}
+
+void write_buffer_released(struct log_ref *ref)
+{
+    struct write_buffer *buffer = CONTAINER_OF(ref, struct write_buffer, ref);
+    ASSERT(buffer->segment->ref.count > 0);
+    buffer->segment->ref.count--;
+    if (ref->count == 0 && buffer != ref->log->buffer)
+        write_buffer_free(buffer);
+}
+
+struct slice log_ref_buffered(const struct log_ref *ref, int64_t pos, size_t length)
+{
+    if (!ref->is_write_buffer)
+        return SLICE_NULL;
+    const struct write_buffer *buffer = CONTAINER_OF(ref, const struct write_buffer, ref);
+    int64_t end_pos = pos + (int64_t)length, from_pos = pos > buffer->base_pos ? pos : buffer->base_pos;
+    if (end_pos <= from_pos)
+        return SLICE_NULL;
+    return slice_of(buffer->data + (from_pos - buffer->base_pos), (size_t)(end_pos - from_pos));
+}
+
+/* ---- appending --------------------------------------------------------------------------------------------------- */
+
+static int64_t write_buffer_end_pos(const struct log *log, const struct log_piece *pieces, int count)
+{
+    int64_t pos = log_active(log)->size;
+    for (int i = 0; i < count; i++)
+        pos += (int64_t)pieces[i].header->size;
+    return pos;
+}
+
+/* Allocates blocks early enough that a steady load never reaches their end. */
+static bool write_buffer_has_blocks(struct log *log, int64_t end_pos)
+{
+    struct segment *segment = log_active(log);
+    int64_t chunk_bytes = write_buffer_chunk_bytes(log);
+    if (segment->reserved_pos - end_pos < chunk_bytes) {
+        int64_t chunks = RESERVE_MIN_CHUNKS + segment->size / 2 / chunk_bytes;
+        log_preallocate(log, (chunks < RESERVE_MAX_CHUNKS ? chunks : RESERVE_MAX_CHUNKS) * chunk_bytes);
+    }
+    return end_pos <= segment->reserved_pos;
+}
+
+static bool write_buffer_accepts(struct log *log, const struct log_piece *pieces, int count, int64_t end_pos)
+{
+    for (int i = 0; i < count; i++)
+        if (!pieces[i].awaits_durability)
+            return false;
+    int64_t chunk_bytes = write_buffer_chunk_bytes(log);
+    return end_pos - log_active(log)->size <= chunk_bytes / 2 && log_is_journaled(log) &&
+           log_bytes_per_second(log) >= chunk_bytes / FILL_MAX_S && write_buffer_has_blocks(log, end_pos);
+}
+
+static bool write_buffer_has_space(struct log *log, int64_t end_pos)
+{
+    struct write_buffer *buffer = log->buffer == NULL ? write_buffer_new(log) : NULL;
+    if (buffer != NULL)
+        write_buffer_attach(log, buffer, log_active(log)->size);
+    return log->buffer != NULL && end_pos < log->buffer->limit_pos;
+}
+
+bool write_buffer_prepare(struct log *log, const struct log_piece *pieces, int count)
+{
+    int64_t end_pos = write_buffer_end_pos(log, pieces, count);
+    return write_buffer_accepts(log, pieces, count, end_pos) && write_buffer_has_space(log, end_pos);
+}
+
+static void write_buffer_copy(struct write_buffer *buffer, const struct log_piece *pieces, int count)
+{
+    size_t used = (size_t)(buffer->segment->size - buffer->base_pos);
+    for (int i = 0; i < count; i++) {
+        ASSERT(used + pieces[i].header->size <= buffer->capacity);
+        memcpy(buffer->data + used, pieces[i].data, pieces[i].header->size);
+        used += pieces[i].header->size;
+    }
+}
+
+/* One write of the unwritten bytes, followed by the pieces as far as end_pos. */
+static enum err write_buffer_write_through(struct log *log, const struct log_piece *pieces, int count, int64_t end_pos,
+                                           bool *is_torn)
+{
+    const struct segment *segment = log_active(log);
+    struct slice slices[LOG_RUN + 1];
+    int slice_count = 0;
+    ASSERT(count <= LOG_RUN);
+    if (log_has_buffered_bytes(log))
+        slices[slice_count++] = write_buffer_unwritten(log->buffer);
+    size_t left = (size_t)(end_pos - segment->size);
+    for (int i = 0; i < count && left > 0; i++) {
+        slices[slice_count] = slice_of(pieces[i].data, size_min(left, pieces[i].header->size));
+        left -= slices[slice_count++].length;
+    }
+    int64_t pos = write_buffer_written_pos(segment), written = 0;
+    enum err err = io_write_now(log->io, segment->file, slices, slice_count, pos, &written);
+    *is_torn = err != ERR_OK && pos + written > segment->size;
+    if (log->buffer != NULL && pos + written >= segment->size)
+        log->buffer->written_pos = segment->size;
+    return err;
+}
+
+/* For the next chunk: the same buffer unless it is held. NULL: there is none. */
+static struct write_buffer *write_buffer_next(struct log *log)
+{
+    struct write_buffer *buffer = log->buffer;
+    if (buffer == NULL)
+        return NULL;
+    return buffer->ref.count == 0 && write_buffer_has_memory(log) ? buffer : write_buffer_new(log);
+}
+
+enum err write_buffer_append(struct log *log, const struct log_piece *pieces, int count, bool *is_torn)
+{
+    int64_t end_pos = write_buffer_end_pos(log, pieces, count);
+    bool is_accepted = write_buffer_accepts(log, pieces, count, end_pos);
+    if (is_accepted && write_buffer_has_space(log, end_pos)) {
+        write_buffer_copy(log->buffer, pieces, count);
+        return ERR_OK;
+    }
+    struct write_buffer *next = is_accepted ? write_buffer_next(log) : NULL;
+    int64_t written_pos = next == NULL ? end_pos : log->buffer->limit_pos;
+    enum err err = write_buffer_write_through(log, pieces, count, written_pos, is_torn);
+    if (err != ERR_OK) {
+        if (next != NULL && next != log->buffer)
+            write_buffer_free(next);
+    } else if (next == NULL) {
+        write_buffer_discard(log);
+    } else {
+        write_buffer_attach(log, next, written_pos);
+        write_buffer_copy(next, pieces, count);
+    }
+    return err;
+}
+
+/* ---- writing before the chunk is full ---------------------------------------------------------------------------- */
+
+struct write_buffer_range write_buffer_begin_write(struct log *log)
+{
+    struct write_buffer *buffer = log->buffer;
+    if (!log_has_buffered_bytes(log))
+        return (struct write_buffer_range){.file = IO_NONE};
+    write_buffer_hold(buffer);
+    return (struct write_buffer_range){buffer, buffer->segment->file, buffer->written_pos,
+                                       write_buffer_unwritten(buffer)};
+}
+
+enum err write_buffer_work(struct fs *fs, const struct write_buffer_range *range)
+{
+    if (range->buffer == NULL)
+        return ERR_OK;
+    return fs_write(fs, range->file, range->bytes.data, range->bytes.length, range->pos);
+}
+
+void write_buffer_end_write(struct write_buffer_range *range, enum err err)
+{
+    struct write_buffer *buffer = range->buffer;
+    int64_t end_pos = range->pos + (int64_t)range->bytes.length;
+    if (buffer == NULL)
+        return;
+    range->buffer = NULL;
+    if (err == ERR_OK && end_pos > buffer->written_pos)
+        buffer->written_pos = end_pos;
+    buffer->ref.log->sealed |= err != ERR_OK && !err_is_shortage(err);
+    log_ref_release(&buffer->ref);
+}
+
+enum err write_buffer_write(struct log *log)
+{
+    if (!log_has_buffered_bytes(log))
+        return ERR_OK;
+    if (log->sealed || log_is_stalled(log))
+        return log->sealed ? ERR_SEALED : ERR_AGAIN;
+    int64_t written = 0;
+    struct write_buffer_range range = write_buffer_begin_write(log);
+    enum err err = io_write_now(log->io, range.file, &range.bytes, 1, range.pos, &written);
+    write_buffer_end_write(&range, err);
+    return err;
+}
+
+enum err write_buffer_close(struct log *log)
+{
+    enum err err = write_buffer_write(log);
+    if (err == ERR_OK)
+        write_buffer_discard(log);
+    return err;
+}
+
+static void write_buffer_close_work(struct io_job *job, struct fs *fs)
+{
+    struct write_buffer *buffer = CONTAINER_OF(job, struct write_buffer, idle_job);
+    buffer->idle_err = write_buffer_work(fs, &buffer->idle_range);
+}
+
+static void write_buffer_close_done(struct io_job *job)
+{
+    struct write_buffer *buffer = CONTAINER_OF(job, struct write_buffer, idle_job);
+    struct log *log = buffer->ref.log;
+    write_buffer_end_write(&buffer->idle_range, buffer->idle_err);
+    if (!log_has_buffered_bytes(log))
+        write_buffer_discard(log);
+}
+
+void write_buffer_close_by_job(struct log *log)
+{
+    struct write_buffer *buffer = log->buffer;
+    if (!log_has_buffered_bytes(log)) {
+        write_buffer_discard(log);
+    } else if (log->sealed) { /* perhaps by a write for a reader, of which the listener has not heard */
+        io_timer_stop(log->io, &buffer->idle_timer);
+        if (log->listener != NULL && !log->retired)
+            log->listener->moved(log->listener);
+    } else if (buffer->idle_range.buffer == NULL && !log_is_stalled(log)) {
+        buffer->idle_range = write_buffer_begin_write(log);
+        buffer->idle_job = (struct io_job){.work = write_buffer_close_work, .done = write_buffer_close_done};
+        io_job_start(log->io, &buffer->idle_job);
+    }
+}
+
+void write_buffer_check(const struct log *log)
+{
+    const struct write_buffer *buffer = log->buffer;
+    if (buffer == NULL)
+        return;
+    const struct segment *segment = buffer->segment;
+    ASSERT(segment == log_active(log) && segment->ref.count >= buffer->ref.count);
+    ASSERT(buffer->base_pos <= buffer->written_pos && buffer->written_pos <= segment->size);
+    ASSERT(segment->size < buffer->limit_pos);
+    if (!log_has_buffered_bytes(log))
+        return;
+    ASSERT(segment->size <= segment->reserved_pos && !log->torn);
+    ASSERT(log->sealed || (segment->file != IO_NONE && log->flushed_offset < log->end_offset));
+}

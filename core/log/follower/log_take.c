@@ -1,0 +1,40 @@
+/* The bytes that a leader has sent, as pieces to append: checked, and not touched. */
+#include "core/log/follower/log_follow.h"
+
+static bool crc_matches(const uint8_t *data, const struct batch_header *header)
+{
+    size_t from = batch_crc_from(header);
+    return batch_crc_add(header, 0, data + from, header->size - from) == header->crc;
+}
+
+/* What begins at the records' front. ERR_AGAIN: not all of it is there. */
+static enum err take_one(const struct slice *records, int64_t next_offset, struct batch_header *header)
+{
+    enum err err = batch_read_stored(records->data, records->length, header);
+    if (err != ERR_OK)
+        return err;
+    if (header->size > records->length)
+        return ERR_AGAIN;
+    if (header->magic < 0 || header->magic > BATCH_MAGIC || header->last_offset_delta < 0 || header->base_offset < 0 ||
+        header->base_offset > INT64_MAX - INT32_MAX - 1 || !crc_matches(records->data, header))
+        return ERR_CORRUPT;
+    return header->base_offset < next_offset ? ERR_INVALID : ERR_OK;
+}
+
+enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t most_epoch, struct log_batches *batches)
+{
+    batches->count = 0;
+    while (batches->count < LOG_TAKE_MAX && records->length > 0) {
+        struct batch_header *header = &batches->headers[batches->count];
+        enum err err = take_one(records, next_offset, header);
+        if (err == ERR_AGAIN || (err == ERR_OK && header->leader_epoch > most_epoch))
+            return ERR_OK;
+        if (err != ERR_OK)
+            return err;
+        batches->pieces[batches->count++] = (struct log_piece){
+            .data = (uint8_t *)(uintptr_t)records->data, .header = header, .is_taken = true}; /* it is not written to */
+        *records = slice_of(records->data + header->size, records->length - header->size);
+        next_offset = batch_last_offset(header) + 1;
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,55 @@
+/* Marks a replica's log for repair, which truncates it at the corruption and fetches the rest from the leader again.
+ * The mark is an empty file, <offset>.damaged, that stays until the truncation. It is needed because a later start does
+ * not read those bytes and would take the log for intact. Identifiers call the repair "mending". */
+#include "core/log/follower/log_follow.h"
+#include "core/log/log_internal.h"
+
+/* One that stays costs a cut more. */
+static void remove_mark(struct log *log, struct fs *fs)
+{
+    char path[SEGMENT_PATH_MAX];
+    if (log->mend_offset < 0 || !segment_path(log->directory, log->mend_offset, LOG_DAMAGED, path))
+        return;
+    log->directory_dirty |= fs_unlink(fs, path) == ERR_OK;
+}
+
+enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset)
+{
+    char path[SEGMENT_PATH_MAX];
+    if (log->mend_offset >= 0 && log->mend_offset <= offset)
+        return ERR_OK;
+    enum err err =
+        segment_path(log->directory, offset, LOG_DAMAGED, path) ? fs_write_file(fs, path, "", 0) : ERR_INVALID;
+    if (err != ERR_OK)
+        return err;
+    remove_mark(log, fs);
+    log->mend_offset = offset;
+    return ERR_OK;
+}
+
+bool log_mark_for_mending(struct log *log, int64_t offset)
+{
+    int64_t before = log->mend_offset;
+    if (log->sealed || log->retired || log->is_renamed || log->cut != NULL)
+        return false;
+    return log_mark_damaged(log, io_fs(log->io), offset) == ERR_OK && log->mend_offset != before;
+}
+
+void log_unmark_behind(struct log *log, int64_t offset)
+{
+    if (log->mend_offset < offset)
+        return;
+    remove_mark(log, io_fs(log->io));
+    log->mend_offset = -1;
+}
+
+int64_t log_mend_offset(const struct log *log)
+{
+    return log->mend_offset;
+}
+
+bool log_mends_without_loss(const struct log *log)
+{
+    return log->size_bytes == 0 || (log->damage_count > 0 && log->damages[0].offset == log->mend_offset &&
+                                    log->damages[0].end_offset == log->end_offset);
+}

@@ -1,0 +1,265 @@
+#include "core/partition/leader/lead.h"
+
+#include "core/log/follower/log_follow.h"
+#include "core/partition/follower/follow.h"
+#include "core/partition/internal.h"
+#include "core/partition/leader/isr_log.h"
+#include "core/partition/leader/stalled_followers.h"
+#include "core/wire/error.h"
+#include "io/base/interval.h"
+
+enum { MS = 1000000 };
+
+struct replicas_leader lead_position(const struct partition *partition)
+{
+    const struct partition_context *context = partition->_context;
+    int64_t lag_ms = interval_bound_ms(context->config->replica_lag_time_max_ms);
+    return (struct replicas_leader){.end_offset = log_end_offset(partition->log),
+                                    .counted_offset = partition_counted_end(partition),
+                                    .now_ns = io_now_ns(context->io),
+                                    .lag_ns = lag_ms * MS,
+                                    .stall_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS,
+                                    .fetch_wait_ns = (int64_t)context->config->replica_fetch_wait_max_ms * MS,
+                                    .min_in_sync = partition->config->min_insync_replicas};
+}
+
+/* Whom the image lets into an ISR: Partition.isReplicaIsrEligible. */
+static void look_at_brokers(const struct partition *partition)
+{
+    const struct image *image = partition->_context->image;
+    for (int32_t i = 0; i < partition->replicas->count; i++) {
+        struct replica *replica = &partition->replicas->items[i];
+        const struct image_broker *broker = image == NULL ? NULL : image_broker_by_id(image, replica->id);
+        replica->may_join = broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
+                            (replica->broker_epoch == -1 || replica->broker_epoch == broker->epoch);
+    }
+}
+
+static void answer_waiting(struct partition *partition)
+{
+    partition_answer_confirmed(partition);
+    partition_answer_deletions(partition);
+    partition_complete_leadership_checks(partition);
+}
+
+void lead_advance(struct partition *partition)
+{
+    if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_write != NULL)
+        return;
+    look_at_brokers(partition);
+    const struct replicas_leader leader = lead_position(partition);
+    int64_t offset = replicas_high_watermark(partition->replicas, &leader);
+    if (offset > partition->high_watermark) {
+        partition_advance_high_watermark(partition, offset);
+        partition->_context->listener->high_watermark_moved(partition);
+    }
+    answer_waiting(partition);
+}
+
+bool partition_knows_its_end(const struct partition *partition)
+{
+    return partition->replicas == NULL || partition->high_watermark >= partition->replicas->epoch_start;
+}
+
+/* ---- becoming leader --------------------------------------------------------------------------------------------- */
+
+static void forget_replicas(struct partition *partition)
+{
+    if (partition->replicas == NULL)
+        return;
+    list_remove(&partition->replicas->stall.link);
+    mem_free(partition->_context->mem, partition->replicas, replicas_bytes(partition->replicas->capacity));
+    partition->replicas = NULL;
+}
+
+static bool has_room(struct partition *partition, int32_t count)
+{
+    struct mem *mem = partition->_context->mem;
+    struct replicas *before = partition->replicas;
+    if (before != NULL && before->capacity >= count)
+        return true;
+    struct replicas *replicas = mem_alloc_zero(mem, replicas_bytes(count));
+    if (replicas == NULL)
+        return false;
+    if (before != NULL)
+        memcpy(replicas, before, replicas_bytes(before->capacity));
+    replicas->capacity = count;
+    replicas->stall.partition = partition;
+    list_init(&replicas->stall.link);
+    forget_replicas(partition);
+    partition->replicas = replicas;
+    if (before != NULL) /* requests may be waiting */
+        stalled_followers_watch(partition);
+    return true;
+}
+
+/* Before its first append the epoch begins in the log's cache (KAFKA-7415). */
+static enum err begin_epoch(struct partition *partition, const struct image_partition *now)
+{
+    enum err err = log_begin_epoch(partition->log, partition->leader_epoch);
+    if (err != ERR_OK)
+        return err;
+    bool is_known = log_last_epoch(partition->log) == partition->leader_epoch;
+    replicas_lead(partition->replicas, partition->_context->broker_id, now->replicas, now->replica_count, now->isr,
+                  now->isr_count, is_known ? log_last_epoch_start(partition->log) : log_end_offset(partition->log),
+                  partition->high_watermark, io_now_ns(partition->_context->io));
+    partition->_role_epoch = partition->leader_epoch;
+    return ERR_OK;
+}
+
+/* Only a new partition epoch ends a change that is open: until then the controller may still carry it out. */
+static void take_isr(struct partition *partition, int32_t partition_epoch, const int32_t *isr, int32_t isr_count)
+{
+    struct metrics *metrics = partition->_context->metrics;
+    int32_t before = replicas_committed_count(partition->replicas);
+    metrics_add(metrics, METRIC_ISR_SHRINKS, partition->replicas->is_changing && isr_count < before);
+    metrics_add(metrics, METRIC_ISR_EXPANDS, partition->replicas->is_changing && isr_count > before);
+    partition->replicas->isr_epoch = partition_epoch;
+    replicas_take_isr(partition->replicas, isr, isr_count);
+}
+
+static void lead_others(struct partition *partition)
+{
+    const struct image_partition *now = partition->image;
+    if (partition_writes_earlier_epoch(partition)) /* the new epoch begins after those batches, when they are written */
+        return;
+    bool is_new = partition->replicas == NULL || partition->_role_epoch != partition->leader_epoch;
+    bool ready = has_room(partition, now->replica_count);
+    if (ready && is_new)
+        ready = begin_epoch(partition, now) == ERR_OK;
+    else if (ready)
+        ready = replicas_assign(partition->replicas, now->replicas, now->replica_count);
+    if (!ready) {
+        forget_replicas(partition);
+        partition_complete_leadership_checks(partition);
+        partition->_context->must_retry = true;
+        return;
+    }
+    if (!is_new && now->partition_epoch > partition->replicas->isr_epoch)
+        isr_log_change(partition, now->isr, now->isr_count);
+    if (is_new || now->partition_epoch > partition->replicas->isr_epoch)
+        take_isr(partition, now->partition_epoch, now->isr, now->isr_count);
+    lead_advance(partition);
+}
+
+void partition_take_role(struct partition *partition)
+{
+    idle_followers_wake(partition);
+    bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);
+    if (partition->state == PARTITION_ONLINE && partition->_follow == NULL) { /* the end of what is under way calls */
+        if (!partition->leads || partition->replica_count == 1)
+            forget_replicas(partition);
+        if (!partition->leads)
+            partition_resign(partition);
+        else if (partition->replica_count > 1)
+            lead_others(partition);
+        else
+            answer_waiting(partition);
+    }
+    if (has_role && partition_counted_end(partition) < log_end_offset(partition->log))
+        log_flush(partition->log); /* what a kill has left in the page cache counts when it is on the device */
+    if (has_role || partition->_has_role)
+        partition->_context->listener->role_changed(partition);
+    partition->_has_role = has_role;
+}
+
+void partition_forget_role(struct partition *partition)
+{
+    forget_replicas(partition);
+}
+
+/* ---- followers --------------------------------------------------------------------------------------------------- */
+
+int16_t lead_check_follower(struct partition *partition, const struct partition_read *read)
+{
+    struct replica *replica = partition->replicas == NULL ? NULL : replicas_find(partition->replicas, read->replica_id);
+    if (replica == NULL || replica->id == partition->replicas->own_id)
+        return read->current_leader_epoch >= 0 ? KAFKA_ERROR_UNKNOWN_LEADER_EPOCH : KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    const struct image *image = partition->_context->image;
+    const struct image_broker *broker = image == NULL ? NULL : image_broker_by_id(image, replica->id);
+    bool is_old = broker != NULL && read->replica_epoch >= 0 && read->replica_epoch < broker->epoch;
+    return is_old ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : KAFKA_ERROR_NONE;
+}
+
+void lead_note_fetch(struct partition *partition, struct partition_read *read)
+{
+    const struct replicas_leader leader = lead_position(partition);
+    struct replica *replica = replicas_find(partition->replicas, read->replica_id);
+    if (read->fetch_offset != replica->end_offset)
+        idle_followers_wake(partition);
+    replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
+                     &leader);
+    read->is_called = replicas_meet_call(partition->replicas, replica, !read->_was_noted);
+    read->_was_noted = true;
+    lead_advance(partition);
+    if (!replica->in_isr && !partition->replicas->is_changing && replicas_catches_up(partition->replicas, replica))
+        partition->_context->listener->isr_change_due(partition);
+}
+
+static bool is_in(const struct image_broker *broker, struct slice rack)
+{
+    return broker != NULL && !broker->fenced && broker->rack != NULL && slice_equal_string(rack, broker->rack);
+}
+
+int32_t partition_near_replica(const struct partition *partition, struct slice rack, int64_t offset)
+{
+    const struct replicas *replicas = partition->replicas;
+    const struct image *image = partition->_context->image;
+    const struct replica *best = NULL;
+    if (replicas == NULL || rack.length == 0 || is_in(image_broker_by_id(image, replicas->own_id), rack))
+        return -1;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        bool has_it = replica->start_offset >= 0 && replica->start_offset <= offset && offset <= replica->end_offset;
+        if (replica->id == replicas->own_id || !replica->in_isr || !has_it ||
+            !is_in(image_broker_by_id(image, replica->id), rack))
+            continue;
+        if (best == NULL || replica->end_offset > best->end_offset ||
+            (replica->end_offset == best->end_offset && replica->caught_up_ns > best->caught_up_ns))
+            best = replica;
+    }
+    return best == NULL ? -1 : best->id;
+}
+
+bool lead_holds_back(struct partition *partition, const struct partition_read *read)
+{
+    struct partition_context *context = partition->_context;
+    const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
+    if (!partition->_is_leader_throttled || replica->in_isr)
+        return false;
+    return throttle_wait_ns(&context->leader_throttle, context->config->leader_replication_throttled_rate,
+                            io_now_ns(context->io)) > 0;
+}
+
+/* ---- the ISR ----------------------------------------------------------------------------------------------------- */
+
+bool partition_isr_open(struct partition *partition, bool shrinks)
+{
+    if (partition->replicas == NULL || partition->state != PARTITION_ONLINE)
+        return false;
+    look_at_brokers(partition);
+    const struct replicas_leader leader = lead_position(partition);
+    return replicas_open_change(partition->replicas, &leader, shrinks);
+}
+
+void partition_isr_drop(struct partition *partition)
+{
+    if (partition->replicas == NULL)
+        return;
+    replicas_drop_change(partition->replicas);
+    lead_advance(partition);
+}
+
+void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int32_t partition_epoch, const int32_t *isr,
+                         int32_t isr_count)
+{
+    struct replicas *replicas = partition->replicas;
+    if (replicas == NULL || leader_epoch != partition->leader_epoch || partition_epoch < partition->partition_epoch)
+        return;
+    partition->partition_epoch = partition_epoch;
+    partition->isr_count = isr_count;
+    idle_followers_wake(partition);
+    isr_log_change(partition, isr, isr_count);
+    take_isr(partition, partition_epoch, isr, isr_count);
+    lead_advance(partition);
+}

@@ -1,0 +1,69 @@
+#include "core/partition/leader/replica_stall.h"
+
+/* The others must be ahead at this many checks in a row. A silent follower gets less time, so that a producer which
+ * writes to one partition after another does not wait the full time for each. */
+enum { STALL_SLOW_CHECKS = 4, STALL_SILENT_CHECKS = 2 };
+
+static bool stall_has_reached(const struct replica *replica, const struct replica_target *target)
+{
+    return replica->end_offset >= target->offset && replica->call_answered >= target->call;
+}
+
+static bool stall_is_pending(const struct replicas *replicas)
+{
+    const struct replica_target *target = &replicas->stall.target;
+    return replicas->high_watermark < target->offset || !replicas_have_answered(replicas, target->call);
+}
+
+/* Members of the ISR that have reached the target, the leader among them; 0 while the leader has not. */
+static int32_t stall_count_ahead(const struct replicas *replicas, const struct replicas_leader *leader)
+{
+    int32_t count = 1;
+    if (leader->counted_offset < replicas->stall.target.offset)
+        return 0;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        count +=
+            replica->id != replicas->own_id && replica->in_isr && stall_has_reached(replica, &replicas->stall.target);
+    }
+    return count;
+}
+
+static bool stall_is_stalled(const struct replicas *replicas, const struct replica *replica,
+                             const struct replicas_leader *leader, bool has_follower_ahead)
+{
+    int32_t checks = replicas->stall.checks;
+    bool is_overdue = leader->now_ns - replicas->stall.target.since_ns >= leader->stall_ns;
+    bool is_silent = replica->progress_ns <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
+    if (is_silent && checks >= (has_follower_ahead ? STALL_SILENT_CHECKS : STALL_SLOW_CHECKS))
+        return true;
+    return is_overdue && checks >= STALL_SLOW_CHECKS && (has_follower_ahead || !replica->in_isr);
+}
+
+enum replica_stall_result replica_stall_check(struct replicas *replicas, const struct replicas_leader *leader,
+                                              struct replica_target oldest)
+{
+    ASSERT(leader->stall_ns > 0);
+    if (!stall_is_pending(replicas)) {
+        replicas->stall.target = oldest;
+        replicas->stall.checks = 0;
+        if (!stall_is_pending(replicas))
+            return REPLICA_STALL_IDLE;
+    }
+    int32_t ahead = stall_count_ahead(replicas, leader);
+    if (ahead == 0 || ahead < leader->min_in_sync) {
+        replicas->stall.checks = 0;
+        return REPLICA_STALL_WAITING;
+    }
+    replicas->stall.checks += replicas->stall.checks < STALL_SLOW_CHECKS;
+    bool shrinks = false;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        struct replica *replica = &replicas->items[i];
+        if (replica->id == replicas->own_id || stall_has_reached(replica, &replicas->stall.target) ||
+            !replicas_holds_watermark(replica, leader) || !stall_is_stalled(replicas, replica, leader, ahead > 1))
+            continue;
+        replica->is_stalled = true;
+        shrinks |= replica->in_isr;
+    }
+    return shrinks ? REPLICA_STALL_SHRINK : REPLICA_STALL_WAITING;
+}

@@ -1,0 +1,251 @@
+#include "core/partition/leader/replicas.h"
+
+size_t replicas_bytes(int32_t capacity)
+{
+    return sizeof(struct replicas) + (size_t)capacity * sizeof(struct replica);
+}
+
+struct replica *replicas_find(struct replicas *replicas, int32_t id)
+{
+    for (int32_t i = 0; i < replicas->count; i++)
+        if (replicas->items[i].id == id)
+            return &replicas->items[i];
+    return NULL;
+}
+
+static bool contains(const int32_t *ids, int32_t count, int32_t id)
+{
+    for (int32_t i = 0; i < count; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
+static struct replica unknown(int32_t id)
+{
+    return (struct replica){.id = id,
+                            .broker_epoch = -1,
+                            .end_offset = -1,
+                            .start_offset = -1,
+                            .caught_up_ns = INT64_MIN,
+                            .fetched_ns = INT64_MIN,
+                            .progress_ns = INT64_MIN,
+                            .leader_end_then = INT64_MAX};
+}
+
+void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids, int32_t count, const int32_t *isr,
+                   int32_t isr_count, int64_t epoch_start, int64_t high_watermark, int64_t now_ns)
+{
+    ASSERT(count <= replicas->capacity);
+    replicas->own_id = own_id;
+    replicas->count = count;
+    replicas->epoch_start = epoch_start;
+    replicas->high_watermark = high_watermark;
+    replicas->stranded_call = 0;
+    replicas->is_changing = false;
+    replicas->stall.target = (struct replica_target){0};
+    for (int32_t i = 0; i < count; i++) {
+        struct replica *replica = &replicas->items[i];
+        *replica = unknown(ids[i]);
+        replica->in_isr = ids[i] == own_id || contains(isr, isr_count, ids[i]);
+        if (replica->in_isr)
+            replica->caught_up_ns = replica->progress_ns = now_ns;
+    }
+}
+
+bool replicas_assign(struct replicas *replicas, const int32_t *ids, int32_t count)
+{
+    int32_t kept = 0;
+    if (count > replicas->capacity)
+        return false;
+    for (int32_t i = 0; i < replicas->count; i++)
+        if (contains(ids, count, replicas->items[i].id))
+            replicas->items[kept++] = replicas->items[i];
+    replicas->count = kept;
+    for (int32_t i = 0; i < count; i++)
+        if (replicas_find(replicas, ids[i]) == NULL)
+            replicas->items[replicas->count++] = unknown(ids[i]);
+    return true;
+}
+
+void replicas_take_isr(struct replicas *replicas, const int32_t *isr, int32_t isr_count)
+{
+    for (int32_t i = 0; i < replicas->count; i++) {
+        struct replica *replica = &replicas->items[i];
+        replica->in_isr = replica->id == replicas->own_id || contains(isr, isr_count, replica->id);
+    }
+    replicas_drop_change(replicas);
+}
+
+/* ---- positions --------------------------------------------------------------------------------------------------- */
+
+void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_t offset, int64_t start_offset,
+                      int64_t broker_epoch, const struct replicas_leader *leader)
+{
+    ASSERT(replica->id != replicas->own_id);
+    if (offset >= leader->end_offset)
+        replica->caught_up_ns = leader->now_ns;
+    else if (offset >= replica->leader_end_then && replica->fetched_ns > replica->caught_up_ns)
+        replica->caught_up_ns = replica->fetched_ns;
+    if (offset >= leader->end_offset || offset != replica->end_offset)
+        replica->progress_ns = leader->now_ns;
+    replica->fetched_ns = leader->now_ns;
+    replica->leader_end_then = leader->end_offset;
+    replica->end_offset = offset;
+    replica->start_offset = start_offset;
+    replica->broker_epoch = broker_epoch;
+}
+
+void replicas_stayed(struct replica *replica, int64_t until_ns)
+{
+    if (until_ns > replica->fetched_ns)
+        replica->caught_up_ns = replica->fetched_ns = replica->progress_ns = until_ns;
+}
+
+static bool is_caught_up(const struct replica *replica, const struct replicas_leader *leader)
+{
+    enum { STALLED_SHARE = 4 };
+    int64_t lag_ns = replica->is_stalled ? leader->stall_ns / STALLED_SHARE : leader->lag_ns;
+    return replica->end_offset == leader->end_offset ||
+           (replica->caught_up_ns != INT64_MIN && leader->now_ns - replica->caught_up_ns <= lag_ns);
+}
+
+bool replicas_holds_watermark(const struct replica *replica, const struct replicas_leader *leader)
+{
+    return replica->in_isr || replica->joins || (replica->may_join && is_caught_up(replica, leader));
+}
+
+static int32_t least_in_sync(const struct replicas *replicas, int32_t min_in_sync)
+{
+    return min_in_sync < replicas->count ? min_in_sync : replicas->count;
+}
+
+int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader)
+{
+    int64_t lowest = leader->counted_offset;
+    if (replicas_committed_count(replicas) < least_in_sync(replicas, leader->min_in_sync))
+        return replicas->high_watermark;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        if (replica->id != replicas->own_id && replica->end_offset < lowest &&
+            replicas_holds_watermark(replica, leader))
+            lowest = replica->end_offset;
+    }
+    if (lowest > replicas->high_watermark)
+        replicas->high_watermark = lowest;
+    return replicas->high_watermark;
+}
+
+int64_t replicas_lowest_start(const struct replicas *replicas, int64_t own_start)
+{
+    int64_t lowest = own_start;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        if (replica->id != replicas->own_id && (replica->in_isr || replica->may_join) && replica->start_offset < lowest)
+            lowest = replica->start_offset;
+    }
+    return lowest;
+}
+
+bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new)
+{
+    if (is_new)
+        replica->call_answered = replica->call_met;
+    replica->call_met = replicas->call;
+    return replica->call_answered < replicas->call;
+}
+
+bool replicas_have_answered(const struct replicas *replicas, int64_t call)
+{
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        if (replica->id != replicas->own_id && (replica->in_isr || replica->joins) && replica->call_answered < call)
+            return false;
+    }
+    return true;
+}
+
+bool replicas_most_have_answered(const struct replicas *replicas, int64_t call)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        count += replica->in_isr && (replica->id == replicas->own_id || replica->call_answered >= call);
+    }
+    return count * 2 > replicas_committed_count(replicas);
+}
+
+/* ---- the ISR ----------------------------------------------------------------------------------------------------- */
+
+int32_t replicas_committed_count(const struct replicas *replicas)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas->count; i++)
+        count += replicas->items[i].in_isr;
+    return count;
+}
+
+int32_t replicas_maximal_count(const struct replicas *replicas)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas->count; i++)
+        count += replicas->items[i].in_isr || replicas->items[i].joins;
+    return count;
+}
+
+bool replicas_may_append(const struct replicas *replicas, int32_t min_in_sync)
+{
+    return replicas_committed_count(replicas) >= least_in_sync(replicas, min_in_sync);
+}
+
+bool replicas_may_confirm(const struct replicas *replicas, int32_t min_in_sync)
+{
+    return replicas_maximal_count(replicas) >= least_in_sync(replicas, min_in_sync);
+}
+
+bool replicas_lags(const struct replicas *replicas, const struct replica *replica, const struct replicas_leader *leader)
+{
+    return replica->in_isr && replica->id != replicas->own_id && !is_caught_up(replica, leader);
+}
+
+bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica)
+{
+    return !replica->in_isr && replica->may_join && replica->end_offset >= replicas->high_watermark &&
+           replica->end_offset >= replicas->epoch_start;
+}
+
+bool replicas_open_change(struct replicas *replicas, const struct replicas_leader *leader, bool shrinks)
+{
+    if (replicas->is_changing)
+        return false;
+    bool has_stalled = false;
+    for (int32_t i = 0; i < replicas->count; i++)
+        has_stalled |= replicas->items[i].in_isr && replicas->items[i].is_stalled;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        struct replica *replica = &replicas->items[i];
+        replica->leaves =
+            has_stalled ? replica->in_isr && replica->is_stalled : shrinks && replicas_lags(replicas, replica, leader);
+        replica->joins = !has_stalled && !shrinks && replicas_catches_up(replicas, replica);
+        replicas->is_changing |= replica->leaves || replica->joins;
+    }
+    return replicas->is_changing;
+}
+
+int32_t replicas_wanted_isr(const struct replicas *replicas, const struct replica **members, int32_t capacity)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas->count && count < capacity; i++)
+        if (replicas->items[i].joins || (replicas->items[i].in_isr && !replicas->items[i].leaves))
+            members[count++] = &replicas->items[i];
+    return count;
+}
+
+void replicas_drop_change(struct replicas *replicas)
+{
+    replicas->is_changing = false;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        struct replica *replica = &replicas->items[i];
+        replica->joins = replica->leaves = false;
+        replica->is_stalled &= !replica->in_isr;
+    }
+}

@@ -1,0 +1,123 @@
+#include "core/partition/leader/stalled_disk.h"
+
+#include "core/partition/internal.h"
+#include "core/partition/leader/replicas.h"
+
+enum { MS = 1000000, SLOWER_BY = 4, FSYNC_LIMITS = 5 };
+
+static int32_t stalled_disk_successors_needed(const struct partition *partition)
+{
+    return partition->config->min_insync_replicas > 1 ? partition->config->min_insync_replicas : 1;
+}
+
+bool partition_has_successors(const struct partition *partition)
+{
+    return partition->state == PARTITION_ONLINE && partition->leads && partition->replicas != NULL &&
+           replicas_committed_count(partition->replicas) > stalled_disk_successors_needed(partition);
+}
+
+/* Do enough in-sync followers have the record at `offset` to acknowledge it without this broker? */
+static bool stalled_disk_followers_have(const struct partition *partition, int64_t offset)
+{
+    const struct replicas *replicas = partition->replicas;
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas->count; i++) {
+        const struct replica *replica = &replicas->items[i];
+        count += replica->id != replicas->own_id && replica->in_isr && replica->end_offset > offset;
+    }
+    return count >= stalled_disk_successors_needed(partition);
+}
+
+static void stalled_disk_note_followers(struct stalled_disk *disk, int64_t latency_ns, int64_t now_ns, int64_t limit_ns)
+{
+    if (latency_ns < disk->_follower_latency_ns)
+        return;
+    disk->_follower_latency_ns = latency_ns;
+    disk->_follower_latency_until_ns = now_ns + SLOWER_BY * latency_ns + limit_ns;
+}
+
+static void stalled_disk_visit(const struct partition *partition, struct stalled_disk *disk, int64_t limit_ns)
+{
+    int64_t now_ns = io_now_ns(partition->_context->io), durable = log_durable_offset(partition->log);
+    int64_t fsync_ns = partition->_flush.started_ns == 0 ? 0 : now_ns - partition->_flush.started_ns;
+    if (fsync_ns >= FSYNC_LIMITS * limit_ns && stalled_disk_followers_have(partition, durable))
+        disk->waited_ns = fsync_ns;
+    if (partition->config->durability != CONFIG_DURABILITY_FLUSHED)
+        return;
+    LIST_EACH(link, &partition->_waiting.appends)
+    {
+        const struct partition_append *append = CONTAINER_OF(link, struct partition_append, link);
+        int64_t waited_ns = now_ns - append->waits_ns;
+        if (!stalled_disk_followers_have(partition, append->last_offset)) {
+            stalled_disk_note_followers(disk, waited_ns, now_ns, limit_ns);
+            return;
+        }
+        if (append->last_offset >= durable && waited_ns > disk->_oldest_ns)
+            disk->_oldest_ns = waited_ns;
+    }
+}
+
+bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *disks, int count)
+{
+    const struct list *const lists[] = {&context->flush.unflushed, &context->flush.hasty, &context->flush.flushing};
+    int64_t limit_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS;
+    bool has_dirty = false;
+    atomic_fetch_add_explicit(&context->progress.polls, 1, memory_order_relaxed);
+    for (int dir = 0; dir < count; dir++) {
+        disks[dir].waited_ns = disks[dir]._oldest_ns = 0;
+        if (io_now_ns(context->io) > disks[dir]._follower_latency_until_ns)
+            disks[dir]._follower_latency_ns = 0;
+    }
+    for (size_t i = 0; i < COUNT_OF(lists) && limit_ns > 0; i++)
+        LIST_EACH(link, lists[i])
+        {
+            const struct partition *partition = CONTAINER_OF(link, struct partition, _flush.link);
+            has_dirty = true;
+            if (partition_has_successors(partition))
+                stalled_disk_visit(partition, &disks[partition->_dir], limit_ns);
+        }
+    for (int dir = 0; dir < count; dir++) {
+        struct stalled_disk *disk = &disks[dir];
+        if (disk->_oldest_ns > limit_ns / 4 * 3 && disk->_oldest_ns >= SLOWER_BY * disk->_follower_latency_ns)
+            disk->waited_ns = disk->_oldest_ns;
+        if (limit_ns > 0 && context->writes.dirs[dir].is_blocked && write_queue_blocked_ns(context, dir) >= limit_ns)
+            disk->waited_ns = write_queue_blocked_ns(context, dir);
+        has_dirty |= context->writes.dirs[dir].running > 0;
+    }
+    return has_dirty;
+}
+
+void partition_step_down(struct partition *partition)
+{
+    partition->leads = false;
+    partition->_is_leaderless = true;
+    partition->_context->handover.stepped_down_ns = io_now_ns(partition->_context->io);
+    partition_take_role(partition);
+    partition_moved(partition);
+}
+
+bool partition_has_stepped_down(const struct partition *partition)
+{
+    return partition->_is_leaderless && partition->image != NULL &&
+           partition->image->leader == partition->_context->broker_id;
+}
+
+bool partition_metadata_is_outdated(const struct partition *partition)
+{
+    enum { IMAGE_DUE_NS = 100 * MS };
+    const struct partition_context *context = partition->_context;
+    return partition_has_stepped_down(partition) &&
+           io_now_ns(context->io) - context->handover.stepped_down_ns > IMAGE_DUE_NS;
+}
+
+void stalled_disk_delay_rejoin(struct partition_context *context)
+{
+    context->handover.rejoin_ns =
+        io_now_ns(context->io) + (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS / 4 * 3;
+}
+
+int64_t partition_rejoin_wait_ns(const struct partition *partition)
+{
+    int64_t wait_ns = partition->_context->handover.rejoin_ns - io_now_ns(partition->_context->io);
+    return wait_ns > 0 && !partition_may_be_elected(partition) ? wait_ns : 0;
+}

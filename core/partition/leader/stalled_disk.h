@@ -1,0 +1,43 @@
+/* core/partition/leader/stalled_disk.h -- finds the log directories in which a leader's own disk holds up its
+ * partitions.
+ *
+ * A slow fsync alone proves little: under load, or on shared storage, every disk is slow at times, and another leader
+ * would be no better. So the leader compares itself with its followers, which fetch from its page cache and report an
+ * offset only after their own fsync. With T = ringmain.replica.stall.time.max.ms, a directory is stalled if
+ *
+ *   1. an acks=all request has waited for it for 3/4 T, and four times as long as min.insync.replicas followers have
+ *      recently needed. The rest of T is left to the producer, which has to find the new leader; or
+ *   2. an fsync has run for 5 T, and those followers have the records. This covers acks=1 and durability `os`.
+ *
+ * Core: the partitions' shard. Memory: none. Nothing is added to the append path; the caller polls.
+ */
+#ifndef RINGMAIN_CORE_PARTITION_LEADER_STALLED_DISK_H
+#define RINGMAIN_CORE_PARTITION_LEADER_STALLED_DISK_H
+
+#include "core/partition/partition.h"
+
+struct stalled_disk {                                         /* one for each log directory; starts zeroed */
+    int64_t waited_ns;                                        /* the result of the last poll; 0: not stalled */
+    int64_t _oldest_ns;                                       /* the longest wait of rule 1 in this poll */
+    int64_t _follower_latency_ns, _follower_latency_until_ns; /* the recent worst, and when it is forgotten */
+};
+
+/* To be called about every T/16 while it returns true, which means that some log has bytes that are not durable. */
+bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *disks, int count);
+
+/* Does this broker lead the partition, with at least min.insync.replicas other replicas in the ISR? */
+bool partition_has_successors(const struct partition *partition);
+/* The controller has confirmed that another broker leads now. The image that says so may be a long time coming, since
+ * the metadata log may be on the same disk; until then the partition refuses requests as a leaderless one does. */
+void partition_step_down(struct partition *partition);
+bool partition_has_stepped_down(const struct partition *partition);
+/* It has stepped down and the image is overdue, so this broker's Metadata responses still name it as the leader. Its
+ * clients are disconnected, which makes them ask another broker. */
+bool partition_metadata_is_outdated(const struct partition *partition);
+
+/* The shard is handing over. Its replicas would be back in the ISR at once, and the producers that are still looking
+ * for the new leader would wait for the same disk a second time. So they stay out for 3/4 T. */
+void stalled_disk_delay_rejoin(struct partition_context *context);
+int64_t partition_rejoin_wait_ns(const struct partition *partition); /* before its next fetch; 0: none */
+
+#endif

@@ -1,0 +1,72 @@
+#include "core/partition/leader/stalled_followers.h"
+
+#include "core/config/config.h"
+#include "core/partition/internal.h"
+#include "core/partition/leader/lead.h"
+#include "core/partition/leader/replica_stall.h"
+
+static void stalled_followers_check(struct io_timer *timer);
+
+void stalled_followers_init(struct partition_context *context)
+{
+    list_init(&context->stalls.watched);
+    context->stalls.timer.fire = stalled_followers_check;
+}
+
+static void stalled_followers_schedule(struct partition_context *context)
+{
+    int64_t interval_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * 1000000 / REPLICA_STALL_CHECKS;
+    if (io_timer_start(context->io, &context->stalls.timer, io_now_ns(context->io) + interval_ns) != ERR_OK)
+        MAYBE(false); /* the next request that waits starts it */
+}
+
+void stalled_followers_watch(struct partition *partition)
+{
+    struct partition_context *context = partition->_context;
+    if (context->config->ringmain_replica_stall_time_max_ms == 0)
+        return;
+    if (list_empty(&partition->replicas->stall.link))
+        list_push_back(&context->stalls.watched, &partition->replicas->stall.link);
+    if (!io_timer_running(&context->stalls.timer))
+        stalled_followers_schedule(context);
+}
+
+static struct replica_target stalled_followers_oldest(const struct partition *partition, int64_t now_ns)
+{
+    const struct list *appends = &partition->_waiting.appends, *checks = &partition->_waiting.leadership_checks;
+    if (!list_empty(appends)) {
+        const struct partition_append *append = CONTAINER_OF(appends->next, struct partition_append, link);
+        return (struct replica_target){.offset = append->last_offset + 1, .since_ns = append->waits_ns};
+    }
+    if (!list_empty(checks)) {
+        const struct partition_roll_call *check = CONTAINER_OF(checks->next, struct partition_roll_call, _link);
+        return (struct replica_target){.call = check->_number, .since_ns = now_ns};
+    }
+    return (struct replica_target){0};
+}
+
+static void stalled_followers_check_partition(struct partition *partition)
+{
+    if (partition->state != PARTITION_ONLINE)
+        return;
+    const struct replicas_leader leader = lead_position(partition);
+    enum replica_stall_result result =
+        replica_stall_check(partition->replicas, &leader, stalled_followers_oldest(partition, leader.now_ns));
+    if (result == REPLICA_STALL_IDLE)
+        return;
+    stalled_followers_watch(partition);
+    if (result == REPLICA_STALL_SHRINK)
+        partition->_context->listener->isr_change_due(partition);
+    lead_advance(partition);
+}
+
+/* A check may complete requests, whose callbacks may watch or remove any partition: so the list is set aside first. */
+static void stalled_followers_check(struct io_timer *timer)
+{
+    struct partition_context *context = CONTAINER_OF(timer, struct partition_context, stalls.timer);
+    struct list due;
+    list_init(&due);
+    list_splice(&due, &context->stalls.watched);
+    for (struct list *link; (link = list_pop_front(&due)) != NULL;)
+        stalled_followers_check_partition(CONTAINER_OF(link, struct replicas, stall.link)->stall.partition);
+}

@@ -1,0 +1,369 @@
+#include "io/real/http/http_transfer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    HTTP_BUFFER_BYTES = 256 << 10, /* libcurl's own 16 and 64 KiB cost more system calls */
+    HTTP_EXPECT_BYTES = 1 << 20,   /* a larger body waits until the server has accepted the headers */
+    HTTP_HEADER_SIZE = 160,        /* the headers of interest are shorter */
+    HTTP_GRANTS_PER_SECOND = 50,
+    HTTP_GRANT_MIN_BYTES = 512,
+    HTTP_CONNECT_MS = 8000, /* includes the name's look-up, which takes 5 s if the first name server is down */
+};
+
+#define HTTP_SECOND_NS ((int64_t)1000000000)
+
+/* A process is one node. Transfers reserve consecutive intervals, so none of them starves. */
+static struct {
+    pthread_mutex_t mutex;
+    int64_t bytes_per_second, free_ns;
+} http_pacing = {PTHREAD_MUTEX_INITIALIZER, INT64_MAX, 0};
+
+int64_t http_now_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * HTTP_SECOND_NS + now.tv_nsec;
+}
+
+void http_set_rate(int64_t bytes_per_second)
+{
+    pthread_mutex_lock(&http_pacing.mutex);
+    if (http_pacing.bytes_per_second != bytes_per_second)
+        http_pacing.free_ns = 0;
+    http_pacing.bytes_per_second = bytes_per_second;
+    pthread_mutex_unlock(&http_pacing.mutex);
+}
+
+static void http_transfer_reserve(struct http_transfer *transfer, size_t wanted, int64_t now_ns)
+{
+    pthread_mutex_lock(&http_pacing.mutex);
+    int64_t rate = http_pacing.bytes_per_second;
+    int64_t earliest_ns = now_ns - HTTP_SECOND_NS / HTTP_GRANTS_PER_SECOND; /* makes up for late wake-ups */
+    transfer->granted_bytes = size_min(wanted, size_max((size_t)rate / HTTP_GRANTS_PER_SECOND, HTTP_GRANT_MIN_BYTES));
+    transfer->resume_ns = http_pacing.free_ns > earliest_ns ? http_pacing.free_ns : earliest_ns;
+    http_pacing.free_ns = transfer->resume_ns + (int64_t)transfer->granted_bytes * HTTP_SECOND_NS / rate;
+    pthread_mutex_unlock(&http_pacing.mutex);
+}
+
+/* ---- on the shard ---- */
+
+static const char *http_copy_string(char **next, const char *text)
+{
+    char *copy = *next;
+    *next = stpcpy(copy, text) + 1;
+    return copy;
+}
+
+enum err http_transfer_new(const struct io_http_request *request, struct http_transfer **out)
+{
+    size_t size = sizeof **out + strlen(request->url) + 1;
+    size += request->ca_file == NULL ? 0 : strlen(request->ca_file) + 1;
+    for (int i = 0; i < request->header_count; i++)
+        size += sizeof(char *) + strlen(request->headers[i]) + 1;
+    struct http_transfer *transfer = calloc(1, size);
+    if (transfer == NULL)
+        return ERR_NO_MEMORY;
+    transfer->request = *request;
+    bool has_file = request->body == NULL && request->body_bytes > 0;
+    transfer->request.file = has_file ? fcntl(request->file, F_DUPFD_CLOEXEC, 0) : IO_NONE;
+    if (has_file && transfer->request.file < 0) {
+        free(transfer);
+        return ERR_NO_DESCRIPTOR;
+    }
+    const char **headers = (const char **)(transfer + 1);
+    char *next = (char *)(headers + request->header_count);
+    for (int i = 0; i < request->header_count; i++)
+        headers[i] = http_copy_string(&next, request->headers[i]);
+    transfer->request.headers = headers;
+    transfer->request.url = http_copy_string(&next, request->url);
+    if (request->ca_file != NULL)
+        transfer->request.ca_file = http_copy_string(&next, request->ca_file);
+    pthread_mutex_init(&transfer->mutex, NULL);
+    io_http_response_init(&transfer->response);
+    *out = transfer;
+    return ERR_OK;
+}
+
+void http_transfer_cancel(struct http_transfer *transfer)
+{
+    pthread_mutex_lock(&transfer->mutex);
+    transfer->is_canceled = true;
+    pthread_mutex_unlock(&transfer->mutex);
+}
+
+void http_transfer_free(struct http_transfer *transfer)
+{
+    if (transfer->request.file >= 0)
+        close(transfer->request.file);
+    pthread_mutex_destroy(&transfer->mutex);
+    free(transfer);
+}
+
+/* ---- libcurl's callbacks ---- */
+
+static bool http_transfer_copy(struct http_transfer *transfer, void *to, const void *from, size_t length)
+{
+    pthread_mutex_lock(&transfer->mutex);
+    bool is_wanted = !transfer->is_canceled;
+    if (is_wanted)
+        memcpy(to, from, length);
+    pthread_mutex_unlock(&transfer->mutex);
+    return is_wanted;
+}
+
+static size_t http_transfer_read_body(struct http_transfer *transfer, char *data, size_t length)
+{
+    const struct io_http_request *request = &transfer->request;
+    if (request->body != NULL)
+        return http_transfer_copy(transfer, data, request->body + transfer->sent_bytes, length) ? length : 0;
+    ssize_t got;
+    do
+        got = pread(request->file, data, length, request->file_pos + transfer->sent_bytes);
+    while (got < 0 && errno == EINTR);
+    if (got > 0)
+        return (size_t)got;
+    http_transfer_fail(transfer, ERR_IO, got == 0 ? "the local file is too short" : "the local file cannot be read");
+    return 0;
+}
+
+static size_t http_transfer_on_send(char *data, size_t size, size_t count, void *context)
+{
+    struct http_transfer *transfer = context;
+    size_t length = size_min(count, (size_t)(transfer->request.body_bytes - transfer->sent_bytes));
+    if (length == 0)
+        return 0;
+    if (transfer->request.is_paced) {
+        int64_t now_ns = http_now_ns();
+        if (transfer->granted_bytes == 0)
+            http_transfer_reserve(transfer, length, now_ns);
+        transfer->is_paused = now_ns < transfer->resume_ns;
+        if (transfer->is_paused)
+            return CURL_READFUNC_PAUSE;
+        length = size_min(length, transfer->granted_bytes);
+        transfer->granted_bytes = 0;
+    }
+    length = http_transfer_read_body(transfer, data, length);
+    transfer->sent_bytes += (int64_t)length;
+    transfer->progress_ns = http_now_ns();
+    return length == 0 ? CURL_READFUNC_ABORT : length;
+}
+
+/* libcurl sends the body again if a reused connection turns out to be closed. */
+static int http_transfer_on_seek(void *context, curl_off_t pos, int origin)
+{
+    struct http_transfer *transfer = context;
+    if (origin != SEEK_SET || pos < 0 || pos > transfer->request.body_bytes)
+        return CURL_SEEKFUNC_FAIL;
+    transfer->sent_bytes = pos;
+    return CURL_SEEKFUNC_OK;
+}
+
+static size_t http_transfer_on_receive(char *data, size_t size, size_t count, void *context)
+{
+    struct http_transfer *transfer = context;
+    struct io_http_response *response = &transfer->response;
+    transfer->progress_ns = http_now_ns();
+    if (response->status / 100 != 2) {
+        size_t length = size_min(count, sizeof response->error_body - response->length);
+        memcpy(response->error_body + response->length, data, length);
+        response->length += length;
+        return length; /* less than count ends the transfer */
+    }
+    if (transfer->request.buffer == NULL)
+        return count;
+    if (count > transfer->request.capacity - response->length) {
+        http_transfer_fail(transfer, ERR_LIMIT, "the response is longer than expected");
+        return 0;
+    }
+    if (!http_transfer_copy(transfer, transfer->request.buffer + response->length, data, count))
+        return 0;
+    response->length += count;
+    return count;
+}
+
+static const char *http_header_value(const char *line, const char *name)
+{
+    size_t length = strlen(name);
+    return strncasecmp(line, name, length) == 0 ? line + length + strspn(line + length, " \t") : NULL;
+}
+
+/* -1 unless the text begins with a number. */
+static int64_t http_number(const char *text)
+{
+    size_t digits = text == NULL ? 0 : strspn(text, "0123456789");
+    return digits == 0 || digits > 18 ? -1 : strtoll(text, NULL, 10);
+}
+
+static size_t http_transfer_on_header(char *data, size_t size, size_t count, void *context)
+{
+    struct io_http_response *response = &((struct http_transfer *)context)->response;
+    char line[HTTP_HEADER_SIZE];
+    snprintf(line, sizeof line, "%.*s", (int)size_min(count, sizeof line), data);
+    line[strcspn(line, "\r\n")] = '\0';
+    const char *value;
+    if (strncmp(line, "HTTP/", 5) == 0 && response->err == ERR_OK) { /* may follow a 100 Continue */
+        io_http_response_init(response);
+        value = strchr(line, ' ');
+        response->status = (int)(http_number(value == NULL ? NULL : value + 1) % 1000);
+    } else if ((value = http_header_value(line, "content-length:")) != NULL) {
+        response->content_length = http_number(value);
+    } else if ((value = http_header_value(line, "content-range:")) != NULL) {
+        const char *slash = strchr(value, '/');
+        response->range_pos = http_number(http_header_value(value, "bytes"));
+        response->object_bytes = http_number(slash == NULL ? NULL : slash + 1);
+    } else if ((value = http_header_value(line, "date:")) != NULL) {
+        int64_t seconds = libcurl.getdate(value, NULL);
+        response->date_ms = seconds < 0 || seconds > INT64_MAX / 1000 ? -1 : seconds * 1000;
+    } else if ((value = http_header_value(line, "x-amz-bucket-region:")) != NULL) {
+        snprintf(response->bucket_region, sizeof response->bucket_region, "%.63s", value);
+    } else if ((value = http_header_value(line, "x-amz-version-id:")) != NULL) {
+        response->has_version = value[0] != '\0' && strcmp(value, "null") != 0;
+    } else if (http_header_value(line, "etag:") != NULL) {
+        response->has_etag = true;
+    }
+    return count;
+}
+
+/* ---- on the thread ---- */
+
+#define HTTP_SET(option, value) (libcurl.easy_setopt(transfer->easy, CURLOPT_##option, value) == CURLE_OK)
+
+static bool http_transfer_add_header(struct http_transfer *transfer, const char *header)
+{
+    struct curl_slist *headers = libcurl.slist_append(transfer->headers, header);
+    if (headers != NULL)
+        transfer->headers = headers;
+    return headers != NULL;
+}
+
+static bool http_transfer_set_headers(struct http_transfer *transfer)
+{
+    const struct io_http_request *request = &transfer->request;
+    for (int i = 0; i < request->header_count; i++)
+        if (!http_transfer_add_header(transfer, request->headers[i]))
+            return false;
+    const char *expect = request->body_bytes > HTTP_EXPECT_BYTES ? "Expect: 100-continue" : "Expect:";
+    return http_transfer_add_header(transfer, expect) && HTTP_SET(HTTPHEADER, transfer->headers);
+}
+
+static bool http_transfer_set_method(struct http_transfer *transfer)
+{
+    curl_off_t body_bytes = transfer->request.body_bytes;
+    switch (transfer->request.method) {
+    case IO_HTTP_GET:
+        return HTTP_SET(BUFFERSIZE, (long)HTTP_BUFFER_BYTES);
+    case IO_HTTP_PUT:
+        return HTTP_SET(UPLOAD, 1L) && HTTP_SET(INFILESIZE_LARGE, body_bytes) &&
+               HTTP_SET(UPLOAD_BUFFERSIZE, (long)HTTP_BUFFER_BYTES);
+    case IO_HTTP_POST:
+        return HTTP_SET(POST, 1L) && HTTP_SET(POSTFIELDSIZE_LARGE, body_bytes);
+    case IO_HTTP_DELETE:
+        return HTTP_SET(CUSTOMREQUEST, "DELETE");
+    }
+    UNREACHABLE();
+}
+
+static bool http_transfer_set_route(struct http_transfer *transfer)
+{
+    const struct io_http_request *request = &transfer->request;
+#if LIBCURL_VERSION_NUM >= 0x075700
+    libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
+#endif
+    /* libcurl tries the next address of a host when half of the remaining time to connect has passed. */
+    long connect_ms = request->stall_ms < HTTP_CONNECT_MS ? (long)request->stall_ms : HTTP_CONNECT_MS;
+    return HTTP_SET(URL, request->url) && HTTP_SET(CONNECTTIMEOUT_MS, connect_ms) && HTTP_SET(PATH_AS_IS, 1L) &&
+           HTTP_SET(TCP_KEEPALIVE, 1L) &&
+           HTTP_SET(SUPPRESS_CONNECT_HEADERS, 1L) && /* or a proxy's refusal would be taken for the store's */
+           HTTP_SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && (!request->skips_proxy || HTTP_SET(PROXY, "")) &&
+           (request->ca_file == NULL || (HTTP_SET(CAINFO, request->ca_file) && HTTP_SET(CAPATH, (char *)NULL))) &&
+           (!request->skips_certificate_check || (HTTP_SET(SSL_VERIFYPEER, 0L) && HTTP_SET(SSL_VERIFYHOST, 0L)));
+}
+
+bool http_transfer_begin(struct http_transfer *transfer, CURLM *multi)
+{
+    transfer->progress_ns = http_now_ns();
+    transfer->easy = libcurl.easy_init();
+    return transfer->easy != NULL && http_transfer_set_route(transfer) && http_transfer_set_method(transfer) &&
+           http_transfer_set_headers(transfer) && HTTP_SET(NOSIGNAL, 1L) && HTTP_SET(PRIVATE, transfer) &&
+           HTTP_SET(USERAGENT, "ringmain/" RINGMAIN_VERSION) && HTTP_SET(ERRORBUFFER, transfer->error) &&
+           HTTP_SET(READFUNCTION, http_transfer_on_send) && HTTP_SET(READDATA, transfer) &&
+           HTTP_SET(SEEKFUNCTION, http_transfer_on_seek) && HTTP_SET(SEEKDATA, transfer) &&
+           HTTP_SET(WRITEFUNCTION, http_transfer_on_receive) && HTTP_SET(WRITEDATA, transfer) &&
+           HTTP_SET(HEADERFUNCTION, http_transfer_on_header) && HTTP_SET(HEADERDATA, transfer) &&
+           libcurl.multi_add_handle(multi, transfer->easy) == CURLM_OK;
+}
+
+int64_t http_transfer_poll(struct http_transfer *transfer, int64_t now_ns)
+{
+    if (transfer->is_canceled)
+        return 0;
+    if (transfer->is_paused && now_ns < transfer->resume_ns)
+        return transfer->resume_ns;
+    if (transfer->is_paused) {
+        transfer->is_paused = false;
+        transfer->progress_ns = now_ns;
+        libcurl.easy_pause(transfer->easy, CURLPAUSE_CONT);
+        return now_ns;
+    }
+    int64_t deadline_ns = transfer->progress_ns + transfer->request.stall_ms * 1000000;
+    /* libcurl 7.88 sets no timer when it gives an address up, and tries the next one only when it is called again. */
+    int64_t connect_poll_ns = now_ns + HTTP_SECOND_NS / 10;
+    bool may_be_connecting = transfer->sent_bytes == 0 && transfer->response.status == 0;
+    if (now_ns < deadline_ns)
+        return may_be_connecting && connect_poll_ns < deadline_ns ? connect_poll_ns : deadline_ns;
+    char why[IO_HTTP_WHY_SIZE];
+    snprintf(why, sizeof why, "no response for %lld ms", (long long)transfer->request.stall_ms);
+    http_transfer_fail(transfer, ERR_TIMEOUT, why);
+    return 0;
+}
+
+void http_transfer_fail(struct http_transfer *transfer, enum err err, const char *why)
+{
+    if (transfer->response.err != ERR_OK)
+        return;
+    transfer->response.err = err;
+    snprintf(transfer->response.why, sizeof transfer->response.why, "%.*s", IO_HTTP_WHY_SIZE - 1, why);
+}
+
+static enum err http_err_of(CURLcode code)
+{
+    switch (code) {
+    case CURLE_OUT_OF_MEMORY:
+        return ERR_NO_MEMORY;
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_RESOLVE_PROXY:
+        return ERR_UNKNOWN_HOST;
+    case CURLE_COULDNT_CONNECT:
+        return ERR_REFUSED;
+    case CURLE_OPERATION_TIMEDOUT:
+        return ERR_TIMEOUT;
+    case CURLE_PEER_FAILED_VERIFICATION:
+    case CURLE_SSL_CACERT_BADFILE:
+        return ERR_TLS;
+    default:
+        return ERR_RESET;
+    }
+}
+
+void http_transfer_end(struct http_transfer *transfer, CURLM *multi, CURLcode code)
+{
+    /* The status of a refusal counts even if the server then closes the connection or its explanation is too long. */
+    if (code != CURLE_OK && transfer->response.status < 300)
+        http_transfer_fail(transfer, http_err_of(code),
+                           transfer->error[0] != '\0' ? transfer->error : libcurl.easy_strerror(code));
+    if (transfer->easy != NULL) {
+        libcurl.multi_remove_handle(multi, transfer->easy);
+        libcurl.easy_cleanup(transfer->easy);
+        libcurl.slist_free_all(transfer->headers);
+    }
+    if (transfer->request.file >= 0)
+        close(transfer->request.file); /* here, because it may be the last reference to a deleted segment */
+    transfer->request.file = IO_NONE;
+}

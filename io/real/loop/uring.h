@@ -1,0 +1,87 @@
+/* io/real/loop/uring.h -- the io_uring backend of loop.h.
+ *
+ * Files: uring_ring.c (feature probe, set-up, submission, completion), uring_prepare.c (the entry of each operation),
+ * uring_wait.c (sleeping), uring_zero_copy.c (SEND_ZC).
+ *
+ * A completion's user_data is the io_op, or one of the small numbers of enum uring_tag.
+ * Invariant: the ring is entered only by the shard's thread.
+ */
+#ifndef RINGMAIN_IO_REAL_LOOP_URING_H
+#define RINGMAIN_IO_REAL_LOOP_URING_H
+
+#include "io/reactor/io.h"
+
+#include <liburing.h>
+
+struct loop;
+
+enum {
+    URING_SUBMISSIONS = 512,
+    URING_COMPLETIONS = 4096, /* 5,000 connections may all speak at once; what does not fit waits in the kernel */
+    URING_BUFFER_GROUP = 1,
+    URING_WORKERS_UNBOUNDED = 4,
+};
+
+enum uring_tag {
+    URING_TAG_IGNORE = 0,
+    URING_TAG_DOORBELL = 1, /* another shard rang */
+    URING_TAG_RANG = 2,     /* our own ringing failed; the peer's shard is in the bits above */
+    URING_TAG_SHARD_SHIFT = 8,
+    URING_TAG_MAX = 65536, /* user_data from here on are addresses */
+};
+
+enum uring_wait { URING_WAIT_PLAIN, URING_WAIT_EVENTFD, URING_WAIT_NO_IOWAIT }; /* see uring_wait.c */
+
+/* What the kernel has, found once per machine. */
+struct uring_features {
+    bool ring_doorbell; /* IORING_OP_MSG_RING reaches a DEFER_TASKRUN ring */
+    enum uring_wait wait;
+    char kernel[64];
+};
+
+struct uring {
+    struct io_uring ring;
+    const struct uring_features *features;
+    bool ring_open, is_ring_registered;
+    unsigned submissions; /* entries that the ring got */
+    int idle_fd;          /* of URING_WAIT_EVENTFD; else negative */
+    struct list backlog;  /* io_op that found the submission queue full before the shard ran */
+    uint32_t in_flight;   /* operations whose last completion has not come */
+    struct io_op wake_op, signal_op;
+    struct io_uring_buf_ring *buffer_ring;
+    uint32_t zero_copy_count;
+    int64_t zero_copy_from_ns; /* locked memory was short: without zero copy until then */
+    struct list zero_copies;   /* io_op of buffers that the kernel may read */
+};
+
+/* uring_ring.c */
+enum err uring_probe(struct uring_features *features, uint32_t without, char why[512]) MUST_CHECK;
+enum err uring_open(struct loop *loop, const struct uring_features *features, char why[512]) MUST_CHECK;
+void uring_close(struct loop *loop); /* also if it was never opened */
+void uring_enable(struct loop *loop);
+void uring_drain(struct loop *loop);
+void uring_submit(struct loop *loop, struct io_op *op);
+void uring_submit_backlog(struct loop *loop);
+void uring_cancel(struct loop *loop, struct io_op *op);
+void uring_ring_doorbell(struct loop *loop, const struct loop *peer);
+void uring_poll(struct loop *loop);  /* uring_enter, unless there is nothing to submit or to collect */
+void uring_enter(struct loop *loop); /* submits, and makes the kernel post what has completed */
+void uring_sleep(struct loop *loop, int64_t deadline_ns); /* the same, waiting for a completion; INT64_MAX: no limit */
+void uring_reap(struct loop *loop);
+void uring_limit_workers(struct loop *loop, unsigned limit, bool is_raised);
+
+/* uring_prepare.c */
+void uring_prepare(struct io_uring_sqe *sqe, struct io_op *op, const struct loop *loop);
+
+/* uring_wait.c */
+enum uring_wait uring_wait_probe(struct io_uring *ring, uint32_t without); /* on a ring that is closed afterwards */
+void uring_wait_open(struct loop *loop);
+/* Submits, then sleeps until a completion or the timeout (INT64_MAX: none). Returns what io_uring_enter does. */
+int uring_wait(struct loop *loop, int64_t timeout_ns);
+
+/* uring_zero_copy.c */
+void uring_zero_copy_prepare(struct io_uring_sqe *sqe, struct io_op *op);
+void uring_zero_copy_done(struct loop *loop, struct io_op *op, int result, uint32_t flags);
+void uring_zero_copy_close(struct loop *loop); /* frees the buffers that have not come back */
+
+#endif

@@ -1,0 +1,454 @@
+#include "net/http/status/lag.h"
+
+#include "core/coordinator/groups.h"
+#include "core/metrics/offset_times.h"
+#include "core/wire/batch.h"
+#include "core/wire/error.h"
+#include "net/http/status/partition_ask.h"
+
+enum {
+    QUERY_PARTITIONS = 256, /* so that a request does not occupy the leader's event loop for long */
+    PROBES_MAX = 16,
+    PROBE_PAUSE_MS = 3000,
+    PROBE_RETRY_MS = 60000,
+    MARKER_PROBE_MS = 60000,
+    ARENA_BYTES = 64 << 20,
+    LEADER_HERE = -2,
+};
+
+struct lag_key {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+struct lag_partition {
+    struct list link;
+    struct lag_key key;
+    int32_t leader; /* whom to ask; LEADER_HERE: this broker is in sync */
+    uint64_t wanted_round, sampled_round;
+    int64_t end_offset, probe_after_ms;
+    int64_t probed_end_offset, marker_end_offset; /* one above the last probed offset; and the last that had a marker */
+    struct offset_times times;
+};
+
+/* A ListOffsets request to one leader. */
+struct lag_query {
+    struct node_ask ask;
+    struct lag_tracker *tracker;
+    uint64_t round;
+    struct arena arena;
+    struct list_offsets_request request;
+    offsets_topic topics[QUERY_PARTITIONS];
+    offsets_partition partitions[QUERY_PARTITIONS];
+};
+
+/* A Fetch of the batch at a committed offset. */
+struct lag_probe {
+    struct partition_ask fetch;
+    struct lag_tracker *tracker;
+    struct lag_key key;
+    int64_t offset;
+    struct arena arena;
+};
+
+static struct io *lag_io(const struct lag_tracker *tracker)
+{
+    return tracker->_asker->control->shard->io;
+}
+
+static const struct image *lag_image(const struct lag_tracker *tracker)
+{
+    return metadata_current(tracker->_asker->control->metadata);
+}
+
+/* ---- the partitions with committed offsets ----------------------------------------------------------------------- */
+
+static bool lag_key_equal(const void *partition, const void *key)
+{
+    return memcmp(&((const struct lag_partition *)partition)->key, key, sizeof(struct lag_key)) == 0;
+}
+
+static uint64_t lag_hash(const struct lag_tracker *tracker, const struct lag_key *key)
+{
+    return hash_bytes(key, sizeof *key, tracker->_seed);
+}
+
+static struct lag_partition *lag_find(const struct lag_tracker *tracker, struct lag_key key)
+{
+    return map_find(&tracker->_partitions, lag_hash(tracker, &key), lag_key_equal, &key);
+}
+
+static struct lag_partition *lag_add(struct lag_tracker *tracker, struct lag_key key)
+{
+    struct lag_partition *partition = MEM_NEW(io_mem(lag_io(tracker)), struct lag_partition);
+    if (partition == NULL)
+        return NULL;
+    partition->key = key;
+    if (!map_put(&tracker->_partitions, lag_hash(tracker, &key), partition)) {
+        MEM_DELETE(io_mem(lag_io(tracker)), partition);
+        return NULL;
+    }
+    list_push_back(&tracker->_list, &partition->link);
+    return partition;
+}
+
+static void lag_forget_unwanted(struct lag_tracker *tracker)
+{
+    LIST_EACH(it, &tracker->_list)
+    {
+        struct lag_partition *partition = CONTAINER_OF(it, struct lag_partition, link);
+        if (partition->wanted_round == tracker->_round)
+            continue;
+        map_remove(&tracker->_partitions, lag_hash(tracker, &partition->key), lag_key_equal, &partition->key);
+        list_remove(it);
+        MEM_DELETE(io_mem(lag_io(tracker)), partition);
+    }
+}
+
+/* NULL: the topic has been deleted, or replaced by another one with its name. */
+static const struct image_topic *lag_topic(const struct image *image, const struct group_offset *offset)
+{
+    const struct image_topic *topic = image_topic_by_name(image, offset->topic);
+    return topic != NULL && (uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, topic->id)) ? topic : NULL;
+}
+
+static void lag_want(struct lag_tracker *tracker, const struct image *image, const struct image_topic *topic,
+                     int32_t index)
+{
+    const struct image_partition *state = topic == NULL ? NULL : image_partition_at(topic, index);
+    if (state == NULL)
+        return;
+    struct lag_key key = {topic->id, index};
+    struct lag_partition *partition = lag_find(tracker, key);
+    if (partition == NULL && (partition = lag_add(tracker, key)) == NULL)
+        return;
+    partition->wanted_round = tracker->_round;
+    partition->leader = state->leader;
+    for (int32_t i = 0; i < state->isr_count; i++)
+        if (state->isr[i] == image->node_id)
+            partition->leader = LEADER_HERE;
+}
+
+static void lag_want_all(struct lag_tracker *tracker, const struct image *image)
+{
+    struct groups *groups = tracker->_asker->control->groups;
+    for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
+        struct group_machine *machine;
+        struct group_listing listing;
+        struct group_offset offset;
+        if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
+            continue;
+        for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;)
+            for (struct group_offset_cursor cursor = {0}; group_next_offset(group, &cursor, &offset);)
+                lag_want(tracker, image, lag_topic(image, &offset), offset.partition);
+        groups_leave(machine);
+    }
+    int count;
+    const struct share_summary *summaries = share_progress_all(&tracker->_shares, &count);
+    for (int i = 0; i < count; i++) {
+        const struct share_key *key = &summaries[i].request.key;
+        lag_want(tracker, image, image_topic_by_id(image, key->topic_id), key->partition);
+    }
+}
+
+static void lag_sample(struct lag_tracker *tracker, struct lag_partition *partition, int64_t end_offset)
+{
+    partition->end_offset = end_offset;
+    partition->sampled_round = tracker->_round;
+    offset_times_add(&partition->times, end_offset, io_wall_ms(lag_io(tracker)));
+}
+
+void lag_note_local(struct lag_tracker *tracker, const struct metrics_reading *reading)
+{
+    for (int32_t i = 0; tracker->_partitions.count > 0 && i < reading->partition_count; i++) {
+        const struct metrics_partition *local = &reading->partitions[i];
+        struct lag_partition *partition = lag_find(tracker, (struct lag_key){local->topic_id, local->index});
+        if (partition != NULL && partition->leader == LEADER_HERE)
+            lag_sample(tracker, partition, local->high_watermark);
+    }
+}
+
+/* ---- end offsets from other brokers ------------------------------------------------------------------------------ */
+
+static void lag_finish_refresh(struct lag_tracker *tracker)
+{
+    struct lag_waiter *waiter = tracker->_waiter;
+    io_timer_stop(lag_io(tracker), &tracker->_deadline);
+    tracker->_waiter = NULL;
+    if (waiter != NULL)
+        waiter->done(waiter);
+}
+
+static void lag_deadline_passed(struct io_timer *timer)
+{
+    lag_finish_refresh(CONTAINER_OF(timer, struct lag_tracker, _deadline));
+}
+
+static void lag_shares_done(struct share_progress *shares)
+{
+    struct lag_tracker *tracker = CONTAINER_OF(shares, struct lag_tracker, _shares);
+    if (--tracker->_query_count == 0)
+        lag_finish_refresh(tracker);
+}
+
+static void lag_query_free(struct lag_query *query)
+{
+    arena_fini(&query->arena);
+    MEM_DELETE(io_mem(lag_io(query->tracker)), query);
+}
+
+static void lag_query_apply(struct lag_tracker *tracker, const struct list_offsets_response *response)
+{
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        const struct list_offsets_response_list_offsets_topic_response *of = &response->topics.items[i];
+        const struct image_topic *topic = image_topic_by_name(lag_image(tracker), of->name);
+        for (int32_t k = 0; topic != NULL && k < of->partitions.count; k++) {
+            const struct list_offsets_response_list_offsets_partition_response *end = &of->partitions.items[k];
+            struct lag_partition *partition = lag_find(tracker, (struct lag_key){topic->id, end->partition_index});
+            if (partition != NULL && end->error_code == KAFKA_ERROR_NONE && end->offset >= 0)
+                lag_sample(tracker, partition, end->offset);
+        }
+    }
+}
+
+static void lag_query_done(struct node_ask *ask)
+{
+    struct lag_query *query = CONTAINER_OF(ask, struct lag_query, ask);
+    struct lag_tracker *tracker = query->tracker;
+    bool is_current = query->round == tracker->_round;
+    if (ask->err == ERR_OK && is_current)
+        lag_query_apply(tracker, ask->response);
+    node_ask_close(ask);
+    lag_query_free(query);
+    if (is_current && --tracker->_query_count == 0)
+        lag_finish_refresh(tracker);
+}
+
+static struct lag_query *lag_query_new(struct lag_tracker *tracker, int32_t leader)
+{
+    struct lag_query *query = MEM_NEW(io_mem(lag_io(tracker)), struct lag_query);
+    if (query == NULL)
+        return NULL;
+    query->tracker = tracker;
+    query->round = tracker->_round;
+    arena_init(&query->arena, io_mem(lag_io(tracker)), ARENA_BYTES);
+    query->request = (struct list_offsets_request){.replica_id = -1, .topics.items = query->topics};
+    query->ask = (struct node_ask){.done = lag_query_done,
+                                   .node_id = leader,
+                                   .api_key = API_LIST_OFFSETS,
+                                   .version = LIST_OFFSETS_VERSION,
+                                   .request = &query->request,
+                                   .arena = &query->arena};
+    return query;
+}
+
+static void lag_query_add(struct lag_query *query, const struct image_topic *topic, int32_t index)
+{
+    int32_t at = query->request.topics.count++;
+    query->partitions[at] =
+        (offsets_partition){.partition_index = index, .current_leader_epoch = -1, .timestamp = OFFSET_LATEST};
+    query->topics[at] = (offsets_topic){
+        .name = slice_of(arena_copy(&query->arena, topic->name, topic->name_length), topic->name_length),
+        .partitions = {&query->partitions[at], 1}};
+}
+
+static void lag_query_send(struct lag_query *query)
+{
+    if (!query->arena.failed && node_ask_start(query->tracker->_asker, &query->ask) == ERR_OK)
+        query->tracker->_query_count++;
+    else
+        lag_query_free(query);
+}
+
+static void lag_query_leader(struct lag_tracker *tracker, const struct image *image, int32_t leader)
+{
+    struct lag_query *query = NULL;
+    for (struct list *it = tracker->_list.next; it != &tracker->_list; it = it->next) {
+        const struct lag_partition *partition = CONTAINER_OF(it, struct lag_partition, link);
+        if (partition->leader != leader)
+            continue;
+        if (query == NULL && (query = lag_query_new(tracker, leader)) == NULL)
+            return;
+        lag_query_add(query, image_topic_by_id(image, partition->key.topic_id), partition->key.index);
+        if (query->request.topics.count == QUERY_PARTITIONS) {
+            lag_query_send(query);
+            query = NULL;
+        }
+    }
+    if (query != NULL)
+        lag_query_send(query);
+}
+
+bool lag_refresh(struct lag_tracker *tracker, struct lag_waiter *waiter)
+{
+    struct io *io = lag_io(tracker);
+    const struct image *image = lag_image(tracker);
+    ASSERT(tracker->_waiter == NULL);
+    tracker->_round++;
+    tracker->_query_count = share_progress_refresh(&tracker->_shares, tracker->_asker->control) ? 1 : 0;
+    lag_want_all(tracker, image);
+    lag_forget_unwanted(tracker);
+    for (int32_t i = 0; i < image->broker_count; i++)
+        lag_query_leader(tracker, image, image->brokers[i].id);
+    if (tracker->_query_count == 0 ||
+        io_timer_start(io, &tracker->_deadline, io_now_ns(io) + (int64_t)LAG_WAIT_MS * 1000000) != ERR_OK)
+        return false;
+    tracker->_waiter = waiter;
+    return true;
+}
+
+/* ---- timestamps of records --------------------------------------------------------------------------------------- */
+
+static void lag_probe_free(struct lag_probe *probe)
+{
+    arena_fini(&probe->arena);
+    MEM_DELETE(io_mem(lag_io(probe->tracker)), probe);
+}
+
+static void lag_probe_done(struct node_ask *ask)
+{
+    struct lag_probe *probe = CONTAINER_OF(ask, struct lag_probe, fetch.ask);
+    struct lag_partition *partition = lag_find(probe->tracker, probe->key);
+    const struct fetch_response_partition_data *data;
+    struct batch_header header;
+    if (partition != NULL && partition_ask_fetch_result(&probe->fetch, &data) == KAFKA_ERROR_NONE &&
+        batch_read_stored(data->records.data.data, data->records.data.length, &header) == ERR_OK &&
+        header.max_timestamp > 0) {
+        offset_times_pin(&partition->times, probe->offset, header.max_timestamp);
+        partition->probed_end_offset = probe->offset + 1;
+        if ((header.attributes & BATCH_CONTROL) && header.base_offset == probe->offset)
+            partition->marker_end_offset = probe->offset + 1;
+        partition->probe_after_ms = io_wall_ms(lag_io(probe->tracker)) + PROBE_PAUSE_MS;
+    }
+    probe->tracker->_probe_count--;
+    node_ask_close(ask);
+    lag_probe_free(probe);
+}
+
+static void lag_probe(struct lag_tracker *tracker, const struct image_topic *topic, struct lag_partition *partition,
+                      int64_t offset)
+{
+    struct io *io = lag_io(tracker);
+    if (tracker->_probe_count == PROBES_MAX || io_wall_ms(io) < partition->probe_after_ms)
+        return;
+    struct lag_probe *probe = MEM_NEW(io_mem(io), struct lag_probe);
+    if (probe == NULL)
+        return;
+    partition->probe_after_ms = io_wall_ms(io) + PROBE_RETRY_MS;
+    probe->tracker = tracker;
+    probe->key = partition->key;
+    probe->offset = offset;
+    arena_init(&probe->arena, io_mem(io), ARENA_BYTES);
+    probe->fetch.ask = (struct node_ask){
+        .done = lag_probe_done, .node_id = topic->partitions[partition->key.index].leader, .arena = &probe->arena};
+    probe->fetch.topic = slice_of(arena_copy(&probe->arena, topic->name, topic->name_length), topic->name_length);
+    probe->fetch.index = partition->key.index;
+    if (!probe->arena.failed && partition_ask_fetch(tracker->_asker, &probe->fetch, offset, 1) == ERR_OK)
+        tracker->_probe_count++;
+    else
+        lag_probe_free(probe);
+}
+
+/* ---- a group's lag ----------------------------------------------------------------------------------------------- */
+
+/* A share group's stored start offset is below its latest acknowledgements, so the age is taken behind them. */
+static void lag_measure(struct lag_tracker *tracker, struct lag *lag)
+{
+    struct lag_partition *partition = lag_find(tracker, (struct lag_key){lag->topic->id, lag->partition});
+    if (partition == NULL || partition->sampled_round != tracker->_round || lag->offset < 0)
+        return;
+    lag->end_offset = partition->end_offset;
+    if (lag->offset >= partition->end_offset - lag->finished_count) { /* it may have read on since the sample */
+        lag->records = lag->ms = 0;
+        return;
+    }
+    int64_t next_offset = lag->offset + lag->finished_count;
+    struct offset_age age = offset_times_age(&partition->times, next_offset, io_wall_ms(lag_io(tracker)));
+    /* A group that has read a whole transaction may commit the offset of its marker, which is no record. */
+    bool is_last = next_offset + 1 == partition->end_offset;
+    if (is_last && partition->marker_end_offset == partition->end_offset) {
+        lag->records = 1;
+        lag->ms = 0;
+        return;
+    }
+    if (!age.is_certain ||
+        (is_last && age.ms > MARKER_PROBE_MS && partition->probed_end_offset != partition->end_offset))
+        lag_probe(tracker, lag->topic, partition, next_offset);
+    bool is_known = age.is_certain || age.ms > LAG_WAIT_MS; /* the first sample alone says nothing */
+    lag->records = partition->end_offset - next_offset;
+    lag->ms = is_known ? age.ms : -1;
+}
+
+int lag_share_partition_count(const struct lag_tracker *tracker)
+{
+    int count;
+    share_progress_all(&tracker->_shares, &count);
+    return count;
+}
+
+struct lag_cursor lag_begin(struct lag_tracker *tracker, const struct image *image, const struct group *group,
+                            struct slice group_id)
+{
+    struct lag_cursor cursor = {._tracker = tracker, ._image = image, ._group = group};
+    if (tracker != NULL)
+        cursor._summaries = share_progress_of(&tracker->_shares, group_id, &cursor._summary_count);
+    return cursor;
+}
+
+/* Leaves lag->topic NULL if the topic is gone. */
+static bool lag_next_offset(struct lag_cursor *cursor, struct lag *lag)
+{
+    struct group_offset offset;
+    *lag = (struct lag){.offset = -1, .end_offset = -1, .records = -1, .ms = -1};
+    if (cursor->_summary_count > 0) {
+        const struct share_summary *summary = cursor->_summaries++;
+        cursor->_summary_count--;
+        lag->topic = image_topic_by_id(cursor->_image, summary->request.key.topic_id);
+        lag->partition = summary->request.key.partition;
+        lag->offset = summary->start_offset;
+        lag->finished_count = summary->finished_count;
+        return true;
+    }
+    if (!group_next_offset(cursor->_group, &cursor->_offsets, &offset))
+        return false;
+    lag->topic = lag_topic(cursor->_image, &offset);
+    lag->partition = offset.partition;
+    lag->offset = offset.offset;
+    return true;
+}
+
+bool lag_next(struct lag_cursor *cursor, struct lag *lag)
+{
+    do {
+        if (!lag_next_offset(cursor, lag))
+            return false;
+    } while (lag->topic == NULL);
+    if (cursor->_tracker != NULL)
+        lag_measure(cursor->_tracker, lag);
+    return true;
+}
+
+/* ---- life -------------------------------------------------------------------------------------------------------- */
+
+void lag_init(struct lag_tracker *tracker, struct node_asker *asker)
+{
+    *tracker =
+        (struct lag_tracker){._asker = asker, ._deadline.fire = lag_deadline_passed, ._shares.done = lag_shares_done};
+    tracker->_seed = io_random(lag_io(tracker));
+    map_init(&tracker->_partitions, io_mem(lag_io(tracker)));
+    list_init(&tracker->_list);
+}
+
+bool lag_is_idle(const struct lag_tracker *tracker)
+{
+    return share_progress_is_idle(&tracker->_shares);
+}
+
+void lag_fini(struct lag_tracker *tracker)
+{
+    share_progress_fini(&tracker->_shares);
+    io_timer_stop(lag_io(tracker), &tracker->_deadline);
+    tracker->_round++;
+    lag_forget_unwanted(tracker);
+    map_fini(&tracker->_partitions);
+}

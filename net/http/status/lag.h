@@ -1,0 +1,69 @@
+/* net/http/status/lag.h -- the lag of the groups that this broker coordinates, in records and in seconds.
+ *
+ *   lag_refresh -> ListOffsets to the leaders of partitions that have no in-sync replica here --+-> done()
+ *               -> the start offsets of share groups, from their share coordinators -----------+
+ *     -> the scrape's round -> lag_note_local -> lag_next for each committed offset or start offset
+ *                                                  '-> if its age is uncertain: a Fetch of one batch, for next time
+ *
+ * All of this happens only when somebody scrapes or looks at the console. core/metrics/offset_times.h explains the
+ * estimate of the seconds.
+ *
+ * Threads: control shard. Memory: io_mem of that shard, 500 bytes for each partition with a committed offset.
+ * Errors: the lag is unknown while a leader does not respond or memory is short.
+ */
+#ifndef RINGMAIN_NET_HTTP_STATUS_LAG_H
+#define RINGMAIN_NET_HTTP_STATUS_LAG_H
+
+#include "core/group/group.h"
+#include "net/http/status/node_ask.h"
+#include "net/http/status/share_progress.h"
+
+enum { LAG_WAIT_MS = 500 }; /* for the other brokers */
+
+struct lag_waiter {
+    void (*done)(struct lag_waiter *waiter);
+};
+
+struct lag_tracker {
+    struct node_asker *_asker;
+    struct map _partitions;
+    struct list _list;
+    uint64_t _seed, _round;
+    int _query_count, _probe_count; /* of this round; of all rounds */
+    struct io_timer _deadline;
+    struct lag_waiter *_waiter;
+    struct share_progress _shares;
+};
+
+/* A group in one partition. */
+struct lag {
+    const struct image_topic *topic;
+    int32_t partition;
+    int64_t offset;                  /* committed, or a share group's start offset; -1: unknown */
+    int32_t finished_count;          /* records above a share group's start offset */
+    int64_t end_offset, records, ms; /* -1: unknown */
+};
+
+struct lag_cursor {
+    struct lag_tracker *_tracker;
+    const struct image *_image;
+    const struct group *_group;
+    struct group_offset_cursor _offsets;
+    const struct share_summary *_summaries;
+    int _summary_count;
+};
+
+void lag_init(struct lag_tracker *tracker, struct node_asker *asker);
+void lag_fini(struct lag_tracker *tracker); /* when it and the asker are idle */
+bool lag_is_idle(const struct lag_tracker *tracker);
+/* True: done() follows within LAG_WAIT_MS. False: there is nothing to wait for. One call at a time. */
+bool lag_refresh(struct lag_tracker *tracker, struct lag_waiter *waiter) MUST_CHECK;
+void lag_note_local(struct lag_tracker *tracker, const struct metrics_reading *reading);
+int lag_share_partition_count(const struct lag_tracker *tracker); /* of all share groups */
+/* For the partitions of one group, topic by topic and without deleted topics. It is valid while the group's machine is
+ * entered. Without a tracker, only committed offsets are known. */
+struct lag_cursor lag_begin(struct lag_tracker *tracker, const struct image *image, const struct group *group,
+                            struct slice group_id);
+bool lag_next(struct lag_cursor *cursor, struct lag *lag) MUST_CHECK; /* false: that was all */
+
+#endif

@@ -1,0 +1,61 @@
+#include "net/http/status/monitor.h"
+
+#include "net/http/status/report.h"
+
+static void monitor_report(struct control_monitor *hooks, struct request *request)
+{
+    report_serve(CONTAINER_OF(hooks, struct monitor, hooks), request);
+}
+
+static void monitor_stop(struct control_monitor *hooks)
+{
+    struct monitor *monitor = CONTAINER_OF(hooks, struct monitor, hooks);
+    node_asker_stop(&monitor->asker);
+    advice_stop(&monitor->advice);
+}
+
+static bool monitor_is_idle(const struct control_monitor *hooks)
+{
+    const struct monitor *monitor = CONTAINER_OF(hooks, const struct monitor, hooks);
+    return node_asker_is_idle(&monitor->asker) && lag_is_idle(&monitor->lags) && advice_is_idle(&monitor->advice);
+}
+
+enum err monitor_open(struct control *control, struct monitor **opened)
+{
+    struct mem *mem = io_mem(control->shard->io);
+    struct monitor *monitor = MEM_NEW(mem, struct monitor);
+    if (monitor == NULL)
+        return ERR_NO_MEMORY;
+    monitor->hooks = (struct control_monitor){monitor_report, monitor_stop, monitor_is_idle};
+    monitor->control = control;
+    node_asker_init(&monitor->asker, control);
+    advice_init(&monitor->advice, control->shard);
+    lag_init(&monitor->lags, &monitor->asker);
+    enum err err = history_open(control, &monitor->history);
+    if (err == ERR_OK)
+        err = scrape_open(control, &monitor->scrape);
+    if (err != ERR_OK) {
+        history_close(monitor->history);
+        MEM_DELETE(mem, monitor);
+        return err;
+    }
+    scrape_attach(monitor->scrape, (struct scrape_sources){&monitor->lags, monitor->history, &monitor->advice});
+    control->monitor = &monitor->hooks;
+    *opened = monitor;
+    return ERR_OK;
+}
+
+void monitor_close(struct monitor *monitor)
+{
+    if (monitor == NULL)
+        return;
+    monitor->control->monitor = NULL;
+    if (!monitor_is_idle(&monitor->hooks))
+        return;
+    scrape_close(monitor->scrape);
+    history_close(monitor->history);
+    advice_fini(&monitor->advice);
+    lag_fini(&monitor->lags);
+    node_asker_fini(&monitor->asker);
+    MEM_DELETE(io_mem(monitor->control->shard->io), monitor);
+}

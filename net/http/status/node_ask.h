@@ -1,0 +1,47 @@
+/* net/http/status/node_ask.h -- sends one Kafka request to any node of the cluster, with the rights of this node.
+ *
+ * Another node is reached over a connection like the other ones between nodes (core/peer/node_link.h), which is opened
+ * at the first request. A request for this node passes the pipeline in this process. Nothing is retried.
+ *
+ * Threads: control shard. Memory: the response is in `arena` or in the ask, until node_ask_close.
+ * Errors: ERR_NOT_FOUND: the node is not registered, or is fenced; ERR_CANCELED: this node is stopping; those of links.
+ */
+#ifndef RINGMAIN_NET_HTTP_STATUS_NODE_ASK_H
+#define RINGMAIN_NET_HTTP_STATUS_NODE_ASK_H
+
+#include "net/broker/control.h"
+#include "net/handlers/internal_request.h"
+
+/* The connections of all asks. */
+struct node_asker {
+    struct control *control;
+    struct list _links;
+    int _open_count; /* asks and links that have not been closed */
+    bool _is_stopping;
+};
+
+/* Zero-initialise, then set the first six. */
+struct node_ask {
+    void (*done)(struct node_ask *ask); /* never inside node_ask_start */
+    int32_t node_id;
+    int16_t api_key, version;
+    const void *request; /* stays as it is until done() */
+    struct arena *arena;
+
+    enum err err;   /* in done() */
+    void *response; /* in done(), without an error: the API's response struct */
+
+    struct node_asker *_asker;
+    struct internal_request _internal;
+    struct node_call _call;
+};
+
+void node_asker_init(struct node_asker *asker, struct control *control);
+void node_asker_stop(struct node_asker *asker);
+bool node_asker_is_idle(const struct node_asker *asker); /* after the stop: all asks and links have been closed */
+void node_asker_fini(struct node_asker *asker);          /* when it is idle */
+
+enum err node_ask_start(struct node_asker *asker, struct node_ask *ask) MUST_CHECK; /* no done() after an error */
+void node_ask_close(struct node_ask *ask);                                          /* in done() or later */
+
+#endif

@@ -1,0 +1,350 @@
+/* What --cluster and --join have in common: the state of the directories, requests to other nodes, and formatting. */
+#include "net/start/bootstrap/bootstrap_internal.h"
+
+#include "core/wire/error.h"
+#include "net/tools/client/security.h"
+#include "net/start/format_dirs.h"
+
+#include <stdio.h>
+
+enum err bootstrap_settle(struct bootstrap *bootstrap, struct io *io, struct arena *arena,
+                          struct config_settings *settings, struct config_problems *problems)
+{
+    const struct bootstrap_run run = {bootstrap, io, arena, settings, problems};
+    if (bootstrap->cluster != NULL)
+        return bootstrap_settle_cluster(&run);
+    return bootstrap->join == NULL ? ERR_OK : bootstrap_settle_join(&run);
+}
+
+enum err bootstrap_default(const struct bootstrap_run *run, const char *name, const char *value)
+{
+    if (value == NULL)
+        return ERR_NO_MEMORY;
+    if (config_setting(run->settings, name) != NULL)
+        return ERR_OK;
+    const char *text = arena_printf(run->arena, "%s=%s", name, value);
+    return text == NULL ? ERR_NO_MEMORY : config_add_override(text, run->arena, run->settings, run->problems);
+}
+
+/* ---- the directories --------------------------------------------------------------------------------------------- */
+
+static const char *bootstrap_log_dirs(const struct config_settings *settings)
+{
+    const char *text = config_setting(settings, "log.dirs");
+    text = text != NULL ? text : config_setting(settings, "log.dir");
+    return text != NULL ? text : "./ringmain-data";
+}
+
+/* The next path of a list, without the blanks around it. */
+static bool bootstrap_next_path(const char **rest, char path[FS_PATH_MAX])
+{
+    const char *at = *rest + strspn(*rest, ", \t");
+    size_t length = strcspn(at, ",");
+    *rest = at + length;
+    while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\t'))
+        length--;
+    snprintf(path, FS_PATH_MAX, "%.*s", (int)size_min(length, FS_PATH_MAX - 1), at);
+    return length > 0;
+}
+
+const char *bootstrap_first_directory(const struct bootstrap_run *run)
+{
+    char path[FS_PATH_MAX];
+    const char *rest = bootstrap_log_dirs(run->settings);
+    /* config_load reports an empty list. */
+    return bootstrap_next_path(&rest, path) ? arena_string(run->arena, path, strlen(path)) : ".";
+}
+
+static bool bootstrap_read_identity(struct io *io, const char *directory, struct checkpoint_meta *meta)
+{
+    char path[FS_PATH_MAX];
+    void *data;
+    size_t length;
+    snprintf(path, sizeof path, "%.900s/meta.properties", directory);
+    if (fs_read_file(io_fs(io), io_mem(io), path, BOOTSTRAP_FILE_LIMIT, &data, &length) != ERR_OK)
+        return false;
+    enum err err = checkpoint_read_meta(slice_of(data, length), meta);
+    mem_free(io_mem(io), data, length + 1);
+    return err == ERR_OK;
+}
+
+bool bootstrap_find_identity(const struct bootstrap_run *run, struct checkpoint_meta *meta)
+{
+    char path[FS_PATH_MAX];
+    for (const char *rest = bootstrap_log_dirs(run->settings); bootstrap_next_path(&rest, path);)
+        if (bootstrap_read_identity(run->io, path, meta))
+            return true;
+    return false;
+}
+
+static bool bootstrap_see_partition(void *context, const char *name, bool is_directory)
+{
+    bool *found = context;
+    struct slice topic;
+    int32_t partition;
+    *found = is_directory && checkpoint_split_name(name, &topic, &partition) &&
+             !slice_equal_string(topic, "__cluster_metadata");
+    return !*found;
+}
+
+static bool bootstrap_finds_partitions(struct io *io, const char *directory)
+{
+    bool found = false;
+    enum err err = fs_list(io_fs(io), directory, bootstrap_see_partition, &found);
+    return found || (err != ERR_OK && err != ERR_NOT_FOUND);
+}
+
+bool bootstrap_has_partitions(const struct bootstrap_run *run)
+{
+    char path[FS_PATH_MAX];
+    for (const char *rest = bootstrap_log_dirs(run->settings); bootstrap_next_path(&rest, path);)
+        if (bootstrap_finds_partitions(run->io, path))
+            return true;
+    return false;
+}
+
+/* Anything but the first segment of an empty log and its companions. */
+static bool bootstrap_see_metadata(void *context, const char *name, bool is_directory)
+{
+    bool *found = context;
+    *found = is_directory || (name[0] == '0' && strncmp(name, "00000000000000000000.", 21) != 0);
+    return !*found;
+}
+
+static bool bootstrap_finds_metadata(struct io *io, const char *directory)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    bool found = false;
+    snprintf(path, sizeof path, "%.900s/__cluster_metadata-0", directory);
+    enum err err = fs_list(io_fs(io), path, bootstrap_see_metadata, &found);
+    if (err != ERR_OK || found)
+        return err != ERR_NOT_FOUND;
+    snprintf(path, sizeof path, "%.900s/__cluster_metadata-0/00000000000000000000.log", directory);
+    err = fs_info(io_fs(io), path, &info);
+    return err == ERR_OK ? info.size > 0 : err != ERR_NOT_FOUND;
+}
+
+static const char *bootstrap_metadata_directory(const struct bootstrap_run *run)
+{
+    const char *directory = config_setting(run->settings, "metadata.log.dir");
+    return directory != NULL ? directory : bootstrap_first_directory(run);
+}
+
+bool bootstrap_has_metadata(const struct bootstrap_run *run)
+{
+    const char *directory = bootstrap_metadata_directory(run);
+    return directory == NULL || bootstrap_finds_metadata(run->io, directory);
+}
+
+bool bootstrap_has_epoch(const struct bootstrap_run *run)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    const char *directory = bootstrap_metadata_directory(run);
+    snprintf(path, sizeof path, "%.900s/__cluster_metadata-0/quorum-state", directory == NULL ? "." : directory);
+    return fs_info(io_fs(run->io), path, &info) == ERR_OK;
+}
+
+bool bootstrap_is_provisional(struct io *io, const char *directory)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    snprintf(path, sizeof path, "%.900s/" BOOTSTRAP_PROVISIONAL, directory);
+    return fs_info(io_fs(io), path, &info) == ERR_OK;
+}
+
+/* ---- other nodes ------------------------------------------------------------------------------------------------- */
+
+const char *bootstrap_address(struct arena *arena, struct slice host, int port)
+{
+    bool is_ipv6 = host.length > 0 && memchr(host.data, ':', host.length) != NULL;
+    return arena_printf(arena, "%s%.*s%s:%d", is_ipv6 ? "[" : "", SLICE_ARG(host), is_ipv6 ? "]" : "", port);
+}
+
+static void bootstrap_poll(struct client *client)
+{
+    machine_turn(CONTAINER_OF(client, struct bootstrap_client, client)->machine, true);
+}
+
+enum err bootstrap_connect(const struct bootstrap_run *run, struct bootstrap_client *client, const char *address,
+                           int timeout_ms)
+{
+    client->machine = run->bootstrap->machine;
+    machine_turn(client->machine, false); /* updates the loop's clock */
+    return client_open_on(&client->client, run->io, bootstrap_poll, address, timeout_ms);
+}
+
+/* `names`: a list, of which the first counts. */
+static enum err bootstrap_use_listener(const struct bootstrap_run *run, struct client *client, const char *names,
+                                       const char *mechanism_key)
+{
+    char name[256];
+    if (names == NULL)
+        return ERR_OK;
+    names += strspn(names, " \t");
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(names, ", \t"), names);
+    return client_use_listener(client, run->settings, name, mechanism_key);
+}
+
+enum err bootstrap_use_controller_listener(const struct bootstrap_run *run, struct client *client)
+{
+    return bootstrap_use_listener(run, client, config_setting(run->settings, "controller.listener.names"),
+                                  "sasl.mechanism.controller.protocol");
+}
+
+enum err bootstrap_use_inter_broker_listener(const struct bootstrap_run *run, struct client *client)
+{
+    const char *name = config_setting(run->settings, "inter.broker.listener.name");
+    name = name != NULL ? name : config_setting(run->settings, "security.inter.broker.protocol");
+    return bootstrap_use_listener(run, client, name != NULL ? name : "PLAINTEXT",
+                                  "sasl.mechanism.inter.broker.protocol");
+}
+
+const struct describe_quorum_response_partition_data *
+bootstrap_describe_quorum(struct client *client, struct describe_quorum_response *response, struct arena *arena)
+{
+    struct describe_quorum_request_partition_data partition = {0};
+    struct describe_quorum_request_topic_data topic = {.topic_name = SLICE_LITERAL("__cluster_metadata")};
+    struct describe_quorum_request request;
+    WIRE_DEFAULTS(describe_quorum_request_schema, &request);
+    topic.partitions.items = &partition;
+    request.topics.items = &topic;
+    request.topics.count = topic.partitions.count = 1;
+    if (client_call(client, CLIENT_ANY_BROKER, API_DESCRIBE_QUORUM, &request, response, arena) != ERR_OK)
+        return NULL;
+    int16_t error = response->error_code;
+    if (error == KAFKA_ERROR_NONE && (response->topics.count != 1 || response->topics.items[0].partitions.count != 1))
+        error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    if (error == KAFKA_ERROR_NONE)
+        error = response->topics.items[0].partitions.items[0].error_code;
+    if (error == KAFKA_ERROR_NONE)
+        return &response->topics.items[0].partitions.items[0];
+    snprintf(client->why, sizeof client->why, "DescribeQuorum failed: %s", kafka_error_text(error));
+    return NULL;
+}
+
+bool bootstrap_quorum_is_static(const struct describe_quorum_response_partition_data *quorum)
+{
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (!uuid_is_zero(quorum->current_voters.items[i].replica_directory_id))
+            return false;
+    return true;
+}
+
+/* ---- formatting -------------------------------------------------------------------------------------------------- */
+
+static bool bootstrap_is_formatted(struct io *io, const struct broker_config *config)
+{
+    struct checkpoint_meta meta;
+    bool is_formatted = bootstrap_read_identity(io, config->metadata_dir, &meta);
+    for (int i = 0; i < config->log_dir_count && !is_formatted; i++)
+        is_formatted = bootstrap_read_identity(io, config->log_dirs_parsed[i], &meta);
+    return is_formatted;
+}
+
+/* Checked again with the paths of the loaded configuration, which may be spelled differently from the settings. */
+static bool bootstrap_may_write(const struct bootstrap *bootstrap, struct io *io, const struct broker_config *config)
+{
+    if (bootstrap->cluster_id == NULL || !bootstrap->is_new)
+        return false;
+    for (int i = 0; i < config->log_dir_count; i++)
+        if (bootstrap_finds_partitions(io, config->log_dirs_parsed[i]))
+            return false;
+    return (bootstrap->join != NULL && bootstrap_is_provisional(io, config->log_dirs_parsed[0])) ||
+           !bootstrap_finds_metadata(io, config->metadata_dir);
+}
+
+/* The lock keeps this from changing the identity of a node that is running and waits for its cluster. */
+static enum err bootstrap_replace_identity(struct io *io, const char *directory, const char *cluster_id,
+                                           int32_t node_id, char why[512])
+{
+    char path[FS_PATH_MAX], text[CHECKPOINT_META_SIZE];
+    struct checkpoint_meta meta;
+    io_file lock;
+    if (!bootstrap_read_identity(io, directory, &meta) ||
+        (meta.node_id == node_id && strcmp(meta.cluster_id, cluster_id) == 0))
+        return ERR_OK;
+    meta.node_id = node_id;
+    snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", cluster_id);
+    snprintf(path, sizeof path, "%.900s/.lock", directory);
+    enum err err = fs_open(io_fs(io), path, FS_WRITE | FS_CREATE, &lock);
+    if (err == ERR_OK) {
+        err = fs_lock(io_fs(io), lock);
+        snprintf(path, sizeof path, "%.900s/meta.properties", directory);
+        if (err == ERR_OK)
+            err = fs_write_file(io_fs(io), path, text, (size_t)checkpoint_write_meta(&meta, text));
+        fs_close(io_fs(io), lock);
+    }
+    if (err != ERR_OK)
+        snprintf(why, 512, "%.400s/meta.properties cannot be updated: %s", directory, err_text(err));
+    return err;
+}
+
+static enum err bootstrap_mark_provisional(struct io *io, const char *directory, char why[512])
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof path, "%.900s/" BOOTSTRAP_PROVISIONAL, directory);
+    enum err err = fs_make_directories(io_fs(io), directory);
+    if (err == ERR_OK)
+        err = fs_write_file(io_fs(io), path, "", 0);
+    if (err != ERR_OK)
+        snprintf(why, 512, "%.400s cannot be formatted: %s", directory, err_text(err));
+    return err;
+}
+
+static enum err bootstrap_write(struct format_dirs *format, char why[512])
+{
+    const struct broker_config *config = format->config;
+    struct meta_records levels = {0};
+    if (bootstrap_is_formatted(format->io, config)) { /* by an earlier attempt; log_dirs_open adds what is missing */
+        enum err err =
+            bootstrap_replace_identity(format->io, config->metadata_dir, format->cluster_id, config->node, why);
+        for (int i = 0; i < config->log_dir_count && err == ERR_OK; i++)
+            err = bootstrap_replace_identity(format->io, config->log_dirs_parsed[i], format->cluster_id, config->node,
+                                             why);
+        return err;
+    }
+    enum err err = format_dirs_look(format, why);
+    if (err == ERR_OK)
+        err = bootstrap_mark_provisional(format->io, config->log_dirs_parsed[0], why);
+    if (err != ERR_OK)
+        return err;
+    if (!format_levels(0, NULL, 0, format->arena, &levels, why))
+        return ERR_NO_MEMORY;
+    format->levels = levels.items;
+    format->level_count = levels.count;
+    err = format_dirs_write(format, why);
+    if (err == ERR_OK)
+        fprintf(stderr,
+                "level=info msg=\"formatted the directories of a new node\" node=%d cluster=%s directory=\"%s\"\n",
+                config->node, format->cluster_id, format->paths[0]);
+    return err;
+}
+
+bool bootstrap_format(const struct bootstrap *bootstrap, struct io *io, struct arena *arena,
+                      const struct broker_config *config)
+{
+    char why[512];
+    struct format_dirs format = {.io = io, .arena = arena, .config = config, .cluster_id = bootstrap->cluster_id};
+    /* With a cluster id of its own it could never join its cluster. */
+    if (bootstrap->cluster_id == NULL && config->names_others && !bootstrap_is_formatted(io, config)) {
+        fprintf(stderr,
+                "level=error msg=\"%s is not formatted, and this node is part of a cluster; run `ringmain format "
+                "--cluster-id ID --config FILE` first, as the user that runs the node\"\n",
+                config->log_dirs_parsed[0]);
+        return false;
+    }
+    if (!bootstrap_may_write(bootstrap, io, config) || bootstrap_write(&format, why) == ERR_OK)
+        return true;
+    fprintf(stderr, "level=error msg=\"%s\"\n", why);
+    return false;
+}
+
+void bootstrap_confirm(struct io *io, const struct broker_config *config)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof path, "%.900s/" BOOTSTRAP_PROVISIONAL, config->log_dirs_parsed[0]);
+    enum err err = fs_unlink(io_fs(io), path);
+    MAYBE(err != ERR_OK); /* the next start keeps the identity because it has data, or finds it again */
+}

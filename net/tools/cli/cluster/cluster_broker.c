@@ -1,0 +1,74 @@
+/* `ringmain cluster cordon|uncordon|remove`: changes to one broker that reassign nothing. */
+#include "core/wire/error.h"
+#include "net/tools/cli/cluster/cluster.h"
+#include "net/tools/cli/cluster/cluster_health.h"
+#include "net/tools/cli/cluster/cluster_settings.h"
+
+/* NULL: printed why. */
+static const struct cluster_broker *cluster_look_at_broker(struct cluster_view *view, struct cli *cli, int32_t id)
+{
+    if (!cluster_look(view, cli) || !cluster_require_quorum(view))
+        return NULL;
+    const struct cluster_broker *broker = cluster_find_broker(view, id);
+    if (broker == NULL)
+        cli_error("There is no broker %d.", id);
+    return broker;
+}
+
+static bool cluster_broker_is_running(struct cli *cli, int32_t id)
+{
+    struct cluster_view view;
+    const struct cluster_broker *broker = cluster_look_at_broker(&view, cli, id);
+    if (broker != NULL && broker->state != CLUSTER_UP)
+        return cli_error("Broker %d is not running, and only a running broker accepts changes to its settings.", id);
+    return broker != NULL;
+}
+
+/* `change` is both the JSON field and the last word of the sentence. */
+static int cluster_print_change(const struct cli *cli, int32_t id, const char *change)
+{
+    if (cli->json)
+        cli_print_json(json_pack("{s:i}", change, id));
+    else
+        printf("Broker %d was %s.\n", id, change);
+    return CLI_OK;
+}
+
+int cluster_cordon(struct cli *cli, const struct cluster_options *options)
+{
+    if (!cluster_broker_is_running(cli, options->node) || !cluster_cordon_broker(cli, options->node))
+        return CLI_FAILED;
+    return cluster_print_change(cli, options->node, "cordoned");
+}
+
+int cluster_uncordon(struct cli *cli, const struct cluster_options *options)
+{
+    if (!cluster_broker_is_running(cli, options->node) || !cluster_uncordon_broker(cli, options->node))
+        return CLI_FAILED;
+    return cluster_print_change(cli, options->node, "uncordoned");
+}
+
+static bool cluster_unregister(struct cli *cli, const struct cluster_broker *broker)
+{
+    const struct unregister_broker_request request = {.broker_id = broker->id};
+    struct unregister_broker_response response;
+    if (broker->replicas > 0)
+        return cli_error("Broker %d still has replicas. Run `ringmain cluster drain %d --execute` first.", broker->id,
+                         broker->id);
+    if (broker->state == CLUSTER_UP)
+        return cli_error("Broker %d is still running: stop it first.", broker->id);
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_UNREGISTER_BROKER, &request, &response))
+        return false;
+    return response.error_code == KAFKA_ERROR_NONE ||
+           cli_refused("Cannot unregister broker", slice_from_string(cli->words[1]), response.error_code,
+                       response.error_message);
+}
+
+int cluster_remove(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    const struct cluster_broker *broker = cluster_look_at_broker(&view, cli, options->node);
+    if (broker == NULL || !cluster_unregister(cli, broker))
+        return CLI_FAILED;
+    return cluster_print_change(cli, options->node, "removed");
+}

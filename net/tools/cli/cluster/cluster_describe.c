@@ -1,0 +1,179 @@
+/* `ringmain cluster describe`: the brokers, the controller quorum and the partitions that need attention. */
+#include "net/tools/cli/cluster/cluster.h"
+#include "net/tools/cli/cluster/cluster_health.h"
+#include "net/tools/cli/cluster/cluster_offline.h"
+
+static const char *const state_names[] = {"up", "fenced", "gone"};
+
+static bool is_under_replicated(const struct cluster_partition *partition)
+{
+    return partition->isr.count < partition->replicas.count - partition->adding.count;
+}
+
+static bool is_offline(const struct cluster_partition *partition)
+{
+    return partition->leader < 0;
+}
+
+static json_t *json_bytes(int64_t bytes)
+{
+    return bytes < 0 ? json_null() : json_integer(bytes);
+}
+
+static json_t *json_partitions(const struct cluster_view *view, bool (*is_one)(const struct cluster_partition *))
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < view->partition_count; i++) {
+        const struct cluster_partition *p = &view->partitions[i];
+        if (!is_one(p))
+            continue;
+        json_t *entry =
+            json_pack("{s:o,s:i,s:i,s:o,s:o,s:o,s:o}", "topic", cli_json_text(p->topic), "partition", p->index,
+                      "leader", p->leader, "replicas", cluster_json_ids(p->replicas), "isr", cluster_json_ids(p->isr),
+                      "adding", cluster_json_ids(p->adding), "removing", cluster_json_ids(p->removing));
+        struct cluster_ids awaited;
+        if (is_one == is_offline && cluster_offline_waits_for(view, p, &awaited))
+            json_object_set_new(entry, "waiting_for", cluster_json_ids(awaited));
+        json_array_append_new(list, entry);
+    }
+    return list;
+}
+
+static json_t *json_quorum(const struct cluster_view *view)
+{
+    if (view->quorum_leader < 0)
+        return json_null();
+    const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
+    json_t *down = json_array();
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (cluster_member_is_down(view, &quorum->current_voters.items[i]))
+            json_array_append_new(down, json_integer(quorum->current_voters.items[i].replica_id));
+    return json_pack("{s:i,s:i,s:o,s:o}", "leader", view->quorum_leader, "epoch", view->quorum_epoch, "voters",
+                     cluster_json_ids(view->voters), "voters_down", down);
+}
+
+static json_t *json_problems(const struct cluster_health *health)
+{
+    json_t *list = json_array();
+    for (const struct cluster_problem *problem = health->first; problem != NULL; problem = problem->next)
+        json_array_append_new(list, json_pack("{s:s,s:s,s:o}", "severity", problem->is_error ? "error" : "warning",
+                                              "kind", problem->kind, "message", cli_json_word(problem->message)));
+    return list;
+}
+
+static void print_json(const struct cluster_view *view, const struct cluster_health *health)
+{
+    json_t *brokers = json_array();
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        const struct cluster_broker *b = &view->brokers[i];
+        json_array_append_new(brokers,
+                              json_pack("{s:i,s:o,s:i,s:o,s:s,s:i,s:i,s:o,s:o,s:o,s:b,s:b}", "id", b->id, "host",
+                                        cli_json_text(b->host), "port", b->port, "rack", cli_json_text(b->rack),
+                                        "state", state_names[b->state], "replicas", b->replicas, "leads", b->leads,
+                                        "bytes", json_bytes(b->bytes), "disk_bytes", json_bytes(b->disk_bytes),
+                                        "free_bytes", json_bytes(b->free_bytes), "reachable",
+                                        b->state == CLUSTER_UP && b->failure == NULL, "cordoned", b->is_cordoned));
+    }
+    cli_print_json(json_pack("{s:o,s:i,s:o,s:o,s:o,s:o,s:o,s:o}", "cluster_id", cli_json_text(view->id), "controller",
+                             view->controller, "brokers", brokers, "quorum", json_quorum(view), "offline",
+                             json_partitions(view, is_offline), "under_replicated",
+                             json_partitions(view, is_under_replicated), "moving",
+                             json_partitions(view, cluster_is_reassigning), "problems", json_problems(health)));
+}
+
+static void print_ids(const char *before, struct cluster_ids ids)
+{
+    printf("%s", before);
+    for (int32_t i = 0; i < ids.count; i++)
+        printf("%s%d", i == 0 ? "" : ",", ids.items[i]);
+}
+
+static void print_partitions(const struct cluster_view *view, const char *what,
+                             bool (*is_one)(const struct cluster_partition *))
+{
+    enum { SHOWN = 20 };
+    int32_t count = 0;
+    for (int32_t i = 0; i < view->partition_count; i++)
+        count += is_one(&view->partitions[i]);
+    if (count == 0)
+        return;
+    printf("%s: %d\n", what, count);
+    int32_t left = count;
+    for (int32_t i = 0; i < view->partition_count && left > count - SHOWN; i++) {
+        const struct cluster_partition *p = &view->partitions[i];
+        if (!is_one(p))
+            continue;
+        printf("  %.*s-%d  leader %d", SLICE_ARG(p->topic), p->index, p->leader);
+        print_ids("  replicas ", p->replicas);
+        print_ids("  ISR ", p->isr);
+        if (p->adding.count > 0)
+            print_ids("  adding ", p->adding);
+        if (p->removing.count > 0)
+            print_ids("  removing ", p->removing);
+        struct cluster_ids awaited;
+        if (is_one == is_offline && cluster_offline_waits_for(view, p, &awaited) && awaited.count > 0)
+            print_ids("  waits for broker ", awaited);
+        printf("\n");
+        left--;
+    }
+    if (left > 0)
+        printf("  ... and %d more; --json lists all of them.\n", left);
+}
+
+static void print_table(const struct cluster_view *view)
+{
+    int host_width = 7, rack_width = 4;
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        host_width = (int)size_max((size_t)host_width, view->brokers[i].host.length + 6);
+        rack_width = (int)size_max((size_t)rack_width, view->brokers[i].rack.length);
+    }
+    printf("cluster %.*s, ", SLICE_ARG(view->id));
+    if (view->quorum_state == CLUSTER_QUORUM_HIDDEN)
+        printf("controller not reported");
+    else if (view->controller < 0)
+        printf("no active controller");
+    else
+        printf("active controller %d", view->controller);
+    if (view->quorum_leader >= 0)
+        print_ids(", voters ", view->voters);
+    printf("\n  broker  %-*s  %-*s  state        replicas  leaders     data MB  disk free\n", host_width, "address",
+           rack_width, "rack");
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        const struct cluster_broker *b = &view->brokers[i];
+        char address[300], data[32] = "?", disk[32] = "?";
+        snprintf(address, sizeof address, "%.*s:%d", (int)size_min(b->host.length, 280), (const char *)b->host.data,
+                 b->port);
+        if (b->bytes >= 0)
+            snprintf(data, sizeof data, "%.1f", (double)b->bytes / 1e6);
+        if (b->disk_bytes > 0)
+            snprintf(disk, sizeof disk, "%.0f %%", 100.0 * (double)b->free_bytes / (double)b->disk_bytes);
+        printf("  %6d  %-*s  %-*.*s  %-11s  %8d  %7d  %10s  %9s%s\n", b->id, host_width, address, rack_width,
+               SLICE_ARG(b->rack), b->failure != NULL ? "unreachable" : state_names[b->state], b->replicas, b->leads,
+               data, disk, b->is_cordoned ? "  cordoned" : "");
+    }
+    print_partitions(view, "Offline partitions", is_offline);
+    print_partitions(view, "Under-replicated partitions", is_under_replicated);
+    print_partitions(view, "Reassignments in progress", cluster_is_reassigning);
+}
+
+int cluster_describe(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    struct cluster_health health;
+    if (!cluster_look(&view, cli) || !cluster_health_check(&health, &view))
+        return CLI_FAILED;
+    if (cli->json) {
+        print_json(&view, &health);
+    } else {
+        print_table(&view);
+        for (const struct cluster_problem *problem = health.first; problem != NULL; problem = problem->next)
+            printf("%s: %s\n", problem->is_error ? "Error" : "Warning", problem->message);
+    }
+    if (health.first_error == NULL)
+        return CLI_OK;
+    const char *message = health.first_error->message, *end = strstr(message, ". ");
+    if (cli_flush()) /* the report may go to a file, so standard error gets the first sentence of the reason */
+        cli_error("The cluster is not healthy. %.*s", end == NULL ? (int)strlen(message) : (int)(end + 1 - message),
+                  message);
+    return CLI_FAILED;
+}

@@ -1,0 +1,127 @@
+/* `ringmain cluster elect`: preferred and unclean leader elections (ElectLeaders, KIP-460). */
+#include "core/wire/error.h"
+#include "net/tools/cli/cluster/cluster.h"
+
+enum { ELECTION_PREFERRED = 0, ELECTION_UNCLEAN = 1 };
+
+typedef struct elect_leaders_response_partition_result elect_result;
+
+struct elect_totals {
+    int32_t elected, failed;
+    json_t *list; /* NULL: the output is text */
+};
+
+/* All partitions of the topic, or the one that was named. */
+static bool elect_select(struct cli *cli, const char *name, int64_t partition,
+                         struct elect_leaders_request_topic_partitions *selection)
+{
+    struct slice topic = slice_from_string(name);
+    struct metadata_response metadata;
+    if (client_metadata(&cli->client, &topic, 1, false, &metadata, &cli->arena) != ERR_OK)
+        return cli_error("%s", cli->client.why);
+    if (metadata.topics.count != 1)
+        return cli_unfit("Metadata");
+    if (metadata.topics.items[0].error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot elect leaders for topic", topic, metadata.topics.items[0].error_code, SLICE_NULL);
+    int32_t count = partition >= 0 ? 1 : metadata.topics.items[0].partitions.count;
+    int32_t *indexes = ARENA_ARRAY(&cli->arena, int32_t, (size_t)count + 1);
+    if (indexes == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < count; i++)
+        indexes[i] = partition >= 0 ? (int32_t)partition : i;
+    *selection = (struct elect_leaders_request_topic_partitions){.topic = topic, .partitions = {indexes, count}};
+    return true;
+}
+
+static const char *elect_failure_text(int16_t error)
+{
+    switch (error) {
+    case KAFKA_ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
+        return "the preferred replica is down or not in sync";
+    case KAFKA_ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
+        return "none of its replicas is up";
+    default:
+        return kafka_error_text(error);
+    }
+}
+
+static void elect_report(struct elect_totals *totals, struct slice topic, const elect_result *result)
+{
+    bool is_elected = result->error_code == KAFKA_ERROR_NONE;
+    if (result->error_code == KAFKA_ERROR_ELECTION_NOT_NEEDED)
+        return;
+    totals->elected += is_elected;
+    totals->failed += !is_elected;
+    if (totals->list != NULL)
+        json_array_append_new(totals->list, json_pack("{s:o,s:i,s:b,s:s?}", "topic", cli_json_text(topic), "partition",
+                                                      result->partition_id, "elected", is_elected, "error",
+                                                      is_elected ? NULL : kafka_error_name(result->error_code)));
+    else if (is_elected)
+        printf("%.*s-%d has a new leader.\n", SLICE_ARG(topic), result->partition_id);
+    else
+        cli_error("No leader was elected for %.*s-%d: %s.", SLICE_ARG(topic), result->partition_id,
+                  elect_failure_text(result->error_code));
+}
+
+static bool elect_run(struct cli *cli, bool is_unclean, const char *topic, int64_t partition)
+{
+    struct elect_leaders_request_topic_partitions selection;
+    struct elect_leaders_response response;
+    struct elect_leaders_request request = {.election_type = is_unclean ? ELECTION_UNCLEAN : ELECTION_PREFERRED,
+                                            .topic_partitions = {&selection, topic != NULL ? 1 : -1},
+                                            .timeout_ms = cli->client.timeout_ms};
+    if ((topic != NULL && !elect_select(cli, topic, partition, &selection)) ||
+        !cli_call(cli, CLIENT_ANY_BROKER, API_ELECT_LEADERS, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot elect leaders", SLICE_NULL, response.error_code, SLICE_NULL);
+    struct elect_totals totals = {.list = cli->json ? json_array() : NULL};
+    if (cli->json && totals.list == NULL)
+        return cli_out_of_memory();
+    for (int32_t t = 0; t < response.replica_election_results.count; t++) {
+        const struct elect_leaders_response_replica_election_result *results =
+            &response.replica_election_results.items[t];
+        for (int32_t i = 0; i < results->partition_result.count; i++)
+            elect_report(&totals, results->topic, &results->partition_result.items[i]);
+    }
+    if (cli->json)
+        cli_print_json(json_pack("{s:s,s:o}", "type", is_unclean ? "unclean" : "preferred", "partitions", totals.list));
+    else if (totals.elected + totals.failed == 0)
+        printf("No election is needed: %s.\n",
+               is_unclean ? "every selected partition has a leader" : "the preferred replicas already lead");
+    return totals.failed == 0;
+}
+
+int cluster_elect_command(int argc, char **argv)
+{
+    bool is_preferred = false, is_unclean = false;
+    const char *partition_text = NULL;
+    const struct cli_option options[] = {
+        {"--preferred", NULL, "Make the first replica the leader wherever it is in sync (the default).",
+         .flag = &is_preferred},
+        {"--unclean", NULL, "Give offline partitions to the most complete replica that is up. Records may be lost.",
+         .flag = &is_unclean},
+        {"--partition", "N", "Elect a leader for this partition of TOPIC only.", .texts = &partition_text},
+    };
+    struct cli cli = {.usage = "ringmain cluster elect [TOPIC] [--preferred | --unclean] [--partition N]\n\n"
+                               "Elect partition leaders, for one topic or for all of them.",
+                      .examples = "  ringmain cluster elect\n"
+                                  "  ringmain cluster elect --unclean\n",
+                      .options = options,
+                      .option_count = COUNT_OF(options)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    const char *topic = cli.word_count == 2 ? cli.words[1] : NULL;
+    int64_t partition = -1;
+    if (cli.word_count < 1 || cli.word_count > 2 || strcmp(cli.words[0], "elect") != 0 ||
+        (is_preferred && is_unclean) || (partition_text != NULL && topic == NULL))
+        return cli_misused(&cli);
+    if (partition_text != NULL && !cli_number_in("--partition", partition_text, 0, INT32_MAX, &partition))
+        return CLI_USAGE;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    bool is_done = elect_run(&cli, is_unclean, topic, partition);
+    cli_disconnect(&cli);
+    return is_done ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,270 @@
+#include "net/tools/cli/cluster/cluster_health.h"
+
+#include "core/meta/acl.h"
+#include "net/tools/cli/cluster/cluster_offline.h"
+
+#include <stdarg.h>
+
+enum { HEALTH_MESSAGE_BYTES = 1024 };
+enum health_severity { HEALTH_WARNING, HEALTH_ERROR };
+
+PRINTF_LIKE(4, 5)
+static void health_add(struct cluster_health *health, enum health_severity severity, const char *kind,
+                       const char *format, ...)
+{
+    char text[HEALTH_MESSAGE_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    struct cluster_problem *problem = ARENA_NEW(&health->view->cli->arena, struct cluster_problem);
+    const char *message = arena_string(&health->view->cli->arena, text, strlen(text));
+    if (problem == NULL || message == NULL) {
+        health->_is_out_of_memory = true;
+        return;
+    }
+    *problem = (struct cluster_problem){.is_error = severity == HEALTH_ERROR, .kind = kind, .message = message};
+    *health->_end = problem;
+    health->_end = &problem->next;
+    if (problem->is_error && health->first_error == NULL)
+        health->first_error = problem;
+}
+
+/* ---- the quorum -------------------------------------------------------------------------------------------------- */
+
+static void health_check_no_leader(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    health_add(health, HEALTH_ERROR, "no_quorum",
+               "There is no active controller: the controller quorum has no leader, or none that can be reached. Until "
+               "a majority of the voters is up and connected, no partition leader is elected, no topic can change, and "
+               "the states that brokers report may be out of date.");
+    for (int32_t i = 0; i < view->controller_count; i++) {
+        const struct cluster_controller *controller = &view->controllers[i];
+        char name[32] = "The controller";
+        if (controller->id >= 0)
+            snprintf(name, sizeof name, "Voter %d", controller->id);
+        if (controller->failure != NULL)
+            health_add(health, HEALTH_ERROR, "voter_down", "%s at %.*s:%u is down or unreachable: %s.", name,
+                       SLICE_ARG(controller->host), (unsigned)controller->port, controller->failure);
+    }
+}
+
+static void health_report_voter(struct cluster_health *health, const cluster_member *voter,
+                                enum health_severity severity)
+{
+    const struct describe_quorum_response_listener *at = cluster_voter_listener(health->view, voter->replica_id);
+    int64_t silence_ms = cluster_member_silence_ms(health->view, voter);
+    char address[300] = "", since[48] = "since that was elected";
+    if (at != NULL)
+        snprintf(address, sizeof address, " at %.*s:%u", SLICE_ARG(at->host), (unsigned)at->port);
+    if (silence_ms != INT64_MAX)
+        snprintf(since, sizeof since, "for %lld s", (long long)(silence_ms / 1000));
+    health_add(health, severity, "voter_down",
+               "Voter %d%s is down or unreachable: it has not fetched from the active controller %s.",
+               voter->replica_id, address, since);
+}
+
+static void health_check_voters(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
+    int32_t count = quorum->current_voters.count, up = 0;
+    for (int32_t i = 0; i < count; i++)
+        up += !cluster_member_is_down(view, &quorum->current_voters.items[i]);
+    bool has_majority = 2 * up > count;
+    if (!has_majority)
+        health_add(health, HEALTH_ERROR, "no_quorum",
+                   "The controller quorum has lost its majority: only %d of %d voters %s up. Controller %d cannot "
+                   "commit anything, so no partition leader is elected and no topic can change.",
+                   up, count, up == 1 ? "is" : "are", view->quorum_leader);
+    for (int32_t i = 0; i < count; i++)
+        if (cluster_member_is_down(view, &quorum->current_voters.items[i]))
+            health_report_voter(health, &quorum->current_voters.items[i], has_majority ? HEALTH_WARNING : HEALTH_ERROR);
+}
+
+static void health_check_quorum(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    if (view->quorum_state == CLUSTER_QUORUM_NO_LEADER)
+        health_check_no_leader(health);
+    if (view->quorum_leader >= 0)
+        health_check_voters(health);
+    if (view->quorum_state == CLUSTER_QUORUM_CUT_OFF)
+        health_add(
+            health, HEALTH_ERROR, "bootstrap_isolated",
+            "The broker at %.*s:%d cannot reach the active controller, node %d, so what it reports may be out of "
+            "date. Pass another broker to --bootstrap.",
+            SLICE_ARG(view->bootstrap_host), view->bootstrap_port, view->quorum_leader);
+}
+
+/* ---- brokers ----------------------------------------------------------------------------------------------------- */
+
+static void health_check_address(struct cluster_health *health, const struct cluster_broker *broker)
+{
+    for (const struct cluster_broker *other = health->view->brokers; other < broker; other++) {
+        if (other->state == CLUSTER_GONE || other->port != broker->port || !slice_equal(other->host, broker->host))
+            continue;
+        bool are_both_up = broker->state == CLUSTER_UP && other->state == CLUSTER_UP;
+        health_add(health, are_both_up ? HEALTH_ERROR : HEALTH_WARNING, "duplicate_address",
+                   "Brokers %d and %d advertise the same address, %.*s:%d. A duplicate address reaches only one of "
+                   "them: check advertised.listeners.",
+                   other->id, broker->id, SLICE_ARG(broker->host), broker->port);
+        if (are_both_up)
+            return;
+    }
+}
+
+static void health_check_reachable(struct cluster_health *health)
+{
+    for (int32_t i = 0; i < health->view->broker_count; i++) {
+        const struct cluster_broker *broker = &health->view->brokers[i];
+        if (broker->state == CLUSTER_UP && broker->failure != NULL)
+            health_add(health, HEALTH_ERROR, "broker_unreachable",
+                       "Broker %d is not fenced, but cannot be queried at %.*s:%d: %s.", broker->id,
+                       SLICE_ARG(broker->host), broker->port, broker->failure);
+    }
+    if (!health->view->knows_reassignments && health->first_error == NULL)
+        health_add(health, HEALTH_ERROR, "reassignments_unknown",
+                   "The active controller did not list the reassignments in progress.");
+}
+
+static void health_check_authorizers(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    for (int32_t i = 0; i < view->broker_count; i++)
+        if (view->brokers[i].ignores_stored_acls)
+            health_add(health, HEALTH_WARNING, "acls_not_enforced",
+                       "Broker %d does not enforce the ACLs of the cluster, because it has no authorizer. Set "
+                       "authorizer.class.name on every node, and do not set ringmain.without.authorizer.",
+                       view->brokers[i].id);
+}
+
+static void health_check_brokers(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    for (int32_t i = 0; i < view->broker_count; i++)
+        if (view->brokers[i].state != CLUSTER_GONE)
+            health_check_address(health, &view->brokers[i]);
+    health_check_reachable(health);
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        const struct cluster_broker *broker = &view->brokers[i];
+        if (broker->state == CLUSTER_FENCED)
+            health_add(health, HEALTH_WARNING, "broker_fenced",
+                       "Broker %d is fenced: it is stopped, starting, or cut off from the active controller.",
+                       broker->id);
+        if (broker->state == CLUSTER_GONE)
+            health_add(health, HEALTH_WARNING, "broker_unknown",
+                       "Broker %d has replicas, but is not registered or lacks the listener that this command uses.",
+                       broker->id);
+        if (broker->offline_dirs > 0)
+            health_add(health, HEALTH_WARNING, "log_dir_offline", "Broker %d has %d offline log director%s.",
+                       broker->id, broker->offline_dirs, broker->offline_dirs == 1 ? "y" : "ies");
+    }
+}
+
+/* ---- partitions -------------------------------------------------------------------------------------------------- */
+
+static void health_check_internal_topic(struct cluster_health *health, const char *name, const char *key)
+{
+    const struct cluster_view *view = health->view;
+    int32_t fewest = INT32_MAX, brokers = 0, factor = cluster_internal_factor(view, slice_from_string(name));
+    for (int32_t i = 0; i < view->broker_count; i++)
+        brokers += view->brokers[i].state != CLUSTER_GONE && !view->brokers[i].is_cordoned;
+    for (int32_t i = 0; i < view->partition_count; i++) {
+        const struct cluster_partition *partition = &view->partitions[i];
+        int32_t count = partition->replicas.count - partition->adding.count;
+        if (slice_equal_string(partition->topic, name) && count < fewest)
+            fewest = count;
+    }
+    if (fewest < factor && fewest < brokers)
+        health_add(health, HEALTH_WARNING, "internal_topic_replicas",
+                   "The internal topic %s has partitions with only %d replica%s, although %s is %d. `ringmain cluster "
+                   "rebalance --execute` adds replicas.",
+                   name, fewest, fewest == 1 ? "" : "s", key, factor);
+    else if (fewest == 1 && brokers > 1)
+        health_add(health, HEALTH_WARNING, "internal_topic_replicas",
+                   "The internal topic %s has only 1 replica, so it does not survive the loss of a broker. Raise %s "
+                   "and run `ringmain cluster rebalance --execute`.",
+                   name, key);
+}
+
+static void health_check_partitions(struct cluster_health *health)
+{
+    int32_t offline = 0;
+    for (int32_t i = 0; i < health->view->partition_count; i++)
+        offline += health->view->partitions[i].leader < 0;
+    const char *advice = offline > 0 ? cluster_offline_advice(health->view) : "";
+    health->_is_out_of_memory |= advice == NULL;
+    if (offline > 0 && advice != NULL)
+        health_add(health, HEALTH_ERROR, "offline_partitions",
+                   "There %s %d offline partition%s. A partition without a leader can be neither read nor written. %s",
+                   offline == 1 ? "is" : "are", offline, offline == 1 ? "" : "s", advice);
+    health_check_internal_topic(health, "__consumer_offsets", "offsets.topic.replication.factor");
+    health_check_internal_topic(health, "__transaction_state", "transaction.state.log.replication.factor");
+}
+
+/* ---- entry points ------------------------------------------------------------------------------------------------ */
+
+static void health_begin(struct cluster_health *health, const struct cluster_view *view)
+{
+    *health = (struct cluster_health){.view = view, ._end = &health->first};
+    health_check_quorum(health);
+}
+
+static bool health_print_errors(const struct cluster_health *health)
+{
+    for (const struct cluster_problem *problem = health->first; problem != NULL; problem = problem->next)
+        if (problem->is_error)
+            cli_error("%s", problem->message);
+    return health->_is_out_of_memory ? cli_out_of_memory() : health->first_error == NULL;
+}
+
+bool cluster_health_check(struct cluster_health *health, const struct cluster_view *view)
+{
+    health_begin(health, view);
+    health_check_brokers(health);
+    health_check_partitions(health);
+    health_check_authorizers(health);
+    return !health->_is_out_of_memory || cli_out_of_memory();
+}
+
+bool cluster_require_quorum(const struct cluster_view *view)
+{
+    struct cluster_health health;
+    health_begin(&health, view);
+    return health_print_errors(&health);
+}
+
+/* The broker would log each refused request as a denied access. */
+static bool health_may_look_at_quorum(struct cli *cli)
+{
+    enum { NEEDED = 1 << ACL_DESCRIBE | 1 << ACL_DESCRIBE_CONFIGS };
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.include_cluster_authorized_operations = true;
+    return client_call(&cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response, &cli->arena) ==
+               ERR_OK &&
+           (response.cluster_authorized_operations & NEEDED) == NEEDED;
+}
+
+void cluster_warn_without_quorum(struct cli *cli)
+{
+    struct cluster_view view;
+    struct cluster_health health;
+    fflush(stdout); /* the check takes seconds if it fails */
+    if (!health_may_look_at_quorum(cli) || !cluster_look_at_quorum(&view, cli))
+        return;
+    health_begin(&health, &view);
+    if (health.first_error != NULL)
+        fprintf(stderr, "Warning: %s\n", health.first_error->message);
+}
+
+bool cluster_require_whole_view(const struct cluster_view *view)
+{
+    struct cluster_health health;
+    health_begin(&health, view);
+    health_check_reachable(&health);
+    return health_print_errors(&health);
+}

@@ -1,0 +1,311 @@
+#include "net/tools/cli/cluster/cluster_move.h"
+
+#include "core/wire/error.h"
+#include "net/tools/cli/cluster/cluster_settings.h"
+
+typedef struct alter_partition_reassignments_request_reassignable_topic move_topic;
+typedef struct alter_partition_reassignments_request_reassignable_partition move_partition;
+typedef struct elect_leaders_request_topic_partitions move_election;
+
+enum {
+    MOVE_REQUEST_MAX = 1000, /* partitions per request; the controller accepts 10,000 records per operation */
+    MOVE_PAUSE_LEAST_MS = 10,
+    MOVE_PAUSE_MOST_MS = 500,
+    MOVE_REPORT_MS = 10000, /* between progress lines when standard error is not a terminal */
+    MOVE_SETTLE_MS = 3000
+};
+
+struct move_run {
+    struct cluster_moves *moves;
+    struct cli *cli;
+    struct cluster_move **batch; /* capacity for all moves */
+    bool *is_listed;             /* by index in view->partitions: the controller lists it as in progress */
+    int32_t running, done;
+    int64_t done_bytes, all_bytes, reported_ns;
+};
+
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
+
+static bool move_check_response(const struct alter_partition_reassignments_response *response)
+{
+    bool ok = true;
+    if (response->error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot reassign partitions", SLICE_NULL, response->error_code, response->error_message);
+    for (int32_t i = 0; i < response->responses.count; i++)
+        for (int32_t k = 0; k < response->responses.items[i].partitions.count; k++) {
+            const struct alter_partition_reassignments_response_reassignable_partition_response *result =
+                &response->responses.items[i].partitions.items[k];
+            char what[64];
+            if (result->error_code == KAFKA_ERROR_NONE ||
+                result->error_code == KAFKA_ERROR_NO_REASSIGNMENT_IN_PROGRESS ||
+                result->error_code == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION) /* deleted meanwhile */
+                continue;
+            snprintf(what, sizeof what, "Cannot reassign partition %d of topic", result->partition_index);
+            ok = cli_refused(what, response->responses.items[i].name, result->error_code, result->error_message);
+        }
+    return ok;
+}
+
+/* A move with wanted.count -1 is canceled. */
+static bool move_reassign(struct cli *cli, struct cluster_move *const *moves, int32_t count)
+{
+    struct alter_partition_reassignments_request request;
+    struct alter_partition_reassignments_response response;
+    move_topic *topics = ARENA_ARRAY(&cli->arena, move_topic, (size_t)count);
+    move_partition *partitions = ARENA_ARRAY(&cli->arena, move_partition, (size_t)count);
+    if (topics == NULL || partitions == NULL)
+        return cli_out_of_memory();
+    WIRE_DEFAULTS(alter_partition_reassignments_request_schema, &request);
+    request.timeout_ms = cli->client.timeout_ms;
+    request.topics.items = topics;
+    for (int32_t i = 0; i < count; i++) {
+        const struct cluster_partition *partition = moves[i]->partition;
+        partitions[i].partition_index = partition->index;
+        partitions[i].replicas.items = (int32_t *)moves[i]->wanted.items;
+        partitions[i].replicas.count = moves[i]->wanted.count;
+        if (i == 0 || !slice_equal(topics[request.topics.count - 1].name, partition->topic))
+            topics[request.topics.count++] = (move_topic){.name = partition->topic, .partitions = {&partitions[i], 0}};
+        topics[request.topics.count - 1].partitions.count++;
+    }
+    return cli_call(cli, CLIENT_ANY_BROKER, API_ALTER_PARTITION_REASSIGNMENTS, &request, &response) &&
+           move_check_response(&response);
+}
+
+/* A preferred leader that is not in sync is no error: the controller elects it later by itself. */
+static bool move_elect(struct cli *cli, struct cluster_move *const *moves, int32_t count)
+{
+    struct elect_leaders_request request;
+    struct elect_leaders_response response;
+    move_election *topics = ARENA_ARRAY(&cli->arena, move_election, (size_t)count);
+    int32_t *indexes = ARENA_ARRAY(&cli->arena, int32_t, (size_t)count);
+    if (topics == NULL || indexes == NULL)
+        return cli_out_of_memory();
+    WIRE_DEFAULTS(elect_leaders_request_schema, &request);
+    request.timeout_ms = cli->client.timeout_ms;
+    request.topic_partitions.items = topics;
+    request.topic_partitions.count = 0;
+    for (int32_t i = 0; i < count; i++) {
+        struct slice topic = moves[i]->partition->topic;
+        indexes[i] = moves[i]->partition->index;
+        if (i == 0 || !slice_equal(topics[request.topic_partitions.count - 1].topic, topic))
+            topics[request.topic_partitions.count++] = (move_election){.topic = topic, .partitions = {&indexes[i], 0}};
+        topics[request.topic_partitions.count - 1].partitions.count++;
+    }
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_ELECT_LEADERS, &request, &response))
+        return false;
+    return response.error_code == KAFKA_ERROR_NONE ||
+           cli_refused("Cannot elect the preferred leaders", SLICE_NULL, response.error_code, SLICE_NULL);
+}
+
+static bool move_in_pieces(struct cli *cli, struct cluster_move *const *moves, int32_t count,
+                           bool (*request)(struct cli *cli, struct cluster_move *const *moves, int32_t count))
+{
+    for (int32_t at = 0; at < count; at += MOVE_REQUEST_MAX)
+        if (!request(cli, moves + at, count - at < MOVE_REQUEST_MAX ? count - at : MOVE_REQUEST_MAX))
+            return false;
+    return true;
+}
+
+/* ---- progress ---------------------------------------------------------------------------------------------------- */
+
+static bool move_poll(struct move_run *run)
+{
+    const struct cluster_view *view = run->moves->view;
+    const struct list_partition_reassignments_request request = {.timeout_ms = run->cli->client.timeout_ms,
+                                                                 .topics = {NULL, -1}};
+    struct list_partition_reassignments_response response;
+    if (!cli_call(run->cli, CLIENT_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot list the reassignments", SLICE_NULL, response.error_code, response.error_message);
+    memset(run->is_listed, 0, (size_t)view->partition_count * sizeof *run->is_listed);
+    for (int32_t i = 0; i < response.topics.count; i++)
+        for (int32_t k = 0; k < response.topics.items[i].partitions.count; k++) {
+            const struct cluster_partition *partition = cluster_find_partition(
+                view, response.topics.items[i].name, response.topics.items[i].partitions.items[k].partition_index);
+            if (partition != NULL)
+                run->is_listed[partition - view->partitions] = true;
+        }
+    run->running = run->done = 0;
+    run->done_bytes = run->all_bytes = 0;
+    for (int32_t i = 0; i < run->moves->count; i++) {
+        struct cluster_move *move = &run->moves->items[i];
+        if (move->state == MOVE_RUNNING && !run->is_listed[move->partition - view->partitions])
+            move->state = MOVE_DONE;
+        run->running += move->state == MOVE_RUNNING;
+        run->done += move->state == MOVE_DONE;
+        run->done_bytes += move->state == MOVE_DONE ? move->bytes : 0;
+        run->all_bytes += move->bytes;
+    }
+    return true;
+}
+
+static void move_show_progress(struct move_run *run)
+{
+    enum { WIDTH = 20 };
+    char bar[WIDTH + 1] = "", text[128];
+    int64_t now_ns = io_now_ns(run->cli->client.io);
+    snprintf(text, sizeof text, "%d of %d partitions, %.1f of %.1f MB, %d in progress", run->done, run->moves->count,
+             (double)run->done_bytes / 1e6, (double)run->all_bytes / 1e6, run->running);
+    if (cli_is_terminal()) {
+        for (int i = 0; i < WIDTH; i++)
+            bar[i] = i < (int64_t)run->done * WIDTH / run->moves->count ? '#' : '.';
+        fprintf(stderr, "\r[%s] %s\033[K", bar, text);
+    } else if (now_ns - run->reported_ns >= MOVE_REPORT_MS * (int64_t)1000000) {
+        run->reported_ns = now_ns;
+        fprintf(stderr, "Reassigned %s.\n", text);
+    }
+}
+
+/* ---- executing --------------------------------------------------------------------------------------------------- */
+
+/* The throttle is set first, so that no byte is copied without it. */
+static bool move_start_more(struct move_run *run)
+{
+    struct cluster_moves *moves = run->moves;
+    int32_t count = 0;
+    for (int32_t i = 0; i < moves->count && run->running + count < moves->at_once; i++)
+        if (moves->items[i].state == MOVE_PLANNED) {
+            moves->items[i].state = MOVE_RUNNING;
+            run->batch[count++] = &moves->items[i];
+        }
+    return (moves->throttle == 0 || cluster_throttle_topics(moves, run->batch, count)) &&
+           move_in_pieces(run->cli, run->batch, count, move_reassign);
+}
+
+static bool move_until_done(struct move_run *run)
+{
+    int pause_ms = MOVE_PAUSE_LEAST_MS;
+    while (run->cli->client.interrupts == 0) {
+        int32_t was_done = run->done;
+        arena_reset(&run->cli->arena);
+        if (!move_poll(run))
+            return false;
+        move_show_progress(run);
+        if (run->done == run->moves->count)
+            return true;
+        if (!move_start_more(run))
+            return false;
+        pause_ms = run->done > was_done ? MOVE_PAUSE_LEAST_MS : (int)size_min(2 * (size_t)pause_ms, MOVE_PAUSE_MOST_MS);
+        client_pause(&run->cli->client, pause_ms);
+    }
+    return false;
+}
+
+/* How many moves have left a partition without one of its wanted replicas; -1: printed why it is unknown. */
+static int32_t move_count_unfinished(struct move_run *run)
+{
+    const struct cluster_view *view = run->moves->view;
+    struct metadata_response response;
+    int32_t unfinished = 0;
+    arena_reset(&run->cli->arena);
+    if (client_metadata(&run->cli->client, NULL, -1, false, &response, &run->cli->arena) != ERR_OK) {
+        cli_error("%s", run->cli->client.why);
+        return -1;
+    }
+    struct cluster_ids *now = ARENA_ARRAY(&run->cli->arena, struct cluster_ids, (size_t)view->partition_count);
+    if (now == NULL) {
+        cli_out_of_memory();
+        return -1;
+    }
+    for (int32_t i = 0; i < response.topics.count; i++)
+        for (int32_t k = 0; k < response.topics.items[i].partitions.count; k++) {
+            const struct metadata_response_metadata_response_partition *from =
+                &response.topics.items[i].partitions.items[k];
+            const struct cluster_partition *partition =
+                cluster_find_partition(view, response.topics.items[i].name, from->partition_index);
+            if (partition != NULL)
+                now[partition - view->partitions] =
+                    (struct cluster_ids){from->replica_nodes.items, from->replica_nodes.count};
+        }
+    for (int32_t i = 0; i < run->moves->count; i++) {
+        const struct cluster_move *move = &run->moves->items[i];
+        struct cluster_ids replicas = now[move->partition - view->partitions]; /* empty: the topic was deleted */
+        bool is_finished = true;
+        for (int32_t k = 0; k < move->wanted.count && replicas.count > 0; k++)
+            is_finished &= cluster_has(replicas, move->wanted.items[k]);
+        unfinished += !is_finished;
+    }
+    return unfinished;
+}
+
+/* A reassignment that somebody else cancels also disappears from the controller's list. The bootstrap broker's metadata
+ * may lag behind the controller's for a moment. */
+static bool move_verify(struct move_run *run)
+{
+    int64_t until_ns = io_now_ns(run->cli->client.io) + MOVE_SETTLE_MS * (int64_t)1000000;
+    int32_t unfinished;
+    while ((unfinished = move_count_unfinished(run)) > 0 && !client_gives_up(&run->cli->client, until_ns))
+        client_pause(&run->cli->client, MOVE_PAUSE_MOST_MS / 5);
+    if (unfinished > 0)
+        cli_error("Somebody else canceled or replaced %d of the reassignments.", unfinished);
+    return unfinished == 0;
+}
+
+static bool move_execute(struct move_run *run)
+{
+    struct cluster_moves *moves = run->moves;
+    int32_t resumed = 0;
+    for (int32_t i = 0; i < moves->count; i++)
+        if (moves->items[i].state == MOVE_RUNNING)
+            run->batch[resumed++] = &moves->items[i];
+    if (moves->throttle > 0 && !(cluster_throttle_brokers(moves->view, moves->throttle) &&
+                                 cluster_throttle_topics(moves, run->batch, resumed)))
+        return false;
+    bool ok = move_until_done(run);
+    if (cli_is_terminal())
+        fputc('\n', stderr);
+    if (!ok)
+        return false;
+    for (int32_t i = 0; i < moves->count; i++)
+        run->batch[i] = &moves->items[i];
+    if (moves->throttle > 0 && !(cluster_unthrottle_topics(moves) && cluster_throttle_brokers(moves->view, 0)))
+        return false;
+    return move_verify(run) && move_in_pieces(run->cli, run->batch, moves->count, move_elect);
+}
+
+bool cluster_carry_out(struct cluster_moves *moves)
+{
+    struct cli *cli = moves->view->cli;
+    if (moves->count == 0)
+        return true;
+    struct move_run run = {.moves = moves,
+                           .cli = cli,
+                           .batch = ARENA_ARRAY(&cli->arena, struct cluster_move *, (size_t)moves->count),
+                           .is_listed = ARENA_ARRAY(&cli->arena, bool, (size_t)moves->view->partition_count),
+                           .reported_ns = io_now_ns(cli->client.io)};
+    if (run.batch == NULL || run.is_listed == NULL)
+        return cli_out_of_memory();
+    struct arena kept = cli->arena; /* polling may go on for days, so its responses get an arena that is reset */
+    arena_init(&cli->arena, kept.mem, kept.limit);
+    bool ok = move_execute(&run);
+    arena_fini(&cli->arena);
+    cli->arena = kept;
+    if (!ok)
+        cli_error("The plan was not completed. Reassignments in progress continue. Run the same command again to "
+                  "finish, or `ringmain cluster cancel` to cancel them%s.",
+                  moves->throttle > 0 ? " and remove the throttle" : "");
+    return ok;
+}
+
+int32_t cluster_cancel_moves(struct cluster_view *view)
+{
+    int32_t count = 0;
+    struct arena *arena = &view->cli->arena;
+    struct cluster_moves all = {.view = view, .count = view->partition_count};
+    struct cluster_move **running = ARENA_ARRAY(arena, struct cluster_move *, (size_t)all.count + 1);
+    all.items = ARENA_ARRAY(arena, struct cluster_move, (size_t)all.count + 1);
+    if (all.items == NULL || running == NULL) {
+        cli_out_of_memory();
+        return -1;
+    }
+    for (int32_t i = 0; i < all.count; i++) {
+        all.items[i] = (struct cluster_move){.partition = &view->partitions[i], .wanted = {NULL, -1}};
+        if (cluster_is_reassigning(&view->partitions[i]))
+            running[count++] = &all.items[i];
+    }
+    bool ok = move_in_pieces(view->cli, running, count, move_reassign);
+    ok &= cluster_unthrottle_topics(&all);
+    ok &= cluster_throttle_brokers(view, 0);
+    return ok ? count : -1;
+}

@@ -1,0 +1,38 @@
+/* net/tools/cli/cluster/cluster_move.h -- executes a plan as partition reassignments (KIP-455), a few partitions at a
+ * time.
+ *
+ * The controller keeps the reassignments: if the command is interrupted they continue, and the next plan starts from
+ * their targets. Only partitions that are being reassigned are throttled, and every request stays below the
+ * controller's limits on the length of a setting and on the records of one operation.
+ *
+ * Memory: cli->arena. Errors: a function that fails has printed why.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_MOVE_H
+#define RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_MOVE_H
+
+#include "net/tools/cli/cluster/cluster_view.h"
+
+/* A move that starts in MOVE_DONE only has its preferred leader elected. */
+enum cluster_move_state { MOVE_PLANNED, MOVE_RUNNING, MOVE_DONE };
+
+struct cluster_move {
+    const struct cluster_partition *partition;
+    struct cluster_ids wanted; /* the first is the preferred leader */
+    int64_t bytes;             /* that have to be copied */
+    enum cluster_move_state state;
+};
+
+struct cluster_moves {
+    struct cluster_view *view;
+    struct cluster_move *items; /* in the order of view->partitions */
+    int32_t count;
+    int32_t at_once;  /* partitions */
+    int64_t throttle; /* bytes per second of each broker; 0: none */
+};
+
+/* Returns when all moves are complete, including those that were already running. */
+bool cluster_carry_out(struct cluster_moves *moves);
+/* Cancels all reassignments of the cluster and removes all replication throttles. Returns how many, or -1. */
+int32_t cluster_cancel_moves(struct cluster_view *view);
+
+#endif

@@ -1,0 +1,364 @@
+/* `ringmain cluster add|drain|rebalance` and `ringmain topic alter --replication-factor`: builds a reassignment plan
+ * from the cluster view and executes it. */
+#include "core/wire/error.h"
+#include "net/tools/cli/cluster/cluster.h"
+#include "net/tools/cli/cluster/cluster_health.h"
+#include "net/tools/cli/cluster/cluster_settings.h"
+#include "net/tools/cli/cluster/spread.h"
+
+enum plan_goal { PLAN_REBALANCE, PLAN_ADD, PLAN_DRAIN, PLAN_REPLICATE };
+
+struct plan {
+    struct cli *cli;
+    enum plan_goal goal;
+    struct cluster_view view;
+    struct cluster_broker *target; /* the broker that is added or drained; NULL for the other goals */
+    struct slice topic;            /* of PLAN_REPLICATE, and its new replication factor */
+    int32_t factor;
+    struct spread spread;
+    struct spread_broker *before;
+    struct cluster_moves moves;
+    int32_t stuck; /* replicas that cannot leave the drained broker */
+};
+
+/* ---- planning ---------------------------------------------------------------------------------------------------- */
+
+static bool plan_same_rack(struct slice a, struct slice b)
+{
+    return a.length == b.length && (a.length == 0 || memcmp(a.data, b.data, a.length) == 0);
+}
+
+static void plan_load_brokers(struct plan *plan)
+{
+    const struct cluster_view *view = &plan->view;
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        const struct cluster_broker *broker = &view->brokers[i];
+        int32_t rack = 0;
+        while (rack < i && !plan_same_rack(view->brokers[rack].rack, broker->rack))
+            rack++;
+        plan->spread.brokers[i] = (struct spread_broker){
+            .id = broker->id,
+            .rack = rack,
+            .is_usable = broker == plan->target ? plan->goal == PLAN_ADD : cluster_is_usable(broker),
+            .only_gives = plan->goal == PLAN_ADD && broker != plan->target};
+    }
+}
+
+/* A partition that is being reassigned is planned from where it will be. */
+static bool plan_load_partition(struct plan *plan, const struct cluster_partition *from, struct spread_partition *to)
+{
+    const struct cluster_view *view = &plan->view;
+    to->bytes = from->bytes;
+    to->is_pinned = from->leader < 0;
+    if (plan->goal == PLAN_REPLICATE)
+        to->factor = slice_equal(from->topic, plan->topic) ? plan->factor : 0;
+    else
+        to->factor = cluster_internal_factor(view, from->topic);
+    to->wanted = ARENA_ARRAY(&plan->cli->arena, int32_t,
+                             (size_t)from->replicas.count + (to->factor > 0 ? (size_t)view->broker_count : 1));
+    if (to->wanted == NULL)
+        return cli_out_of_memory();
+    for (int32_t k = 0; k < from->replicas.count; k++) {
+        int32_t id = from->replicas.items[k];
+        if (cluster_has(from->removing, id))
+            continue;
+        if (to->count < 64 && !cluster_has(from->isr, id))
+            to->lagging |= (uint64_t)1 << to->count;
+        to->wanted[to->count++] = (int32_t)(cluster_find_broker(view, id) - view->brokers);
+    }
+    return true;
+}
+
+static bool plan_load(struct plan *plan)
+{
+    const struct cluster_view *view = &plan->view;
+    struct arena *arena = &plan->cli->arena;
+    size_t brokers = (size_t)view->broker_count + 1, partitions = (size_t)view->partition_count + 1;
+    plan->spread = (struct spread){.brokers = ARENA_ARRAY(arena, struct spread_broker, brokers),
+                                   .broker_count = view->broker_count,
+                                   .partitions = ARENA_ARRAY(arena, struct spread_partition, partitions),
+                                   .partition_count = view->partition_count};
+    plan->before = ARENA_ARRAY(arena, struct spread_broker, brokers);
+    plan->moves.items = ARENA_ARRAY(arena, struct cluster_move, partitions);
+    plan->moves.count = 0;
+    if (plan->spread.brokers == NULL || plan->spread.partitions == NULL || plan->before == NULL ||
+        plan->moves.items == NULL)
+        return cli_out_of_memory();
+    plan_load_brokers(plan);
+    for (int32_t i = 0, topic = 0; i < view->partition_count; i++) {
+        topic += i > 0 && !slice_equal(view->partitions[i - 1].topic, view->partitions[i].topic);
+        plan->spread.partitions[i].topic = topic;
+        if (!plan_load_partition(plan, &view->partitions[i], &plan->spread.partitions[i]))
+            return false;
+    }
+    spread_count(&plan->spread);
+    memcpy(plan->before, plan->spread.brokers, brokers * sizeof *plan->before);
+    return true;
+}
+
+static bool plan_differs(const struct cluster_partition *partition, struct cluster_ids wanted)
+{
+    int32_t at = 0;
+    for (int32_t k = 0; k < partition->replicas.count; k++) {
+        int32_t id = partition->replicas.items[k];
+        if (!cluster_has(partition->removing, id) && (at == wanted.count || wanted.items[at++] != id))
+            return true;
+    }
+    return at != wanted.count;
+}
+
+/* The goal is not reached before the reassignments that an earlier run has started are complete. */
+static bool plan_waits_for(const struct plan *plan, const struct cluster_partition *partition)
+{
+    if (plan->goal == PLAN_REPLICATE && !slice_equal(partition->topic, plan->topic))
+        return false;
+    if (plan->target == NULL)
+        return cluster_is_reassigning(partition) && partition->leader >= 0;
+    return cluster_has(plan->goal == PLAN_ADD ? partition->adding : partition->removing, plan->target->id);
+}
+
+/* The plan counts preferred leaders, so a rebalance also elects those that it does not change. */
+static bool plan_elects(const struct plan *plan, const struct cluster_partition *partition,
+                        const struct spread_partition *planned)
+{
+    if (plan->goal != PLAN_REBALANCE || planned->is_pinned || planned->count == 0)
+        return false;
+    const struct spread_broker *preferred = &plan->spread.brokers[planned->wanted[0]];
+    return preferred->is_usable && preferred->id != partition->leader && cluster_has(partition->isr, preferred->id);
+}
+
+static bool plan_list_moves(struct plan *plan)
+{
+    for (int32_t i = 0; i < plan->view.partition_count; i++) {
+        const struct spread_partition *planned = &plan->spread.partitions[i];
+        const struct cluster_partition *partition = &plan->view.partitions[i];
+        int32_t *ids = ARENA_ARRAY(&plan->cli->arena, int32_t, (size_t)planned->count + 1);
+        if (ids == NULL)
+            return cli_out_of_memory();
+        struct cluster_move move = {.partition = partition, .wanted = {ids, planned->count}};
+        for (int32_t k = 0; k < planned->count; k++) {
+            ids[k] = plan->spread.brokers[planned->wanted[k]].id;
+            move.bytes += cluster_has(partition->replicas, ids[k]) ? 0 : partition->bytes;
+        }
+        move.state = plan_differs(partition, move.wanted) ? MOVE_PLANNED
+                     : plan_waits_for(plan, partition)    ? MOVE_RUNNING
+                                                          : MOVE_DONE;
+        if (move.state != MOVE_DONE || plan_elects(plan, partition, planned))
+            plan->moves.items[plan->moves.count++] = move;
+    }
+    return true;
+}
+
+/* A topic gets its new replication factor in all partitions or in none. */
+static bool plan_check_factor(const struct plan *plan)
+{
+    bool exists = false;
+    for (int32_t i = 0; i < plan->view.partition_count; i++) {
+        const struct spread_partition *planned = &plan->spread.partitions[i];
+        exists |= planned->factor > 0;
+        if (planned->factor == 0 || planned->count == planned->factor)
+            continue;
+        if (planned->is_pinned)
+            return cli_error("%.*s-%d has no leader, so its replicas cannot change.", SLICE_ARG(plan->topic),
+                             plan->view.partitions[i].index);
+        return cli_error("There are too few brokers for %d replicas. Fenced and cordoned brokers get none.",
+                         plan->factor);
+    }
+    return exists || cli_refused("Cannot alter topic", plan->topic, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, SLICE_NULL);
+}
+
+static bool plan_build(struct plan *plan)
+{
+    if (!plan_load(plan))
+        return false;
+    if (plan->goal == PLAN_DRAIN) {
+        plan->stuck = spread_drain(&plan->spread, (int32_t)(plan->target - plan->view.brokers));
+    } else if (plan->goal == PLAN_REPLICATE) {
+        spread_grow(&plan->spread);
+        spread_shrink(&plan->spread);
+        if (!plan_check_factor(plan))
+            return false;
+    } else {
+        spread_grow(&plan->spread);
+        spread_even(&plan->spread);
+    }
+    return plan_list_moves(plan);
+}
+
+/* ---- showing ----------------------------------------------------------------------------------------------------- */
+
+static void plan_print_json(const struct plan *plan)
+{
+    int64_t bytes = 0;
+    json_t *items = json_array();
+    for (int32_t i = 0; i < plan->moves.count; i++) {
+        const struct cluster_move *move = &plan->moves.items[i];
+        if (move->state != MOVE_PLANNED)
+            continue;
+        bytes += move->bytes;
+        json_array_append_new(items, json_pack("{s:o,s:i,s:o,s:o,s:I}", "topic", cli_json_text(move->partition->topic),
+                                               "partition", move->partition->index, "from",
+                                               cluster_json_ids(move->partition->replicas), "to",
+                                               cluster_json_ids(move->wanted), "bytes", (json_int_t)move->bytes));
+    }
+    cli_print_json(json_pack("{s:o,s:I}", "moves", items, "bytes", (json_int_t)bytes));
+}
+
+static void plan_print_table(const struct plan *plan)
+{
+    int64_t bytes = 0;
+    int32_t counts[MOVE_DONE + 1] = {0};
+    for (int32_t i = 0; i < plan->moves.count; i++) {
+        bytes += plan->moves.items[i].bytes;
+        counts[plan->moves.items[i].state]++;
+    }
+    printf("The plan reassigns %d of %d partitions and copies %.1f MB.\n", counts[MOVE_PLANNED],
+           plan->view.partition_count, (double)bytes / 1e6);
+    if (counts[MOVE_DONE] > 0)
+        printf("It elects the preferred leaders of other partitions: %d.\n", counts[MOVE_DONE]);
+    if (counts[MOVE_RUNNING] > 0)
+        printf("It also waits for reassignments that are already in progress: %d.\n", counts[MOVE_RUNNING]);
+    printf("  broker      replicas        leaders         data MB\n");
+    for (int32_t i = 0; i < plan->spread.broker_count; i++) {
+        const struct spread_broker *old = &plan->before[i], *then = &plan->spread.brokers[i];
+        const struct cluster_broker *broker = &plan->view.brokers[i];
+        const char *note = broker->state != CLUSTER_UP               ? "  fenced: gets no replicas"
+                           : broker->is_cordoned && !then->is_usable ? "  cordoned: gets no replicas"
+                                                                     : "";
+        printf("  %6d  %6d > %-6d  %5d > %-5d  %8.1f > %.1f%s\n", then->id, old->replicas, then->replicas, old->first,
+               then->first, (double)old->load / 1e6, (double)then->load / 1e6, note);
+    }
+}
+
+/* ---- executing --------------------------------------------------------------------------------------------------- */
+
+static bool plan_look(struct plan *plan, int32_t node)
+{
+    if (!cluster_look_patiently(&plan->view, plan->cli) || !cluster_require_whole_view(&plan->view))
+        return false;
+    plan->target = cluster_find_broker(&plan->view, node);
+    if (plan->goal == PLAN_ADD && (plan->target == NULL || plan->target->state != CLUSTER_UP))
+        return cli_error("Broker %d is not running. Start a new broker with `ringmain start --join HOST:PORT`.", node);
+    if (plan->goal == PLAN_DRAIN && plan->target == NULL)
+        return cli_error("There is no broker %d.", node);
+    return true;
+}
+
+/* The cordon comes first, so that no new partition arrives while the others leave. A broker that cannot be drained
+ * completely is not cordoned: the cluster needs it for new topics, too. */
+static bool plan_execute_drain(struct plan *plan)
+{
+    enum { ROUNDS = 3 };
+    int32_t id = plan->target->id;
+    bool is_cordoned = false;
+    if (plan->target->state != CLUSTER_UP) {
+        cli_error("Warning: broker %d is not running and cannot be cordoned. If it comes back, it gets new partitions.",
+                  id);
+    } else if (plan->stuck == 0) {
+        is_cordoned = cluster_cordon_broker(plan->cli, id);
+        if (!is_cordoned && plan->cli->client.interrupts == 0)
+            cli_error("Warning: broker %d is drained without a cordon, so it may get new partitions.", id);
+    }
+    if (is_cordoned && !plan->cli->json)
+        printf("Broker %d is cordoned and gets no new partitions. `ringmain cluster uncordon %d` undoes that.\n", id,
+               id);
+    fflush(stdout);
+    for (int round = 0; round < ROUNDS; round++) { /* topics may have been created since the plan was built */
+        if (!cluster_carry_out(&plan->moves))
+            return false;
+        if (plan->stuck > 0 || plan->target->state == CLUSTER_GONE)
+            return true;
+        if (!plan_look(plan, id) || !plan_build(plan))
+            return false;
+        if (plan->moves.count == 0)
+            return true;
+    }
+    return cli_error("Broker %d keeps getting new partitions.", id);
+}
+
+static bool plan_execute(struct plan *plan)
+{
+    fflush(stdout);
+    if (plan->goal == PLAN_DRAIN)
+        return plan_execute_drain(plan);
+    if (plan->goal == PLAN_ADD && plan->target->is_cordoned && !cluster_uncordon_broker(plan->cli, plan->target->id))
+        return false;
+    return cluster_carry_out(&plan->moves);
+}
+
+static bool plan_report_stuck(const struct plan *plan)
+{
+    return cli_error("Broker %d cannot be drained completely: %d of its partitions are offline, or already have a "
+                     "replica on every other broker that is neither fenced nor cordoned. Add a broker, bring the "
+                     "others back, or lower the replication factor.",
+                     plan->target->id, plan->stuck);
+}
+
+static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_options *options)
+{
+    int64_t megabytes = 0, at_once = 10;
+    if ((options->throttle != NULL && !cli_number_in("--throttle", options->throttle, 1, 1000000, &megabytes)) ||
+        (options->at_once != NULL && !cli_number_in("--at-once", options->at_once, 1, 10000, &at_once)))
+        return CLI_USAGE;
+    struct plan plan = {
+        .cli = cli, .goal = goal, .topic = slice_from_string(options->topic), .factor = options->factor};
+    plan.moves =
+        (struct cluster_moves){.view = &plan.view, .at_once = (int32_t)at_once, .throttle = megabytes * 1000000};
+    if (!plan_look(&plan, options->node) || !plan_build(&plan))
+        return CLI_FAILED;
+    if (cli->json)
+        plan_print_json(&plan);
+    else
+        plan_print_table(&plan);
+    if (options->execute && !plan_execute(&plan))
+        return CLI_FAILED;
+    if (!cli->json && !options->execute && plan.moves.count > 0)
+        printf("Nothing was changed.%s\n", goal == PLAN_REPLICATE ? "" : " Add --execute to carry out this plan.");
+    if (plan.stuck > 0) {
+        fflush(stdout);
+        plan_report_stuck(&plan);
+        return CLI_FAILED;
+    }
+    if (!cli->json && options->execute)
+        printf("The plan is done.\n");
+    return CLI_OK;
+}
+
+int cluster_add(struct cli *cli, const struct cluster_options *options)
+{
+    return plan_run(cli, PLAN_ADD, options);
+}
+
+int cluster_drain(struct cli *cli, const struct cluster_options *options)
+{
+    return plan_run(cli, PLAN_DRAIN, options);
+}
+
+int cluster_rebalance(struct cli *cli, const struct cluster_options *options)
+{
+    return plan_run(cli, PLAN_REBALANCE, options);
+}
+
+int cluster_replicate(struct cli *cli, const struct cluster_options *options)
+{
+    return plan_run(cli, PLAN_REPLICATE, options);
+}
+
+int cluster_cancel(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    if (!cluster_look_patiently(&view, cli) || !cluster_require_quorum(&view))
+        return CLI_FAILED;
+    if (!view.knows_reassignments) {
+        cli_error("The active controller did not list the reassignments in progress.");
+        return CLI_FAILED;
+    }
+    int32_t count = cluster_cancel_moves(&view);
+    if (count < 0)
+        return CLI_FAILED;
+    if (cli->json)
+        cli_print_json(json_pack("{s:i}", "canceled", count));
+    else
+        printf("Canceled %d reassignment%s and removed the replication throttles.\n", count, count == 1 ? "" : "s");
+    return CLI_OK;
+}

@@ -1,0 +1,22 @@
+/* net/tools/cli/cluster/cluster_survey.h -- queries all brokers and the controller quorum in parallel to complete a
+ * cluster view.
+ *
+ *   at once              each live broker: DescribeLogDirs and DescribeConfigs
+ *                        the bootstrap broker: DescribeQuorum and ListPartitionReassignments, which it forwards
+ *   no quorum response   DescribeQuorum through the other brokers and directly to the configured controllers. This
+ *                        tells a lost quorum from an isolated bootstrap broker, and shows which controllers are down.
+ *   a doubtful voter     DescribeQuorum again, until the voter has fetched or counts as down
+ *
+ * Thread: the command line's only one. Memory: cli->arena.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_SURVEY_H
+#define RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_SURVEY_H
+
+#include "net/tools/cli/cluster/cluster_view.h"
+
+enum survey_scope { SURVEY_QUORUM, SURVEY_ALL, SURVEY_ALL_PATIENTLY };
+
+/* What does not respond by the deadline is recorded in the view. False: out of memory or interrupted. */
+bool cluster_survey(struct cluster_view *view, enum survey_scope scope, int64_t deadline_ns);
+
+#endif

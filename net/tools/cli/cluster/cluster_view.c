@@ -1,0 +1,257 @@
+#include "net/tools/cli/cluster/cluster_view.h"
+
+#include "core/wire/error.h"
+#include "net/tools/cli/cluster/cluster_survey.h"
+
+#include <stdlib.h>
+
+bool cluster_has(struct cluster_ids ids, int32_t id)
+{
+    for (int32_t i = 0; i < ids.count; i++)
+        if (ids.items[i] == id)
+            return true;
+    return false;
+}
+
+json_t *cluster_json_ids(struct cluster_ids ids)
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < ids.count; i++)
+        json_array_append_new(list, json_integer(ids.items[i]));
+    return list;
+}
+
+struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int32_t id)
+{
+    for (int32_t i = 0; i < view->broker_count; i++)
+        if (view->brokers[i].id == id)
+            return &view->brokers[i];
+    return NULL;
+}
+
+bool cluster_is_reassigning(const struct cluster_partition *partition)
+{
+    return partition->adding.count + partition->removing.count > 0;
+}
+
+bool cluster_is_usable(const struct cluster_broker *broker)
+{
+    return broker->state == CLUSTER_UP && !broker->is_cordoned;
+}
+
+int32_t cluster_internal_factor(const struct cluster_view *view, struct slice topic)
+{
+    bool is_offsets = slice_equal_string(topic, "__consumer_offsets");
+    int32_t factor = 0;
+    if (!is_offsets && !slice_equal_string(topic, "__transaction_state"))
+        return 0;
+    for (int32_t i = 0; i < view->broker_count; i++) {
+        int32_t here = is_offsets ? view->brokers[i].offsets_factor : view->brokers[i].transactions_factor;
+        factor = here > factor ? here : factor;
+    }
+    return factor;
+}
+
+static int by_place(const void *a, const void *b)
+{
+    const struct cluster_partition *left = a, *right = b;
+    int order = cli_order(left->topic, right->topic);
+    return order != 0 ? order : (left->index > right->index) - (left->index < right->index);
+}
+
+struct cluster_partition *cluster_find_partition(const struct cluster_view *view, struct slice topic, int32_t index)
+{
+    const struct cluster_partition wanted = {.topic = topic, .index = index};
+    return view->partition_count == 0 || topic.length == 0
+               ? NULL
+               : bsearch(&wanted, view->partitions, (size_t)view->partition_count, sizeof wanted, by_place);
+}
+
+/* ---- brokers ----------------------------------------------------------------------------------------------------- */
+
+static int by_id(const void *a, const void *b)
+{
+    const struct cluster_broker *left = a, *right = b;
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+static bool ask_brokers(struct cluster_view *view)
+{
+    enum { FIRST_WITH_FENCED = 2 };
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    if (!client_bootstrap_address(&view->cli->client, &view->bootstrap_host, &view->bootstrap_port))
+        return cli_error("%s A broker that is starting accepts clients only once the controller quorum is up. Check "
+                         "its log, or pass more brokers to --bootstrap.",
+                         view->cli->client.why);
+    request.include_fenced_brokers =
+        client_version(&view->cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER) >= FIRST_WITH_FENCED;
+    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot describe the cluster", SLICE_NULL, response.error_code, response.error_message);
+    view->id = response.cluster_id;
+    view->controller = response.controller_id; /* any live broker; the quorum's leader replaces it */
+    view->broker_count = response.brokers.count;
+    view->brokers = ARENA_ARRAY(&view->cli->arena, struct cluster_broker, (size_t)response.brokers.count + 1);
+    if (view->brokers == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < response.brokers.count; i++) {
+        const struct describe_cluster_response_describe_cluster_broker *from = &response.brokers.items[i];
+        view->brokers[i] = (struct cluster_broker){.id = from->broker_id,
+                                                   .port = from->port,
+                                                   .host = from->host,
+                                                   .rack = from->rack,
+                                                   .state = from->is_fenced ? CLUSTER_FENCED : CLUSTER_UP,
+                                                   .bytes = -1,
+                                                   .disk_bytes = -1,
+                                                   .free_bytes = -1};
+    }
+    if (view->broker_count > 1)
+        qsort(view->brokers, (size_t)view->broker_count, sizeof *view->brokers, by_id);
+    return true;
+}
+
+/* A replica of a broker that nobody knows: it was unregistered, or is fenced and the answer left it out. */
+static bool add_unknown(struct cluster_view *view, int32_t id)
+{
+    struct cluster_broker *list = ARENA_ARRAY(&view->cli->arena, struct cluster_broker, (size_t)view->broker_count + 2);
+    if (list == NULL)
+        return cli_out_of_memory();
+    memcpy(list, view->brokers, (size_t)view->broker_count * sizeof *list);
+    list[view->broker_count++] = (struct cluster_broker){
+        .id = id, .host = SLICE_LITERAL("?"), .state = CLUSTER_GONE, .bytes = -1, .disk_bytes = -1, .free_bytes = -1};
+    view->brokers = list;
+    return true;
+}
+
+/* ---- partitions -------------------------------------------------------------------------------------------------- */
+
+static bool count_replicas(struct cluster_view *view)
+{
+    for (int32_t i = 0; i < view->partition_count; i++) {
+        const struct cluster_partition *partition = &view->partitions[i];
+        for (int32_t k = 0; k < partition->replicas.count; k++) {
+            int32_t id = partition->replicas.items[k];
+            if (cluster_find_broker(view, id) == NULL && !add_unknown(view, id))
+                return false;
+            cluster_find_broker(view, id)->replicas++;
+        }
+        struct cluster_broker *leader = cluster_find_broker(view, partition->leader);
+        if (leader != NULL)
+            leader->leads++;
+    }
+    return true;
+}
+
+static bool ask_partitions(struct cluster_view *view)
+{
+    struct metadata_response response;
+    struct cli *cli = view->cli;
+    if (client_metadata(&cli->client, NULL, -1, false, &response, &cli->arena) != ERR_OK) {
+        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+        return false;
+    }
+    size_t count = 0;
+    for (int32_t i = 0; i < response.topics.count; i++)
+        count += (size_t)response.topics.items[i].partitions.count;
+    view->partitions = ARENA_ARRAY(&cli->arena, struct cluster_partition, count + 1);
+    if (view->partitions == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < response.topics.count; i++)
+        for (int32_t k = 0; k < response.topics.items[i].partitions.count; k++) {
+            const struct metadata_response_metadata_response_partition *from =
+                &response.topics.items[i].partitions.items[k];
+            view->partitions[view->partition_count++] =
+                (struct cluster_partition){.topic = response.topics.items[i].name,
+                                           .index = from->partition_index,
+                                           .leader = from->leader_id,
+                                           .replicas = {from->replica_nodes.items, from->replica_nodes.count},
+                                           .isr = {from->isr_nodes.items, from->isr_nodes.count}};
+        }
+    if (view->partition_count > 1)
+        qsort(view->partitions, (size_t)view->partition_count, sizeof *view->partitions, by_place);
+    return true;
+}
+
+void cluster_take_reassignments(struct cluster_view *view, const struct list_partition_reassignments_response *response)
+{
+    for (int32_t i = 0; i < view->partition_count; i++)
+        view->partitions[i].adding.count = view->partitions[i].removing.count = 0;
+    for (int32_t i = 0; i < response->topics.count; i++)
+        for (int32_t k = 0; k < response->topics.items[i].partitions.count; k++) {
+            const struct list_partition_reassignments_response_ongoing_partition_reassignment *from =
+                &response->topics.items[i].partitions.items[k];
+            struct cluster_partition *to =
+                cluster_find_partition(view, response->topics.items[i].name, from->partition_index);
+            if (to == NULL)
+                continue; /* it was created after the metadata was read */
+            to->replicas = (struct cluster_ids){from->replicas.items, from->replicas.count};
+            to->adding = (struct cluster_ids){from->adding_replicas.items, from->adding_replicas.count};
+            to->removing = (struct cluster_ids){from->removing_replicas.items, from->removing_replicas.count};
+        }
+    view->knows_reassignments = true;
+}
+
+/* ---- the quorum -------------------------------------------------------------------------------------------------- */
+
+const struct describe_quorum_response_partition_data *cluster_quorum(const struct cluster_view *view)
+{
+    return &view->quorum.topics.items[0].partitions.items[0];
+}
+
+/* The leader reports the current time as its own last fetch. DescribeQuorum version 0 has no times at all. */
+int64_t cluster_member_silence_ms(const struct cluster_view *view, const cluster_member *member)
+{
+    const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
+    int64_t now_ms = member->last_fetch_timestamp;
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (quorum->current_voters.items[i].last_fetch_timestamp > now_ms)
+            now_ms = quorum->current_voters.items[i].last_fetch_timestamp;
+    if (now_ms < 0)
+        return 0;
+    return member->last_fetch_timestamp < 0 ? INT64_MAX : now_ms - member->last_fetch_timestamp;
+}
+
+bool cluster_member_is_down(const struct cluster_view *view, const cluster_member *member)
+{
+    enum { DOWN_AFTER_MS = 1500 }; /* three missed fetches: the leader holds each for at most 500 ms */
+    return cluster_member_silence_ms(view, member) > DOWN_AFTER_MS;
+}
+
+const struct describe_quorum_response_listener *cluster_voter_listener(const struct cluster_view *view, int32_t id)
+{
+    for (int32_t i = 0; i < view->quorum.nodes.count; i++)
+        if (view->quorum.nodes.items[i].node_id == id && view->quorum.nodes.items[i].listeners.count > 0)
+            return &view->quorum.nodes.items[i].listeners.items[0];
+    return NULL;
+}
+
+/* ---- building a view --------------------------------------------------------------------------------------------- */
+
+static bool view_build(struct cluster_view *view, struct cli *cli, enum survey_scope scope)
+{
+    int timeout_ms = cli->client.timeout_ms, limit_ms = cli_status_timeout_ms(cli);
+    int64_t deadline_ns = io_now_ns(cli->client.io) + (int64_t)limit_ms * 1000000;
+    *view = (struct cluster_view){.cli = cli, .is_whole = true, .quorum_leader = -1, .quorum_epoch = -1};
+    cli->client.timeout_ms = limit_ms;
+    bool ok = ask_brokers(view) && (scope == SURVEY_QUORUM || ask_partitions(view));
+    cli->client.timeout_ms = timeout_ms;
+    return ok && cluster_survey(view, scope, deadline_ns) && count_replicas(view);
+}
+
+bool cluster_look(struct cluster_view *view, struct cli *cli)
+{
+    return view_build(view, cli, SURVEY_ALL);
+}
+
+bool cluster_look_patiently(struct cluster_view *view, struct cli *cli)
+{
+    return view_build(view, cli, SURVEY_ALL_PATIENTLY);
+}
+
+bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli)
+{
+    return view_build(view, cli, SURVEY_QUORUM);
+}

@@ -1,0 +1,110 @@
+/* net/tools/cli/cluster/cluster_view.h -- what `ringmain cluster` knows of the brokers, the partitions and the
+ * controller quorum.
+ *
+ * The view is built from Kafka's admin APIs, so it works with Apache Kafka too. The bootstrap broker supplies the
+ * metadata; then all brokers and the active controller are queried in parallel under one deadline (cluster_survey.c).
+ * A broken cluster still gives a view, which records what did not respond; cluster_health.h interprets it.
+ *
+ * Thread: the command line's only one. Memory: cli->arena. Errors: a function that returns false has printed why.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_VIEW_H
+#define RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_VIEW_H
+
+#include "net/tools/cli/cli.h"
+
+enum cluster_state { CLUSTER_UP, CLUSTER_FENCED, CLUSTER_GONE /* replicas name it, and nobody knows it */ };
+
+struct cluster_broker {
+    int32_t id, port;
+    struct slice host, rack;
+    enum cluster_state state;
+    int32_t replicas, leads;
+    int64_t bytes;                  /* of its replicas; -1: it did not say */
+    int64_t disk_bytes, free_bytes; /* of its data directories together; -1: unknown */
+    const char *failure;            /* why a broker that is up could not be queried; NULL: it could */
+    bool is_cordoned;               /* all of its log directories are (KIP-1066) */
+    int32_t offline_dirs;
+    bool has_configs; /* the following fields were read from its configuration */
+    int32_t offsets_factor, transactions_factor;
+    struct slice quorum_voters, quorum_servers;
+    bool auto_joins;
+    bool ignores_stored_acls; /* only Ringmain reports that */
+};
+
+/* A controller that the brokers' configuration names, queried directly because no active controller responded. */
+struct cluster_controller {
+    int32_t id; /* -1: only its address is configured */
+    struct slice host;
+    uint16_t port;
+    const char *failure; /* NULL: it responded */
+};
+
+enum cluster_quorum_state {
+    CLUSTER_QUORUM_NO_LEADER, /* no active controller responded */
+    CLUSTER_QUORUM_KNOWN,
+    CLUSTER_QUORUM_CUT_OFF, /* known, but the bootstrap broker cannot reach the active controller */
+    CLUSTER_QUORUM_HIDDEN   /* the cluster does not support or permit DescribeQuorum */
+};
+
+typedef struct describe_quorum_response_replica_state cluster_member;
+
+struct cluster_ids {
+    const int32_t *items;
+    int32_t count;
+};
+
+struct cluster_partition {
+    struct slice topic;
+    int32_t index, leader;
+    struct cluster_ids replicas, isr;
+    struct cluster_ids adding, removing; /* empty: it is not moving */
+    int64_t bytes;                       /* of its largest replica */
+};
+
+struct cluster_view {
+    struct cli *cli;
+    struct slice id;
+    struct slice bootstrap_host; /* of the broker that supplied the metadata */
+    int32_t bootstrap_port;
+    int32_t controller;             /* the active one; -1: there is none */
+    struct cluster_broker *brokers; /* by id */
+    int32_t broker_count;
+    struct cluster_partition *partitions; /* by topic and index */
+    int32_t partition_count;
+    bool knows_reassignments;
+    enum cluster_quorum_state quorum_state;
+    struct cluster_controller *controllers; /* only with CLUSTER_QUORUM_NO_LEADER */
+    int32_t controller_count;
+    int32_t quorum_leader, quorum_epoch; /* -1: not told */
+    struct cluster_ids voters;
+    struct describe_quorum_response quorum; /* of one partition, if there is a leader */
+    bool is_whole;                          /* every broker that is up has told its sizes */
+};
+
+/* Takes at most cli_status_timeout_ms. */
+bool cluster_look(struct cluster_view *view, struct cli *cli);
+/* The same, but while there is an active controller it waits longer for brokers that are slow. */
+bool cluster_look_patiently(struct cluster_view *view, struct cli *cli);
+/* Without partitions and sizes. */
+bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli);
+void cluster_take_reassignments(struct cluster_view *view,
+                                const struct list_partition_reassignments_response *response);
+struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int32_t id); /* NULL: none */
+struct cluster_partition *cluster_find_partition(const struct cluster_view *view, struct slice topic, int32_t index);
+bool cluster_has(struct cluster_ids ids, int32_t id);
+json_t *cluster_json_ids(struct cluster_ids ids);
+bool cluster_is_reassigning(const struct cluster_partition *partition);
+/* Neither fenced nor cordoned: a plan may place replicas on it. */
+bool cluster_is_usable(const struct cluster_broker *broker);
+/* The configured replication factor of an internal topic; 0 for any other topic. */
+int32_t cluster_internal_factor(const struct cluster_view *view, struct slice topic);
+
+/* These need a view with quorum_leader >= 0. */
+const struct describe_quorum_response_partition_data *cluster_quorum(const struct cluster_view *view);
+/* Milliseconds since the member's last fetch, by the leader's clock; INT64_MAX if this leader has seen none. */
+int64_t cluster_member_silence_ms(const struct cluster_view *view, const cluster_member *member);
+bool cluster_member_is_down(const struct cluster_view *view, const cluster_member *member);
+/* NULL: the leader does not know the voter's address. */
+const struct describe_quorum_response_listener *cluster_voter_listener(const struct cluster_view *view, int32_t id);
+
+#endif

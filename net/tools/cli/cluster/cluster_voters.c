@@ -1,0 +1,234 @@
+/* `ringmain cluster voters|upgrade-voters|add-voter|remove-voter`: the voters of the controller quorum (KIP-853).
+ * Directory ids and the listener name come from the active controller, so the operator only gives a node id. */
+#include "core/config/config.h"
+#include "core/wire/error.h"
+#include "net/tools/cli/cluster/cluster.h"
+#include "net/tools/cli/cluster/cluster_health.h"
+
+enum { ADDRESS_SIZE = 300 };
+
+typedef cluster_member member;
+
+/* Of several with that number, as after a change of disks, the one that was heard last. NULL: none. */
+static const member *find(const member *members, int32_t count, int32_t id)
+{
+    const member *found = NULL;
+    for (int32_t i = 0; i < count; i++)
+        if (members[i].replica_id == id &&
+            (found == NULL || members[i].last_fetch_timestamp > found->last_fetch_timestamp))
+            found = &members[i];
+    return found;
+}
+
+static const member *find_voter(const struct cluster_view *view, int32_t id)
+{
+    return find(cluster_quorum(view)->current_voters.items, cluster_quorum(view)->current_voters.count, id);
+}
+
+/* NULL: said why. */
+static const member *find_leader(const struct cluster_view *view)
+{
+    const member *leader = view->quorum_leader < 0 ? NULL : find_voter(view, view->quorum_leader);
+    if (leader == NULL && cluster_require_quorum(view))
+        cli_error(view->quorum_leader < 0 ? "The cluster does not support or permit DescribeQuorum."
+                                          : "The active controller is leaving the quorum. Try again in a moment.");
+    return leader;
+}
+
+static bool is_dynamic(const member *leader)
+{
+    return !uuid_is_zero(leader->replica_directory_id);
+}
+
+/* ---- showing ----------------------------------------------------------------------------------------------------- */
+
+/* Into `list`, or as a line without one. */
+static void show_member(const struct cluster_view *view, const member *leader, const member *one, json_t *list)
+{
+    char directory[UUID_TEXT_SIZE], address[ADDRESS_SIZE] = "";
+    bool votes = one == find_voter(view, one->replica_id), has_directory = !uuid_is_zero(one->replica_directory_id);
+    const struct describe_quorum_response_listener *at = votes ? cluster_voter_listener(view, one->replica_id) : NULL;
+    const char *role = one == leader ? "leader" : votes ? "voter" : "observer";
+    const char *state = cluster_member_is_down(view, one) ? "silent" : "up";
+    uuid_format(one->replica_directory_id, directory);
+    if (at != NULL)
+        snprintf(address, sizeof address, "%.*s:%u", SLICE_ARG(at->host), (unsigned)at->port);
+    if (list == NULL)
+        printf("  %6d  %-8s  %-6s  %10lld  %-22s  %s\n", one->replica_id, role, state, (long long)one->log_end_offset,
+               has_directory ? directory : "-", at == NULL ? "-" : address);
+    else
+        json_array_append_new(list, json_pack("{s:i,s:s,s:s,s:I,s:s?,s:o}", "id", one->replica_id, "role", role,
+                                              "state", state, "end_offset", (json_int_t)one->log_end_offset,
+                                              "directory_id", has_directory ? directory : NULL, "address",
+                                              at == NULL ? json_null() : cli_json_word(address)));
+}
+
+static int voters_show(const struct cluster_view *view)
+{
+    const member *leader = find_leader(view);
+    if (leader == NULL)
+        return CLI_FAILED;
+    const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
+    json_t *list = view->cli->json ? json_array() : NULL;
+    if (list == NULL)
+        printf("%s quorum, leader epoch %d\n    node  role      state   end offset  directory               address\n",
+               is_dynamic(leader) ? "dynamic" : "static", view->quorum_epoch);
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        show_member(view, leader, &quorum->current_voters.items[i], list);
+    for (int32_t i = 0; i < quorum->observers.count; i++)
+        show_member(view, leader, &quorum->observers.items[i], list);
+    if (list != NULL)
+        cli_print_json(
+            json_pack("{s:b,s:i,s:o}", "dynamic", is_dynamic(leader), "epoch", view->quorum_epoch, "nodes", list));
+    return cluster_require_quorum(view) ? CLI_OK : CLI_FAILED;
+}
+
+/* ---- changing ---------------------------------------------------------------------------------------------------- */
+
+static int voters_upgrade(const struct cluster_view *view)
+{
+    struct update_features_request_feature_update_key update = {
+        .feature = SLICE_LITERAL("kraft.version"), .max_version_level = 1, .upgrade_type = 1};
+    const struct update_features_request request = {.timeout_ms = view->cli->client.timeout_ms,
+                                                    .feature_updates = {&update, 1}};
+    struct update_features_response response;
+    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_UPDATE_FEATURES, &request, &response))
+        return CLI_FAILED;
+    if (response.error_code == KAFKA_ERROR_NONE && response.results.count > 0) { /* before version 2 */
+        response.error_code = response.results.items[0].error_code;
+        response.error_message = response.results.items[0].error_message;
+    }
+    if (response.error_code != KAFKA_ERROR_NONE) {
+        cli_refused("Cannot upgrade the feature", update.feature, response.error_code, response.error_message);
+        return CLI_FAILED;
+    }
+    if (view->cli->json)
+        cli_print_json(json_pack("{s:b}", "dynamic", true));
+    else
+        printf("The controller quorum is now dynamic.\n");
+    return CLI_OK;
+}
+
+static const member *find_leader_of_dynamic(const struct cluster_view *view)
+{
+    const member *leader = find_leader(view);
+    if (leader == NULL || is_dynamic(leader))
+        return leader;
+    cli_error("The voters of a static quorum cannot be changed. Run `ringmain cluster upgrade-voters` first.");
+    return NULL;
+}
+
+static int refuse(int32_t id, const char *why)
+{
+    cli_error("Node %d %s", id, why);
+    return CLI_FAILED;
+}
+
+static int tell_change(struct cli *cli, int32_t id, const char *done, int16_t error, struct slice message)
+{
+    if (error != KAFKA_ERROR_NONE)
+        cli_refused("Cannot change voter", slice_from_string(cli->words[1]), error, message);
+    else if (cli->json)
+        cli_print_json(json_pack("{s:i}", done, id));
+    else
+        printf("Voter %d was %s.\n", id, done);
+    return error == KAFKA_ERROR_NONE ? CLI_OK : CLI_FAILED;
+}
+
+static int voters_add(const struct cluster_view *view, int32_t id, const char *address)
+{
+    struct add_raft_voter_request_listener listener;
+    if (config_parse_address(slice_from_string(address), &listener.host, &listener.port) != NULL ||
+        listener.host.length == 0) {
+        cli_error("The address '%s' is not of the form HOST:PORT. Give the node's controller listener.", address);
+        return CLI_USAGE;
+    }
+    const member *leader = find_leader_of_dynamic(view);
+    if (leader == NULL)
+        return CLI_FAILED;
+    const member *observer = find(cluster_quorum(view)->observers.items, cluster_quorum(view)->observers.count, id);
+    const struct describe_quorum_response_listener *model = cluster_voter_listener(view, leader->replica_id);
+    if (find_voter(view, id) != NULL)
+        return refuse(id, "is already a voter. If its disk was replaced, remove the voter first.");
+    if (observer == NULL || cluster_member_is_down(view, observer))
+        return refuse(id, "is not replicating the metadata log: start it first.");
+    if (model == NULL)
+        return refuse(leader->replica_id, "is the active controller, but does not report its listener.");
+    listener.name = model->name;
+    const struct add_raft_voter_request request = {.cluster_id = view->id,
+                                                   .timeout_ms = view->cli->client.timeout_ms,
+                                                   .voter_id = id,
+                                                   .voter_directory_id = observer->replica_directory_id,
+                                                   .listeners = {&listener, 1},
+                                                   .ack_when_committed = true};
+    struct add_raft_voter_response response;
+    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_ADD_RAFT_VOTER, &request, &response))
+        return CLI_FAILED;
+    return tell_change(view->cli, id, "added", response.error_code, response.error_message);
+}
+
+/* The setting of a stopped node or a dedicated controller cannot be read through the brokers. */
+static void voters_warn_of_auto_join(const struct cluster_view *view, int32_t id)
+{
+    const struct cluster_broker *broker = cluster_find_broker(view, id);
+    bool is_known = broker != NULL && broker->has_configs;
+    if (is_known && broker->auto_joins)
+        cli_error("Warning: node %d is running with controller.quorum.auto.join.enable=true, so it will add itself to "
+                  "the voters again. Stop it or turn auto-join off, then remove it again.",
+                  id);
+    else if (!is_known)
+        cli_error(
+            "Warning: if node %d runs with controller.quorum.auto.join.enable=true, which --cluster sets, it will "
+            "add itself to the voters again. Keep it stopped or turn auto-join off.",
+            id);
+}
+
+static int voters_remove(const struct cluster_view *view, int32_t id)
+{
+    const member *leader = find_leader_of_dynamic(view);
+    if (leader == NULL)
+        return CLI_FAILED;
+    const member *voter = find_voter(view, id), *voters = cluster_quorum(view)->current_voters.items;
+    int32_t count = cluster_quorum(view)->current_voters.count, heard = 0;
+    if (voter == NULL)
+        return refuse(id, "is not a voter.");
+    for (int32_t i = 0; i < count; i++)
+        heard += &voters[i] != voter && !cluster_member_is_down(view, &voters[i]);
+    if (2 * heard <= count - 1)
+        return refuse(id, "cannot be removed: no majority of the remaining voters is up.");
+    const struct remove_raft_voter_request request = {
+        .cluster_id = view->id, .voter_id = id, .voter_directory_id = voter->replica_directory_id};
+    struct remove_raft_voter_response response;
+    if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_REMOVE_RAFT_VOTER, &request, &response))
+        return CLI_FAILED;
+    if (response.error_code == KAFKA_ERROR_NONE)
+        voters_warn_of_auto_join(view, id);
+    return tell_change(view->cli, id, "removed", response.error_code, response.error_message);
+}
+
+int cluster_show_voters(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) ? voters_show(&view) : CLI_FAILED;
+}
+
+int cluster_upgrade_voters(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_upgrade(&view) : CLI_FAILED;
+}
+
+int cluster_add_voter(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) && cluster_require_quorum(&view)
+               ? voters_add(&view, options->node, cli->words[2])
+               : CLI_FAILED;
+}
+
+int cluster_remove_voter(struct cli *cli, const struct cluster_options *options)
+{
+    struct cluster_view view;
+    return cluster_look_at_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_remove(&view, options->node)
+                                                                               : CLI_FAILED;
+}

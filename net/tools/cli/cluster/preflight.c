@@ -1,0 +1,187 @@
+/* `ringmain cluster preflight`: lists what a running Apache Kafka cluster uses that would not work under this build. */
+#include "net/tools/cli/cluster/preflight.h"
+
+#include "core/meta/image.h"
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/broker/features.h"
+#include "net/tools/cli/cluster/cluster.h"
+
+#include <stdarg.h>
+
+enum { PREFLIGHT_MESSAGE_BYTES = 8192, PREFLIGHT_SHOWN_PER_CHECK = 20 };
+
+/* ---- findings and requests --------------------------------------------------------------------------------------- */
+
+void preflight_add(struct preflight *preflight, json_t *list, const char *check, struct slice subject,
+                   const char *format, ...)
+{
+    char message[PREFLIGHT_MESSAGE_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    struct arena *arena = &preflight->cli->arena;
+    json_t *finding = json_pack("{s:s,s:o,s:o}", "check", check, "subject", cli_json_text(text_repair(subject, arena)),
+                                "message", cli_json_text(text_repair(slice_from_string(message), arena)));
+    preflight->is_out_of_memory |= json_array_append_new(list, finding) != 0;
+}
+
+struct slice preflight_node_name(struct preflight *preflight, int32_t node)
+{
+    return slice_from_string(node < 0 ? "" : arena_printf(&preflight->cli->arena, "%d", node));
+}
+
+bool preflight_call(struct preflight *preflight, int32_t node, int16_t api_key, const void *request, void *response,
+                    const int16_t *error)
+{
+    struct client *client = &preflight->cli->client;
+    int version = client_version(client, node, api_key);
+    if (version == -1)
+        return false;
+    bool has_response =
+        version >= 0 && client_call(client, node, api_key, request, response, &preflight->cli->arena) == ERR_OK;
+    if (has_response && (error == NULL || *error == KAFKA_ERROR_NONE))
+        return true;
+    preflight_add(preflight, preflight->problems, "unchecked", preflight_node_name(preflight, node),
+                  "%s failed, so the check is incomplete: %s", wire_api_find(api_key)->name,
+                  has_response ? kafka_error_text(*error) : client->why);
+    return false;
+}
+
+/* ---- checks ------------------------------------------------------------------------------------------------------ */
+
+static void preflight_check_level(struct preflight *preflight, struct slice name, int16_t level)
+{
+    int count;
+    const struct feature *known = features_to_join(&count), *range = &(struct feature){0};
+    for (int i = 0; i < count; i++)
+        if (slice_equal_string(name, known[i].name))
+            range = &known[i];
+    if (level < range->min || level > range->max)
+        preflight_add(
+            preflight, preflight->problems, "feature", name,
+            "The cluster is at level %d of this feature. This build supports levels %d to %d, and could not register.",
+            level, range->min, range->max);
+}
+
+static void preflight_check_features(struct preflight *preflight)
+{
+    struct api_versions_request request;
+    struct api_versions_response response = {0};
+    bool is_kraft = false;
+    WIRE_DEFAULTS(api_versions_request_schema, &request);
+    request.client_software_name = SLICE_LITERAL("ringmain");
+    request.client_software_version = SLICE_LITERAL("preflight");
+    if (!preflight_call(preflight, CLIENT_ANY_BROKER, API_VERSIONS, &request, &response, &response.error_code))
+        return;
+    for (int32_t i = 0; i < response.finalized_features.count; i++) {
+        const struct api_versions_response_finalized_feature_key *feature = &response.finalized_features.items[i];
+        is_kraft |= slice_equal_string(feature->name, METADATA_VERSION_FEATURE);
+        preflight_check_level(preflight, feature->name, feature->max_version_level);
+    }
+    if (!is_kraft)
+        preflight_add(preflight, preflight->problems, "feature", SLICE_LITERAL(METADATA_VERSION_FEATURE),
+                      "The cluster has no metadata.version: it uses ZooKeeper or is older than Kafka 3.3. Migrate it "
+                      "to KRaft first.");
+}
+
+/* Metadata lists only the brokers that are unfenced. */
+static void preflight_check_missing_brokers(struct preflight *preflight)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response response = {0};
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.include_fenced_brokers = true;
+    if (!preflight_call(preflight, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response, &response.error_code))
+        return;
+    for (int32_t i = 0; i < response.brokers.count; i++)
+        if (response.brokers.items[i].is_fenced)
+            preflight_add(
+                preflight, preflight->problems, "unchecked",
+                preflight_node_name(preflight, response.brokers.items[i].broker_id),
+                "This broker is fenced, so its configuration could not be checked. Start it or unregister it.");
+}
+
+static void preflight_check_client_metrics(struct preflight *preflight)
+{
+    int8_t type = CONFIG_RESOURCE_CLIENT_METRICS;
+    struct list_config_resources_request request = {.resource_types = {&type, 1}};
+    struct list_config_resources_response response = {0};
+    if (preflight_call(preflight, CLIENT_ANY_BROKER, API_LIST_CONFIG_RESOURCES, &request, &response,
+                       &response.error_code))
+        for (int32_t i = 0; i < response.config_resources.count; i++)
+            preflight_add(preflight, preflight->problems, "client-metrics",
+                          response.config_resources.items[i].resource_name,
+                          "This subscription would be kept, but client telemetry (KIP-714) is not collected.");
+}
+
+/* ---- the command ------------------------------------------------------------------------------------------------- */
+
+static const char *preflight_field(const json_t *finding, const char *name, char text[PREFLIGHT_MESSAGE_BYTES])
+{
+    const json_t *field = json_object_get(finding, name);
+    return text_quotable(slice_of(json_string_value(field), json_string_length(field)), text, PREFLIGHT_MESSAGE_BYTES);
+}
+
+/* Findings of one check follow each other. */
+static void preflight_print(const char *label, const json_t *list)
+{
+    char check[PREFLIGHT_MESSAGE_BYTES], subject[PREFLIGHT_MESSAGE_BYTES], message[PREFLIGHT_MESSAGE_BYTES];
+    for (size_t i = 0, in_row = 1; i < json_array_size(list); i++, in_row++) {
+        const json_t *finding = json_array_get(list, i);
+        preflight_field(finding, "check", check);
+        preflight_field(finding, "subject", subject);
+        if (in_row <= PREFLIGHT_SHOWN_PER_CHECK)
+            printf("%s: %s%s%s: %s\n", label, check, subject[0] == '\0' ? "" : " ", subject,
+                   preflight_field(finding, "message", message));
+        if (json_equal(json_object_get(finding, "check"), json_object_get(json_array_get(list, i + 1), "check")))
+            continue;
+        if (in_row > PREFLIGHT_SHOWN_PER_CHECK)
+            printf("%s: %s: %zu more; --json lists them all.\n", label, check, in_row - PREFLIGHT_SHOWN_PER_CHECK);
+        in_row = 0;
+    }
+}
+
+static void preflight_report(const struct preflight *preflight)
+{
+    size_t count = json_array_size(preflight->problems);
+    if (preflight->cli->json) {
+        cli_print_json(json_pack("{s:o,s:b,s:O,s:O}", "cluster_id", cli_json_text(preflight->metadata.cluster_id),
+                                 "ready", count == 0, "problems", preflight->problems, "notes", preflight->notes));
+        return;
+    }
+    preflight_print("problem", preflight->problems);
+    preflight_print("note", preflight->notes);
+    printf("Checked %d broker(s) and %d topic(s): ", preflight->metadata.brokers.count,
+           preflight->metadata.topics.count);
+    if (count == 0)
+        printf("everything that was checked works under this build.\n");
+    else
+        printf("%zu problem(s).\n", count);
+}
+
+int cluster_preflight(struct cli *cli, const struct cluster_options *options)
+{
+    struct preflight preflight = {.cli = cli};
+    if (client_metadata(&cli->client, NULL, -1, false, &preflight.metadata, &cli->arena) != ERR_OK) {
+        fprintf(stderr, "ringmain: %s\nFor a listener with TLS or SASL, give --command-config FILE.\n",
+                cli->client.why);
+        return CLI_FAILED;
+    }
+    preflight.problems = json_array();
+    preflight.notes = json_array();
+    preflight_check_features(&preflight);
+    preflight_check_missing_brokers(&preflight);
+    for (int32_t i = 0; i < preflight.metadata.brokers.count; i++)
+        preflight_check_broker_config(&preflight, preflight.metadata.brokers.items[i].node_id);
+    preflight_check_topic_configs(&preflight);
+    preflight_check_client_metrics(&preflight);
+    bool is_complete = (!preflight.is_out_of_memory && !cli->arena.failed) || cli_out_of_memory();
+    if (is_complete)
+        preflight_report(&preflight);
+    int code = is_complete && json_array_size(preflight.problems) == 0 ? CLI_OK : CLI_FAILED;
+    json_decref(preflight.problems);
+    json_decref(preflight.notes);
+    return code;
+}

@@ -1,0 +1,263 @@
+/* `ringmain group lag`: the lag of consumer groups by topic. With --watch each sample is compared with the one before,
+ * which gives the rates of consuming and producing and the time until the group has caught up. */
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/tools/cli/admin_commands.h"
+#include "net/tools/cli/coordinator.h"
+#include "net/tools/cli/group/group_view.h"
+#include "net/tools/client/sort_names.h"
+
+enum { LAG_LATEST = -1, LAG_NAME_BYTES = 256 };
+
+/* One topic of one group. The sums cover the partitions whose committed offset and end offset are both known. */
+struct lag_row {
+    struct slice group, state, topic;
+    int32_t members, partitions, unknown;
+    int64_t committed, end, lag, max_lag;
+    struct lag_row *next;
+};
+
+struct lag_sample {
+    struct arena arena;
+    struct lag_row *first, **end; /* sorted by group and topic */
+    int64_t time_ns;
+};
+
+/* Records per second. */
+struct lag_rates {
+    bool is_known;
+    double consumed, produced;
+};
+
+static bool lag_list_groups_at(struct cli *cli, int32_t node, struct slice **names, int32_t *count)
+{
+    struct list_groups_request request;
+    struct list_groups_response response;
+    WIRE_DEFAULTS(list_groups_request_schema, &request);
+    int64_t until_ns = 0;
+    do {
+        if (!cli_call(cli, node, API_LIST_GROUPS, &request, &response))
+            return false;
+    } while (cli_await_coordinator(cli, response.error_code, &until_ns));
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot list the groups of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
+    struct slice *all = ARENA_ARRAY(&cli->arena, struct slice, (size_t)*count + (size_t)response.groups.count + 1);
+    if (all == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < *count; i++)
+        all[i] = (*names)[i];
+    for (int32_t i = 0; i < response.groups.count; i++)
+        all[(*count)++] = response.groups.items[i].group_id;
+    *names = all;
+    return true;
+}
+
+/* The groups that the command line names, or else all. */
+static bool lag_select_groups(struct cli *cli, const struct metadata_response *metadata, struct slice **names,
+                              int32_t *count)
+{
+    *count = cli->word_count - 1;
+    *names = ARENA_ARRAY(&cli->arena, struct slice, (size_t)cli->word_count);
+    if (*names == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < *count; i++)
+        (*names)[i] = slice_from_string(cli->words[i + 1]);
+    for (int32_t i = 0; cli->word_count == 1 && i < metadata->brokers.count; i++)
+        if (!lag_list_groups_at(cli, metadata->brokers.items[i].node_id, names, count))
+            return false;
+    sort_names(*names, (size_t)*count);
+    return true;
+}
+
+static void lag_add_partition(struct lag_row *row, const struct group_position *position)
+{
+    row->partitions++;
+    if (position->committed < 0 || position->end < 0) {
+        row->unknown++;
+        return;
+    }
+    int64_t lag = group_position_lag(position) > 0 ? group_position_lag(position) : 0;
+    row->committed += position->share_lag >= 0 ? position->end - lag : position->committed;
+    row->end += position->end;
+    row->lag += lag;
+    row->max_lag = lag > row->max_lag ? lag : row->max_lag;
+}
+
+static bool lag_read_group(struct cli *cli, const struct metadata_response *metadata, struct slice name,
+                           struct lag_sample *sample)
+{
+    struct group_view view = {.cli = cli, .id = name, .metadata = *metadata};
+    struct group_overview overview;
+    if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_GROUP, name, &view.coordinator) ||
+        !group_describe_one(&view, &overview) || !group_read_offsets(&view) ||
+        !group_read_assignments(&view, &overview) || !group_ask_offsets(&view, LAG_LATEST, false))
+        return false;
+    struct lag_row *row = NULL;
+    for (int32_t i = 0; i < view.count; i++) {
+        if (row == NULL || !slice_equal(row->topic, view.items[i].topic)) {
+            row = ARENA_NEW(&cli->arena, struct lag_row);
+            if (row == NULL)
+                return cli_out_of_memory();
+            *row = (struct lag_row){.group = name,
+                                    .state = overview.described.group_state,
+                                    .topic = view.items[i].topic,
+                                    .members = overview.described.members.count};
+            *sample->end = row;
+            sample->end = &row->next;
+        }
+        lag_add_partition(row, &view.items[i]);
+    }
+    return true;
+}
+
+/* False: something is missing from the sample, and the reason has been printed. */
+static bool lag_read(struct cli *cli, struct lag_sample *sample)
+{
+    struct metadata_response metadata;
+    struct slice *names;
+    int32_t count;
+    if (client_metadata(&cli->client, NULL, -1, false, &metadata, &cli->arena) != ERR_OK)
+        return cli_error("%s", cli->client.why);
+    if (!lag_select_groups(cli, &metadata, &names, &count))
+        return false;
+    bool ok = true;
+    for (int32_t i = 0; i < count; i++)
+        if (i == 0 || !slice_equal(names[i - 1], names[i]))
+            ok &= lag_read_group(cli, &metadata, names[i], sample);
+    return ok;
+}
+
+/* The responses go into the sample's own arena, so that a long watch needs the memory of two samples. */
+static bool lag_take(struct cli *cli, struct lag_sample *sample)
+{
+    struct arena kept = cli->arena;
+    arena_reset(&sample->arena);
+    sample->first = NULL;
+    sample->end = &sample->first;
+    sample->time_ns = io_now_ns(cli->client.io);
+    cli->arena = sample->arena;
+    bool ok = lag_read(cli, sample);
+    sample->arena = cli->arena;
+    cli->arena = kept;
+    return ok;
+}
+
+/* ---- showing ----------------------------------------------------------------------------------------------------- */
+
+static int lag_compare_rows(const struct lag_row *a, const struct lag_row *b)
+{
+    int order = slice_compare(a->group, b->group);
+    return order != 0 ? order : slice_compare(a->topic, b->topic);
+}
+
+/* The sums of two samples are comparable only if they cover equally many partitions and no offset was reset. */
+static struct lag_rates lag_rates_of(const struct lag_row *row, const struct lag_row *before, double seconds)
+{
+    if (before == NULL || lag_compare_rows(row, before) != 0 || seconds <= 0 || row->partitions == row->unknown ||
+        row->partitions - row->unknown != before->partitions - before->unknown || row->committed < before->committed ||
+        row->end < before->end)
+        return (struct lag_rates){.is_known = false};
+    return (struct lag_rates){true, (double)(row->committed - before->committed) / seconds,
+                              (double)(row->end - before->end) / seconds};
+}
+
+/* Negative: the lag is not shrinking. */
+static double lag_catch_up_seconds(const struct lag_row *row, struct lag_rates rates)
+{
+    if (!rates.is_known)
+        return -1;
+    return row->lag == 0                     ? 0
+           : rates.consumed > rates.produced ? (double)row->lag / (rates.consumed - rates.produced)
+                                             : -1;
+}
+
+static json_t *lag_json_row(const struct lag_row *row, struct lag_rates rates)
+{
+    double seconds = lag_catch_up_seconds(row, rates);
+    bool has_lag = row->unknown < row->partitions;
+    return json_pack("{s:o,s:o,s:i,s:o,s:i,s:i,s:o,s:o,s:o,s:o,s:o}", "group", cli_json_text(row->group), "state",
+                     cli_json_text(row->state), "members", row->members, "topic", cli_json_text(row->topic),
+                     "partitions", row->partitions, "unknown_partitions", row->unknown, "lag",
+                     has_lag ? json_integer(row->lag) : json_null(), "max_lag",
+                     has_lag ? json_integer(row->max_lag) : json_null(), "consumed_per_second",
+                     rates.is_known ? json_real(rates.consumed) : json_null(), "produced_per_second",
+                     rates.is_known ? json_real(rates.produced) : json_null(), "catch_up_seconds",
+                     seconds >= 0 ? json_real(seconds) : json_null());
+}
+
+static void lag_print_row(const struct lag_row *row, struct lag_rates rates)
+{
+    char group[LAG_NAME_BYTES], topic[LAG_NAME_BYTES];
+    double seconds = lag_catch_up_seconds(row, rates);
+    printf("%-24s %-24s %7d", text_quotable(row->group, group, sizeof group),
+           text_quotable(row->topic, topic, sizeof topic), row->members);
+    if (row->unknown < row->partitions)
+        printf(" %11lld %11lld", (long long)row->lag, (long long)row->max_lag);
+    else
+        printf(" %11s %11s", "-", "-");
+    if (rates.is_known && seconds >= 0)
+        printf(" %10.0f %10.0f %8.0f s", rates.consumed, rates.produced, seconds);
+    else if (rates.is_known)
+        printf(" %10.0f %10.0f %10s", rates.consumed, rates.produced, "-");
+    if (row->unknown > 0)
+        printf("  (no offset for %d of %d partitions)", row->unknown, row->partitions);
+    printf("\n");
+}
+
+static void lag_show(const struct cli *cli, const struct lag_sample *sample, const struct lag_sample *earlier)
+{
+    const struct lag_row *before = earlier->first;
+    double seconds = (double)(sample->time_ns - earlier->time_ns) / 1e9;
+    json_t *list = cli->json ? json_array() : NULL;
+    if (!cli->json) {
+        printf("%-24s %-24s %7s %11s %11s", "group", "topic", "members", "lag", "max lag");
+        printf(before == NULL ? "\n" : " consumed/s produced/s   catch-up\n");
+    }
+    for (const struct lag_row *row = sample->first; row != NULL; row = row->next) {
+        while (before != NULL && lag_compare_rows(before, row) < 0)
+            before = before->next;
+        if (cli->json)
+            json_array_append_new(list, lag_json_row(row, lag_rates_of(row, before, seconds)));
+        else
+            lag_print_row(row, lag_rates_of(row, before, seconds));
+    }
+    if (cli->json)
+        cli_print_json(list);
+}
+
+/* count 0: until interrupted. After a good first sample the watch outlasts failures, such as a broker's restart. */
+static bool lag_watch(struct cli *cli, struct lag_sample samples[2], int interval_ms, int64_t count)
+{
+    bool ok = true;
+    for (int64_t i = 0; count == 0 || i < count; i++) {
+        if (i > 0)
+            client_pause(&cli->client, interval_ms);
+        ok = lag_take(cli, &samples[i % 2]);
+        if (!ok && i == 0 && samples[0].first == NULL)
+            return false;
+        if (i > 0 && !cli->json)
+            printf("\n");
+        lag_show(cli, &samples[i % 2], &samples[(i + 1) % 2]);
+        if (!cli_flush())
+            return false;
+    }
+    return ok;
+}
+
+int group_lag(struct cli *cli, const struct group_lag_options *options)
+{
+    int64_t interval_ms = 5000, count = options->watches || options->interval != NULL ? 0 : 1;
+    struct lag_sample samples[2] = {0};
+    if ((options->interval != NULL && !cli_number_in("--interval", options->interval, 1, 3600000, &interval_ms)) ||
+        (options->count != NULL && !cli_number_in("--count", options->count, 1, INT64_MAX, &count)))
+        return CLI_USAGE;
+    if (!cli_connect(cli))
+        return CLI_FAILED;
+    for (size_t i = 0; i < COUNT_OF(samples); i++)
+        arena_init(&samples[i].arena, cli->arena.mem, cli->arena.limit);
+    bool ok = lag_watch(cli, samples, (int)interval_ms, count);
+    for (size_t i = 0; i < COUNT_OF(samples); i++)
+        arena_fini(&samples[i].arena);
+    cli_disconnect(cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,64 @@
+/* net/tools/cli/group/group_view.h -- what the `group` command asks brokers about a group: its coordinator, its
+ * offsets, the ends of the partitions, who reads them.
+ *
+ * Core: the command line's one thread. Memory: cli->arena. Errors: every function says why when it gives false. */
+#ifndef RINGMAIN_NET_TOOLS_CLI_GROUP_GROUP_VIEW_H
+#define RINGMAIN_NET_TOOLS_CLI_GROUP_GROUP_VIEW_H
+
+#include "core/group/overview.h"
+#include "net/tools/cli/cli.h"
+
+typedef struct describe_groups_response_described_group group_described;
+typedef struct describe_groups_response_described_group_member group_described_member;
+
+enum { GROUP_NO_RECORD = -1, GROUP_NOT_TOLD = -2 }; /* instead of an offset */
+
+struct group_position {
+    struct slice topic;
+    struct uuid topic_id;
+    int32_t partition, leader, leader_epoch;
+    int64_t committed; /* -1: none. Of a share group: the start offset */
+    int64_t share_lag; /* -1: unknown, or not of a share group */
+    int64_t end;       /* -1: unknown */
+    int64_t chosen;    /* where it should be, or GROUP_... */
+    const group_described_member *member; /* NULL in a share group, whose partitions have several */
+};
+
+struct group_view {
+    struct cli *cli;
+    struct slice id;
+    int32_t coordinator;
+    enum group_type type;              /* classic until a description says otherwise */
+    struct metadata_response metadata; /* of all topics */
+    struct group_position *items;      /* sorted by topic and partition */
+    int32_t count, capacity;
+};
+
+/* Finds the coordinator, waiting while there is none, and asks for all topics. */
+bool group_open(struct group_view *view, struct cli *cli, const char *id);
+/* Of whatever type the group is. */
+bool group_describe_one(struct group_view *view, struct group_overview *overview);
+/* All committed offsets become items. */
+bool group_read_offsets(struct group_view *view);
+/* Partitions that members are assigned become items, too, and get their member. What cannot be read is left out. */
+bool group_read_assignments(struct group_view *view, const struct group_overview *overview);
+/* partition -1: all of the topic. */
+bool group_add_topic(struct group_view *view, const char *topic, int32_t partition);
+/* timestamp: milliseconds, -1 the end, -2 the beginning; the answers go to `end` or `chosen`. */
+bool group_ask_offsets(struct group_view *view, int64_t timestamp, bool chosen);
+void group_sort(struct group_view *view);
+/* Finds or adds the item. The topic is given by name or, if that is empty, by id. NULL: no memory. */
+struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id,
+                                          int32_t partition);
+int64_t group_position_lag(const struct group_position *position); /* -1: unknown */
+
+/* ---- group_types.c ----------------------------------------------------------------------------------------------- */
+
+/* For a type other than classic. The error in the overview is GROUP_ID_NOT_FOUND if the group is not of that type. */
+bool group_describe_as(struct group_view *view, enum group_type type, struct group_overview *overview);
+bool group_read_share_offsets(struct group_view *view);
+/* These two take sorted items. The first sets their `chosen` offsets; the second deletes all of their topics'. */
+bool group_alter_share_offsets(struct group_view *view);
+bool group_delete_share_offsets(struct group_view *view);
+
+#endif

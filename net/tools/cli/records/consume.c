@@ -1,0 +1,372 @@
+/* ringmain consume TOPIC: prints records, from where it is told, until it is told to stop. */
+#include "core/wire/error.h"
+#include "net/tools/cli/records/consume_share.h"
+#include "net/tools/cli/records/consumer.h"
+#include "net/tools/cli/print.h"
+
+enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200 };
+
+bool consumer_find_leaders(struct consumer *consumer)
+{
+    struct metadata_response response;
+    struct cli *cli = consumer->cli;
+    arena_reset(&cli->arena);
+    if (client_metadata(&cli->client, &consumer->topic, 1, false, &response, &cli->arena) != ERR_OK) {
+        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+        return false;
+    }
+    const struct metadata_response_metadata_response_topic *topic = &response.topics.items[0];
+    if (response.topics.count != 1 || topic->error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot consume topic", consumer->topic,
+                           response.topics.count == 1 ? topic->error_code : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+                           SLICE_NULL);
+    consumer->partition_count = topic->partitions.count;
+    return true;
+}
+
+static bool take_all_partitions(struct consumer *consumer)
+{
+    if (!consumer_find_leaders(consumer))
+        return false;
+    consumer->positions = ARENA_ARRAY(&consumer->kept, struct position, (size_t)consumer->partition_count + 1);
+    if (consumer->positions == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < consumer->partition_count; i++)
+        if (consumer->only < 0 || consumer->only == i)
+            consumer->positions[consumer->position_count++].partition = i;
+    if (consumer->position_count == 0)
+        fprintf(stderr, "ringmain: Topic %.*s has no partition %lld.\n", SLICE_ARG(consumer->topic),
+                (long long)consumer->only);
+    return consumer->position_count > 0;
+}
+
+/* ---- where to begin ---------------------------------------------------------------------------------------------- */
+
+/* Sets items[i].offset for each of the positions. False: said why. */
+static bool list_offsets(struct consumer *consumer, const struct position *positions, struct offsets_query *query,
+                         int64_t timestamp)
+{
+    for (size_t i = 0; i < query->count; i++)
+        query->items[i] =
+            (struct offsets_item){consumer->topic, positions[i].partition, .timestamp = timestamp};
+    if (offsets_wait(query, &consumer->cli->client))
+        return true;
+    if (consumer->cli->client.interrupts > 0)
+        return false;
+    for (size_t i = 0; i < query->count && query->err != ERR_NO_MEMORY; i++)
+        if (query->items[i].error != KAFKA_ERROR_NONE)
+            return cli_refused("Cannot list the offsets of topic", consumer->topic, query->items[i].error, SLICE_NULL);
+    return cli_out_of_memory();
+}
+
+bool consumer_ask_offset(struct consumer *consumer, const struct position *position, int64_t timestamp, int64_t *offset)
+{
+    struct offsets_item item;
+    struct offsets_query query = {.items = &item, .count = 1, .reads_committed = consumer->reads_committed};
+    bool is_found = list_offsets(consumer, position, &query, timestamp);
+    *offset = item.offset;
+    return is_found;
+}
+
+/* With --isolation committed, an offset above the last stable offset may still be below the high watermark. */
+static bool is_in_log(struct consumer *consumer, const struct position *position)
+{
+    struct offsets_item item;
+    struct offsets_query query = {.items = &item, .count = 1};
+    return consumer->reads_committed && list_offsets(consumer, position, &query, FROM_END) &&
+           consumer->offset <= item.offset;
+}
+
+static bool find_offsets(struct consumer *consumer)
+{
+    size_t count = (size_t)consumer->position_count;
+    struct offsets_query query = {.items = ARENA_ARRAY(&consumer->kept, struct offsets_item, count),
+                                  .count = count,
+                                  .reads_committed = consumer->reads_committed};
+    if (query.items == NULL)
+        return cli_out_of_memory();
+    if (!list_offsets(consumer, consumer->positions, &query, FROM_END))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        consumer->positions[i].stop = query.items[i].offset;
+    if (consumer->offset < 0 && consumer->timestamp != FROM_END &&
+        !list_offsets(consumer, consumer->positions, &query, consumer->timestamp))
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        struct position *position = &consumer->positions[i];
+        if (consumer->exit_at_end && consumer->offset > position->stop && !is_in_log(consumer, position))
+            return cli_refused("Cannot fetch from topic", consumer->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
+        position->next = consumer->offset >= 0 ? consumer->offset : query.items[i].offset;
+        if (position->next < 0) /* no record is that young */
+            position->next = position->stop;
+        position->written = position->next;
+        position->next_epoch = position->written_epoch = -1;
+    }
+    return true;
+}
+
+/* ---- records ----------------------------------------------------------------------------------------------------- */
+
+bool consumer_finished(const struct consumer *consumer)
+{
+    return consumer->count >= 0 && consumer->printed >= consumer->count;
+}
+
+bool consumer_at_end(const struct consumer *consumer)
+{
+    for (int32_t i = 0; i < consumer->position_count; i++)
+        if (consumer->positions[i].next < consumer->positions[i].stop)
+            return false;
+    return true;
+}
+
+/* A group changes the positions between two rounds. */
+static bool reader_has_positions(const struct consumer *consumer)
+{
+    bool is_same = consumer->range_count == consumer->position_count;
+    for (int32_t i = 0; is_same && i < consumer->position_count; i++) {
+        const struct position *position = &consumer->positions[i];
+        is_same = position->range != NULL && position->range->next_offset == position->next;
+    }
+    return is_same;
+}
+
+static bool give_positions_to_reader(struct consumer *consumer)
+{
+    reader_clear(&consumer->reader);
+    consumer->range_count = -1;
+    for (int32_t i = 0; i < consumer->position_count; i++) {
+        struct position *position = &consumer->positions[i];
+        position->range = reader_add(&consumer->reader, consumer->topic, position->partition, position->next,
+                                     consumer->exit_at_end ? position->stop : READER_NO_END);
+        if (position->range == NULL)
+            return cli_out_of_memory();
+        reader_set_leader_epoch(position->range, position->next_epoch);
+    }
+    consumer->range_count = consumer->position_count;
+    return true;
+}
+
+bool consumer_print(struct consumer *consumer, int32_t partition, const struct fetched_record *data)
+{
+    const struct batch_record content = {
+        .key = data->key, .value = data->value, .header_count = data->header_count, .headers = data->headers};
+    const struct format_record one = {.topic = consumer->topic,
+                                      .partition = partition,
+                                      .offset = data->offset,
+                                      .timestamp = data->timestamp,
+                                      .record = &content};
+    bool is_printed = true;
+    if (consumer->cli->json)
+        is_printed = format_print_json(stdout, &one) || cli_out_of_memory();
+    else
+        format_print(stdout, consumer->format, &one);
+    is_printed = is_printed && !ferror(stdout); /* cli_flush says why */
+    consumer->printed += is_printed;
+    return is_printed;
+}
+
+/* Without --exit, an error that may pass is reported, and the command goes on. */
+static bool report_failure(struct consumer *consumer)
+{
+    const struct reader_failure *failure = &consumer->reader.failure;
+    if (failure->range == NULL || failure->err == ERR_NO_MEMORY)
+        return cli_out_of_memory();
+    if (failure->is_truncated) {
+        fprintf(stderr, "ringmain: %s Continuing at offset %lld.\n", failure->why,
+                (long long)failure->truncation_offset);
+        reader_seek(&consumer->reader, failure->range, failure->truncation_offset, failure->range->end_offset);
+        return true;
+    }
+    if (failure->error == KAFKA_ERROR_NONE)
+        return cli_error("Cannot read partition %d at offset %lld: %s.", failure->range->partition,
+                         (long long)failure->range->next_offset, err_text(failure->err));
+    if (!failure->is_retriable && failure->err != ERR_OK)
+        return cli_error("%s", failure->why);
+    cli_refused("Cannot fetch from topic", consumer->topic, failure->error, SLICE_NULL);
+    return failure->is_retriable && !consumer->exit_at_end;
+}
+
+/* Prints what is buffered, or else what the next response brings. */
+static bool print_fetched(struct consumer *consumer)
+{
+    struct reader *reader = &consumer->reader;
+    struct client *client = &consumer->cli->client;
+    int64_t fetch_count = reader->fetch_count, printed = consumer->printed;
+    while (!consumer_finished(consumer) && client->interrupts == 0) {
+        struct reader_record record;
+        enum reader_result result = reader_next(reader, &record);
+        if (result == READER_RECORD && !consumer_print(consumer, record.range->partition, &record.data)) {
+            reader_unread(reader);
+            return false;
+        }
+        if (result == READER_FAILED)
+            return report_failure(consumer);
+        if (result == READER_END && consumer->position_count == 0) /* a group's member may have no partition */
+            client_pause(client, PAUSE_MS);
+        bool has_news =
+            reader->fetch_count != fetch_count || consumer->printed != printed || reader->retried_error != 0;
+        if (result == READER_END || (result == READER_WAIT && has_news))
+            break;
+        if (result == READER_WAIT)
+            client->turn(client);
+    }
+    return true;
+}
+
+/* The reader retries by itself. The command ends if the topic or the whole cluster is gone. */
+static bool check_trouble(struct consumer *consumer)
+{
+    struct client *client = &consumer->cli->client;
+    int64_t now_ns = io_now_ns(client->io);
+    int16_t trouble = consumer->reader.retried_error;
+    if (trouble == KAFKA_ERROR_NONE || client->interrupts > 0 || consumer_finished(consumer))
+        return true;
+    if (now_ns - consumer->trouble_last_ns > (int64_t)CLIENT_SLOW_MS * 1000000)
+        consumer->trouble_since_ns = now_ns;
+    consumer->trouble_last_ns = now_ns;
+    consumer->reader.retried_error = KAFKA_ERROR_NONE;
+    client_retry(client, PAUSE_MS, consumer->trouble_since_ns + (int64_t)client->timeout_ms * 1000000, trouble);
+    return client->interrupts > 0 || consumer_find_leaders(consumer);
+}
+
+bool consumer_round(struct consumer *consumer)
+{
+    if (!reader_has_positions(consumer) && !give_positions_to_reader(consumer))
+        return false;
+    bool ok = print_fetched(consumer);
+    for (int32_t i = 0; i < consumer->position_count; i++) {
+        consumer->positions[i].next = consumer->positions[i].range->next_offset;
+        consumer->positions[i].next_epoch = consumer->positions[i].range->leader_epoch;
+    }
+    if (!cli_flush())
+        return false;
+    for (int32_t i = 0; i < consumer->position_count; i++) {
+        consumer->positions[i].written = consumer->positions[i].next;
+        consumer->positions[i].written_epoch = consumer->positions[i].next_epoch;
+    }
+    return ok && check_trouble(consumer);
+}
+
+static bool run(struct consumer *consumer)
+{
+    bool ok = take_all_partitions(consumer) && find_offsets(consumer);
+    while (ok && !consumer_finished(consumer) && !(consumer->exit_at_end && consumer_at_end(consumer)))
+        ok = consumer_round(consumer);
+    return ok;
+}
+
+static bool consume(struct consumer *consumer, const char *group, const char *instance)
+{
+    struct network *network = client_network(&consumer->cli->client);
+    if (network == NULL)
+        return cli_out_of_memory();
+    const struct reader_options options = {.reads_committed = consumer->reads_committed,
+                                           .keeps_order = consumer->exit_at_end,
+                                           .first_fetch_bytes = FETCH_BYTES,
+                                           .fetch_bytes = FETCH_BYTES,
+                                           .buffer_bytes = BUFFER_BYTES};
+    reader_init(&consumer->reader, network, &options);
+    arena_init(&consumer->kept, network->mem, 64 << 20);
+    bool ok = group == NULL ? run(consumer) : consume_group(consumer, group, instance);
+    arena_fini(&consumer->kept);
+    reader_close(&consumer->reader);
+    return ok;
+}
+
+static bool choose(struct consumer *consumer, const char *const *texts)
+{
+    static const char *const names[] = {"--partition", "--offset", "--timestamp", "--count"};
+    static const int64_t most[] = {INT32_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
+    int64_t *const values[] = {&consumer->only, &consumer->offset, &consumer->timestamp, &consumer->count};
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        if (texts[i] != NULL && !cli_number_in(names[i], texts[i], 0, most[i], values[i]))
+            return false;
+    }
+    consumer->reads_committed = strcmp(texts[4], "committed") == 0;
+    if (!consumer->reads_committed && strcmp(texts[4], "uncommitted") != 0)
+        return cli_error("--isolation must be committed or uncommitted, not '%s'.", texts[4]);
+    const char *wrong = format_check(consumer->format);
+    if (wrong != NULL)
+        fprintf(stderr, "ringmain: --format is not valid: %s.\n", wrong);
+    return wrong == NULL;
+}
+
+static bool may_combine(const char *const *texts, bool has_start, const char *group, const char *instance,
+                        const char *share)
+{
+    bool has_position = texts[0] != NULL || texts[1] != NULL || texts[2] != NULL;
+    if ((group != NULL && has_position) || (group == NULL && instance != NULL))
+        return cli_error("--instance needs --group, and --group excludes --partition, --offset and --timestamp. "
+                         "--beginning and --end apply to partitions without a committed offset.");
+    if (share != NULL && (group != NULL || has_position || has_start || strcmp(texts[4], "uncommitted") != 0))
+        return cli_error("--share excludes --group, --partition, --isolation and the options that say where to start. "
+                         "The group's settings share.auto.offset.reset and share.isolation.level decide that: see "
+                         "ringmain config --help.");
+    return true;
+}
+
+int consume_command(int argc, char **argv)
+{
+    const char *texts[5] = {[4] = "uncommitted"};
+    const char *group = NULL, *instance = NULL, *share = NULL;
+    bool beginning = false, end = false;
+    struct consumer consumer = {.only = -1, .offset = -1, .timestamp = FROM_BEGINNING, .count = -1, .format = "%v\\n"};
+    const struct cli_option options[] = {
+        {"--beginning", NULL, "Start at the earliest offset (default).", .flag = &beginning},
+        {"--end", NULL, "Start at the latest offset and print only new records.", .flag = &end},
+        {"--offset", "N", "Start at offset N.", .texts = &texts[1]},
+        {"--timestamp", "MS", "Start at the first record at or after this time (milliseconds since 1970).",
+         .texts = &texts[2]},
+        {"--partition", "N", "Read only partition N.", .texts = &texts[0]},
+        {"--group", "ID", "Join this consumer group and commit the offsets of the printed records.", .texts = &group},
+        {"--instance", "ID", "Join as a static member with this group.instance.id.", .texts = &instance},
+        {"--share", "ID", "Join this share group, and accept each record that has been printed.", .texts = &share},
+        {"--count", "N", "Exit after N records.", .texts = &texts[3]},
+        {"--exit", NULL,
+         "Exit at the offsets that were the latest when the command started;\n"
+         "with --share, after two seconds without a record.",
+         .flag = &consumer.exit_at_end},
+        {"--isolation", "LEVEL",
+         "With committed, skip aborted transactions and stop before open ones (default uncommitted).",
+         .texts = &texts[4]},
+        {"--format", "TEXT",
+         "Print each record in this format (default '%v\\n'): %k key, %v or %s value,\n"
+         "%K key length, %S value length, %t topic, %p partition, %o offset,\n"
+         "%T timestamp, %h headers, %% percent sign, and \\n \\t \\r \\xHH.",
+         .texts = &consumer.format},
+    };
+    struct cli cli = {.usage = "ringmain consume TOPIC [OPTION]...",
+                      .examples =
+                          "  ringmain consume greetings --exit\n"
+                          "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
+                          "  ringmain consume orders --group billing      # Ctrl-C leaves the group\n"
+                          "  ringmain consume jobs --share workers        # a queue: each record goes to one member\n"
+                          "  ringmain consume orders --json      # each record is a line of JSON\n",
+                      .json_help = "Print each record as a JSON document on its own line.",
+                      .options = options,
+                      .option_count = COUNT_OF(options)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count != 1 || beginning + end + (texts[1] != NULL) + (texts[2] != NULL) > 1) {
+        fprintf(stderr, "ringmain: Give one topic and at most one of --beginning, --end, --offset and --timestamp.\n");
+        return cli_misused(&cli);
+    }
+    if (!may_combine(texts, beginning || end, group, instance, share))
+        return CLI_USAGE;
+    cli.catch_signals = group != NULL || share != NULL;
+    if (end)
+        consumer.timestamp = FROM_END;
+    consumer.cli = &cli;
+    consumer.topic = slice_from_string(cli.words[0]);
+    if (!choose(&consumer, texts))
+        return CLI_USAGE;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    bool ok = share != NULL ? consume_share(&consumer, share) : consume(&consumer, group, instance);
+    if (cli_is_terminal())
+        fprintf(stderr, "Consumed %lld records.\n", (long long)consumer.printed);
+    cli_disconnect(&cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

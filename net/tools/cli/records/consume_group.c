@@ -1,0 +1,148 @@
+/* ringmain consume --group: prints the partitions that a group member (net/tools/client/consume/member.h) is assigned.
+ * Rebalances are held back until a round of records has been written out, so that exactly those are committed. */
+#include "core/wire/error.h"
+#include "net/tools/cli/records/consumer.h"
+#include "net/tools/client/consume/member.h"
+
+enum { CONSUME_GROUP_COMMIT_MS = 1000 };
+
+static void consume_group_changed(struct member *member)
+{
+    if (member->state == MEMBER_STABLE)
+        member_hold(member, INT64_MAX);
+}
+
+static bool consume_group_failed(const struct member *member, const char *step)
+{
+    return member->why[0] != '\0' ? cli_error("%s", member->why)
+                                  : cli_refused(step, member->options.group, member->error, SLICE_NULL);
+}
+
+/* At the group's offset, or without one where the command line says. */
+static bool consume_group_begin(struct consumer *consumer, struct position *position)
+{
+    if (!consumer_ask_offset(consumer, position, FROM_END, &position->stop))
+        return false;
+    position->next = position->committed;
+    if (position->committed < 0 && !consumer_ask_offset(consumer, position, consumer->timestamp, &position->next))
+        return false;
+    position->written = position->next;
+    return true;
+}
+
+static bool consume_group_take_partitions(struct consumer *consumer, struct member *member)
+{
+    int32_t count = 0;
+    struct position *next = ARENA_ARRAY(&consumer->kept, struct position, (size_t)member->partition_count);
+    if (next == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < member->partition_count; i++) {
+        const struct group_position *assigned = &member->partitions[i];
+        if (!slice_equal(assigned->topic, consumer->topic))
+            continue;
+        next[count] = (struct position){.partition = assigned->partition, .stop = -1, .committed = assigned->offset};
+        next[count].next_epoch = next[count].written_epoch = assigned->offset < 0 ? -1 : group_position_epoch(assigned);
+        for (int32_t k = 0; !member->progress[i].is_new && k < consumer->position_count; k++)
+            if (consumer->positions[k].partition == assigned->partition)
+                next[count] = consumer->positions[k];
+        member->progress[i].is_new = false;
+        count++;
+    }
+    consumer->positions = next;
+    consumer->position_count = count;
+    if (!consumer_find_leaders(consumer))
+        return false;
+    for (int32_t i = 0; i < count; i++)
+        if (next[i].stop < 0 && !consume_group_begin(consumer, &next[i]))
+            return false;
+    if (cli_is_terminal())
+        fprintf(stderr, "Joined group %.*s in generation %d with %d partitions.\n", SLICE_ARG(member->options.group),
+                member->generation, count);
+    return true;
+}
+
+static void consume_group_note_progress(const struct consumer *consumer, struct member *member)
+{
+    for (int32_t i = 0; i < consumer->position_count; i++) {
+        int32_t index = member_find(member, consumer->topic, consumer->positions[i].partition);
+        if (index >= 0 && !member->progress[index].is_new)
+            group_position_move(&member->partitions[index], consumer->positions[i].written,
+                                consumer->positions[i].written_epoch);
+    }
+}
+
+static bool consume_group_rebalance(struct consumer *consumer, struct member *member)
+{
+    struct client *client = &consumer->cli->client;
+    member_hold(member, 0);
+    while (client->interrupts == 0 && member->state != MEMBER_FAILED &&
+           (member->state != MEMBER_STABLE || member->hold_until_ns == 0))
+        client->turn(client);
+    if (client->interrupts > 0 || member->state == MEMBER_FAILED)
+        return true;
+    bool is_taken = consume_group_take_partitions(consumer, member);
+    if (is_taken)
+        consume_group_note_progress(consumer, member);
+    return is_taken;
+}
+
+static bool consume_group_is_done(const struct consumer *consumer, const struct member *member)
+{
+    bool is_at_end =
+        consumer->exit_at_end && !member->needs_join && consumer->position_count > 0 && consumer_at_end(consumer);
+    return consumer->cli->client.interrupts > 0 || consumer_finished(consumer) || is_at_end;
+}
+
+static bool consume_group_read(struct consumer *consumer, struct member *member)
+{
+    while (!consume_group_is_done(consumer, member)) {
+        if (member->state == MEMBER_FAILED)
+            return consume_group_failed(member, member->failed_step);
+        if (member->state != MEMBER_STABLE || member->needs_join) {
+            if (!consume_group_rebalance(consumer, member))
+                return false;
+            continue;
+        }
+        bool is_read = consumer_round(consumer);
+        consume_group_note_progress(consumer, member);
+        if (!is_read)
+            return false;
+    }
+    return true;
+}
+
+/* False: the group will read again what was printed. A second signal ends the wait. */
+static bool consume_group_leave(struct client *client, struct member *member)
+{
+    client_go_on(client);
+    member_leave(member);
+    while (member->state != MEMBER_IDLE && client->interrupts == 0)
+        client->turn(client);
+    if (member->error != KAFKA_ERROR_NONE)
+        return consume_group_failed(member, "Cannot commit the offsets of the printed records in group");
+    return member->state == MEMBER_IDLE;
+}
+
+bool consume_group(struct consumer *consumer, const char *group, const char *instance)
+{
+    struct client *client = &consumer->cli->client;
+    struct member member;
+    struct member_options options = {.on_change = consume_group_changed,
+                                     .group = slice_from_string(group),
+                                     .instance_id = slice_from_string(instance),
+                                     .rebalance_timeout_ms = client->timeout_ms / 2,
+                                     .commit_interval_ms = CONSUME_GROUP_COMMIT_MS};
+    if (!consumer_find_leaders(consumer))
+        return client->interrupts > 0;
+    struct network *network = client_network(client);
+    if (network == NULL)
+        return cli_out_of_memory();
+    member_init(&member, network, &options);
+    bool is_ok = member_subscribe(&member, &consumer->topic, 1) == ERR_OK || cli_out_of_memory();
+    if (is_ok) {
+        is_ok = consume_group_read(consumer, &member) || client->interrupts > 0;
+        is_ok = consume_group_leave(client, &member) && is_ok;
+    }
+    member_close(&member);
+    return is_ok;
+}

@@ -1,0 +1,88 @@
+/* A record is accepted when it has left the process. If printing fails, the records of that poll are released. */
+#include "net/tools/cli/records/consume_share.h"
+
+#include "core/wire/error.h"
+#include "net/tools/client/consume/share_consumer.h"
+
+enum { NS_PER_MS = 1000000, WAIT_MS = 500, PAUSE_MS = 200, EXIT_AFTER_MS = 2000 };
+
+static bool share_print_records(struct consumer *consumer, struct share_consumer *member)
+{
+    struct share_record record;
+    enum err err = ERR_NOT_FOUND;
+    while (!consumer_finished(consumer) && (err = share_consumer_next(member, &record)) == ERR_OK) {
+        if (!consumer_print(consumer, record.partition, &record.data))
+            break;
+        *record.type = SHARE_ACCEPT;
+    }
+    if (!cli_flush() || (err == ERR_OK && !consumer_finished(consumer)))
+        return false;
+    int interrupts = member->client->interrupts;
+    client_go_on(member->client); /* what was printed is acknowledged, also after a signal */
+    int16_t error = share_consumer_commit(member);
+    member->client->interrupts += interrupts;
+    if (error != KAFKA_ERROR_NONE)
+        fprintf(stderr, "ringmain: The acknowledgement failed with %s, so some records may be delivered again.\n",
+                kafka_error_name(error) != NULL ? kafka_error_name(error) : "an unknown error");
+    return err == ERR_OK || err == ERR_NOT_FOUND ||
+           cli_error("Cannot read a batch of partition %d: %s.", (int)record.partition, err_text(err));
+}
+
+/* False: said why. */
+static bool share_retry(struct share_consumer *member, int16_t error, int64_t since_ns)
+{
+    struct client *client = member->client;
+    int64_t until_ns = since_ns + (int64_t)client->timeout_ms * NS_PER_MS;
+    if (kafka_error_retriable(error) && !client_gives_up(client, until_ns)) {
+        client_retry(client, PAUSE_MS, until_ns, error == KAFKA_ERROR_NETWORK_EXCEPTION ? (int16_t)0 : error);
+        return true;
+    }
+    if (error == KAFKA_ERROR_NETWORK_EXCEPTION)
+        return cli_error("%s", client->why);
+    if (error == KAFKA_ERROR_UNSUPPORTED_VERSION)
+        return cli_error("The cluster does not serve share groups. Enable them with: "
+                         "ringmain features upgrade --feature share.version=1");
+    if (error == KAFKA_ERROR_GROUP_ID_NOT_FOUND)
+        return cli_error("The group exists and is not a share group. Choose another name.");
+    return cli_refused("Cannot consume in share group", member->group_id, error, SLICE_NULL);
+}
+
+static bool share_run(struct consumer *consumer, struct share_consumer *member)
+{
+    struct client *client = member->client;
+    int64_t well_ns = io_now_ns(client->io), busy_ns = well_ns;
+    while (!consumer_finished(consumer) && !client_is_interrupted(client)) {
+        int64_t printed = consumer->printed;
+        int16_t error = share_consumer_poll(member, consumer->count < 0 ? -1 : consumer->count - printed);
+        if (client->interrupts > 0)
+            return true;
+        if (!share_print_records(consumer, member))
+            return false;
+        if (error != KAFKA_ERROR_NONE && client->interrupts == 0 && !share_retry(member, error, well_ns))
+            return false;
+        int64_t now_ns = io_now_ns(client->io);
+        if (error == KAFKA_ERROR_NONE)
+            well_ns = now_ns;
+        if (error != KAFKA_ERROR_NONE || consumer->printed != printed || member->leader_count == 0)
+            busy_ns = now_ns;
+        if (consumer->exit_at_end && now_ns - busy_ns >= (int64_t)EXIT_AFTER_MS * NS_PER_MS)
+            return true;
+    }
+    return true;
+}
+
+bool consume_share(struct consumer *consumer, const char *group)
+{
+    struct share_consumer member = {.client = &consumer->cli->client,
+                                    .group_id = slice_from_string(group),
+                                    .topic = consumer->topic,
+                                    .max_wait_ms = WAIT_MS};
+    if (!consumer_find_leaders(consumer))
+        return false;
+    share_consumer_open(&member);
+    bool ok = share_run(consumer, &member);
+    client_go_on(member.client);
+    share_consumer_leave(&member);
+    share_consumer_close(&member);
+    return ok;
+}

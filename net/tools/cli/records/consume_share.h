@@ -1,0 +1,10 @@
+/* net/tools/cli/records/consume_share.h -- `ringmain consume TOPIC --share GROUP`: reads the topic as a queue. */
+#ifndef RINGMAIN_NET_TOOLS_CLI_RECORDS_CONSUME_SHARE_H
+#define RINGMAIN_NET_TOOLS_CLI_RECORDS_CONSUME_SHARE_H
+
+#include "net/tools/cli/records/consumer.h"
+
+/* Until --count, --exit or a signal ends it. False: said why. */
+bool consume_share(struct consumer *consumer, const char *group);
+
+#endif

@@ -1,0 +1,53 @@
+/* net/tools/cli/records/consumer.h -- what `consume` and `consume --group` share: positions in partitions, and the
+ * fetches between.
+ *
+ * Core: the command line's one thread. Memory: positions in `kept`, answers in cli->arena, which each call empties.
+ * Errors: every function says why when it gives false. */
+#ifndef RINGMAIN_NET_TOOLS_CLI_RECORDS_CONSUMER_H
+#define RINGMAIN_NET_TOOLS_CLI_RECORDS_CONSUMER_H
+
+#include "net/tools/cli/cli.h"
+#include "net/tools/client/consume/reader.h"
+
+enum { FROM_BEGINNING = -2, FROM_END = -1 }; /* ListOffsets' special timestamps */
+
+struct position { /* of one partition */
+    int32_t partition;
+    int64_t next, stop; /* offsets; stop: the end when the command began */
+    int32_t next_epoch, written_epoch; /* the leader epochs of those offsets; -1: not known */
+    int64_t written;    /* what lies below has left the process: only that may be committed */
+    int64_t committed;  /* in a group: what the others would begin with; -1: nothing yet */
+    struct reader_range *range; /* consumer_round sets it; NULL in a new position */
+};
+
+struct consumer {
+    struct cli *cli;
+    struct slice topic;
+    struct position *positions; /* in the arena `kept` */
+    int32_t position_count;
+    int32_t partition_count; /* of the topic */
+    struct arena kept;
+    const char *format;
+    int64_t only, offset, timestamp, count; /* -1: all partitions; -1: not given; special or milliseconds; -1: all */
+    bool exit_at_end;
+    bool reads_committed; /* --isolation committed */
+    int64_t printed;
+    struct reader reader;
+    int32_t range_count;                       /* of the reader */
+    int64_t trouble_since_ns, trouble_last_ns; /* the first and the last of a series of retries */
+};
+
+bool consumer_find_leaders(struct consumer *consumer); /* checks that the topic exists; sets partition_count */
+bool consumer_ask_offset(struct consumer *consumer, const struct position *position, int64_t timestamp,
+                         int64_t *offset);
+/* Prints the records of the next responses; waits a little when there is nothing. */
+bool consumer_round(struct consumer *consumer);
+/* One record; counts it in `printed`. After false, cli_flush says why. */
+bool consumer_print(struct consumer *consumer, int32_t partition, const struct fetched_record *data);
+bool consumer_finished(const struct consumer *consumer); /* --count */
+bool consumer_at_end(const struct consumer *consumer);   /* of what it has, as of when it got it */
+
+/* In a group, until interrupted. */
+bool consume_group(struct consumer *consumer, const char *group, const char *instance);
+
+#endif

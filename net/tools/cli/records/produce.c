@@ -1,0 +1,413 @@
+/* ringmain produce TOPIC [FILE]...: one record a line, from files or standard input. */
+#include "core/wire/batch.h"
+#include "core/wire/error.h"
+#include "io/real/console.h"
+#include "net/tools/cli/cli.h"
+#include "net/tools/cli/print.h"
+#include "net/tools/client/produce/sender.h"
+
+/* Who types, or a pipe that comes to rest, does not wait for a full batch. */
+enum { LINGER_MS = 20, CHUNK_BYTES = 64 * 1024, PROGRESS_NS = 200000000, TRANSACTION_TIMEOUT_MS = 60000 };
+enum { LOOK_MS = 100 }; /* for a signal, while no input comes */
+enum { SEPARATOR_MAX = 256, FIRST_LINE_BYTES = 64 * 1024 };
+
+struct produce {
+    struct cli *cli;
+    struct sender *sender;
+    struct slice topic;
+    int64_t forced; /* --partition, -1: none */
+    int16_t acks;
+    int codec;
+    bool unordered;     /* --no-idempotence */
+    const char *txn_id; /* --transactional-id, NULL: none */
+    int64_t txn_timeout_ms;
+    struct transaction transaction;
+    char separator[SEPARATOR_MAX]; /* its escapes as in consume's --format */
+    size_t separator_length;       /* 0: none */
+    const char *null;              /* --null: what stands for no data */
+    uint8_t headers[4096];
+    size_t headers_length;
+    int32_t header_count;
+    char *line; /* its beginning, until the end has come */
+    size_t line_length, line_capacity;
+    int64_t record_count, byte_count;
+    int input;                        /* which one is read: a word of the command, 0: standard input */
+    int64_t lines[CLI_WORDS_MAX + 1]; /* that stood before it, in all inputs together */
+    int64_t began_ns, shown_ns;
+};
+
+/* Of a line's number in all inputs together: which one it is in. */
+static int input_of(const struct produce *produce, int64_t number)
+{
+    int input = produce->input;
+    while (input > 1 && produce->lines[input] >= number)
+        input--;
+    return input;
+}
+
+static const char *name_of(const struct produce *produce, int input)
+{
+    return input == 0 ? "standard input" : produce->cli->words[input];
+}
+
+/* The lines that a broker will never take; what stood before them is in the topic. */
+static bool refused_lines(const struct produce *produce, const struct sender_refusal *refusal)
+{
+    int input = input_of(produce, refusal->first);
+    int64_t before = produce->lines[input];
+    fprintf(stderr, "ringmain: %s, line %lld", name_of(produce, input), (long long)(refusal->first - before));
+    if (refusal->last > refusal->first)
+        fprintf(stderr, " to %lld", (long long)(refusal->last - before));
+    const char *why = refusal->message[0] != '\0' ? refusal->message : kafka_error_text(refusal->error);
+    bool names_key = refusal->error != KAFKA_ERROR_MESSAGE_TOO_LARGE || strstr(why, "max.message.bytes") != NULL;
+    fprintf(stderr, ": Topic %.*s rejected the input: %s: %s%s\n", SLICE_ARG(produce->topic),
+            kafka_error_name(refusal->error), why, names_key ? "" : " (See the topic's max.message.bytes.)");
+    if (refusal->is_incomplete)
+        fprintf(stderr, "ringmain: Some of the earlier lines were not written either.\n");
+    return false;
+}
+
+static bool fine(struct produce *produce, enum err err)
+{
+    if (err == ERR_OK)
+        return true;
+    const struct sender_refusal *refusal = produce->sender == NULL ? NULL : sender_refusal(produce->sender);
+    if (err == ERR_INVALID && refusal != NULL && refusal->first >= 0)
+        return refused_lines(produce, refusal);
+    if (err == ERR_INVALID && refusal != NULL && refusal->error != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot produce to topic", produce->topic, refusal->error,
+                           refusal->message[0] == '\0' ? SLICE_NULL : slice_from_string(refusal->message));
+    if (produce->cli->client.interrupts > 0)
+        return false; /* it was meant to end */
+    fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
+    return false;
+}
+
+/* On a terminal, a few times a second: what brokers have taken so far. */
+static void show_progress(struct produce *produce)
+{
+    struct io *io = produce->cli->client.io;
+    int64_t now_ns = io_now_ns(io);
+    if (now_ns - produce->shown_ns < PROGRESS_NS || !cli_is_terminal())
+        return;
+    double seconds = (double)(now_ns - produce->began_ns) / 1e9;
+    produce->shown_ns = now_ns;
+    fprintf(stderr, "\r%lld records, %.1f MB read, %lld acknowledged, %.1f MB/s\033[K",
+            (long long)produce->record_count, (double)produce->byte_count / 1e6,
+            (long long)sender_answered(produce->sender),
+            (double)produce->byte_count / 1e6 / (seconds > 0 ? seconds : 1));
+}
+
+static bool add_line(struct produce *produce, struct slice line)
+{
+    struct sender_record record = {.timestamp_ms = io_wall_ms(produce->cli->client.io),
+                                   .value = line,
+                                   .headers = slice_of(produce->headers, produce->headers_length),
+                                   .header_count = produce->header_count,
+                                   .number = produce->record_count + 1};
+    size_t width = produce->separator_length;
+    const uint8_t *at = width == 0 ? NULL : memmem(line.data, line.length, produce->separator, width);
+    if (at != NULL) {
+        record.key = slice_of(line.data, (size_t)(at - line.data));
+        record.value = slice_of(at + width, line.length - record.key.length - width);
+    }
+    if (produce->null != NULL && slice_equal_string(record.key, produce->null))
+        record.key = SLICE_NULL;
+    if (produce->null != NULL && slice_equal_string(record.value, produce->null))
+        record.value = SLICE_NULL;
+    int32_t partition = produce->forced >= 0 ? (int32_t)produce->forced : sender_choose(produce->sender, record.key);
+    if (!fine(produce, sender_add(produce->sender, partition, &record)))
+        return false;
+    produce->record_count++;
+    produce->byte_count += (int64_t)line.length;
+    return true;
+}
+
+/* No broker takes a request with it; what stood before it is written first. */
+static bool line_is_too_long(struct produce *produce)
+{
+    if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
+        return false;
+    fprintf(stderr, "ringmain: %s, line %lld: The line is longer than %d bytes.\n", name_of(produce, produce->input),
+            (long long)(produce->record_count + 1 - produce->lines[produce->input]), SENDER_RECORD_MAX_BYTES);
+    return false;
+}
+
+static bool keep_piece(struct produce *produce, const char *piece, size_t length)
+{
+    size_t needed = produce->line_length + length, capacity = produce->line_capacity;
+    if (needed > SENDER_RECORD_MAX_BYTES)
+        return line_is_too_long(produce);
+    if (needed > capacity) {
+        capacity = size_max(size_max(2 * capacity, FIRST_LINE_BYTES), needed);
+        char *larger = mem_resize(produce->cli->client.mem, produce->line, produce->line_capacity, capacity);
+        if (larger == NULL)
+            return cli_out_of_memory();
+        produce->line = larger;
+        produce->line_capacity = capacity;
+    }
+    memcpy(produce->line + produce->line_length, piece, length);
+    produce->line_length = needed;
+    return true;
+}
+
+/* Cuts lines; the rest stays for the next chunk. */
+static bool add_chunk(struct produce *produce, const char *chunk, size_t length)
+{
+    while (length > 0) {
+        const char *end = memchr(chunk, '\n', length);
+        size_t piece = end == NULL ? length : (size_t)(end - chunk);
+        struct slice line = slice_of(chunk, piece);
+        if (end == NULL || produce->line_length > 0) {
+            if (!keep_piece(produce, chunk, piece))
+                return false;
+            line = slice_of(produce->line, produce->line_length);
+        }
+        if (end == NULL)
+            return true;
+        produce->line_length = 0;
+        if (!add_line(produce, line))
+            return false;
+        chunk += piece + 1;
+        length -= piece + 1;
+    }
+    return true;
+}
+
+/* True also at the end of the file; false: something went wrong, or a signal has come. */
+static bool await_input(struct produce *produce, FILE *file)
+{
+    struct client *client = &produce->cli->client;
+    if (!console_has_input(file, LINGER_MS)) {
+        if (!fine(produce, sender_flush(produce->sender)))
+            return false;
+        while (!client_is_interrupted(client) && !console_has_input(file, LOOK_MS))
+            ;
+    }
+    return !client_is_interrupted(client);
+}
+
+/* input: of cli->words; 0: standard input. */
+static bool add_input(struct produce *produce, int input, FILE *file)
+{
+    char chunk[CHUNK_BYTES];
+    const char *why;
+    size_t got = 1;
+    produce->input = input;
+    produce->lines[input] = produce->record_count;
+    while (got > 0) {
+        if (!await_input(produce, file))
+            return false;
+        if (!console_read(file, chunk, sizeof chunk, &got, &why)) {
+            if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
+                return false;
+            fprintf(stderr, "ringmain: Cannot read %s: %s.\n", name_of(produce, input), why);
+            return false;
+        }
+        if (!add_chunk(produce, chunk, got))
+            return false;
+        show_progress(produce);
+    }
+    struct slice rest = slice_of(produce->line, produce->line_length);
+    produce->line_length = 0;
+    return rest.length == 0 || add_line(produce, rest);
+}
+
+static bool add_header(struct produce *produce, const char *text)
+{
+    const char *equals = strchr(text, '=');
+    size_t key = equals == NULL ? 0 : (size_t)(equals - text), value = equals == NULL ? 0 : strlen(equals + 1);
+    if (key == 0 || key + value + 20 > sizeof produce->headers - produce->headers_length) {
+        fprintf(stderr, "ringmain: The header '%s' is too long or not of the form KEY=VALUE.\n", text);
+        return false;
+    }
+    produce->headers_length +=
+        batch_put_header(produce->headers + produce->headers_length, slice_of(text, key), slice_of(equals + 1, value));
+    produce->header_count++;
+    return true;
+}
+
+static const char *const codecs[] = {"none", "gzip", "snappy", "lz4", "zstd"};
+
+static bool choose(struct produce *produce, const char *acks, const char *codec, const char *partition)
+{
+    produce->acks = acks == NULL || strcmp(acks, "all") == 0 ? -1 : strcmp(acks, "1") == 0 ? 1 : 0;
+    if (acks != NULL && strcmp(acks, "all") != 0 && strcmp(acks, "1") != 0 && strcmp(acks, "0") != 0) {
+        fprintf(stderr, "ringmain: --acks must be 0, 1 or all, not '%s'.\n", acks);
+        return false;
+    }
+    produce->codec = COMPRESS_NONE;
+    for (size_t i = 0; codec != NULL && i <= COUNT_OF(codecs); i++) {
+        if (i == COUNT_OF(codecs)) {
+            fprintf(stderr, "ringmain: --compression must be none, gzip, snappy, lz4 or zstd, not '%s'.\n", codec);
+            return false;
+        }
+        if (strcmp(codec, codecs[i]) == 0) {
+            produce->codec = (int)i;
+            break;
+        }
+    }
+    produce->forced = -1;
+    return partition == NULL || cli_number_in("--partition", partition, 0, INT32_MAX, &produce->forced);
+}
+
+static bool choose_separator(struct produce *produce, const char *text)
+{
+    size_t length = text == NULL ? 0 : strlen(text);
+    if (text != NULL && (length == 0 || length >= SEPARATOR_MAX)) {
+        fprintf(stderr, "ringmain: --key-separator is %s.\n", length == 0 ? "empty" : "too long");
+        return false;
+    }
+    if (text != NULL)
+        memcpy(produce->separator, text, length + 1);
+    produce->separator_length = format_unescape(produce->separator);
+    return true;
+}
+
+static bool choose_transaction(struct produce *produce, const char *timeout)
+{
+    produce->txn_timeout_ms = TRANSACTION_TIMEOUT_MS;
+    if (timeout != NULL && !cli_number_in("--transaction-timeout-ms", timeout, 1, INT32_MAX, &produce->txn_timeout_ms))
+        return false;
+    if (produce->txn_id != NULL && (produce->acks != -1 || produce->unordered)) {
+        fprintf(stderr, "ringmain: --transactional-id needs --acks all and excludes --no-idempotence.\n");
+        return false;
+    }
+    return true;
+}
+
+static bool transaction_fine(struct produce *produce, enum err err)
+{
+    if (err == ERR_UNSUPPORTED)
+        fprintf(stderr, "ringmain: The brokers are too old for --transactional-id, which needs Apache Kafka 4.0.\n");
+    else if (err == ERR_INVALID)
+        return cli_refused("The transaction failed for transactional id", produce->transaction.id,
+                           produce->transaction.error, SLICE_NULL);
+    else if (err != ERR_OK && produce->cli->client.interrupts == 0)
+        fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
+    return err == ERR_OK;
+}
+
+/* Everything was taken: it is committed; else aborted, as far as the coordinator still can be asked. */
+static bool end_transaction(struct produce *produce, bool ok)
+{
+    struct cli *cli = produce->cli;
+    if (produce->txn_id == NULL || produce->transaction.producer_id < 0 || (ok && produce->record_count == 0))
+        return ok;
+    if (!ok)
+        client_go_on(&cli->client); /* a second signal leaves it to the timeout */
+    enum err err = transaction_end(&produce->transaction, &cli->client, &cli->arena, ok);
+    if (ok)
+        return transaction_fine(produce, err);
+    fprintf(stderr, err == ERR_OK ? "ringmain: The transaction was aborted.\n"
+                                  : "ringmain: The coordinator will abort the transaction when it times out.\n");
+    return false;
+}
+
+static bool open_sender(struct produce *produce)
+{
+    struct cli *cli = produce->cli;
+    struct sender_options options = {.topic = produce->topic,
+                                     .acks = produce->acks,
+                                     .codec = (enum compress_codec)produce->codec,
+                                     .idempotent = !produce->unordered,
+                                     .transaction = produce->txn_id == NULL ? NULL : &produce->transaction};
+    if (produce->txn_id != NULL &&
+        !transaction_fine(produce,
+                          transaction_open(&produce->transaction, &cli->client, &cli->arena,
+                                           slice_from_string(produce->txn_id), (int32_t)produce->txn_timeout_ms)))
+        return false;
+    if (!fine(produce, sender_open(&cli->client, &options, &produce->sender)))
+        return false;
+    int32_t count = sender_partitions(produce->sender);
+    if (produce->forced < count)
+        return true;
+    fprintf(stderr, "ringmain: Topic %.*s has %d partitions, so there is no partition %lld.\n",
+            SLICE_ARG(produce->topic), count, (long long)produce->forced);
+    return false;
+}
+
+static bool run(struct produce *produce)
+{
+    struct cli *cli = produce->cli;
+    bool ok = open_sender(produce);
+    produce->began_ns = io_now_ns(cli->client.io);
+    for (int i = 1; ok && i < cli->word_count; i++) {
+        FILE *file = cli_open_file(cli->words[i]);
+        ok = file != NULL && add_input(produce, i, file);
+        if (file != NULL)
+            cli_close_file(file);
+    }
+    if (ok && cli->word_count == 1)
+        ok = add_input(produce, 0, stdin);
+    ok = ok && fine(produce, sender_flush(produce->sender));
+    if (!ok && produce->sender != NULL)
+        sender_settle(produce->sender);
+    return end_transaction(produce, ok);
+}
+
+static void report(const struct produce *produce)
+{
+    if (produce->cli->json)
+        cli_print_json(json_pack("{s:I,s:I,s:b,s:b}", "records", (json_int_t)produce->record_count, "bytes",
+                                 (json_int_t)produce->byte_count, "idempotent", sender_is_idempotent(produce->sender),
+                                 "committed", produce->txn_id != NULL && produce->record_count > 0));
+    else if (cli_is_terminal())
+        fprintf(stderr, "\rProduced %lld records, %lld bytes.\033[K\n", (long long)produce->record_count,
+                (long long)produce->byte_count);
+}
+
+int produce_command(int argc, char **argv)
+{
+    const char *acks = NULL, *codec = NULL, *partition = NULL, *txn_timeout = NULL, *separator = NULL,
+               *headers[CLI_REPEAT_MAX];
+    int header_count = 0;
+    struct produce produce = {0};
+    const struct cli_option options[] = {
+        {"--key-separator", "TEXT", "Split each line into key and value at TEXT, which may contain \\t \\r \\xHH.",
+         .texts = &separator},
+        {"--null", "TEXT", "Send a key or value that equals TEXT as null. A null value is a tombstone.",
+         .texts = &produce.null},
+        {"--header", "KEY=VALUE", "Add this header to every record. May be repeated.", .texts = headers,
+         .count = &header_count},
+        {"--compression", "CODEC", "Compress batches with none (default), gzip, snappy, lz4 or zstd.", .texts = &codec},
+        {"--acks", "ACKS", "Wait for 0, 1 or all (default) in-sync replicas.", .texts = &acks},
+        {"--no-idempotence", NULL, "Turn idempotence off, as --acks 0 and 1 do. A retry may then write duplicates.",
+         .flag = &produce.unordered},
+        {"--partition", "N", "Write to partition N instead of choosing one by the key.", .texts = &partition},
+        {"--transactional-id", "ID", "Write all input in one transaction, which is aborted on any error.",
+         .texts = &produce.txn_id},
+        {"--transaction-timeout-ms", "MS",
+         "Let the coordinator abort the transaction after MS milliseconds (default 60000).", .texts = &txn_timeout},
+    };
+    struct cli cli = {.usage = "ringmain produce TOPIC [FILE]... [OPTION]...",
+                      .examples = "  echo 'hello' | ringmain produce greetings\n"
+                                  "  ringmain produce words /usr/share/dict/words --compression zstd\n"
+                                  "  printf 'k1:v1\\nk2:v2\\n' | ringmain produce orders --key-separator :\n"
+                                  "  ringmain produce payments today.txt --transactional-id daily\n",
+                      .options = options,
+                      .option_count = COUNT_OF(options)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count < 1)
+        return cli_misused(&cli);
+    produce.cli = &cli;
+    cli.catch_signals = produce.txn_id != NULL;
+    produce.topic = slice_from_string(cli.words[0]);
+    if (!choose(&produce, acks, codec, partition) || !choose_transaction(&produce, txn_timeout) ||
+        !choose_separator(&produce, separator))
+        return CLI_USAGE;
+    for (int i = 0; i < header_count; i++)
+        if (!add_header(&produce, headers[i]))
+            return CLI_USAGE;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    bool ok = run(&produce);
+    if (ok)
+        report(&produce);
+    sender_close(produce.sender);
+    mem_free(cli.client.mem, produce.line, produce.line_capacity);
+    cli_disconnect(&cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

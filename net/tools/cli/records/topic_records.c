@@ -1,0 +1,167 @@
+/* `ringmain topic delete-records`: advances the log start offset of partitions (DeleteRecords, KIP-107). */
+#include "core/wire/error.h"
+#include "net/tools/cli/admin_commands.h"
+#include "net/tools/cli/group/group_view.h"
+
+typedef struct delete_records_request_delete_records_partition records_partition;
+typedef struct delete_records_response_delete_records_partition_result records_result;
+
+enum { RECORDS_LATEST = -1, RECORDS_EARLIEST = -2 };
+
+struct records_deletion {
+    struct group_view view; /* `chosen` of a partition is its new log start offset */
+    int64_t *old_starts;
+    int16_t *errors;
+    int64_t offset, timestamp; /* -1: not given */
+};
+
+static bool records_look(struct records_deletion *deletion, const char *topic, int32_t partition)
+{
+    struct group_view *view = &deletion->view;
+    struct cli *cli = view->cli;
+    struct slice name = slice_from_string(topic);
+    if (client_metadata(&cli->client, &name, 1, false, &view->metadata, &cli->arena) != ERR_OK)
+        return cli_error("%s", cli->client.why);
+    if (view->metadata.topics.count != 1)
+        return cli_unfit("Metadata");
+    int16_t error = view->metadata.topics.items[0].error_code;
+    if (error != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot delete records of topic", name, error, SLICE_NULL);
+    if (!group_add_topic(view, topic, partition) || !group_ask_offsets(view, RECORDS_EARLIEST, true) ||
+        !group_ask_offsets(view, RECORDS_LATEST, false))
+        return false;
+    deletion->old_starts = ARENA_ARRAY(&cli->arena, int64_t, (size_t)view->count);
+    deletion->errors = ARENA_ARRAY(&cli->arena, int16_t, (size_t)view->count);
+    if (deletion->old_starts == NULL || deletion->errors == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < view->count; i++) {
+        deletion->old_starts[i] = view->items[i].chosen;
+        view->items[i].chosen = GROUP_NOT_TOLD;
+    }
+    return deletion->timestamp < 0 || group_ask_offsets(view, deletion->timestamp, true);
+}
+
+/* Nothing is deleted unless every partition has a valid target. */
+static bool records_choose(struct records_deletion *deletion)
+{
+    for (int32_t i = 0; i < deletion->view.count; i++) {
+        struct group_position *one = &deletion->view.items[i];
+        if (deletion->offset >= 0)
+            one->chosen = deletion->offset;
+        else if (deletion->timestamp < 0 || one->chosen == GROUP_NO_RECORD)
+            one->chosen = one->end;
+        if (one->end < 0 || one->chosen < 0 || deletion->old_starts[i] < 0)
+            return cli_error("The offsets of %.*s-%d are unknown: it has no leader, or you may not describe it. "
+                             "Nothing was deleted.",
+                             SLICE_ARG(one->topic), one->partition);
+        if (one->chosen > one->end)
+            return cli_error("%.*s-%d ends at offset %lld, before offset %lld. Nothing was deleted.",
+                             SLICE_ARG(one->topic), one->partition, (long long)one->end, (long long)one->chosen);
+        if (one->chosen < deletion->old_starts[i])
+            one->chosen = deletion->old_starts[i];
+    }
+    return true;
+}
+
+static void records_take_result(struct records_deletion *deletion, const records_result *result)
+{
+    for (int32_t i = 0; i < deletion->view.count; i++)
+        if (deletion->view.items[i].partition == result->partition_index) {
+            deletion->errors[i] = result->error_code;
+            if (result->error_code == KAFKA_ERROR_NONE)
+                deletion->view.items[i].chosen = result->low_watermark;
+        }
+}
+
+/* A partition for which no result arrives keeps NETWORK_EXCEPTION. */
+static void records_delete_at(struct records_deletion *deletion, int32_t leader, records_partition *partitions)
+{
+    struct group_view *view = &deletion->view;
+    struct delete_records_request_delete_records_topic topic = {.name = view->items[0].topic,
+                                                                .partitions = {partitions, 0}};
+    const struct delete_records_request request = {.topics = {&topic, 1}, .timeout_ms = view->cli->client.timeout_ms};
+    struct delete_records_response response;
+    for (int32_t i = 0; i < view->count; i++)
+        if (view->items[i].leader == leader) {
+            partitions[topic.partitions.count++] =
+                (records_partition){.partition_index = view->items[i].partition, .offset = view->items[i].chosen};
+            deletion->errors[i] = KAFKA_ERROR_NETWORK_EXCEPTION;
+        }
+    if (topic.partitions.count == 0 || !cli_call(view->cli, leader, API_DELETE_RECORDS, &request, &response))
+        return;
+    for (int32_t t = 0; t < response.topics.count; t++)
+        for (int32_t p = 0; p < response.topics.items[t].partitions.count; p++)
+            records_take_result(deletion, &response.topics.items[t].partitions.items[p]);
+}
+
+static bool records_delete(struct records_deletion *deletion)
+{
+    const struct group_view *view = &deletion->view;
+    records_partition *partitions = ARENA_ARRAY(&view->cli->arena, records_partition, (size_t)view->count);
+    if (partitions == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < view->metadata.brokers.count; i++)
+        records_delete_at(deletion, view->metadata.brokers.items[i].node_id, partitions);
+    return true;
+}
+
+static bool records_report_error(const struct group_position *one, int16_t error)
+{
+    char what[80];
+    snprintf(what, sizeof what, "Cannot delete records of partition %d of topic", one->partition);
+    return cli_refused(what, one->topic, error,
+                       error == KAFKA_ERROR_POLICY_VIOLATION
+                           ? SLICE_LITERAL("The cleanup.policy of the topic does not include delete.")
+                           : SLICE_NULL);
+}
+
+static bool records_report(const struct records_deletion *deletion, bool is_dry_run)
+{
+    const struct group_view *view = &deletion->view;
+    json_t *list = view->cli->json ? json_array() : NULL;
+    bool ok = true;
+    if (!view->cli->json)
+        printf("  %9s  %12s  %12s  %12s\n", "partition", "old start", "new start", "end offset");
+    for (int32_t i = 0; i < view->count; i++) {
+        const struct group_position *one = &view->items[i];
+        bool has_failed = deletion->errors[i] != KAFKA_ERROR_NONE;
+        if (has_failed)
+            ok = records_report_error(one, deletion->errors[i]);
+        if (view->cli->json)
+            json_array_append_new(
+                list, json_pack("{s:o,s:i,s:I,s:o,s:I,s:s?}", "topic", cli_json_text(one->topic), "partition",
+                                one->partition, "old_start", (json_int_t)deletion->old_starts[i], "new_start",
+                                has_failed ? json_null() : json_integer(one->chosen), "end", (json_int_t)one->end,
+                                "error", has_failed ? kafka_error_name(deletion->errors[i]) : NULL));
+        else if (!has_failed)
+            printf("  %9d  %12lld  %12lld  %12lld\n", one->partition, (long long)deletion->old_starts[i],
+                   (long long)one->chosen, (long long)one->end);
+    }
+    if (view->cli->json)
+        cli_print_json(list);
+    else if (is_dry_run)
+        printf("Nothing was deleted.\n");
+    return ok;
+}
+
+int topic_delete_records(struct cli *cli, const struct delete_records_options *options)
+{
+    struct records_deletion deletion = {.view.cli = cli, .offset = -1, .timestamp = -1};
+    int64_t partition = -1;
+    if (cli->word_count != 2 || (options->offset != NULL) + (options->timestamp != NULL) + options->is_all != 1) {
+        cli_error("delete-records needs one topic and one of --before-offset, --before-timestamp and --all.");
+        return CLI_USAGE;
+    }
+    if ((options->partition != NULL && !cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition)) ||
+        (options->offset != NULL &&
+         !cli_number_in("--before-offset", options->offset, 0, INT64_MAX, &deletion.offset)) ||
+        (options->timestamp != NULL &&
+         !cli_number_in("--before-timestamp", options->timestamp, 0, INT64_MAX, &deletion.timestamp)))
+        return CLI_USAGE;
+    if (!cli_connect(cli))
+        return CLI_FAILED;
+    bool ok = records_look(&deletion, cli->words[1], (int32_t)partition) && records_choose(&deletion) &&
+              (options->is_dry_run || records_delete(&deletion)) && records_report(&deletion, options->is_dry_run);
+    cli_disconnect(cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

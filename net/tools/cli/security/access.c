@@ -1,0 +1,69 @@
+#include "net/tools/cli/security/access.h"
+
+#include "core/meta/acl.h"
+#include "core/wire/text.h"
+
+#include <ctype.h>
+
+enum { ACCESS_COLUMNS_MAX = 8, ACCESS_WIDTH_MAX = 100 };
+
+bool access_parse_principal(const char *option, const char *text, struct slice *type, struct slice *name)
+{
+    if (acl_split_principal(slice_from_string(text), type, name) && type->length > 0 && name->length > 0)
+        return true;
+    return cli_error("%s needs a principal with its type, such as User:%s.", option,
+                     strchr(text, ':') == NULL && text[0] != '\0' ? text : "alice");
+}
+
+static const char *access_scalar(struct cli *cli, const json_t *value)
+{
+    if (json_is_integer(value))
+        return arena_printf(&cli->arena, "%lld", (long long)json_integer_value(value));
+    size_t size = json_string_length(value) + 8;
+    char *text = arena_alloc(&cli->arena, size);
+    if (text == NULL || json_string_length(value) == 0)
+        return "-";
+    return text_quotable(slice_of(json_string_value(value), json_string_length(value)), text, size);
+}
+
+static const char *access_cell(struct cli *cli, const json_t *value)
+{
+    const char *text = access_scalar(cli, json_is_array(value) ? json_array_get(value, 0) : value);
+    for (size_t i = 1; text != NULL && i < json_array_size(value); i++)
+        text = arena_printf(&cli->arena, "%s;%s", text, access_scalar(cli, json_array_get(value, i)));
+    return text == NULL ? "?" : text;
+}
+
+static void access_print_table(struct cli *cli, const json_t *rows, const char *const *keys, size_t key_count)
+{
+    size_t widths[ACCESS_COLUMNS_MAX];
+    ASSERT(key_count <= ACCESS_COLUMNS_MAX);
+    for (size_t k = 0; k < key_count; k++) {
+        widths[k] = strlen(keys[k]);
+        for (size_t i = 0; i < json_array_size(rows); i++)
+            widths[k] =
+                size_max(widths[k], strlen(access_cell(cli, json_object_get(json_array_get(rows, i), keys[k]))));
+        widths[k] = k + 1 == key_count ? 0 : size_min(widths[k], ACCESS_WIDTH_MAX);
+        for (const char *c = keys[k]; *c != '\0'; c++)
+            putchar(*c == '_' ? '-' : toupper(*c));
+        printf("%*s", k + 1 == key_count ? 0 : (int)(widths[k] - strlen(keys[k]) + 2), "");
+    }
+    putchar('\n');
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        for (size_t k = 0; k < key_count; k++)
+            printf("%-*s%s", (int)widths[k], access_cell(cli, json_object_get(json_array_get(rows, i), keys[k])),
+                   k + 1 == key_count ? "\n" : "  ");
+}
+
+void access_print(struct cli *cli, json_t *rows, const char *const *keys, size_t key_count, const char *if_empty)
+{
+    if (cli->json) {
+        cli_print_json(rows);
+        return;
+    }
+    if (json_array_size(rows) == 0)
+        puts(if_empty);
+    else
+        access_print_table(cli, rows, keys, key_count);
+    json_decref(rows);
+}

@@ -1,0 +1,220 @@
+#include "net/tools/cli/security/acl_selection.h"
+
+#include "core/controller/security.h"
+#include "core/meta/acl_index.h"
+#include "net/tools/cli/security/access.h"
+
+#include <ctype.h>
+
+static const char *const principal_options[] = {
+    [ACL_ANY_PERMISSION] = "--principal", [ACL_DENY] = "--deny-principal", [ACL_ALLOW] = "--allow-principal"};
+
+/* The code of a name, ignoring case and separators: DescribeConfigs, describe-configs. 0: there is none. */
+static int acl_selection_code(const char *text, const char *(*name_of)(int code))
+{
+    for (int code = 1; name_of(code) != NULL; code++) {
+        const char *name = name_of(code), *at = text;
+        for (; *name != '\0'; name++) {
+            bool is_separator = *name == '_';
+            if (!is_separator && toupper((unsigned char)*at) != *name)
+                break;
+            at += !is_separator || *at == '_' || *at == '-';
+        }
+        if (*name == '\0' && *at == '\0')
+            return code;
+    }
+    return 0;
+}
+
+static int acl_selection_pattern(const struct acl_selection *selection)
+{
+    if (selection->pattern != NULL)
+        return acl_selection_code(selection->pattern, acl_pattern_name);
+    return selection->subcommand == ACL_SUBCOMMAND_LIST ? ACL_ANY_PATTERN : ACL_LITERAL;
+}
+
+static bool acl_selection_has_role(const struct acl_selection *selection)
+{
+    return selection->is_producer || selection->is_consumer;
+}
+
+/* Bit n: operation n. */
+static unsigned acl_selection_operations(const struct acl_selection *selection, enum acl_resource resource)
+{
+    static const unsigned producer[ACL_USER + 1] = {[ACL_TOPIC] = 1 << ACL_WRITE | 1 << ACL_DESCRIBE | 1 << ACL_CREATE,
+                                                    [ACL_TRANSACTIONAL_ID] = 1 << ACL_WRITE | 1 << ACL_DESCRIBE,
+                                                    [ACL_CLUSTER] = 1 << ACL_IDEMPOTENT_WRITE};
+    static const unsigned consumer[ACL_USER + 1] = {
+        [ACL_TOPIC] = 1 << ACL_READ | 1 << ACL_DESCRIBE, [ACL_GROUP] = 1 << ACL_READ};
+    unsigned operations = 0;
+    if (acl_selection_has_role(selection))
+        return (selection->is_producer ? producer[resource] : 0) | (selection->is_consumer ? consumer[resource] : 0);
+    for (int i = 0; i < selection->operations.count; i++)
+        operations |= 1U << acl_selection_code(selection->operations.items[i], acl_operation_name);
+    return operations == 0 ? 1U << ACL_ANY_OPERATION : operations;
+}
+
+static int acl_selection_resource_count(const struct acl_selection *selection)
+{
+    int count = 0;
+    for (int resource = ACL_TOPIC; resource <= ACL_USER; resource++)
+        count += selection->names[resource].count;
+    return count;
+}
+
+static int acl_selection_principal_count(const struct acl_selection *selection)
+{
+    return selection->principals[ACL_ANY_PERMISSION].count + selection->principals[ACL_DENY].count +
+           selection->principals[ACL_ALLOW].count;
+}
+
+/* ---- checks ------------------------------------------------------------------------------------------------------ */
+
+static bool acl_selection_check_principals(const struct acl_selection *selection)
+{
+    struct slice type, name;
+    uint8_t address[ACL_ADDRESS_BYTES];
+    for (int permission = ACL_ANY_PERMISSION; permission <= ACL_ALLOW; permission++) {
+        const struct acl_values *principals = &selection->principals[permission],
+                                *hosts = &selection->hosts[permission];
+        for (int i = 0; i < principals->count; i++)
+            if (!access_parse_principal(principal_options[permission], principals->items[i], &type, &name))
+                return false;
+        if (hosts->count > 0 && principals->count == 0)
+            return cli_error("The host %s needs %s.", hosts->items[0], principal_options[permission]);
+        for (int i = 0; selection->subcommand == ACL_SUBCOMMAND_ADD && i < hosts->count; i++)
+            if (strcmp(hosts->items[i], "*") != 0 && !acl_parse_host(slice_from_string(hosts->items[i]), address))
+                return cli_error("The host %s would match no client. Give one IP address, or *.", hosts->items[i]);
+    }
+    return true;
+}
+
+static bool acl_selection_check_operations(const struct acl_selection *selection)
+{
+    if (acl_selection_has_role(selection) && selection->operations.count > 0)
+        return cli_error("--operation cannot be combined with --producer or --consumer.");
+    if (selection->is_idempotent && !selection->is_producer)
+        return cli_error("--idempotent needs --producer.");
+    if (acl_selection_has_role(selection) && selection->names[ACL_TOPIC].count == 0)
+        return cli_error("--producer and --consumer need --topic.");
+    if (selection->is_consumer && selection->names[ACL_GROUP].count == 0)
+        return cli_error("--consumer needs --group.");
+    for (int i = 0; i < selection->operations.count; i++)
+        if (acl_selection_code(selection->operations.items[i], acl_operation_name) < ACL_ALL)
+            return cli_error("%s is not an operation. `ringmain acl --help` lists them.",
+                             selection->operations.items[i]);
+    for (int resource = ACL_TOPIC; resource <= ACL_USER; resource++) {
+        unsigned operations = acl_selection_operations(selection, resource);
+        unsigned unsupported = operations & ~(acl_supported_operations(resource) | 1U << ACL_ALL);
+        if (selection->names[resource].count == 0)
+            continue;
+        if (operations == 0)
+            return cli_error("--producer or --consumer does not apply to a resource of type %s.",
+                             acl_resource_name(resource));
+        if (selection->subcommand == ACL_SUBCOMMAND_ADD && unsupported != 0)
+            return cli_error("The operation %s does not apply to a resource of type %s.",
+                             acl_operation_name(__builtin_ctz(unsupported)), acl_resource_name(resource));
+    }
+    return true;
+}
+
+static bool acl_selection_check_add(const struct acl_selection *selection)
+{
+    if (acl_selection_resource_count(selection) == 0)
+        return cli_error("add needs a resource, such as --topic NAME or --cluster.");
+    if (acl_selection_principal_count(selection) == 0 || selection->principals[ACL_ANY_PERMISSION].count > 0)
+        return cli_error("add needs --allow-principal or --deny-principal, and takes no --principal.");
+    if (selection->operations.count == 0 && !acl_selection_has_role(selection))
+        return cli_error("add needs --operation, --producer or --consumer.");
+    if (acl_selection_pattern(selection) < ACL_LITERAL)
+        return cli_error("add needs the pattern type literal or prefixed.");
+    return true;
+}
+
+bool acl_selection_check(struct acl_selection *selection)
+{
+    if (selection->has_cluster || selection->is_idempotent)
+        selection->names[ACL_CLUSTER] = (struct acl_values){{ACL_CLUSTER_NAME}, 1};
+    if (acl_selection_pattern(selection) == 0)
+        return cli_error("--resource-pattern-type must be literal, prefixed, match or any.");
+    if (selection->subcommand == ACL_SUBCOMMAND_ADD && !acl_selection_check_add(selection))
+        return false;
+    if (selection->subcommand == ACL_SUBCOMMAND_REMOVE &&
+        acl_selection_resource_count(selection) + acl_selection_principal_count(selection) == 0)
+        return cli_error("remove needs a resource or a principal.");
+    return acl_selection_check_principals(selection) && acl_selection_check_operations(selection);
+}
+
+/* ---- expansion --------------------------------------------------------------------------------------------------- */
+
+/* Apache Kafka compares hosts as text, so an IPv6 address is written as Java writes it, without :: or leading zeros. */
+static struct slice acl_selection_host(struct arena *arena, const char *text)
+{
+    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
+    uint8_t a[ACL_ADDRESS_BYTES];
+    if (strchr(text, '%') != NULL || !acl_parse_host(slice_from_string(text), a))
+        return slice_from_string(text);
+    if (memcmp(a, mapped, sizeof mapped) == 0)
+        return slice_from_string(arena_printf(arena, "%d.%d.%d.%d", a[12], a[13], a[14], a[15]));
+    return slice_from_string(arena_printf(arena, "%x:%x:%x:%x:%x:%x:%x:%x", get_u16(a), get_u16(a + 2), get_u16(a + 4),
+                                          get_u16(a + 6), get_u16(a + 8), get_u16(a + 10), get_u16(a + 12),
+                                          get_u16(a + 14)));
+}
+
+/* One binding for each operation. Those beyond the limit are only counted. */
+static void acl_selection_add_operations(const struct acl_selection *selection, struct acl_binding acl,
+                                         struct acl_bindings *bindings)
+{
+    unsigned operations = acl_selection_operations(selection, acl.resource);
+    for (acl.operation = ACL_ANY_OPERATION; acl.operation <= ACL_TWO_PHASE_COMMIT; acl.operation++)
+        if ((operations >> acl.operation & 1) != 0 && bindings->count++ < CONTROLLER_ACL_CHANGES_MAX)
+            bindings->items[bindings->count - 1] = acl;
+}
+
+static void acl_selection_add_principals(const struct acl_selection *selection, struct acl_binding acl,
+                                         struct arena *arena, struct acl_bindings *bindings)
+{
+    acl.permission = ACL_ANY_PERMISSION;
+    if (acl_selection_principal_count(selection) == 0)
+        acl_selection_add_operations(selection, acl, bindings);
+    for (; acl.permission <= ACL_ALLOW; acl.permission++) {
+        const struct acl_values *principals = &selection->principals[acl.permission];
+        const struct acl_values *hosts = &selection->hosts[acl.permission];
+        for (int h = 0; h < hosts->count || h == 0; h++) {
+            acl.host = selection->subcommand == ACL_SUBCOMMAND_ADD ? SLICE_LITERAL("*") : SLICE_NULL;
+            if (hosts->count > 0)
+                acl.host = acl_selection_host(arena, hosts->items[h]);
+            for (int p = 0; p < principals->count; p++) {
+                acl.principal = slice_from_string(principals->items[p]);
+                acl_selection_add_operations(selection, acl, bindings);
+            }
+        }
+    }
+}
+
+bool acl_selection_expand(const struct acl_selection *selection, struct arena *arena, struct acl_bindings *bindings)
+{
+    struct acl_binding acl = {.resource = ACL_ANY_RESOURCE, .pattern = ACL_ANY_PATTERN};
+    *bindings = (struct acl_bindings){.items = ARENA_ARRAY(arena, struct acl_binding, CONTROLLER_ACL_CHANGES_MAX)};
+    if (bindings->items == NULL)
+        return cli_out_of_memory();
+    if (selection->pattern != NULL)
+        acl.pattern = (int8_t)acl_selection_pattern(selection);
+    if (acl_selection_resource_count(selection) == 0)
+        acl_selection_add_principals(selection, acl, arena, bindings);
+    for (acl.resource = ACL_TOPIC; acl.resource <= ACL_USER; acl.resource++)
+        for (int i = 0; i < selection->names[acl.resource].count; i++) {
+            acl.name = slice_from_string(selection->names[acl.resource].items[i]);
+            acl.pattern = (int8_t)acl_selection_pattern(selection);
+            if (acl.resource == ACL_CLUSTER && acl.pattern == ACL_PREFIXED)
+                acl.pattern = ACL_LITERAL;
+            acl_selection_add_principals(selection, acl, arena, bindings);
+        }
+    if (arena->failed)
+        return cli_out_of_memory();
+    if (bindings->count > CONTROLLER_ACL_CHANGES_MAX)
+        return cli_error("The options combine to %d ACLs, but one request may have at most %d.", bindings->count,
+                         CONTROLLER_ACL_CHANGES_MAX);
+    bindings->count = (int32_t)acl_bindings_sort_unique(bindings->items, (size_t)bindings->count);
+    return true;
+}

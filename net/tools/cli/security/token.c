@@ -1,0 +1,255 @@
+/* `ringmain token list|create|renew|expire`: delegation tokens. A token is named by its id, and its HMAC is looked up,
+ * so that the secret never appears in the process list. */
+#include "core/controller/security.h"
+#include "core/wire/error.h"
+#include "net/tools/cli/security/access.h"
+
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { TOKEN_LOOKUP_TRIES = 10, TOKEN_LOOKUP_PAUSE_MS = 200 };
+
+typedef struct describe_delegation_token_response_token described_token;
+
+struct token_options {
+    const char *owner, *renewers[CLI_REPEAT_MAX], *max_lifetime, *period;
+    int renewer_count;
+    bool shows_hmac;
+    int64_t duration_ms; /* of --max-lifetime or --period; -1: not given */
+    struct describe_delegation_token_request_owner owner_parsed;
+    struct create_delegation_token_request_renewer renewers_parsed[CLI_REPEAT_MAX];
+};
+
+/* ---- output ------------------------------------------------------------------------------------------------------ */
+
+static json_t *token_json_principal(struct cli *cli, struct slice type, struct slice name)
+{
+    return cli_json_text(name.length == 0 ? SLICE_NULL : controller_principal_text(&cli->arena, type, name));
+}
+
+/* Milliseconds since 1970 in JSON, and a date in UTC in a table. */
+static json_t *token_json_time(const struct cli *cli, int64_t time_ms)
+{
+    char text[64];
+    struct tm parts;
+    time_t seconds = (time_t)(time_ms / 1000);
+    if (cli->json || gmtime_r(&seconds, &parts) == NULL || strftime(text, sizeof text, "%FT%TZ", &parts) == 0)
+        return json_integer(time_ms);
+    return json_string(text);
+}
+
+static json_t *token_json(struct cli *cli, const described_token *token, struct slice hmac)
+{
+    json_t *renewers = json_array();
+    for (int32_t i = 0; i < token->renewers.count; i++)
+        json_array_append_new(renewers, token_json_principal(cli, token->renewers.items[i].principal_type,
+                                                             token->renewers.items[i].principal_name));
+    char *password = hmac.length == 0 ? NULL : arena_alloc(&cli->arena, hmac.length * 2 + 4);
+    if (password != NULL)
+        EVP_EncodeBlock((unsigned char *)password, hmac.data, (int)hmac.length);
+    return json_pack(
+        "{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s*}", "id", cli_json_text(token->token_id), "owner",
+        token_json_principal(cli, token->principal_type, token->principal_name), "requester",
+        token_json_principal(cli, token->token_requester_principal_type, token->token_requester_principal_name),
+        "renewers", renewers, "issued", token_json_time(cli, token->issue_timestamp), "expires",
+        token_json_time(cli, token->expiry_timestamp), "renewable_until", token_json_time(cli, token->max_timestamp),
+        "hmac", password);
+}
+
+static const char *const token_keys[] = {"id", "owner", "renewers", "expires", "renewable_until", "hmac"};
+
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
+
+static bool token_refused(const char *what, struct slice id, int16_t error)
+{
+    struct slice hint = SLICE_NULL;
+    if (error == KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
+        hint = SLICE_LITERAL("Log in with SASL or a client certificate, and not with a token (--command-config).");
+    else if (error == KAFKA_ERROR_DELEGATION_TOKEN_AUTH_DISABLED)
+        hint = SLICE_LITERAL("Set delegation.token.secret.key on all brokers and controllers.");
+    return cli_refused(what, id, error, hint);
+}
+
+static bool token_describe(struct cli *cli, struct token_options *options,
+                           struct describe_delegation_token_response *response)
+{
+    struct describe_delegation_token_request request = {
+        .owners = {&options->owner_parsed, options->owner == NULL ? -1 : 1}};
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_DELEGATION_TOKEN, &request, response))
+        return false;
+    return response->error_code == KAFKA_ERROR_NONE ||
+           token_refused("Cannot list the tokens", SLICE_NULL, response->error_code);
+}
+
+static int token_compare(const void *first, const void *second)
+{
+    const described_token *a = first, *b = second;
+    return (a->issue_timestamp > b->issue_timestamp) - (a->issue_timestamp < b->issue_timestamp);
+}
+
+static bool token_list(struct cli *cli, struct token_options *options)
+{
+    struct describe_delegation_token_response response;
+    if (!token_describe(cli, options, &response))
+        return false;
+    if (response.tokens.count > 0)
+        qsort(response.tokens.items, (size_t)response.tokens.count, sizeof(described_token), token_compare);
+    json_t *rows = json_array();
+    for (int32_t i = 0; i < response.tokens.count; i++) {
+        const described_token *token = &response.tokens.items[i];
+        json_array_append_new(rows, token_json(cli, token, options->shows_hmac ? token->hmac : SLICE_NULL));
+    }
+    access_print(cli, rows, token_keys, COUNT_OF(token_keys) - !options->shows_hmac, "No tokens were found.");
+    return true;
+}
+
+static bool token_create(struct cli *cli, struct token_options *options)
+{
+    struct create_delegation_token_request request = {.owner_principal_type = options->owner_parsed.principal_type,
+                                                      .owner_principal_name = options->owner_parsed.principal_name,
+                                                      .renewers = {options->renewers_parsed, options->renewer_count},
+                                                      .max_lifetime_ms = options->duration_ms};
+    struct create_delegation_token_response response;
+    struct describe_delegation_token_response_renewer renewers[CLI_REPEAT_MAX];
+    int version = client_version(&cli->client, CLIENT_ANY_BROKER, API_CREATE_DELEGATION_TOKEN);
+    if (options->owner != NULL && version >= 0 && version < 3)
+        return cli_error("This cluster cannot create tokens for another owner; that needs Kafka 3.3 or later.");
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_DELEGATION_TOKEN, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return token_refused("Cannot create a token", SLICE_NULL, response.error_code);
+    for (int i = 0; i < options->renewer_count; i++)
+        renewers[i] = (struct describe_delegation_token_response_renewer){
+            .principal_type = options->renewers_parsed[i].principal_type,
+            .principal_name = options->renewers_parsed[i].principal_name};
+    described_token token = {.principal_type = response.principal_type,
+                             .principal_name = response.principal_name,
+                             .token_requester_principal_type = response.token_requester_principal_type,
+                             .token_requester_principal_name = response.token_requester_principal_name,
+                             .issue_timestamp = response.issue_timestamp_ms,
+                             .expiry_timestamp = response.expiry_timestamp_ms,
+                             .max_timestamp = response.max_timestamp_ms,
+                             .token_id = response.token_id,
+                             .renewers = {renewers, options->renewer_count}};
+    json_t *row = token_json(cli, &token, response.hmac);
+    access_print(cli, cli->json ? row : json_pack("[o]", row), token_keys, COUNT_OF(token_keys), "");
+    return true;
+}
+
+/* A broker learns of a new token a moment after the controller. Null: the error has been printed. */
+static struct slice token_find_hmac(struct cli *cli, struct token_options *options)
+{
+    struct describe_delegation_token_response response;
+    for (int tries = 0; tries < TOKEN_LOOKUP_TRIES; tries++) {
+        if (!token_describe(cli, options, &response))
+            return SLICE_NULL;
+        for (int32_t i = 0; i < response.tokens.count; i++)
+            if (slice_equal_string(response.tokens.items[i].token_id, cli->words[1]))
+                return response.tokens.items[i].hmac;
+        client_pause(&cli->client, TOKEN_LOOKUP_PAUSE_MS);
+    }
+    cli_error("Token %s does not exist, or you may not see it.", cli->words[1]);
+    return SLICE_NULL;
+}
+
+static bool token_report_expiry(struct cli *cli, const char *failure, int16_t error, int64_t expiry_ms)
+{
+    static const char *const keys[] = {"id", "expires"};
+    if (error != KAFKA_ERROR_NONE)
+        return token_refused(failure, slice_from_string(cli->words[1]), error);
+    access_print(cli,
+                 json_pack(cli->json ? "{s:o,s:o}" : "[{s:o,s:o}]", "id", cli_json_word(cli->words[1]), "expires",
+                           token_json_time(cli, expiry_ms)),
+                 keys, COUNT_OF(keys), "");
+    return true;
+}
+
+static bool token_renew(struct cli *cli, struct token_options *options)
+{
+    struct renew_delegation_token_request request = {.hmac = token_find_hmac(cli, options),
+                                                     .renew_period_ms = options->duration_ms};
+    struct renew_delegation_token_response response;
+    return !slice_is_null(request.hmac) &&
+           cli_call(cli, CLIENT_ANY_BROKER, API_RENEW_DELEGATION_TOKEN, &request, &response) &&
+           token_report_expiry(cli, "Cannot renew token", response.error_code, response.expiry_timestamp_ms);
+}
+
+static bool token_expire(struct cli *cli, struct token_options *options)
+{
+    struct expire_delegation_token_request request = {.hmac = token_find_hmac(cli, options),
+                                                      .expiry_time_period_ms = options->duration_ms};
+    struct expire_delegation_token_response response;
+    return !slice_is_null(request.hmac) &&
+           cli_call(cli, CLIENT_ANY_BROKER, API_EXPIRE_DELEGATION_TOKEN, &request, &response) &&
+           token_report_expiry(cli, "Cannot expire token", response.error_code, response.expiry_timestamp_ms);
+}
+
+/* ---- the command ------------------------------------------------------------------------------------------------- */
+
+typedef bool (*token_action)(struct cli *cli, struct token_options *options);
+
+/* NULL: the arguments fit none. */
+static token_action token_choose_action(const struct cli *cli, const struct token_options *options)
+{
+    const char *name = cli->word_count > 0 ? cli->words[0] : "";
+    bool has_create_options = options->renewer_count > 0 || options->max_lifetime != NULL;
+    if (cli->word_count == 1 && options->period == NULL && strcmp(name, "list") == 0)
+        return has_create_options ? NULL : token_list;
+    if (cli->word_count == 1 && options->period == NULL && strcmp(name, "create") == 0)
+        return token_create;
+    if (cli->word_count != 2 || has_create_options || options->owner != NULL || options->shows_hmac)
+        return NULL;
+    return strcmp(name, "renew") == 0 ? token_renew : strcmp(name, "expire") == 0 ? token_expire : NULL;
+}
+
+static bool token_read_options(struct token_options *options)
+{
+    for (int i = 0; i < options->renewer_count; i++)
+        if (!access_parse_principal("--renewer", options->renewers[i], &options->renewers_parsed[i].principal_type,
+                                    &options->renewers_parsed[i].principal_name))
+            return false;
+    return (options->owner == NULL ||
+            access_parse_principal("--owner", options->owner, &options->owner_parsed.principal_type,
+                                   &options->owner_parsed.principal_name)) &&
+           (options->max_lifetime == NULL ||
+            cli_number_in("--max-lifetime", options->max_lifetime, 1, INT64_MAX, &options->duration_ms)) &&
+           (options->period == NULL || cli_number_in("--period", options->period, 1, INT64_MAX, &options->duration_ms));
+}
+
+int token_command(int argc, char **argv)
+{
+    struct token_options options = {.duration_ms = -1};
+    const struct cli_option known[] = {
+        {"--owner", "PRINCIPAL", "Create a token for this principal, or list only the tokens that involve it.",
+         .texts = &options.owner},
+        {"--renewer", "PRINCIPAL", "Let this principal renew and expire the new token. May be repeated.",
+         options.renewers, &options.renewer_count, NULL},
+        {"--max-lifetime", "MS", "Let the new token be renewed for at most MS milliseconds.",
+         .texts = &options.max_lifetime},
+        {"--period", "MS", "Renew the token for MS milliseconds, or let it expire after MS milliseconds.",
+         .texts = &options.period},
+        {"--show-hmac", NULL, "List the secrets of the tokens too.", .flag = &options.shows_hmac},
+    };
+    struct cli cli = {.usage = "ringmain token list|create|renew|expire [ID] [OPTION]...\n\n"
+                               "Manages delegation tokens. A client logs in with SCRAM, the token's id as its\n"
+                               "username, the HMAC as its password, and tokenauth=true.",
+                      .examples = "  ringmain token create --renewer User:scheduler --command-config alice.properties\n"
+                                  "  ringmain token list --command-config alice.properties\n"
+                                  "  ringmain token expire 3mTqyCuNQVWX0pAeGs1XkA --command-config alice.properties\n",
+                      .options = known,
+                      .option_count = COUNT_OF(known)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    token_action action = token_choose_action(&cli, &options);
+    if (action == NULL)
+        return cli_misused(&cli);
+    if (!token_read_options(&options))
+        return CLI_USAGE;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    bool ok = action(&cli, &options);
+    cli_disconnect(&cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,238 @@
+/* `ringmain user list|set|delete`: SCRAM credentials. The password is hashed here and never sent. Each mechanism gets a
+ * request of its own, because Apache Kafka refuses two changes of one user in a request. */
+#include "core/auth/credential/scram_keys.h"
+#include "core/auth/login/config_providers.h"
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/tools/cli/security/access.h"
+#include "net/start/scram_argument.h"
+
+#include <stdlib.h>
+
+enum { USER_PASSWORD_BYTES_MAX = 4096 };
+
+struct user_options {
+    const char *mechanism, *iterations, *password_file;
+    bool generates_password;
+    enum scram_mechanism first, last; /* the mechanisms to change */
+    int64_t iteration_count;
+};
+
+/* ---- list -------------------------------------------------------------------------------------------------------- */
+
+typedef struct describe_user_scram_credentials_response_result described_user;
+
+static int user_compare(const void *a, const void *b)
+{
+    return cli_order(((const described_user *)a)->user, ((const described_user *)b)->user);
+}
+
+static bool user_list(struct cli *cli)
+{
+    static const char *const keys[] = {"user", "mechanism", "iterations"};
+    struct describe_user_scram_credentials_request_user names[CLI_WORDS_MAX];
+    struct describe_user_scram_credentials_request request = {.users = {names, cli->word_count - 1}};
+    struct describe_user_scram_credentials_response response;
+    for (int i = 1; i < cli->word_count; i++)
+        names[i - 1].name = slice_from_string(cli->words[i]);
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot list the users", SLICE_NULL, response.error_code, response.error_message);
+    if (response.results.count > 0)
+        qsort(response.results.items, (size_t)response.results.count, sizeof(described_user), user_compare);
+    json_t *rows = json_array();
+    bool ok = true;
+    for (int32_t i = 0; i < response.results.count; i++) {
+        const described_user *user = &response.results.items[i];
+        if (user->error_code != KAFKA_ERROR_NONE)
+            ok = cli_refused("Cannot describe user", user->user, user->error_code, user->error_message);
+        for (int32_t k = 0; k < user->credential_infos.count; k++)
+            json_array_append_new(rows, json_pack("{s:o,s:s?,s:i}", "user", cli_json_text(user->user), "mechanism",
+                                                  scram_mechanism_name(user->credential_infos.items[k].mechanism),
+                                                  "iterations", user->credential_infos.items[k].iterations));
+    }
+    access_print(cli, rows, keys, COUNT_OF(keys), "No SCRAM users were found.");
+    return ok;
+}
+
+/* ---- set and delete ---------------------------------------------------------------------------------------------- */
+
+/* The first line of the file. Null: the error has been printed. */
+static struct slice user_read_password(struct cli *cli, const char *path)
+{
+    FILE *file = strcmp(path, "-") == 0 ? stdin : cli_open_file(path);
+    char *text = arena_alloc(&cli->arena, USER_PASSWORD_BYTES_MAX + 2);
+    const char *why = text == NULL ? err_text(ERR_NO_MEMORY) : NULL;
+    size_t length = 0, got = 1;
+    if (file == NULL)
+        return SLICE_NULL;
+    while (why == NULL && got > 0 && length <= USER_PASSWORD_BYTES_MAX && memchr(text, '\n', length) == NULL)
+        if (console_read(file, text + length, USER_PASSWORD_BYTES_MAX + 1 - length, &got, &why))
+            length += got;
+    if (file != stdin)
+        cli_close_file(file);
+    size_t line_length = why == NULL ? strcspn(text, "\r\n") : 0;
+    bool has_nul = line_length < length && text[line_length] == '\0';
+    if (why == NULL && (has_nul || !text_is_utf8(slice_of(text, line_length))))
+        why = "it is not UTF-8 text";
+    else if (why == NULL && (line_length == 0 || line_length > USER_PASSWORD_BYTES_MAX))
+        why = "its first line must have 1 to 4096 bytes";
+    else if (why == NULL && config_has_placeholder(slice_of(text, line_length)))
+        why = "it has a ${...} placeholder, which is not expanded";
+    else if (why == NULL && line_length > 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) /* a byte-order mark */
+        return slice_of(text + 3, line_length - 3);
+    if (why == NULL)
+        return slice_of(text, line_length);
+    cli_error("Cannot read the password from %s: %s.", path, why);
+    return SLICE_NULL;
+}
+
+/* The result for the request's one user. NULL: the error has been printed. */
+static const struct alter_user_scram_credentials_response_result *
+user_alter(struct cli *cli, const struct alter_user_scram_credentials_request *request)
+{
+    struct alter_user_scram_credentials_response response;
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, request, &response))
+        return NULL;
+    if (response.results.count == 1)
+        return response.results.items;
+    cli_unfit("AlterUserScramCredentials");
+    return NULL;
+}
+
+static bool user_set_credential(struct cli *cli, const struct user_options *options, enum scram_mechanism mechanism,
+                                struct slice password)
+{
+    uint8_t salted[SCRAM_DIGEST_MAX];
+    struct alter_user_scram_credentials_request_upsertion upsertion = {
+        .name = slice_from_string(cli->words[1]),
+        .mechanism = (int8_t)mechanism,
+        .iterations = (int32_t)options->iteration_count,
+        .salt = scram_random_text(cli->client.io, &cli->arena),
+        .salted_password = slice_of(salted, scram_digest_bytes(mechanism))};
+    if (slice_is_null(upsertion.salt) ||
+        !scram_salt_password(mechanism, password, upsertion.salt, upsertion.iterations, salted))
+        return cli_out_of_memory();
+    const struct alter_user_scram_credentials_response_result *result =
+        user_alter(cli, &(struct alter_user_scram_credentials_request){.upsertions = {&upsertion, 1}});
+    return result != NULL &&
+           (result->error_code == KAFKA_ERROR_NONE ||
+            cli_refused("Cannot set the password of user", upsertion.name, result->error_code, result->error_message));
+}
+
+/* Also after a failure, so that what has been changed is known. */
+static void user_report(const struct cli *cli, const char *verb, json_t *mechanisms, struct slice generated)
+{
+    if (cli->json) {
+        cli_print_json(json_pack("{s:o,s:o,s:o*}", "user", cli_json_word(cli->words[1]), "mechanisms", mechanisms,
+                                 "password", slice_is_null(generated) ? NULL : cli_json_text(generated)));
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(mechanisms); i++)
+        printf("%s the %s credential of user %s.\n", verb, json_string_value(json_array_get(mechanisms, i)),
+               cli->words[1]);
+    if (!slice_is_null(generated) && json_array_size(mechanisms) > 0)
+        printf("Password: %.*s\n", SLICE_ARG(generated));
+    json_decref(mechanisms);
+}
+
+static bool user_set(struct cli *cli, const struct user_options *options)
+{
+    struct slice password = options->generates_password ? scram_random_text(cli->client.io, &cli->arena)
+                                                        : user_read_password(cli, options->password_file);
+    if (slice_is_null(password))
+        return options->generates_password && cli_out_of_memory();
+    json_t *done = json_array();
+    bool ok = true;
+    for (enum scram_mechanism mechanism = options->first; ok && mechanism <= options->last; mechanism++) {
+        ok = user_set_credential(cli, options, mechanism, password);
+        if (ok)
+            json_array_append_new(done, json_string(scram_mechanism_name(mechanism)));
+    }
+    user_report(cli, "Set", done, options->generates_password && json_array_size(done) > 0 ? password : SLICE_NULL);
+    return ok;
+}
+
+static bool user_delete(struct cli *cli, const struct user_options *options)
+{
+    struct slice name = slice_from_string(cli->words[1]);
+    json_t *done = json_array();
+    bool ok = true;
+    for (enum scram_mechanism mechanism = options->first; ok && mechanism <= options->last; mechanism++) {
+        struct alter_user_scram_credentials_request_deletion deletion = {.name = name, .mechanism = (int8_t)mechanism};
+        const struct alter_user_scram_credentials_response_result *result =
+            user_alter(cli, &(struct alter_user_scram_credentials_request){.deletions = {&deletion, 1}});
+        bool needs_this_one = mechanism == options->last && json_array_size(done) == 0;
+        if (result == NULL)
+            ok = false;
+        else if (result->error_code == KAFKA_ERROR_NONE)
+            json_array_append_new(done, json_string(scram_mechanism_name(mechanism)));
+        else if (result->error_code != KAFKA_ERROR_RESOURCE_NOT_FOUND || needs_this_one)
+            ok = cli_refused("Cannot delete user", name, result->error_code, result->error_message);
+    }
+    user_report(cli, "Deleted", done, SLICE_NULL);
+    return ok;
+}
+
+/* ---- the command ------------------------------------------------------------------------------------------------- */
+
+static bool user_is_valid_usage(const struct cli *cli, const struct user_options *options)
+{
+    const char *action = cli->word_count > 0 ? cli->words[0] : "";
+    int password_sources = options->generates_password + (options->password_file != NULL);
+    if (strcmp(action, "set") == 0)
+        return cli->word_count == 2 && password_sources == 1;
+    if (password_sources > 0 || options->iterations != NULL)
+        return false;
+    return strcmp(action, "delete") == 0 ? cli->word_count == 2
+                                         : strcmp(action, "list") == 0 && options->mechanism == NULL;
+}
+
+static bool user_read_options(struct user_options *options)
+{
+    if (options->mechanism != NULL)
+        options->first = options->last = scram_mechanism_parse(slice_from_string(options->mechanism));
+    if (options->first == SCRAM_UNKNOWN)
+        return cli_error("--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.");
+    return options->iterations == NULL || cli_number_in("--iterations", options->iterations, SCRAM_ITERATIONS_MIN,
+                                                        SCRAM_ITERATIONS_MAX, &options->iteration_count);
+}
+
+int user_command(int argc, char **argv)
+{
+    struct user_options options = {
+        .first = SCRAM_SHA_256, .last = SCRAM_SHA_512, .iteration_count = SCRAM_ITERATIONS_MIN};
+    const struct cli_option known[] = {
+        {"--password-file", "FILE", "Read the password from the first line of FILE; - is standard input.",
+         .texts = &options.password_file},
+        {"--generate-password", NULL, "Set a random password and print it.", .flag = &options.generates_password},
+        {"--mechanism", "NAME", "Change only SCRAM-SHA-256 or SCRAM-SHA-512 (default both).",
+         .texts = &options.mechanism},
+        {"--iterations", "N", "Hash the password N times, from 4096 (the default) to 16384.",
+         .texts = &options.iterations},
+    };
+    struct cli cli = {.usage = "ringmain user list|set|delete [NAME]... [OPTION]...\n\n"
+                               "Manages SCRAM users. set creates a user or changes its password, and needs\n"
+                               "--password-file or --generate-password. delete keeps the user's ACLs and quotas.",
+                      .examples = "  ringmain user set alice --generate-password\n"
+                                  "  ringmain user set bob --password-file bob.txt --mechanism SCRAM-SHA-512\n"
+                                  "  ringmain user list --json\n"
+                                  "  ringmain user delete bob\n",
+                      .options = known,
+                      .option_count = COUNT_OF(known)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (!user_is_valid_usage(&cli, &options))
+        return cli_misused(&cli);
+    if (!user_read_options(&options))
+        return CLI_USAGE;
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    bool ok = strcmp(cli.words[0], "list") == 0  ? user_list(&cli)
+              : strcmp(cli.words[0], "set") == 0 ? user_set(&cli, &options)
+                                                 : user_delete(&cli, &options);
+    cli_disconnect(&cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}

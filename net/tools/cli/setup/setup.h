@@ -1,0 +1,64 @@
+/* net/tools/cli/setup/setup.h -- `ringmain setup`: configures the drives, address, security and user of
+ * ringmain.service.
+ *
+ *   read the current setup -> ask what the options leave open -> validate -> create the log directories
+ *     -> replace the configuration -> write the unit's drop-in
+ *
+ * Nothing is changed until all answers are valid, and what is not answered keeps its current value. setup.c has the
+ * dialog and the validation, setup_files.c reads and writes the two files, and setup_node_file.c reads a
+ * file of `ringmain secure`.
+ *
+ * Blocking. Memory: the command's arena. Errors: false, after printing the reason.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_SETUP_SETUP_H
+#define RINGMAIN_NET_TOOLS_CLI_SETUP_SETUP_H
+
+#include "core/config/config.h"
+#include "io/reactor/fs.h"
+#include "io/real/ownership.h"
+
+#define SETUP_CONFIG_FOLDER  "/etc/ringmain"
+#define SETUP_CONFIG         SETUP_CONFIG_FOLDER "/ringmain.properties"
+#define SETUP_DROP_IN_FOLDER "/etc/systemd/system/ringmain.service.d"
+#define SETUP_DROP_IN        SETUP_DROP_IN_FOLDER "/setup.conf"
+
+struct setup_choices {
+    const char *log_dirs; /* separated by commas */
+    const char *cluster;  /* NULL: a single broker */
+    const char *join;     /* instead of a cluster; only a node file sets it */
+    const char *address;  /* NULL: the listeners stay as they are */
+    const char *user;
+};
+
+struct setup {
+    struct io *io;
+    struct arena *arena;
+    const char *config_text;         /* of the current file */
+    struct config_settings settings; /* likewise */
+    struct setup_choices current, chosen;
+    struct owner owner;                   /* chosen.user */
+    const char *node_file;                /* NULL: none */
+    const char *node_text;                /* its content */
+    struct config_settings node_settings; /* those of its settings that replace the current ones */
+    bool is_renewal; /* the configuration has a key and the same CA, so only the key store is replaced */
+};
+
+int setup_command(int argc, char **argv);
+
+/* A file that does not exist is empty. */
+bool setup_read_text(const struct setup *setup, const char *path, const char **text);
+/* What follows the prefix, up to a line end or a double quote. NULL: the text does not have it. */
+const char *setup_value_after(struct arena *arena, const char *text, const char *prefix);
+/* Fills in config_text, settings and current. */
+bool setup_read_files(struct setup *setup);
+/* After setup_read_files. Fills in the node_ fields and is_renewal, and chooses the cluster unless an option has. */
+bool setup_read_node_file(struct setup *setup);
+/* Whether the node file was made for the host that this machine is in the list. */
+bool setup_check_node_file(const struct setup *setup, const struct broker_config *config);
+/* Writes the chosen configuration next to the current one, and validates it as `ringmain start --check` does. */
+bool setup_stage_config(struct setup *setup, const struct broker_config **config);
+void setup_discard_config(const struct setup *setup);
+/* Puts the staged configuration in place and writes the drop-in. */
+bool setup_commit_files(const struct setup *setup, const struct broker_config *config);
+
+#endif

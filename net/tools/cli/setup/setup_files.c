@@ -1,0 +1,259 @@
+/* The two files of `ringmain setup`: the configuration, which keeps the operator's lines, and the unit's drop-in. */
+#include "net/tools/cli/setup/setup.h"
+
+#include "net/tools/cli/cli.h"
+#include "net/start/settings.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#define SETUP_STAGED         SETUP_CONFIG ".new"
+#define SETUP_BACKUP         SETUP_CONFIG ".bak"
+#define SETUP_OPTIONS_PREFIX "\nEnvironment=\"RINGMAIN_OPTIONS="
+
+enum { SETUP_FILE_MAX_BYTES = 1 << 20 };
+
+bool setup_read_text(const struct setup *setup, const char *path, const char **text)
+{
+    void *data;
+    size_t length;
+    enum err err = fs_read_file(io_fs(setup->io), io_mem(setup->io), path, SETUP_FILE_MAX_BYTES, &data, &length);
+    *text = "";
+    if (err != ERR_OK)
+        return err == ERR_NOT_FOUND || cli_error("Cannot read %s: %s.", path, err_text(err));
+    bool is_text = memchr(data, '\0', length) == NULL;
+    *text = arena_string(setup->arena, data, length);
+    mem_free(io_mem(setup->io), data, length + 1);
+    if (!is_text)
+        return cli_error("%s is not a text file in UTF-8 or Latin-1.", path);
+    return *text != NULL || cli_out_of_memory();
+}
+
+const char *setup_value_after(struct arena *arena, const char *text, const char *prefix)
+{
+    const char *value = strstr(text, prefix);
+    if (value == NULL)
+        return NULL;
+    value += strlen(prefix);
+    return arena_string(arena, value, strcspn(value, "\"\r\n"));
+}
+
+bool setup_read_files(struct setup *setup)
+{
+    struct config_problems problems = {0};
+    const char *drop_in;
+    if (!setup_read_text(setup, SETUP_CONFIG, &setup->config_text) || !setup_read_text(setup, SETUP_DROP_IN, &drop_in))
+        return false;
+    if (config_parse_properties(slice_from_string(setup->config_text), setup->arena, &setup->settings, &problems) !=
+        ERR_OK)
+        return cli_error("Cannot parse %s. `ringmain start --check %s` shows why.", SETUP_CONFIG, SETUP_CONFIG);
+    const char *log_dirs = config_setting(&setup->settings, "log.dirs");
+    const char *user = setup_value_after(setup->arena, drop_in, "\nUser=");
+    log_dirs = log_dirs != NULL ? log_dirs : config_setting(&setup->settings, "log.dir");
+    setup->current =
+        (struct setup_choices){.log_dirs = log_dirs != NULL ? log_dirs : "/var/lib/ringmain",
+                               .cluster = setup_value_after(setup->arena, drop_in, SETUP_OPTIONS_PREFIX "--cluster "),
+                               .join = setup_value_after(setup->arena, drop_in, SETUP_OPTIONS_PREFIX "--join "),
+                               .user = user != NULL ? user : "ringmain"};
+    return !setup->arena->failed || cli_out_of_memory();
+}
+
+/* ---- the configuration ------------------------------------------------------------------------------------------- */
+
+/* With its line end, and with the lines that a backslash joins to it. */
+static size_t setup_entry_length(const char *entry)
+{
+    const char *end = entry;
+    bool is_comment = strchr("#!", entry[strspn(entry, " \t")]) != NULL;
+    for (; *end != '\0' && *end != '\n' && *end != '\r'; end++)
+        if (*end == '\\' && end[1] != '\0' && !is_comment)
+            end += end[1] == '\r' && end[2] == '\n' ? 2 : 1;
+    end += *end == '\r';
+    return (size_t)(end - entry) + (*end == '\n');
+}
+
+static bool setup_entry_has_key(const char *entry, const char *key)
+{
+    entry += strspn(entry, " \t");
+    return strncmp(entry, key, strlen(key)) == 0 && strchr("=: \t\r\n", entry[strlen(key)]) != NULL;
+}
+
+/* The first entry of the key is replaced and the others are removed. A NULL value removes all. NULL: no memory. */
+static const char *setup_set_key(struct arena *arena, const char *text, const char *key, const char *value)
+{
+    const char *line = value == NULL ? "" : arena_printf(arena, "%s=%s\n", key, value);
+    char *edited = text == NULL || line == NULL ? NULL : arena_alloc(arena, strlen(text) + strlen(line) + 3);
+    if (edited == NULL)
+        return NULL;
+    char *end = edited;
+    for (size_t length; *text != '\0'; text += length) {
+        length = setup_entry_length(text);
+        if (setup_entry_has_key(text, key)) {
+            end = stpcpy(end, line);
+            line = "";
+        } else {
+            end = mempcpy(end, text, length);
+        }
+    }
+    if (line[0] != '\0' && end > edited) /* an empty line, in case the last one ends with a backslash */
+        end = stpcpy(end, end[-1] == '\n' ? "\n" : "\n\n");
+    stpcpy(end, line);
+    return edited;
+}
+
+/* The entries are copied as they are written, with their continuation lines. The last entry of a key wins. */
+static const char *setup_merge_node_file(const struct setup *setup, const char *text)
+{
+    size_t length;
+    for (const char *entry = setup->node_text; *entry != '\0'; entry += length) {
+        length = setup_entry_length(entry);
+        for (int i = 0; i < setup->node_settings.count; i++) {
+            const char *key = setup->node_settings.items[i].name;
+            if (!setup_entry_has_key(entry, key))
+                continue;
+            const char *value = entry + strspn(entry, " \t") + strlen(key), *end = entry + length;
+            value += strspn(value, " \t");
+            value += *value == '=' || *value == ':';
+            while (end > value && (end[-1] == '\n' || end[-1] == '\r'))
+                end--;
+            text = setup_set_key(setup->arena, text, key, arena_string(setup->arena, value, (size_t)(end - value)));
+        }
+    }
+    return text;
+}
+
+static const char *setup_edit_config(const struct setup *setup)
+{
+    const struct setup_choices *chosen = &setup->chosen;
+    const char *text = setup_set_key(setup->arena, setup->config_text, "log.dirs", chosen->log_dirs);
+    const char *listeners = NULL, *advertised = NULL; /* --cluster derives them */
+    if (setup->node_file != NULL)
+        return setup_merge_node_file(setup, text);
+    if (chosen->address != NULL) {
+        bool is_ipv6 = strchr(chosen->address, ':') != NULL;
+        bool is_loopback = strcmp(chosen->address, "localhost") == 0 || strcmp(chosen->address, "::1") == 0 ||
+                           strncmp(chosen->address, "127.", 4) == 0;
+        advertised =
+            arena_printf(setup->arena, is_ipv6 ? "PLAINTEXT://[%s]:9092" : "PLAINTEXT://%s:9092", chosen->address);
+        listeners = is_loopback ? advertised : "PLAINTEXT://0.0.0.0:9092";
+    } else if (chosen->cluster == NULL) {
+        bool is_set = config_setting(&setup->settings, "listeners") != NULL;
+        return is_set ? text : setup_set_key(setup->arena, text, "listeners", "PLAINTEXT://127.0.0.1:9092");
+    } else if (setup->current.cluster != NULL) {
+        return text;
+    }
+    text = setup_set_key(setup->arena, text, "listeners", listeners);
+    return setup_set_key(setup->arena, text, "advertised.listeners", advertised);
+}
+
+/* The configuration may hold passwords, so only root and the service can read it and its copies at any time. */
+static bool setup_write_private(const struct setup *setup, const char *path, const char *text)
+{
+    struct fs *fs = io_fs(setup->io);
+    io_file file;
+    bool is_users_own = ownership_is_private(SETUP_CONFIG, setup->owner);
+    struct owner owner = {is_users_own ? setup->owner.user : OWNERSHIP_SELF, setup->owner.group};
+    if (!ownership_create(path, owner, is_users_own ? 0600 : 0640))
+        return cli_error("Cannot create %s: %s.%s", path, strerror(errno), errno == EACCES ? " Run this as root." : "");
+    enum err err = fs_open(fs, path, FS_WRITE, &file);
+    if (err == ERR_OK) {
+        err = fs_write(fs, file, text, strlen(text), 0);
+        if (err == ERR_OK)
+            err = fs_sync(fs, file);
+        fs_close(fs, file);
+    }
+    return err == ERR_OK || cli_error("Cannot write %s: %s.", path, err_text(err));
+}
+
+bool setup_stage_config(struct setup *setup, const struct broker_config **config)
+{
+    const char *text = setup_edit_config(setup);
+    if (setup->arena->failed)
+        return cli_out_of_memory();
+    enum err err = fs_make_directories(io_fs(setup->io), SETUP_CONFIG_FOLDER);
+    if (err != ERR_OK)
+        return cli_error("Cannot create %s: %s. Run this as root.", SETUP_CONFIG_FOLDER, err_text(err));
+    if (!setup_write_private(setup, SETUP_STAGED, text))
+        return false;
+    struct bootstrap bootstrap = {.cluster = setup->chosen.cluster};
+    /* These stand for what --join gets from the cluster at the start. */
+    const char *joined[] = {"process.roles=broker", "node.id=1", "controller.quorum.voters=0@controller.invalid:9093"};
+    const struct settings_source source = {.file = SETUP_STAGED,
+                                           .overrides = joined,
+                                           .override_count = setup->chosen.join != NULL ? COUNT_OF(joined) : 0,
+                                           .bootstrap = &bootstrap};
+    struct config_settings settings = {0};
+    return settings_load(setup->io, &source, setup->arena, &settings, config) == 0 ||
+           cli_error("The configuration would not be valid, so it has not been changed.");
+}
+
+void setup_discard_config(const struct setup *setup)
+{
+    enum err err = fs_unlink(io_fs(setup->io), SETUP_STAGED);
+    MAYBE(err != ERR_OK); /* it was never written */
+}
+
+/* ---- the drop-in ------------------------------------------------------------------------------------------------- */
+
+/* Appends the mount units that may hold the path, with the escapes of systemd.unit(5). systemd 252 has no
+ * WantsMountsFor=, and ignores a wanted unit that does not exist. */
+static const char *setup_add_mount_units(struct arena *arena, const char *units, const char *path)
+{
+    const char *name = "";
+    for (const char *c = path + strspn(path, "/"); *c != '\0' && name != NULL && units != NULL; c++) {
+        if (*c == '/') {
+            name = c[1] == '/' ? name : arena_printf(arena, "%s-", name);
+            continue;
+        }
+        bool is_plain = isalnum((unsigned char)*c) || *c == '_' || (*c == '.' && name[0] != '\0');
+        name = arena_printf(arena, is_plain ? "%s%c" : "%s\\x%02x", name, (unsigned char)*c);
+        if (name != NULL && (c[1] == '/' || c[1] == '\0'))
+            units = arena_printf(arena, "%s %s.mount", units, name);
+    }
+    return name != NULL ? units : NULL;
+}
+
+/* The broker detects a missing log directory itself, so the service requires only the one with the metadata log. */
+static const char *setup_drop_in_text(const struct setup *setup, const struct broker_config *config)
+{
+    const struct setup_choices *chosen = &setup->chosen;
+    struct arena *arena = setup->arena;
+    const char *paths = "", *units = "", *options = "", *order = "";
+    for (int i = 0; i < config->log_dir_count && paths != NULL && units != NULL; i++) {
+        if (strcmp(config->log_dirs_parsed[i], config->metadata_dir) == 0)
+            continue;
+        paths = arena_printf(arena, "%s -%s", paths, config->log_dirs_parsed[i]);
+        units = setup_add_mount_units(arena, units, config->log_dirs_parsed[i]);
+    }
+    if (units != NULL && units[0] != '\0')
+        order = arena_printf(arena, "Wants=%s\nAfter=%s\n", units + 1, units + 1);
+    if (chosen->cluster != NULL || chosen->join != NULL)
+        options = arena_printf(arena, SETUP_OPTIONS_PREFIX "%s %s\"", chosen->join != NULL ? "--join" : "--cluster",
+                               chosen->join != NULL ? chosen->join : chosen->cluster);
+    if (arena->failed)
+        return NULL;
+    /* An empty Group= stands for the user's primary group. */
+    return arena_printf(arena,
+                        "# Written by `ringmain setup`. Make other changes with `systemctl edit ringmain`.\n"
+                        "[Unit]\nRequiresMountsFor=%s\n%s\n[Service]\nReadWritePaths=%s%s\nUser=%s\nGroup=%s\n",
+                        config->metadata_dir, order, config->metadata_dir, paths, chosen->user, options);
+}
+
+bool setup_commit_files(const struct setup *setup, const struct broker_config *config)
+{
+    struct fs *fs = io_fs(setup->io);
+    const char *drop_in = setup_drop_in_text(setup, config);
+    if (drop_in == NULL)
+        return cli_out_of_memory();
+    if (setup->config_text[0] != '\0' && !setup_write_private(setup, SETUP_BACKUP, setup->config_text))
+        return false;
+    enum err err = fs_make_directories(fs, SETUP_DROP_IN_FOLDER);
+    if (err == ERR_OK)
+        err = fs_write_file(fs, SETUP_DROP_IN, drop_in, strlen(drop_in));
+    if (err != ERR_OK)
+        return cli_error("Cannot write %s: %s.", SETUP_DROP_IN, err_text(err));
+    err = fs_rename(fs, SETUP_STAGED, SETUP_CONFIG);
+    if (err == ERR_OK)
+        err = fs_sync_directory(fs, SETUP_CONFIG_FOLDER);
+    return err == ERR_OK || cli_error("Cannot replace %s: %s.", SETUP_CONFIG, err_text(err));
+}

@@ -1,0 +1,142 @@
+/* `ringmain slow`: the slowest requests of the last ten minutes on every broker (net/http/status/report.h). */
+#include "net/tools/cli/top/slow.h"
+
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/tools/cli/cli.h"
+
+#include <time.h>
+
+enum { TEXT_SIZE = 128, SHOWN_MAX = 100000 };
+
+static double slow_duration_ms(const json_t *request)
+{
+    return json_number_value(json_object_get(request, "duration_ms"));
+}
+
+/* Keeps `all` in descending order of duration. */
+static bool slow_insert(json_t *all, json_t *request, int32_t node)
+{
+    size_t at = json_array_size(all);
+    while (at > 0 && slow_duration_ms(json_array_get(all, at - 1)) < slow_duration_ms(request))
+        at--;
+    return json_object_set_new(request, "node", json_integer(node)) == 0 && json_array_insert(all, at, request) == 0;
+}
+
+static bool slow_read_broker(struct cli *cli, int32_t node, json_t *all)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.ringmain_view = SLICE_LITERAL("slow");
+    if (!cli_call(cli, node, API_DESCRIBE_CLUSTER, &request, &response))
+        return false;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot list the slow requests", SLICE_NULL, response.error_code, response.error_message);
+    if (slice_is_null(response.ringmain_report))
+        return cli_error("Broker %d does not report slow requests: it is Apache Kafka or an older Ringmain, or has "
+                         "ringmain.metrics.enable=false.",
+                         node);
+    json_t *report = json_loadb((const char *)response.ringmain_report.data, response.ringmain_report.length, 0, NULL);
+    json_t *requests = json_object_get(report, "slow_requests");
+    bool is_read = json_is_array(requests);
+    for (size_t i = 0; is_read && i < json_array_size(requests); i++)
+        is_read = slow_insert(all, json_array_get(requests, i), node);
+    json_decref(report);
+    return is_read || cli_unfit("DescribeCluster");
+}
+
+/* only: a broker's id, or -1 for all. False: a broker is missing from the result, and that has been said. */
+static bool slow_read(struct cli *cli, int64_t only, json_t *all)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response cluster;
+    bool is_complete = true, is_found = only < 0;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &cluster))
+        return false;
+    if (cluster.error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot describe the cluster", SLICE_NULL, cluster.error_code, cluster.error_message);
+    for (int32_t i = 0; i < cluster.brokers.count; i++) {
+        const struct describe_cluster_response_describe_cluster_broker *broker = &cluster.brokers.items[i];
+        if (only >= 0 && broker->broker_id != only)
+            continue;
+        is_found = true;
+        if (client_know(&cli->client, broker->broker_id, broker->host, broker->port) != ERR_OK)
+            return cli_error("%s", cli->client.why);
+        is_complete &= slow_read_broker(cli, broker->broker_id, all);
+    }
+    return is_found ? is_complete : cli_error("Broker %d is not running.", (int)only);
+}
+
+static const char *slow_text(const json_t *request, const char *key, char text[TEXT_SIZE])
+{
+    return text_quotable(slice_from_string(json_string_value(json_object_get(request, key))), text, TEXT_SIZE);
+}
+
+static void slow_print(const json_t *all)
+{
+    static const char row[] = "%-8s  %6s  %-16s  %9s  %-20s  %-15s  %s\n";
+    printf(row, "TIME", "BROKER", "REQUEST", "MS", "CLIENT", "ADDRESS", "WAITED FOR");
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *request = json_array_get(all, i);
+        time_t seconds = (time_t)(json_integer_value(json_object_get(request, "time_ms")) / 1000);
+        char when[16] = "?", node[16], duration[32], texts[4][TEXT_SIZE];
+        struct tm local;
+        if (localtime_r(&seconds, &local) != NULL)
+            strftime(when, sizeof when, "%T", &local);
+        snprintf(node, sizeof node, "%d", (int)json_integer_value(json_object_get(request, "node")));
+        snprintf(duration, sizeof duration, "%.1f", slow_duration_ms(request));
+        printf(row, when, node, slow_text(request, "api", texts[0]), duration,
+               slow_text(request, "client_id", texts[1]), slow_text(request, "address", texts[2]),
+               slow_text(request, "waited_for", texts[3]));
+    }
+}
+
+static int slow_run(struct cli *cli, int64_t broker, size_t count)
+{
+    json_t *all = json_array();
+    bool is_complete = all != NULL ? slow_read(cli, broker, all) : cli_out_of_memory();
+    size_t found = json_array_size(all);
+    while (json_array_size(all) > count)
+        json_array_remove(all, json_array_size(all) - 1);
+    if (cli->json && (is_complete || found > 0))
+        cli_print_json(json_incref(all));
+    else if (found > 0)
+        slow_print(all);
+    else if (is_complete)
+        puts("No request was slow in the last 10 minutes.");
+    if (found > count)
+        cli_error("%zu of %zu slow requests are shown; --count shows more.", count, found);
+    json_decref(all);
+    return is_complete ? CLI_OK : CLI_FAILED;
+}
+
+int slow_command(int argc, char **argv)
+{
+    const char *broker_text = NULL, *count_text = "20";
+    int64_t broker = -1, count;
+    const struct cli_option options[] = {
+        {"--broker", "ID", "Show only the requests of this broker.", .texts = &broker_text},
+        {"--count", "N", "Show the N slowest requests (default 20).", .texts = &count_text},
+    };
+    struct cli cli = {.usage = "ringmain slow [OPTION]...\n\n"
+                               "Shows the slowest requests of the last 10 minutes, and what they waited for. Each\n"
+                               "broker keeps up to 64 that took ringmain.slow.request.ms or longer. With --json\n"
+                               "each has the time of all its stages.",
+                      .examples = "  ringmain slow\n"
+                                  "  ringmain slow --count 5 --json\n",
+                      .options = options,
+                      .option_count = COUNT_OF(options)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count != 0 || !cli_number_in("--count", count_text, 1, SHOWN_MAX, &count) ||
+        (broker_text != NULL && !cli_number_in("--broker", broker_text, 0, INT32_MAX, &broker)))
+        return cli_misused(&cli);
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    code = slow_run(&cli, broker, (size_t)count);
+    cli_disconnect(&cli);
+    return code;
+}

@@ -1,0 +1,36 @@
+/* net/tools/cli/tune/tune.h -- what the files of `ringmain tune` share. Each action returns the exit code. */
+#ifndef RINGMAIN_NET_TOOLS_CLI_TUNE_TUNE_H
+#define RINGMAIN_NET_TOOLS_CLI_TUNE_TUNE_H
+
+#include "net/tools/cli/cli.h"
+#include "net/tools/tune/apply.h"
+
+enum { TUNE_EXIT_PARTLY_APPLIED = 3 };
+
+struct tune_call {
+    struct cli cli;
+    struct arena arena;
+    struct tune_options options;
+    const char *format, *rounds, *seconds;
+    bool is_json, is_quiet, is_dry_run;
+    bool has_checked; /* the exit code is the result of `check` */
+    char why[TUNE_WHY_SIZE];
+    /* After tune_call_plan: */
+    struct tune_host *host;
+    struct tune_profile profile;
+    struct tune_plan plan;
+};
+
+int tune_command(int argc, char **argv);
+
+/* Reads the machine and the profile, and plans. -1: go on; otherwise the exit code, with the error printed. */
+int tune_call_plan(struct tune_call *call);
+int tune_call_failed(const struct tune_call *call, int code); /* prints `why` */
+
+int tune_check_action(struct tune_call *call);
+int tune_apply_action(struct tune_call *call);
+int tune_undo_action(struct tune_call *call);
+int tune_drift_action(struct tune_call *call);
+int tune_measure_action(struct tune_call *call);
+
+#endif

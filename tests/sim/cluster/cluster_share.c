@@ -1,0 +1,145 @@
+#include "tests/sim/cluster/cluster_share.h"
+
+#include "core/meta/image.h"
+#include "core/wire/error.h"
+#include "net/tools/client/coordinator.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { WAIT_MS = 60, PAUSE_MS = 50, POLL_MAX = 8, RELEASE_PPM = 150000, ABANDON_PPM = 30000 };
+enum progress { PROGRESS_NONE, PROGRESS_DELIVERED, PROGRESS_ACCEPTED };
+
+static bool share_fail(struct cluster_share *share, const char *format, ...) PRINTF_LIKE(2, 3);
+
+static bool share_fail(struct cluster_share *share, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(share->why, sizeof share->why, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static bool share_is_late(const struct cluster_share *share, int64_t until_ns)
+{
+    return io_now_ns(share->consumer.client->io) > until_ns;
+}
+
+static bool share_configure(struct cluster_share *share)
+{
+    struct incremental_alter_configs_request_alterable_config settings[] = {
+        {.name = SLICE_LITERAL("share.isolation.level"), .value = SLICE_LITERAL("read_committed")},
+        {.name = SLICE_LITERAL("share.auto.offset.reset"), .value = SLICE_LITERAL("earliest")},
+        {.name = SLICE_LITERAL("share.delivery.count.limit"), .value = SLICE_LITERAL("10")}};
+    struct incremental_alter_configs_request_alter_configs_resource group = {.resource_type = CONFIG_RESOURCE_GROUP,
+                                                                             .resource_name = share->consumer.group_id,
+                                                                             .configs = {settings, COUNT_OF(settings)}};
+    struct incremental_alter_configs_request request = {.resources = {&group, 1}};
+    struct incremental_alter_configs_response response;
+    arena_reset(&share->txns->arena);
+    return client_call(share->consumer.client, CLIENT_ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, &request, &response,
+                       &share->txns->arena) == ERR_OK &&
+           response.responses.items[0].error_code == KAFKA_ERROR_NONE;
+}
+
+bool cluster_share_open(struct cluster_share *share, struct cluster_txns *txns, uint64_t seed, int64_t until_ns)
+{
+    share->txns = txns;
+    share->consumer = (struct share_consumer){
+        .client = txns->client, .group_id = SLICE_LITERAL("xs"), .topic = SLICE_LITERAL("x"), .max_wait_ms = WAIT_MS};
+    prng_seed(&share->prng, seed);
+    share_consumer_open(&share->consumer);
+    while (!share_configure(share)) {
+        if (share_is_late(share, until_ns))
+            return share_fail(share, "K16: a new cluster does not configure a share group");
+        client_pause(txns->client, PAUSE_MS);
+    }
+    while (share->accepted_count < CLUSTER_TXNS_PARTITIONS) {
+        if (share_is_late(share, until_ns))
+            return share_fail(share, "K16: a new cluster delivers nothing to a share group");
+        if (!cluster_share_step(share))
+            return false;
+    }
+    return true;
+}
+
+bool cluster_share_step(struct cluster_share *share)
+{
+    struct {
+        int32_t number, partition;
+        bool is_accepted;
+    } got[POLL_MAX];
+    int count = 0;
+    struct share_record record;
+    if (share_consumer_poll(&share->consumer, 1 + (int64_t)prng_below(&share->prng, POLL_MAX)) != KAFKA_ERROR_NONE)
+        client_pause(share->consumer.client, PAUSE_MS);
+    for (; share_consumer_next(&share->consumer, &record) == ERR_OK; count++) {
+        int32_t number = get_i32(record.data.value.data);
+        if (count == POLL_MAX)
+            return share_fail(share, "K16: a fetch in record_limit mode acquired too many records");
+        uint8_t *progress = &share->progress[number][record.partition];
+        *progress = *progress == PROGRESS_NONE ? PROGRESS_DELIVERED : *progress;
+        *record.type = prng_chance(&share->prng, RELEASE_PPM) ? SHARE_RELEASE : SHARE_ACCEPT;
+        got[count].number = number;
+        got[count].partition = record.partition;
+        got[count].is_accepted = *record.type == SHARE_ACCEPT;
+    }
+    /* Without a commit the locks expire. */
+    if (prng_chance(&share->prng, ABANDON_PPM) || share_consumer_commit(&share->consumer) != KAFKA_ERROR_NONE)
+        return true;
+    for (int i = 0; i < count; i++) {
+        uint8_t *progress = &share->progress[got[i].number][got[i].partition];
+        if (*progress == PROGRESS_ACCEPTED)
+            return share_fail(share, "K16: x-%d delivered record %d after its acceptance", got[i].partition,
+                              got[i].number);
+        *progress = got[i].is_accepted ? PROGRESS_ACCEPTED : *progress;
+        share->accepted_count += got[i].is_accepted;
+    }
+    return true;
+}
+
+static bool share_has_no_lag(struct cluster_share *share)
+{
+    struct client *client = share->consumer.client;
+    struct arena *arena = &share->txns->arena;
+    struct describe_share_group_offsets_request_group group = {.group_id = share->consumer.group_id,
+                                                               .topics.count = -1};
+    struct describe_share_group_offsets_request request = {.groups = {&group, 1}};
+    struct describe_share_group_offsets_response response;
+    int32_t node, finished = 0;
+    int16_t error;
+    arena_reset(arena);
+    if (client_find_coordinator(client, CLIENT_COORDINATOR_GROUP, group.group_id, arena, &node, &error) != ERR_OK ||
+        client_call(client, node, API_DESCRIBE_SHARE_GROUP_OFFSETS, &request, &response, arena) != ERR_OK ||
+        response.groups.items[0].topics.count != 1)
+        return false;
+    const struct describe_share_group_offsets_response_topic *topic = response.groups.items[0].topics.items;
+    for (int32_t i = 0; i < topic->partitions.count; i++)
+        finished += topic->partitions.items[i].lag == 0;
+    return finished == CLUSTER_TXNS_PARTITIONS;
+}
+
+bool cluster_share_check(struct cluster_share *share, int64_t until_ns)
+{
+    while (!share_has_no_lag(share)) {
+        if (share_is_late(share, until_ns))
+            return share_fail(share, "K16: the share group's lag does not fall to 0");
+        if (!cluster_share_step(share))
+            return false;
+    }
+    for (int number = 0; number < share->txns->count; number++) {
+        for (int i = 0; i < CLUSTER_TXNS_PARTITIONS; i++) {
+            bool is_committed = share->txns->seen[number][i] > 0;
+            if (is_committed != (share->progress[number][i] != PROGRESS_NONE))
+                return share_fail(share, "K16: x-%d %s record %d", i,
+                                  is_committed ? "skipped the committed" : "delivered the uncommitted", number);
+        }
+    }
+    return true;
+}
+
+void cluster_share_close(struct cluster_share *share)
+{
+    share_consumer_close(&share->consumer);
+}
