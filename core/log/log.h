@@ -49,6 +49,7 @@ struct log_budget { /* zero-initialise */
     bool lacks_descriptors; /* since log_spare_descriptors was called for all logs */
     int64_t dirty_bytes, limit_bytes;
     int64_t write_buffer_bytes; /* write_buffer.h; 0: there are none. Does not change */
+    struct write_buffer *_closing_buffers;
     int64_t _sent_ns; /* when bytes were last sent on their way */
     struct log_writeback _writebacks[LOG_WRITEBACKS];
 };

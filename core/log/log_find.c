@@ -14,6 +14,8 @@ struct log_find_plan {
     int64_t next_offset;  /* behind the last batch that was passed */
     int64_t wanted;       /* timestamp: batches with nothing as new are passed over */
     bool found;
+    struct write_buffer_range buffered; /* is written first */
+    enum err write_err;
     struct index_file index; /* its counts are 0 where the entries in memory were enough */
     int64_t from_offset;
     char directory[FS_PATH_MAX]; /* a copy, since the log may be renamed */
@@ -240,7 +242,7 @@ static void find_next(struct log *log, struct log_find *find, struct list *link)
         return;
     plan->segment = segment;
     log_hold(segment);
-    enum err err = log_segment_file(log, segment);
+    enum err err = log_open_segment(log, segment);
     if (err != ERR_OK) {
         find_finish(find, err);
         return;
@@ -251,7 +253,17 @@ static void find_next(struct log *log, struct log_find *find, struct list *link)
     plan->next_offset = segment->base_offset;
     plan->wanted = find->at == LOG_AT_MAX ? segment->max_timestamp : find->at;
     find_in_last_entries(log, plan);
+    if (segment == log_active(log))
+        plan->buffered = write_buffer_begin_write(log);
     io_job_start(find->_io, &find->_job);
+}
+
+static void find_write_and_work(struct io_job *job, struct fs *fs)
+{
+    struct log_find *find = CONTAINER_OF(job, struct log_find, _job);
+    find->err = find->_plan->write_err = write_buffer_work(fs, &find->_plan->buffered);
+    if (find->err == ERR_OK)
+        find_work(job, fs);
 }
 
 static void find_done(struct io_job *job)
@@ -259,6 +271,7 @@ static void find_done(struct io_job *job)
     struct log_find *find = CONTAINER_OF(job, struct log_find, _job);
     struct log_find_plan *plan = find->_plan;
     struct log *log = plan->segment->ref.log;
+    write_buffer_end_write(&plan->buffered, plan->write_err);
     if (plan->segment->replaced) /* the job may have read the index of the segment that has its name now */
         find->err = ERR_OK;
     plan->found &= !plan->segment->replaced;
@@ -289,7 +302,7 @@ static void no_memory_done(struct io_job *job)
 static void find_begin_done(struct io_job *job)
 {
     struct log_find *find = CONTAINER_OF(job, struct log_find, _job);
-    find->_job = (struct io_job){.work = find_work, .done = find_done};
+    find->_job = (struct io_job){.work = find_write_and_work, .done = find_done};
     find_next(find->_log, find, find->_log->segments.next);
 }
 

@@ -122,6 +122,7 @@ struct log {
     struct write_buffer *buffer;             /* NULL: none */
     bool follows;                            /* the last append came from a leader */
     int64_t read_ns;                         /* of the last log_read; 0: never */
+    int64_t unbuffered_until_ns;             /* a reader needs all bytes in the file */
     struct log_damage *damages; /* by offset */
     int32_t damage_count, damage_capacity;
     int32_t surveys;            /* jobs in flight that look for damage */

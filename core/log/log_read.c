@@ -53,6 +53,8 @@ static void read_hold_range(struct log_read *read)
     }
     log_hold(segment);
     read->ref = &segment->ref;
+    if (!read->accepts_buffered)
+        write_buffer_suspend(read->_log);
     if (is_buffered)
         read->err = write_buffer_write(read->_log);
 }

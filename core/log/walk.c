@@ -109,13 +109,27 @@ bool walk_is_torn(struct walk *walk)
             header.base_offset == walk->next_offset && (int64_t)header.size > walk->size - walk->pos);
 }
 
-bool walk_is_blank(struct walk *walk)
+static bool walk_has_zeros(struct walk *walk, int64_t pos)
 {
     const uint8_t *at;
     size_t have;
     static const uint8_t zeros[BATCH_HEADER_BYTES];
-    return fill(walk, walk->pos, BATCH_HEADER_BYTES, &at, &have) == ERR_OK && have == BATCH_HEADER_BYTES &&
-           memcmp(at, zeros, sizeof(zeros)) == 0;
+    return pos < walk->size && fill(walk, pos, BATCH_HEADER_BYTES, &at, &have) == ERR_OK &&
+           have == BATCH_HEADER_BYTES && memcmp(at, zeros, sizeof(zeros)) == 0;
+}
+
+/* A copy of an active segment can end inside a batch. If the journal was copied later, its replay leaves zeros from
+ * there up to the batches that it restores. */
+bool walk_is_blank(struct walk *walk)
+{
+    const uint8_t *at;
+    size_t have;
+    struct batch_header header;
+    if (walk_has_zeros(walk, walk->pos))
+        return true;
+    return fill(walk, walk->pos, BATCH_HEADER_BYTES, &at, &have) == ERR_OK &&
+           batch_read_stored(at, have, &header) == ERR_OK && header.base_offset == walk->next_offset &&
+           walk_has_zeros(walk, walk->pos + (int64_t)header.size);
 }
 
 enum err walk_bytes(struct walk *walk, int64_t pos, size_t most, struct slice *bytes)

@@ -143,12 +143,20 @@ typedef struct fetch_response_fetchable_topic_response topic_answer;
 /* Index, error, three offsets; aborted transactions, follower, length of records, tags. */
 enum { PARTITION_MOST = 4 + 2 + 3 * 8 + 4 + 4 + USUAL_COUNT_MOST + 1 };
 
+static size_t range_bytes(const struct wire_records *records)
+{
+    size_t bytes = 0;
+    for (int32_t i = 0; i < records->range_count; i++)
+        bytes += records->ranges[i].length;
+    return bytes;
+}
+
 static bool is_usual(const partition_answer *answer)
 {
     const struct wire_records *records = &answer->records;
-    bool one_range = records->range_count == 1 && records->ranges->length <= INT32_MAX;
+    bool has_ranges = records->range_count > 0 && range_bytes(records) <= INT32_MAX;
     bool nothing = records->range_count == 0 && !slice_is_null(records->data);
-    return (one_range || nothing) && records->data.length == 0 && answer->aborted_transactions.count <= 0 &&
+    return (has_ranges || nothing) && records->data.length == 0 && answer->aborted_transactions.count <= 0 &&
            answer->diverging_epoch.epoch == -1 && answer->diverging_epoch.end_offset == -1 &&
            answer->current_leader.leader_id == -1 && answer->current_leader.leader_epoch == -1 &&
            answer->snapshot_id.end_offset == -1 && answer->snapshot_id.epoch == -1;
@@ -194,8 +202,7 @@ static uint8_t *put_partition(uint8_t *at, int16_t version, const partition_answ
         put_i32(at, answer->preferred_read_replica);
         at += 4;
     }
-    return usual_put_count(at, flexible,
-                           answer->records.range_count == 0 ? 0 : (int32_t)answer->records.ranges->length);
+    return usual_put_count(at, flexible, (int32_t)range_bytes(&answer->records));
 }
 
 /* NULL: no memory. */
@@ -210,9 +217,9 @@ static uint8_t *put_topic(uint8_t *at, int16_t version, const topic_answer *topi
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const partition_answer *answer = &topic->partitions.items[i];
         at = put_partition(at, version, answer);
-        if (answer->records.range_count > 0 &&
-            !wire_add_range(writer, (size_t)(at - writer->data), answer->records.ranges))
-            return NULL;
+        for (int32_t k = 0; k < answer->records.range_count; k++)
+            if (!wire_add_range(writer, (size_t)(at - writer->data), &answer->records.ranges[k]))
+                return NULL;
         if (flexible)
             *at++ = 0;
     }

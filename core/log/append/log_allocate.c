@@ -21,7 +21,12 @@ struct preallocation {
 static void log_preallocate_work(struct io_job *job, struct fs *fs)
 {
     struct preallocation *blocks = CONTAINER_OF(job, struct preallocation, job);
+    struct fs_info info;
     blocks->err = fs_allocate(fs, blocks->file, blocks->pos, blocks->length);
+    if (blocks->err == ERR_OK)
+        blocks->err = fs_file_info(fs, blocks->file, &info);
+    if (blocks->err == ERR_OK && info.allocated_bytes < blocks->pos + blocks->length)
+        blocks->err = ERR_UNSUPPORTED; /* ZFS reports success and allocates nothing */
 }
 
 static void log_preallocate_done(struct io_job *job)

@@ -7,6 +7,9 @@ enum {
     RESERVE_MAX_CHUNKS = 16,
     FILL_MAX_S = 8, /* a log that takes longer to fill a chunk gets no buffer */
     IDLE_NS = 500000000,
+    RETRY_NS = 20000000,
+    SUSPENDED_S = 60,
+    NS_PER_S = 1000000000,
 };
 
 static int64_t write_buffer_chunk_bytes(const struct log *log)
@@ -45,15 +48,27 @@ bool log_has_buffered_bytes(const struct log *log)
 
 /* ---- lifetime ---------------------------------------------------------------------------------------------------- */
 
+/* A shard runs one such job at a time for each log directory, or a hung drive would block a thread for each log. */
+static bool write_buffer_must_wait_to_close(const struct log *log)
+{
+    for (const struct write_buffer *other = log->budget->_closing_buffers; other != NULL; other = other->next_closing)
+        if (other->ref.log->journal == log->journal)
+            return !log_is_stalled(log);
+    return false;
+}
+
 static void write_buffer_check_idle(struct io_timer *timer)
 {
     struct write_buffer *buffer = CONTAINER_OF(timer, struct write_buffer, idle_timer);
     struct log *log = buffer->ref.log;
-    bool is_idle = buffer->idle_pos == buffer->segment->size;
+    int64_t now_ns = io_now_ns(log->io);
+    bool is_due = buffer->idle_pos == buffer->segment->size || (now_ns - buffer->attached_ns) / NS_PER_S >= FILL_MAX_S;
+    bool waits = is_due && write_buffer_must_wait_to_close(log);
+    int64_t delay_ns = waits ? 1 + (int64_t)(io_random(log->io) % RETRY_NS) : IDLE_NS;
     buffer->idle_pos = buffer->segment->size;
-    if (io_timer_start(log->io, timer, io_now_ns(log->io) + IDLE_NS) != ERR_OK)
+    if (io_timer_start(log->io, timer, now_ns + delay_ns) != ERR_OK)
         UNREACHABLE(); /* it has just left its place in the heap */
-    if (is_idle)
+    if (is_due && !waits)
         write_buffer_close_by_job(log);
 }
 
@@ -96,6 +111,7 @@ static void write_buffer_attach(struct log *log, struct write_buffer *buffer, in
     if (log->buffer != buffer)
         write_buffer_discard(log);
     log->buffer = buffer;
+    buffer->attached_ns = io_now_ns(log->io);
     buffer->base_pos = buffer->segment->size;
     buffer->written_pos = written_pos;
     buffer->limit_pos = (written_pos / chunk_bytes + 1) * chunk_bytes;
@@ -111,6 +127,11 @@ void write_buffer_discard(struct log *log)
     io_timer_stop(log->io, &buffer->idle_timer);
     if (buffer->ref.count == 0)
         write_buffer_free(buffer);
+}
+
+void write_buffer_suspend(struct log *log)
+{
+    log->unbuffered_until_ns = io_now_ns(log->io) + (int64_t)SUSPENDED_S * NS_PER_S;
 }
 
 struct log_ref *write_buffer_hold(struct write_buffer *buffer)
@@ -169,7 +190,8 @@ static bool write_buffer_accepts(struct log *log, const struct log_piece *pieces
             return false;
     int64_t chunk_bytes = write_buffer_chunk_bytes(log);
     return end_pos - log_active(log)->size <= chunk_bytes / 2 && log_is_journaled(log) &&
-           log_bytes_per_second(log) >= chunk_bytes / FILL_MAX_S && write_buffer_has_blocks(log, end_pos);
+           io_now_ns(log->io) >= log->unbuffered_until_ns && log_bytes_per_second(log) >= chunk_bytes / FILL_MAX_S &&
+           write_buffer_has_blocks(log, end_pos);
 }
 
 static bool write_buffer_has_space(struct log *log, int64_t end_pos)
@@ -314,6 +336,10 @@ static void write_buffer_close_done(struct io_job *job)
 {
     struct write_buffer *buffer = CONTAINER_OF(job, struct write_buffer, idle_job);
     struct log *log = buffer->ref.log;
+    struct write_buffer **link = &log->budget->_closing_buffers;
+    while (*link != buffer)
+        link = &(*link)->next_closing;
+    *link = buffer->next_closing;
     write_buffer_end_write(&buffer->idle_range, buffer->idle_err);
     if (!log_has_buffered_bytes(log))
         write_buffer_discard(log);
@@ -331,6 +357,8 @@ void write_buffer_close_by_job(struct log *log)
     } else if (buffer->idle_range.buffer == NULL && !log_is_stalled(log)) {
         buffer->idle_range = write_buffer_begin_write(log);
         buffer->idle_job = (struct io_job){.work = write_buffer_close_work, .done = write_buffer_close_done};
+        buffer->next_closing = log->budget->_closing_buffers;
+        log->budget->_closing_buffers = buffer;
         io_job_start(log->io, &buffer->idle_job);
     }
 }

@@ -38,7 +38,9 @@ struct write_buffer {
     size_t capacity;
     struct io_timer idle_timer;
     int64_t idle_pos; /* the segment's size when that timer was started */
+    int64_t attached_ns;
     struct io_job idle_job;
+    struct write_buffer *next_closing; /* in the budget's list while that job runs */
     struct write_buffer_range idle_range;
     enum err idle_err;
     uint8_t data[];
@@ -55,6 +57,7 @@ enum err write_buffer_write(struct log *log) MUST_CHECK;
 enum err write_buffer_close(struct log *log) MUST_CHECK;
 void write_buffer_close_by_job(struct log *log); /* it stays if appends arrive meanwhile */
 void write_buffer_discard(struct log *log);
+void write_buffer_suspend(struct log *log); /* no append is buffered for a minute */
 
 struct write_buffer_range write_buffer_begin_write(struct log *log);
 enum err write_buffer_work(struct fs *fs, const struct write_buffer_range *range) MUST_CHECK; /* in a job */

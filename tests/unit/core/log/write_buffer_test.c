@@ -238,6 +238,44 @@ static void a_failed_write_seals_the_log_and_loses_nothing(void **state)
     buffer_crash(SIM_POWER_CUT);
 }
 
+static void a_reader_of_the_file_finds_all_bytes_there_and_ends_the_buffering(void **state)
+{
+    buffer_fill();
+    buffer_finish_read(buffer_read(0, log_end_offset(tested), false));
+    buffer_produce(3);
+    buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void buffer_find_done(struct log_find *find)
+{
+    assert_int_equal(find->err, ERR_OK);
+}
+
+static void a_search_by_timestamp_finds_a_buffered_record_without_a_write_on_the_event_loop(void **state)
+{
+    buffer_fill();
+    uint64_t writes = io_stats(io)->inline_writes;
+    struct log_find find = {.done = buffer_find_done, .at = LOG_AT_MAX, .below = log_end_offset(tested)};
+    log_find(tested, &find);
+    buffer_run_for(INT64_C(10) * MS);
+    assert_int_equal(find.offset, log_end_offset(tested) - 1);
+    assert_int_equal(io_stats(io)->inline_writes, writes);
+}
+
+static void a_copy_that_ends_inside_a_batch_and_continues_later_has_a_hole(void **state)
+{
+    buffer_fill();
+    flush(node, tested);
+    memset(actual, 0, sizeof actual);
+    assert_int_equal(fs_write(io_fs(io), log_active(tested)->file, actual, (size_t)(positions[30] - CHUNK), CHUNK),
+                     ERR_OK);
+    log_close(tested);
+    tested = open_on(node, 40, NULL);
+    assert_true(read_bytes(node, tested, 16, actual, SMALL) > 0);
+    assert_int_equal(get_i64(actual), 30);
+    assert_true(log_damage_at(tested, 0)->is_hole);
+}
+
 static void buffer_write_done(struct log_write *write)
 {
     assert_int_equal(write->err, ERR_OK);
@@ -271,7 +309,8 @@ static void buffer_random_step(struct prng *prng, struct log_read *held)
         settle_log(node, tested);
         assert_int_equal(cut(node, tested, offset, false), ERR_OK);
     } else if (choice < 12) {
-        *held = buffer_read(offset, offset + 1 + (int64_t)prng_below(prng, end - offset), choice > 2);
+        *held = buffer_read(offset, offset + 1 + (int64_t)prng_below(prng, end - offset),
+                            choice > 1 || prng_chance(prng, 900000));
     } else if (choice < 14) {
         log_flush(tested);
     } else if (choice < 15) {
@@ -310,7 +349,7 @@ static uint64_t buffer_journal_writes(void)
     return stats.writes;
 }
 
-/* A simulated write takes 150 us on average. */
+/* A simulated write takes 300 us on average, and 900 us with the pause. */
 static void concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed(void **state)
 {
     for (int i = 0; i < 1000; i++) {
@@ -322,7 +361,7 @@ static void concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delaye
     buffer_produce(60);
     int64_t began_ns = sim_now_ns(sim);
     buffer_produce(30);
-    assert_in_range((sim_now_ns(sim) - began_ns) / 30, 0, MS * 3 / 10);
+    assert_in_range((sim_now_ns(sim) - began_ns) / 30, 0, MS / 2);
 }
 
 /* ---- eviction ---------------------------------------------------------------------------------------------------- */
@@ -386,6 +425,9 @@ int main(void)
         BUFFER_TEST(a_rolled_segment_has_a_complete_file),
         BUFFER_TEST(a_full_disk_has_room_for_every_append_that_succeeded),
         BUFFER_TEST(a_failed_write_seals_the_log_and_loses_nothing),
+        BUFFER_TEST(a_reader_of_the_file_finds_all_bytes_there_and_ends_the_buffering),
+        BUFFER_TEST(a_search_by_timestamp_finds_a_buffered_record_without_a_write_on_the_event_loop),
+        BUFFER_TEST(a_copy_that_ends_inside_a_batch_and_continues_later_has_a_hole),
         cmocka_unit_test(random_operations_keep_every_read_and_every_durable_record_intact),
         BUFFER_TEST(concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed),
         BUFFER_TEST(only_a_follower_without_readers_is_evicted_from_the_page_cache),

@@ -152,7 +152,7 @@ static void make_answer_usual(struct fetch_response *message, struct prng *prng)
     for (int32_t i = 0; i < message->responses.count; i++)
         for (int32_t k = 0; k < message->responses.items[i].partitions.count; k++) {
             struct fetch_response_partition_data *answer = &message->responses.items[i].partitions.items[k];
-            struct wire_file_range *range = ARENA_NEW(&arena, struct wire_file_range);
+            struct wire_file_range *range = ARENA_ARRAY(&arena, struct wire_file_range, 2);
             *range = (struct wire_file_range){.file = (int32_t)prng_below(prng, 9),
                                               .hot = prng_below(prng, 2) == 1,
                                               .pos = (int64_t)(prng_next(prng) >> 1),
@@ -164,6 +164,9 @@ static void make_answer_usual(struct fetch_response *message, struct prng *prng)
             answer->records = (struct wire_records){.data = SLICE_LITERAL("")};
             if (prng_below(prng, 2) == 1)
                 answer->records = (struct wire_records){.data = SLICE_NULL, .ranges = range, .range_count = 1};
+            range[1] = (struct wire_file_range){.file = -1, .length = 1 + prng_below(prng, 1000)};
+            if (answer->records.range_count == 1 && range->length < INT32_MAX / 2 && prng_below(prng, 2) == 1)
+                answer->records.range_count = 2;
         }
 }
 
@@ -220,7 +223,7 @@ static void unusual_answers_are_left_to_the_table(void **state)
 {
     static struct fetch_response_aborted_transaction aborted = {.producer_id = 7, .first_offset = 8};
     static struct fetch_response_node_endpoint endpoint = {.host = {(const uint8_t *)"h", 1}};
-    const struct wire_file_range ranges[2] = {{.length = 100}, {.length = 100}};
+    const struct wire_file_range ranges[2] = {{.length = 100}, {.length = INT32_MAX}};
     const struct wire_file_range large = {.length = (size_t)INT32_MAX + 1};
     for (int what = 0; what < 15; what++) {
         struct fetch_response_partition_data answer = usual_partition(ranges);
