@@ -1,7 +1,7 @@
 #include "core/json/json_normalize.h"
 
 #include "core/json/json_write.h"
-#include "core/json/utf8.h"
+#include "io/base/utf8.h"
 
 #include <float.h>
 #include <math.h>

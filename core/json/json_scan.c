@@ -1,7 +1,7 @@
 #include "core/json/json_scan.h"
 
 #include "core/json/json_plain.h"
-#include "core/json/utf8.h"
+#include "io/base/utf8.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "core/registry/values.h"
 
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/wire/text.h"
 
 #include <inttypes.h>

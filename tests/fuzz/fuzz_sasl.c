@@ -1,6 +1,6 @@
 /* Any bytes as what a peer sends before it has authenticated, and as a JAAS text, a key set or a token's claims. The
  * first byte selects the parser. Nobody gets in without the secret. */
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/auth/sasl/jwt.h"
 #include "core/auth/sasl/kerberos_rules.h"
 #include "core/auth/sasl/oauthbearer.h"

@@ -1,6 +1,6 @@
 /* What `ringmain sql` parses without SQLite: a statement's own clauses and expressions, times, JSON paths, headers,
  * and the text of a cell. The first line is the path, and the rest is everything else. */
-#include "core/json/utf8.h"
+#include "io/base/utf8.h"
 #include "net/tools/sql/format.h"
 #include "net/tools/sql/headers.h"
 #include "net/tools/sql/path.h"

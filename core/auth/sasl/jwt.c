@@ -1,6 +1,6 @@
 #include "core/auth/sasl/jwt.h"
 
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "core/auth/sasl/scram.h"
 
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 
 #include <openssl/crypto.h>
 #include <stdatomic.h>

@@ -1,6 +1,6 @@
 #include "core/tier/objects/manifest.h"
 
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/wire/compress.h"
 
 #include <jansson.h>

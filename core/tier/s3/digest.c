@@ -1,7 +1,7 @@
 /* The checksums with which the store verifies an upload. */
 #define OPENSSL_SUPPRESS_DEPRECATED /* MD5_CTX needs no allocation, so a digest can be copied and dropped */
 #include "core/tier/s3/call.h"
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/wire/crc32c.h"
 
 #include <openssl/md5.h>

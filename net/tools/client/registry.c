@@ -2,7 +2,7 @@
 #include "net/tools/client/registry.h"
 
 #include "core/json/json_scan.h"
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/registry/avro.h"
 #include "core/registry/protobuf.h"
 #include "core/wire/batch.h"

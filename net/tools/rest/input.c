@@ -1,5 +1,5 @@
 /* Reads the values of a request: its JSON body, its query, names and times. */
-#include "core/json/utf8.h"
+#include "io/base/utf8.h"
 #include "net/tools/rest/request.h"
 
 #include <time.h>

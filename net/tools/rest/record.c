@@ -1,7 +1,7 @@
 #include "net/tools/rest/record.h"
 
 #include "core/json/json_normalize.h"
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/wire/batch.h"
 
 static const struct {

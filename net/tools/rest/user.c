@@ -4,7 +4,7 @@
  * An open connection to a broker stays authenticated after its user is deleted. So the login is repeated for as long as
  * the user has requests or instances. The requests are interrupted if it is rejected or has not succeeded in time. */
 #include "core/auth/login/login.h"
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
 #include "net/tools/rest/request.h"

@@ -1,7 +1,7 @@
 #include "net/tools/sql/format.h"
 
 #include "core/json/json_plain.h"
-#include "core/json/utf8.h"
+#include "io/base/utf8.h"
 #include "net/tools/sql/headers.h"
 
 #include <stdio.h>

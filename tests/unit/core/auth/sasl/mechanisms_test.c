@@ -1,4 +1,4 @@
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "core/auth/sasl/kerberos_rules.h"
 #include "core/auth/sasl/oauthbearer.h"
 #include "core/auth/sasl/plain.h"

@@ -3,7 +3,7 @@
 #ifndef RINGMAIN_TESTS_UNIT_CORE_AUTH_SASL_TOKENS_H
 #define RINGMAIN_TESTS_UNIT_CORE_AUTH_SASL_TOKENS_H
 
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "tests/support/test.h"
 
 #include <openssl/evp.h>

@@ -3,7 +3,7 @@
 #define RINGMAIN_TESTS_UNIT_CORE_TIER_OBJECTS_ENCRYPT_H
 
 #include "core/tier/objects/chunks.h"
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 #include "tests/support/test.h"
 
 #include <openssl/pem.h>

@@ -1,10 +1,10 @@
-/* core/auth/sasl/base64.h -- base64 and base64url (RFC 4648).
+/* io/base/base64.h -- base64 and base64url (RFC 4648).
  *
  * libcrypto has no base64url, and its decoder ignores white space and counts padding as data. This decoder accepts only
  * the canonical text, so that a signed or compared value has one spelling. Pure; any thread.
  */
-#ifndef RINGMAIN_CORE_AUTH_SASL_BASE64_H
-#define RINGMAIN_CORE_AUTH_SASL_BASE64_H
+#ifndef RINGMAIN_IO_BASE_BASE64_H
+#define RINGMAIN_IO_BASE_BASE64_H
 
 #include "io/base/bytes.h"
 #include "io/base/page.h"

@@ -1,4 +1,4 @@
-#include "core/auth/sasl/base64.h"
+#include "io/base/base64.h"
 
 static const char base64_digits[2][65] = {
     [BASE64_STANDARD] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/",

@@ -1,6 +1,6 @@
-/* core/json/utf8.h -- single characters of UTF-8 (RFC 3629). Pure; any core. */
-#ifndef RINGMAIN_CORE_JSON_UTF8_H
-#define RINGMAIN_CORE_JSON_UTF8_H
+/* io/base/utf8.h -- single characters of UTF-8 (RFC 3629). Pure; any core. */
+#ifndef RINGMAIN_IO_BASE_UTF8_H
+#define RINGMAIN_IO_BASE_UTF8_H
 
 #include <stdbool.h>
 #include <stddef.h>
