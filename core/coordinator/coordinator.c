@@ -14,6 +14,24 @@ const struct coordinator_kind *coordinator_kind_of(const struct coordinator *coo
     return coordinator->options.kind;
 }
 
+/* Each call checks one partition, which the clock selects. */
+static void coordinator_check(const struct io_check *check)
+{
+    const struct coordinator *coordinator = CONTAINER_OF(check, const struct coordinator, check);
+    ASSERT(coordinator->loads_running >= 0 && coordinator->loads_running <= COORDINATOR_LOADS_MAX);
+    if (coordinator->partition_count == 0)
+        return;
+    const struct coordinator_partition *partition =
+        coordinator->partitions[io_now_ns(coordinator->io) % coordinator->partition_count];
+    bool is_active = partition->phase == PHASE_ACTIVE;
+    bool has_appends = !list_empty(&partition->queue) || !list_empty(&partition->flights);
+    ASSERT((partition->machine == NULL) == (partition->phase == PHASE_IDLE || partition->phase == PHASE_FAILED));
+    ASSERT(!has_appends || is_active || partition->phase == PHASE_CLOSING);
+    ASSERT(!is_active || (partition->led && partition->machine->epoch == partition->leader_epoch));
+    if (is_active && !partition->machine->broken && coordinator->options.kind->check != NULL)
+        coordinator->options.kind->check(partition->machine);
+}
+
 enum err coordinator_open(struct io *io, const struct coordinator_options *options, struct coordinator **out)
 {
     struct coordinator *coordinator = MEM_NEW(io_mem(io), struct coordinator);
@@ -24,6 +42,8 @@ enum err coordinator_open(struct io *io, const struct coordinator_options *optio
     coordinator->hook.run = coordinator_append_turn;
     list_init(&coordinator->queued);
     list_init(&coordinator->load_line);
+    coordinator->check.run = coordinator_check;
+    io_check_start(io, &coordinator->check);
     *out = coordinator;
     return ERR_OK;
 }
@@ -51,6 +71,7 @@ void coordinator_close(struct coordinator *coordinator)
     struct mem *mem = io_mem(coordinator->io);
     ASSERT(coordinator_is_idle(coordinator));
     io_hook_stop(&coordinator->hook);
+    io_check_stop(&coordinator->check);
     coordinator_forget_unapplied(coordinator);
     for (int32_t i = 0; i < coordinator->partition_capacity; i++) {
         struct coordinator_partition *partition = coordinator->partitions[i];

@@ -73,6 +73,7 @@ struct coordinator_kind {
     void (*drain)(struct coordinator_machine *machine);
     void (*resign)(struct coordinator_machine *machine); /* whoever waits is answered NOT_COORDINATOR */
     void (*close)(struct coordinator_machine *machine);
+    void (*check)(const struct coordinator_machine *machine); /* asserts a loaded one's invariants; may be NULL */
 };
 
 struct coordinator_options {

@@ -30,6 +30,10 @@
     {                                                                                                                  \
         return x##_next_deadline(&CONTAINER_OF(base, const struct host, base)->machine);                               \
     }                                                                                                                  \
+    static void x##_host_check(const struct coordinator_machine *base)                                                 \
+    {                                                                                                                  \
+        x##_check(&CONTAINER_OF(base, const struct host, base)->machine);                                              \
+    }                                                                                                                  \
     static void x##_host_resign(struct coordinator_machine *base)                                                      \
     {                                                                                                                  \
         x##_resign(&CONTAINER_OF(base, struct host, base)->machine);                                                   \
@@ -37,6 +41,6 @@
 
 #define HOST_KIND(x)                                                                                                   \
     .replay = x##_host_replay, .clock = x##_host_clock, .appended = x##_host_appended, .tick = x##_host_tick,          \
-    .next_deadline = x##_host_next_deadline, .resign = x##_host_resign
+    .next_deadline = x##_host_next_deadline, .resign = x##_host_resign, .check = x##_host_check
 
 #endif

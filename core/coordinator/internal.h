@@ -36,6 +36,7 @@ struct coordinator {
     int32_t partition_capacity; /* structs made: may be more */
     struct list queued;
     struct io_hook hook;
+    struct io_check check;
     struct list load_line; /* partitions that wait for their turn to load */
     const struct image *unapplied; /* there was no memory for its partitions; NULL: none */
     struct io_timer apply_timer;

@@ -49,6 +49,7 @@ void share_state_appended(struct share_state *state, struct machine_append *appe
 void share_state_tick(struct share_state *state);
 int64_t share_state_next_deadline(const struct share_state *state);
 void share_state_resign(struct share_state *state);
+void share_state_check(const struct share_state *state); /* asserts the invariants */
 void share_state_list_starts(const struct share_state *state, struct share_start_lister *lister);
 
 #endif

@@ -32,10 +32,16 @@ static struct credential_check *credential_check_of(void *member)
     return CONTAINER_OF(member, struct credential_check, _state);
 }
 
+static void credential_check_report(struct credential_check *check)
+{
+    if (check->is_valid)
+        sasl_assert_accepted(&check->result);
+    check->done(check);
+}
+
 static void credential_check_finish_done(struct io_msg *msg, struct io *io)
 {
-    struct credential_check *check = credential_check_of(msg);
-    check->done(check);
+    credential_check_report(credential_check_of(msg));
 }
 
 /* reason NULL: the credential is valid. */
@@ -77,7 +83,7 @@ static void credential_check_hash_done(struct verifier_task *task)
     struct credential_check *check = credential_check_of(CONTAINER_OF(task, struct password_check, task));
     if (task->is_canceled)
         sasl_fail_for_now(&check->result, "the broker is shutting down");
-    check->done(check);
+    credential_check_report(check);
 }
 
 /* The first of the listener's SCRAM mechanisms for which the user has a credential, or else the last. */
@@ -118,7 +124,7 @@ static void credential_check_bearer_done(struct token_check *token)
 {
     struct credential_check *check = credential_check_of(token);
     check->is_valid = token->verdict == JWT_VALID;
-    check->done(check);
+    credential_check_report(check);
 }
 
 void credential_check_bearer(struct credential_check *check, struct slice token)

@@ -35,6 +35,8 @@ void sasl_exchange_free(struct sasl_exchange *exchange)
 static void exchange_finish_step(struct sasl_exchange *exchange, enum sasl_status status)
 {
     struct sasl_step *step = exchange->_step;
+    if (status == SASL_DONE)
+        sasl_assert_accepted(&exchange->result);
     exchange->_step = NULL;
     step->status = status;
     step->done(step);

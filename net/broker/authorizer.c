@@ -122,6 +122,8 @@ static struct diag_subject authorizer_subject(const struct request *request, con
 bool authorizer_allows(const struct request *request, const struct acl_action *action)
 {
     struct authorizer_result result = authorizer_decide(request, action);
+    ASSERT(!result.is_allowed || result.acl == NULL ||
+           (result.acl->permission == ACL_ALLOW && result.acl->resource == (int8_t)action->resource));
     if (result.is_allowed || action->is_filter)
         return result.is_allowed;
     struct diag_subject subject = authorizer_subject(request, action);

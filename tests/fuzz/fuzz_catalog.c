@@ -33,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             catalog_apply(&catalog, &record, (int64_t)at) == ERR_OK)
             fuzz_query(&catalog, &record.segment.name);
     }
+    catalog_check(&catalog);
     catalog_fini(&catalog);
     arena_fini(&arena);
     ASSERT(mem.used == 0);

@@ -30,6 +30,11 @@ enum sasl_status sasl_fail_for_now(struct sasl_result *result, const char *reaso
     return sasl_fail(result, reason);
 }
 
+void sasl_assert_accepted(const struct sasl_result *result)
+{
+    ASSERT(result->user[0] != '\0' && result->reason == NULL && !result->is_temporary);
+}
+
 bool sasl_set_user(struct sasl_result *result, struct slice name)
 {
     if (name.length == 0 || name.length >= SASL_NAME_SIZE || memchr(name.data, '\0', name.length) != NULL)

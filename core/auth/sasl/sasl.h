@@ -55,6 +55,8 @@ bool sasl_mechanism_parse(struct slice name, enum sasl_mechanism *mechanism) MUS
 /* Sets the reason and returns SASL_FAILED. */
 enum sasl_status sasl_fail(struct sasl_result *result, const char *reason);
 enum sasl_status sasl_fail_for_now(struct sasl_result *result, const char *reason); /* sets is_temporary too */
+/* Called before a client is accepted: it has a name, and no check has failed. */
+void sasl_assert_accepted(const struct sasl_result *result);
 /* False: the name is empty, too long, or contains a NUL. */
 bool sasl_set_user(struct sasl_result *result, struct slice name) MUST_CHECK;
 /* Cuts the text before the first `separator` off *rest. Without a separator that is all of it, and *rest is null. */

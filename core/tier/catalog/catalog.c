@@ -71,6 +71,26 @@ void catalog_fini(struct catalog *catalog)
     map_fini(&catalog->logs);
 }
 
+void catalog_check(const struct catalog *catalog)
+{
+    int64_t segment_count = 0;
+    MAP_EACH(i, &catalog->logs)
+    {
+        const struct catalog_log *log = catalog->logs.entries[i].value;
+        int64_t finished_count = 0, finished_bytes = 0;
+        for (int32_t k = 0; k < log->count; k++) {
+            const struct catalog_segment *segment = log->segments[k];
+            ASSERT(k == 0 || log->segments[k - 1]->start_offset <= segment->start_offset);
+            ASSERT(segment->end_offset - segment->start_offset <= log->_longest);
+            finished_count += segment->state == CATALOG_COPY_FINISHED;
+            finished_bytes += segment->state == CATALOG_COPY_FINISHED ? segment->size_bytes : 0;
+        }
+        ASSERT(finished_count == log->finished_count && finished_bytes == log->finished_bytes);
+        segment_count += log->count;
+    }
+    ASSERT(segment_count == catalog->segment_count);
+}
+
 /* ---- searching ---- */
 
 /* The number of segments that start at or below the offset. */
@@ -334,6 +354,7 @@ static enum err catalog_add(struct catalog *catalog, struct catalog_log *log, co
 /* The segments before it move up, since it is usually among the oldest. */
 static void catalog_remove(struct catalog *catalog, struct catalog_log *log, int32_t index)
 {
+    ASSERT(log->segments[index]->state == CATALOG_DELETE_STARTED && log->finished_count < log->count);
     catalog_free_segment(catalog, log->segments[index]);
     for (int32_t i = index; i > 0; i--)
         log->segments[i] = log->segments[i - 1];

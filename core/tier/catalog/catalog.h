@@ -72,6 +72,7 @@ struct catalog {
 
 void catalog_init(struct catalog *catalog, struct mem *mem);
 void catalog_fini(struct catalog *catalog);
+void catalog_check(const struct catalog *catalog); /* asserts the invariants, which hold after any records */
 /* ERR_NO_MEMORY leaves the segments as they were. */
 enum err catalog_apply(struct catalog *catalog, const struct catalog_record *record, int64_t record_offset) MUST_CHECK;
 struct catalog_log *catalog_find(const struct catalog *catalog, struct uuid topic_id, int32_t partition); /* or NULL */

@@ -326,6 +326,7 @@ static bool remote_pool_make_room(const struct remote_item *item, size_t bytes,
 
 static void remote_item_start(struct remote_item *item, size_t bytes)
 {
+    ASSERT(item->state == REMOTE_QUEUED);
     remote_item_charge(item, bytes);
     remote_item_enter(item, REMOTE_LOADING);
     remote_download_start(item);
@@ -412,4 +413,37 @@ void remote_cache_clear(struct remote_reader *reader)
         }
     }
     remote_cache_free_empty_segments(reader);
+}
+
+/* Returns the bytes that the list's items are charged. */
+static int64_t remote_items_check(const struct list *items, enum remote_item_state first, enum remote_item_state last)
+{
+    int64_t bytes = 0;
+    LIST_EACH(link, items)
+    {
+        const struct remote_item *item = CONTAINER_OF(link, const struct remote_item, link);
+        ASSERT(item->state >= first && item->state <= last);
+        ASSERT(item->manifest_item == NULL || (item->state < REMOTE_READY && item->manifest_item->pins > 0));
+        if (item->kind != REMOTE_RANGE)
+            ASSERT(item->segment->parts[item->kind] == item);
+        else if (item->range.link.next != &item->segment->ranges)
+            ASSERT(item->range.end.pos <= remote_range_item(item->range.link.next)->range.start.pos);
+        bytes += (int64_t)item->charged_bytes;
+    }
+    return bytes;
+}
+
+/* A large cache is checked less often, so that the average cost of an iteration is bounded. */
+void remote_cache_check(const struct io_check *check)
+{
+    enum { SEGMENTS_PER_CHECK = 8 };
+    const struct remote_reader *reader = CONTAINER_OF(check, const struct remote_reader, check);
+    if ((uint64_t)io_now_ns(reader->context->io) % (reader->by_id.count / SEGMENTS_PER_CHECK + 1) != 0)
+        return;
+    for (const struct remote_pool *pool = reader->pools; pool < reader->pools + REMOTE_POOL_COUNT; pool++) {
+        int64_t bytes = remote_items_check(&pool->queued, REMOTE_QUEUED, REMOTE_QUEUED) +
+                        remote_items_check(&pool->loading, REMOTE_LOADING, REMOTE_LOADING) +
+                        remote_items_check(&pool->idle, REMOTE_READY, REMOTE_FAILED);
+        ASSERT(bytes == pool->bytes.used && list_empty(&pool->queued) == (pool->queued_count == 0));
+    }
 }

@@ -118,6 +118,7 @@ struct remote_reader {
     int64_t tick_ns;
     struct io_timer timer;
     struct io_hook hook;
+    struct io_check check;
 };
 
 static inline struct remote_reader *remote_reader_of(struct partition_remote_reader *base)
@@ -164,6 +165,7 @@ size_t remote_pool_limit(const struct remote_reader *reader, int pool);
 void remote_cache_start_queued(struct remote_reader *reader);
 void remote_cache_expire(struct remote_reader *reader);
 void remote_cache_clear(struct remote_reader *reader);
+void remote_cache_check(const struct io_check *check);
 
 /* download.c */
 size_t remote_download_plan(struct remote_item *item); /* the memory that it needs */

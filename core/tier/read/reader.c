@@ -22,6 +22,7 @@ enum err remote_reader_open(struct shard_data *data, struct remote_fetch_quota *
         .context = context,
         .quota = quota,
         .timer.fire = remote_reader_fire,
+        .check.run = remote_cache_check,
         .hook.run = remote_reader_run};
     map_init(&reader->by_id, context->mem);
     list_init(&reader->segments);
@@ -33,6 +34,7 @@ enum err remote_reader_open(struct shard_data *data, struct remote_fetch_quota *
         list_init(&reader->pools[i].loading);
         list_init(&reader->pools[i].idle);
     }
+    io_check_start(context->io, &reader->check);
     context->reader = &reader->base;
     return ERR_OK;
 }
@@ -49,6 +51,7 @@ void remote_reader_close(struct shard_data *data)
     map_fini(&reader->by_id);
     io_timer_stop(context->io, &reader->timer);
     io_hook_stop(&reader->hook);
+    io_check_stop(&reader->check);
     context->reader = NULL;
     MEM_DELETE(context->mem, reader);
 }

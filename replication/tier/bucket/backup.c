@@ -248,6 +248,7 @@ static void backup_continue(struct bucket *bucket)
         backup_end(bucket, bucket->is_owner ? ERR_OK : ERR_CANCELED, "");
         return;
     }
+    ASSERT(!bucket->is_read_only && !bucket->is_minority);
     bool is_writer = backup_gather(bucket, key);
     struct slice bytes = backup_writer_finish(&backup->writer);
     bool is_current =

@@ -24,6 +24,7 @@ void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call)
 
 bool bucket_call_end(struct bucket *bucket)
 {
+    ASSERT(bucket->call_count > 0);
     bucket->call_count--;
     return !bucket->is_stopping;
 }
@@ -166,6 +167,7 @@ void bucket_put_owner(struct bucket *bucket)
         bucket_end_round(bucket, ERR_CANCELED, "");
         return;
     }
+    ASSERT(!bucket->is_read_only && !bucket->is_minority && !uuid_is_zero(bucket->id));
     struct backup_owner owner = {.id = bucket->id};
     char key[OBJECT_KEY_SIZE];
     text_quotable(slice_from_string(bucket->image->cluster_id), owner.cluster_id, sizeof owner.cluster_id);
@@ -200,6 +202,7 @@ static void bucket_begin_round(struct io_timer *timer)
     struct bucket *bucket = CONTAINER_OF(timer, struct bucket, timer);
     char key[OBJECT_KEY_SIZE];
     snprintf(key, sizeof key, "%s" BACKUP_OWNER, bucket->prefix);
+    ASSERT(!bucket->is_busy);
     bucket->is_busy = true;
     bucket->backup.is_incomplete = false;
     bucket->request.done = bucket_owner_done;

@@ -15,6 +15,7 @@ static enum err heartbeat_put(struct bucket *bucket, void (*done)(struct s3_requ
                                              heartbeat->has_stopped};
     char key[OBJECT_KEY_SIZE];
     backup_key_format(bucket->prefix, bucket->id, BACKUP_HEARTBEAT, bucket->node->id, key);
+    ASSERT(bucket->is_owner && !bucket->is_read_only && !bucket->is_minority);
     s3_cancel(&heartbeat->request);
     heartbeat->request = (struct s3_request){.done = done, .priority = S3_PRIORITY_BACKGROUND, .retry_ms = 1};
     return s3_put(bucket->client, &heartbeat->request, key, backup_heartbeat_format(&content, heartbeat->text));

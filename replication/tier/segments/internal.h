@@ -156,6 +156,7 @@ struct tier_worker {
     struct txn_index_repair *repair; /* NULL: none is running */
     struct io_timer timer;
     struct io_hook hook;
+    struct io_check check;
     struct {
         uint64_t number, removals;
         struct list *next; /* of the shard's partitions; NULL: no round is under way */

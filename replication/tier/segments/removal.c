@@ -110,6 +110,8 @@ static void removal_delete_next(struct removal *removal)
         removal_write(removal, CATALOG_DELETE_FINISHED, removal_finished);
         return;
     }
+    ASSERT(!removal->is_held && (removal->link.prev == &removal->owner->tasks[TIER_REMOVAL].running ||
+                                 !removal_has_manifest(REMOVAL_OF(removal->link.prev))));
     enum object_kind kind = (enum object_kind)(removal->objects_left - 1);
     if (!object_key_format(worker->tiering->settings.prefix, &removal->name, kind, key) ||
         s3_delete(worker->remote.store, &removal->request, key) != ERR_OK)
@@ -307,6 +309,22 @@ static void removal_announce_purge(struct tier_partition *owner, const struct ca
     removal_write(removal, CATALOG_DELETE_FINISHED, removal_finished);
 }
 
+/* Rules 4 and 5 of tiering.h. A deletion that the catalog lists as started may be another broker's decision. */
+static void removal_assert_allowed(const struct tier_partition *owner, const struct partition *partition,
+                                   const struct catalog_log *log, const struct catalog_segment *segment)
+{
+    const struct tier_worker *worker = owner->worker;
+    ASSERT(!remote_shard_position(&worker->remote, log->key.topic_id, log->key.partition)->has_bad_record);
+    ASSERT(partition == NULL || (partition->leads && partition->leader_epoch == owner->leader_epoch));
+    if (segment->state != CATALOG_COPY_FINISHED || segment->end_offset < owner->deletable_offset)
+        return;
+    ASSERT(worker_has_confirmed(worker, &owner->purge));
+    if (partition == NULL)
+        ASSERT(image_topic_by_id(worker->context->image, log->key.topic_id) == NULL);
+    else
+        ASSERT(!partition->config->remote_storage_enable && segment->record_offset < log->purge_record_offset);
+}
+
 void removal_visit(struct tier_partition *owner, struct partition *partition)
 {
     const struct catalog_log *log =
@@ -331,6 +349,7 @@ void removal_visit(struct tier_partition *owner, struct partition *partition)
             continue;
         if (!worker_has_room(owner, TIER_REMOVAL))
             return;
+        removal_assert_allowed(owner, partition, log, segment);
         removal_start(owner, log, segment);
     }
     owner->needs_full_scan = false;

@@ -28,6 +28,11 @@ void retention_apply_local(struct tier_worker *worker, struct partition *partiti
     /* A broker that does not find the cluster's objects keeps its own copies: it may be the one that is right. */
     if (remote_log_is_current(partition, worker->remote.enabled_ns) && worker_block(worker) != TIERING_OTHER_LOCATION)
         end_offset = log_local_retention_end(partition->log, io_wall_ms(worker->io), retention_uploaded_end(partition));
+    if (end_offset > local_start) { /* rule 2 of tiering.h */
+        int64_t start = log_start_offset(partition->log);
+        ASSERT(end_offset <= remote_log_covered_end(partition, start > local_start ? start : local_start));
+        ASSERT(!partition->leads || end_offset <= remote_log_pending_offset(partition));
+    }
     shard_data_drop_local(partition, end_offset);
 }
 
@@ -107,6 +112,7 @@ static void retention_expire(struct tier_partition *owner, struct partition *par
         int64_t offset = retention_new_start(partition, io_wall_ms(worker->io)); /* the settings may have changed */
         offset = offset < owner->new_start.offset ? offset : owner->new_start.offset;
         owner->new_start.made_ns = 0;
+        ASSERT(offset <= start || offset <= partition->high_watermark);
         if (offset > start)
             remote_log_advance_start(partition, offset);
         return;

@@ -189,7 +189,9 @@ static enum err upload_start(struct tier_partition *owner, struct partition *par
     worker->tasks[TIER_UPLOAD].running++;
     fair_account_add(&worker->uploads, 1);
     bool is_sealed = log_sealed_at(partition->log, upload->replay_from, &upload->segment);
-    ASSERT(is_sealed);
+    ASSERT(is_sealed && partition->leads && partition->leader_epoch == owner->leader_epoch);
+    ASSERT(upload->segment.end_offset <= log_durable_offset(partition->log)); /* rule 1 of tiering.h */
+    ASSERT(upload->segment.end_offset <= partition_last_stable(partition));
     upload->is_replay_only = upload->segment.end_offset <= pending_offset;
     s3_digest_init(&upload->export.body.digest, worker->tiering->settings.checksum);
     enum err err = producer_chain_restore(owner, &upload->producers);
@@ -428,6 +430,9 @@ static enum err upload_put(struct upload *upload)
 {
     struct tier_worker *worker = upload->owner->worker;
     char key[OBJECT_KEY_SIZE];
+    ASSERT(upload->export.err == ERR_OK && !upload->is_canceled && !upload->is_replay_only); /* every CRC has matched */
+    ASSERT(upload->next_object != OBJECT_MANIFEST || upload->link.prev == upload_list(upload->owner) ||
+           UPLOAD_OF(upload->link.prev)->step == UPLOAD_CONFIRMING);
     if (!object_key_format(worker->tiering->settings.prefix, &upload->record.segment.name, upload->next_object, key))
         return ERR_INVALID;
     if (upload->next_object == OBJECT_LOG)

@@ -391,6 +391,30 @@ void worker_needed_offsets(const struct tier_worker *worker, int64_t *offsets)
 
 /* ---- start and stop ---- */
 
+/* A large catalog is checked less often, so that the average cost of an iteration is bounded. */
+static void worker_check(const struct io_check *check)
+{
+    enum { ENTRIES_PER_CHECK = 16 };
+    const struct tier_worker *worker = CONTAINER_OF(check, const struct tier_worker, check);
+    int64_t entry_count = worker->remote.catalog.segment_count + (int64_t)worker->by_id.count;
+    if (io_now_ns(worker->io) % (entry_count / ENTRIES_PER_CHECK + 1) != 0)
+        return;
+    catalog_check(&worker->remote.catalog);
+    int running[TIER_TASK_KINDS] = {0};
+    LIST_EACH(it, &worker->partitions)
+    {
+        const struct tier_partition *owner = OWNER_OF(it);
+        const struct partition *partition = worker_led_partition(owner);
+        ASSERT(partition == NULL || owner->deletable_offset <= partition_log_start(partition));
+        for (int kind = 0; kind < TIER_TASK_KINDS; kind++) {
+            LIST_EACH(task, &owner->tasks[kind].running)
+            running[kind]++;
+        }
+    }
+    for (int kind = 0; kind < TIER_TASK_KINDS; kind++)
+        ASSERT(running[kind] == worker->tasks[kind].running);
+}
+
 struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data)
 {
     struct io *io = shard_data_io(data);
@@ -406,6 +430,7 @@ struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data
                                    .metadata_ns = -1,
                                    .round.settled_offset = -1,
                                    .timer.fire = worker_round,
+                                   .check.run = worker_check,
                                    .hook.run = worker_resume};
     if (worker->remote.store == NULL) {
         MEM_DELETE(io_mem(io), worker);
@@ -417,6 +442,7 @@ struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data
     for (int kind = 0; kind < TIER_TASK_KINDS; kind++)
         list_init(&worker->tasks[kind].waiting);
     catalog_writer_init(worker);
+    io_check_start(io, &worker->check);
     worker->context->remote = &worker->remote;
     return worker;
 }
@@ -449,6 +475,7 @@ void worker_close(struct tier_worker *worker)
     ASSERT(list_empty(&worker->partitions) && worker->repair == NULL);
     remote_reader_close(worker->data);
     io_hook_stop(&worker->hook);
+    io_check_stop(&worker->check);
     worker_forget_catalog(worker);
     catalog_fini(&worker->remote.catalog);
     map_fini(&worker->by_id);
