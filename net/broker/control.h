@@ -13,7 +13,7 @@
 #include "replication/cluster/member.h"
 #include "net/broker/quotas.h"
 #include "net/broker/shard.h"
-#include "net/broker/txn_ask.h"
+#include "net/broker/txn_verifier.h"
 #include "replication/quorum/metadata.h"
 #include "replication/tier/segments/tiering.h"
 

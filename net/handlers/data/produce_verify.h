@@ -12,7 +12,7 @@
 #define RINGMAIN_NET_HANDLERS_DATA_PRODUCE_VERIFY_H
 
 #include "net/broker/on_partitions.h"
-#include "net/broker/txn_ask.h"
+#include "net/broker/txn_verifier.h"
 
 struct produce_verify_part {
     struct on_partition on;

@@ -1,4 +1,4 @@
-/* net/broker/txn_ask.h -- has a transaction these partitions? Or: it shall have them. Asked of its coordinator,
+/* net/broker/txn_verifier.h -- has a transaction these partitions? Or: it shall have them. Asked of its coordinator,
  * wherever that is (KIP-890).
  *
  *   txn_ask_start -> the id's partition is led here -> its machine -----------------------------+-> done()
@@ -8,8 +8,8 @@
  * NETWORK_EXCEPTION: the coordinator may have done it. A coordinator that is too old to be asked agrees.
  * Rules: Kafka's AddPartitionsToTxnManager.
  */
-#ifndef RINGMAIN_NET_BROKER_TXN_ASK_H
-#define RINGMAIN_NET_BROKER_TXN_ASK_H
+#ifndef RINGMAIN_NET_BROKER_TXN_VERIFIER_H
+#define RINGMAIN_NET_BROKER_TXN_VERIFIER_H
 
 #include "core/sender/broker_sender.h"
 #include "core/txn/txn.h"

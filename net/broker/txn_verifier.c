@@ -1,4 +1,4 @@
-#include "net/broker/txn_ask.h"
+#include "net/broker/txn_verifier.h"
 
 #include "core/controller/controller.h"
 #include "core/coordinator/txns.h"
