@@ -22,11 +22,11 @@ static void share_groups_finish(struct share_group_change *change, int16_t error
 
 /* NULL: the change has ended with an error. */
 static struct group_machine *share_groups_enter(struct share_group_change *change,
-                                                void (*answered)(struct group_call *call))
+                                                void (*done)(struct group_call *call))
 {
     struct group_machine *machine;
     int16_t error = groups_enter(change->groups, change->group_id, &machine);
-    change->_call = (struct group_call){.answered = answered, .arena = change->arena};
+    change->_call = (struct group_call){.answered = done, .arena = change->arena};
     if (error != KAFKA_ERROR_NONE)
         share_groups_finish(change, error);
     return machine;

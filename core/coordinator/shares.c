@@ -223,7 +223,7 @@ static void shares_host_drain(struct coordinator_machine *base)
     machine->prune_offset = 0;
     for (struct list *link; (link = list_pop_front(&machine->appends)) != NULL;)
         coordinator_append(base, CONTAINER_OF(link, struct machine_append, link));
-    for (struct list *link; (link = list_pop_front(&machine->answers)) != NULL;)
+    for (struct list *link; (link = list_pop_front(&machine->completed)) != NULL;)
         shares_attempt_done(SHARE_REQUEST_OF(link));
 }
 

@@ -15,7 +15,7 @@ enum {
 enum assignment_outcome {
     ASSIGNMENT_NOT_COMPUTED,
     ASSIGNMENT_COMPUTED,
-    ASSIGNMENT_NEEDS_ROOM, /* it is computed again with `needed_bytes`, since a job cannot allocate its result */
+    ASSIGNMENT_NEEDS_BUFFER, /* it is computed again with `needed_bytes`, since a job cannot allocate its result */
     ASSIGNMENT_TOO_LARGE,
     ASSIGNMENT_NO_MEMORY,
 };
@@ -37,8 +37,8 @@ struct assignment {
     struct machine_record *records; /* of the targets that have changed */
     int32_t *members;               /* by record */
     int32_t record_count;
-    uint8_t *room; /* for the bytes of the records */
-    size_t room_bytes, needed_bytes;
+    uint8_t *buffer; /* for the bytes of the records */
+    size_t buffer_bytes, needed_bytes;
     struct wire_writer encoded; /* only while it is computed */
 };
 
@@ -69,16 +69,16 @@ static struct slice assignment_retain(struct assignment *assignment, const struc
 
 static bool assignment_reserve(struct assignment *assignment, size_t bytes)
 {
-    assignment->room = arena_reserve(&assignment->arena, bytes);
-    assignment->room_bytes = bytes;
-    return assignment->room != NULL;
+    assignment->buffer = arena_reserve(&assignment->arena, bytes);
+    assignment->buffer_bytes = bytes;
+    return assignment->buffer != NULL;
 }
 
 static bool assignment_prepare(struct assignment *assignment, const struct modern_group *group, size_t task_bytes)
 {
     const struct modern_assignor *assignor = assignment->assignor;
     struct arena *arena = &assignment->arena;
-    size_t count = (size_t)group->member_count, room_bytes = task_bytes;
+    size_t count = (size_t)group->member_count, buffer_bytes = task_bytes;
     struct modern_assignment_member *members = ARENA_ARRAY(arena, struct modern_assignment_member, count);
     assignment->retained = ARENA_ARRAY(arena, struct modern_stored *, 2 * count + 1);
     assignment->records = ARENA_ARRAY(arena, struct machine_record, count);
@@ -94,9 +94,9 @@ static bool assignment_prepare(struct assignment *assignment, const struct moder
         member->id = group_copy(arena, each->id);
         member->metadata = assignment_retain(assignment, group, assignor->member_kind, each->id);
         member->target = assignment_retain(assignment, group, assignor->target_kind, each->id);
-        room_bytes += group->id.length + each->id.length + member->target.length + ASSIGNMENT_MEMBER_BYTES;
+        buffer_bytes += group->id.length + each->id.length + member->target.length + ASSIGNMENT_MEMBER_BYTES;
     }
-    return !arena->failed && assignment_reserve(assignment, room_bytes + assignment->input.shared.length);
+    return !arena->failed && assignment_reserve(assignment, buffer_bytes + assignment->input.shared.length);
 }
 
 /* ---- the computation --------------------------------------------------------------------------------------------- */
@@ -115,9 +115,9 @@ bool modern_assignment_set(struct modern_assignment *input, int32_t member, cons
     if (slice_equal(slice_of(out->data + key_length, value_length), input->members[member].target))
         return true;
     assignment->needed_bytes += out->length;
-    if (assignment->needed_bytes > assignment->room_bytes)
+    if (assignment->needed_bytes > assignment->buffer_bytes)
         return true;
-    const uint8_t *key = memcpy(assignment->room + pos, out->data, out->length);
+    const uint8_t *key = memcpy(assignment->buffer + pos, out->data, out->length);
     assignment->members[assignment->record_count] = member;
     assignment->records[assignment->record_count++] =
         (struct machine_record){slice_of(key, key_length), slice_of(key + key_length, value_length)};
@@ -131,8 +131,8 @@ static enum assignment_outcome assignment_judge(const struct assignment *assignm
     int32_t epoch_bytes = ASSIGNMENT_EPOCH_BYTES + (int32_t)assignment->group_id.length;
     if (limit.max_bytes > 0 && bytes > (size_t)limit.max_bytes && !batch_limit_compresses(limit, bytes))
         return ASSIGNMENT_TOO_LARGE;
-    if (bytes > assignment->room_bytes)
-        return ASSIGNMENT_NEEDS_ROOM;
+    if (bytes > assignment->buffer_bytes)
+        return ASSIGNMENT_NEEDS_BUFFER;
     limit.max_bytes -= limit.max_bytes > epoch_bytes ? epoch_bytes : 0;
     return batch_limit_admits(limit, assignment->records, assignment->record_count, mem) ? ASSIGNMENT_COMPUTED
                                                                                          : ASSIGNMENT_TOO_LARGE;
@@ -190,11 +190,11 @@ static bool assignment_continue(struct assignment *assignment, struct modern_gro
     if (state->job != assignment->number)
         return false; /* the group has been loaded again */
     state->job = 0;
-    if (assignment->outcome == ASSIGNMENT_NEEDS_ROOM && assignment_reserve(assignment, assignment->needed_bytes)) {
+    if (assignment->outcome == ASSIGNMENT_NEEDS_BUFFER && assignment_reserve(assignment, assignment->needed_bytes)) {
         assignment_start(assignment, group);
         return true;
     }
-    if (assignment->outcome == ASSIGNMENT_NO_MEMORY || assignment->outcome == ASSIGNMENT_NEEDS_ROOM)
+    if (assignment->outcome == ASSIGNMENT_NO_MEMORY || assignment->outcome == ASSIGNMENT_NEEDS_BUFFER)
         assignment_postpone(assignment, group);
     bool is_put = assignment_store(assignment, group);
     MAYBE(is_put); /* otherwise the change has failed */
@@ -239,13 +239,13 @@ bool modern_assign(struct modern_group *group, const struct modern_assignor *ass
     arena_init(&assignment->arena, machine->mem, SIZE_MAX / 2);
     size_t copy_count = size_min((size_t)standby_count + 1, (size_t)group->member_count);
     if (assignment_prepare(assignment, group, (size_t)task_count * copy_count * ASSIGNMENT_TASK_BYTES)) {
-        if (assignment->input_bytes + assignment->room_bytes > ASSIGNMENT_INLINE_BYTES_MAX) {
+        if (assignment->input_bytes + assignment->buffer_bytes > ASSIGNMENT_INLINE_BYTES_MAX) {
             assignment_start(assignment, group);
             return true;
         }
         do
             assignment_compute(&assignment->job, machine->mem);
-        while (assignment->outcome == ASSIGNMENT_NEEDS_ROOM &&
+        while (assignment->outcome == ASSIGNMENT_NEEDS_BUFFER &&
                assignment_reserve(assignment, assignment->needed_bytes));
     }
     bool is_put = assignment_store(assignment, group);

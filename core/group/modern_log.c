@@ -210,7 +210,7 @@ static void modern_log_set_deadline(struct modern_log *log)
                                CONTAINER_OF(log->calls.next, struct group_call, link)->_answer_at_ms);
 }
 
-/* The log has not answered in time. The records stay applied, and may still be written. */
+/* The append has timed out. The records stay applied, and may still be written. */
 void modern_log_on_deadline(struct group_deadline *deadline)
 {
     struct modern_log *log = CONTAINER_OF(deadline, struct modern_log, deadline);
@@ -528,7 +528,8 @@ bool modern_replace_empty(struct group *group)
     return is_replaced && !machine->broken;
 }
 
-static void modern_answer(struct group_machine *machine, struct modern_log *log, struct group_call *call, int16_t error)
+static void modern_respond(struct group_machine *machine, struct modern_log *log, struct group_call *call,
+                           int16_t error)
 {
     if (log == NULL || list_empty(&log->unwritten)) {
         group_answer(machine, call, error);
@@ -557,7 +558,7 @@ void modern_end(struct group_machine *machine, struct group_call *call, int16_t 
     else if (log != NULL && log->put_count > change.first)
         modern_write_of(log->unwritten.prev)->ends_change = true;
     if (call != NULL)
-        modern_answer(machine, log, call, error);
+        modern_respond(machine, log, call, error);
     if (log == NULL)
         return;
     modern_log_send(change.group);

@@ -4,11 +4,11 @@
 
 static void state_run(struct share_state *state, struct share_entry *entry, struct share_request *request);
 
-static void state_answer(struct share_state *state, struct share_request *request, int16_t error, const char *message)
+static void state_respond(struct share_state *state, struct share_request *request, int16_t error, const char *message)
 {
     request->error = error;
     request->message = message;
-    list_push_back(&state->answers, &request->_link);
+    list_push_back(&state->completed, &request->_link);
 }
 
 static bool state_knows_partition(const struct share_state *state, const struct share_key *key)
@@ -32,16 +32,16 @@ void share_state_serve(struct share_state *state, struct share_request *request)
     const struct share_key *key = &request->key;
     struct share_entry *entry = share_entry_find(state, key);
     if (key->partition < 0) {
-        state_answer(state, request, KAFKA_ERROR_INVALID_REQUEST, "The partition id cannot be a negative number.");
+        state_respond(state, request, KAFKA_ERROR_INVALID_REQUEST, "The partition id cannot be a negative number.");
     } else if (key->group_id.length > INT16_MAX) {
-        state_answer(state, request, KAFKA_ERROR_INVALID_REQUEST, "The group id is too long.");
+        state_respond(state, request, KAFKA_ERROR_INVALID_REQUEST, "The group id is too long.");
     } else if (!state_knows_partition(state, key)) {
-        state_answer(state, request, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
+        state_respond(state, request, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
     } else if (request->action == SHARE_SUMMARIZE) {
         state_summarize(entry, request);
-        state_answer(state, request, KAFKA_ERROR_NONE, NULL);
+        state_respond(state, request, KAFKA_ERROR_NONE, NULL);
     } else if (entry == NULL && (entry = share_entry_add(state, key)) == NULL) {
-        state_answer(state, request, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE, "The broker is out of memory.");
+        state_respond(state, request, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE, "The broker is out of memory.");
     } else if (entry->is_busy) {
         list_push_back(&entry->waiting, &request->_link);
     } else {
@@ -179,12 +179,12 @@ static void state_run(struct share_state *state, struct share_entry *entry, stru
     int16_t error =
         state->_has_resigned || state->is_broken ? KAFKA_ERROR_NOT_COORDINATOR : state_check(entry, request, &message);
     if (error != KAFKA_ERROR_NONE) {
-        state_answer(state, request, error, message);
+        state_respond(state, request, error, message);
         return;
     }
     struct share_append *append = state_append_for(state, entry, request);
     if (append == NULL)
-        state_answer(state, request, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE, "The broker is out of memory.");
+        state_respond(state, request, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE, "The broker is out of memory.");
     else
         append->request = request;
 }
@@ -222,14 +222,14 @@ void share_state_appended(struct share_state *state, struct machine_append *base
     if (request != NULL && request->action == SHARE_READ && error == KAFKA_ERROR_NONE)
         state_finish_read(entry, request);
     if (request != NULL)
-        state_answer(state, request, error, message);
+        state_respond(state, request, error, message);
     entry->is_busy = false;
     while (!entry->is_busy && !list_empty(&entry->waiting))
         state_run(state, entry, CONTAINER_OF(list_pop_front(&entry->waiting), struct share_request, _link));
     share_entry_free_if_unused(state, entry);
 }
 
-/* The requests that wait are answered when the append before them comes back. */
+/* Waiting requests get their responses when the append before them completes. */
 void share_state_resign(struct share_state *state)
 {
     state->_has_resigned = true;

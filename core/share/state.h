@@ -1,7 +1,7 @@
 /* core/share/state.h -- the share coordinator's state machine for one partition of __share_group_state.
  *
  *   share_state_serve -> checks -> a snapshot, an update or a tombstone in `appends`
- *   share_state_appended -> the record is replayed -> the request is in `answers` -> the key's next request starts
+ *   share_state_appended -> the record is replayed -> the request is in `completed` -> the key's next request starts
  *
  * The requests of one key run one after the other, so each is checked against all that came before it. A read that
  * writes nothing waits for a fence, because a coordinator that has been replaced would return outdated state.
@@ -23,7 +23,7 @@ struct share_state {
     struct mem *mem;
     const struct image *image; /* for topics and settings; the runner keeps it current */
     struct list appends;       /* struct machine_append, for the runner to take */
-    struct list answers;       /* struct share_request by _link, likewise */
+    struct list completed;     /* struct share_request by _link, likewise */
     int64_t prune_offset;      /* the runner deletes the log below it and resets it to 0 */
     bool is_broken;            /* a record that is in the log could not be applied */
 

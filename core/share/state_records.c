@@ -7,7 +7,7 @@ void share_state_init(struct share_state *state, struct mem *mem, uint64_t seed)
 {
     *state = (struct share_state){.mem = mem, ._seed = seed};
     list_init(&state->appends);
-    list_init(&state->answers);
+    list_init(&state->completed);
     list_init(&state->_by_snapshot);
     map_init(&state->_by_key, mem);
     arena_init(&state->_scratch, mem, SCRATCH_BYTES);

@@ -5,7 +5,7 @@
  *
  *   action      sends                                            gets
  *   INITIALIZE  state_epoch, start_offset (-1: not chosen yet)
- *   READ        leader_epoch, batches as room for the result     state_epoch, start_offset, batches, batch_count
+ *   READ        leader_epoch, batches as the output buffer       state_epoch, start_offset, batches, batch_count
  *   WRITE       both epochs, start_offset, complete_count, batches
  *   DELETE
  *   SUMMARIZE                                                    both epochs, start_offset (-1: none), complete_count
@@ -41,7 +41,8 @@ struct share_request {
     int32_t complete_count; /* finished records above the start offset; -1: unknown */
     struct share_state_batch *batches;
     int32_t batch_count;
-    int32_t batch_capacity; /* READ: if batch_count exceeds it in done(), nothing was copied; repeat with more room */
+    int32_t
+        batch_capacity; /* READ: if batch_count exceeds it in done(), nothing was copied; repeat with a larger one */
 
     int16_t error;       /* in done() */
     const char *message; /* constant text about the error; may be NULL */
@@ -52,7 +53,7 @@ struct share_request {
     int32_t _attempt_count;
 };
 
-/* Is told of each share partition that has a stored start offset. */
+/* Is called for each share partition that has a stored start offset. */
 struct share_start_lister {
     void (*found)(struct share_start_lister *lister, const struct share_key *key, int64_t start_offset);
 };

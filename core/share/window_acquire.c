@@ -12,7 +12,7 @@ struct acquire {
 };
 
 /* How many offsets behind the window may be acquired. A whole batch may exceed that. */
-static int64_t window_room(const struct share_window *window)
+static int64_t window_free_count(const struct share_window *window)
 {
     return window->rules.lock_limit - (window->end_offset - window->start_offset);
 }
@@ -31,7 +31,7 @@ bool share_window_plan(const struct share_window *window, const struct share_acq
         *last = is_whole ? run->batch_last : run->first + offset_min(wanted, run_length(run)) - 1;
         wanted -= run_length(run);
     }
-    wanted = offset_min(wanted, window_room(window));
+    wanted = offset_min(wanted, window_free_count(window));
     if (wanted > 0 && window->end_offset <= INT64_MAX - wanted) {
         *first = *first < 0 ? window->end_offset : *first;
         *last = window->end_offset + wanted - 1;
@@ -173,7 +173,7 @@ static int64_t acquire_at(struct acquire *acquire, int64_t at)
     const struct share_window *window = acquire->window;
     int64_t limit = acquire->last_batch->last, wanted = acquire->acquisition->max_records;
     if (at >= window->end_offset) {
-        wanted = offset_min(wanted, window_room(window));
+        wanted = offset_min(wanted, window_free_count(window));
         return wanted <= 0 ? limit + 1 : acquire_new(acquire, at, limit, wanted);
     }
     const struct share_run *run = &window->_runs[window_find(window, at)];

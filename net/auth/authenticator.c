@@ -208,7 +208,7 @@ static void authenticator_load_listener(struct listener_load *load)
         sasl_settings_fail(settings, size_key, "the value must be positive");
     struct slice rest = slice_from_string(sasl_settings_text(settings, authenticator_mechanisms_key));
     while (rest.length > 0 && sasl_settings_are_valid(settings)) {
-        struct slice name = slice_trim(sasl_cut(&rest, ','));
+        struct slice name = slice_trim(sasl_take_field(&rest, ','));
         enum sasl_mechanism mechanism;
         if (!sasl_mechanism_parse(name, &mechanism))
             sasl_settings_fail(settings, authenticator_mechanisms_key, "'%.*s' is not one of " SASL_MECHANISM_NAMES,

@@ -158,7 +158,7 @@ static void control_published(struct io_scatter *scatter)
     share_service_apply(control->share_service, image);
     groups_apply(control->groups, image);
     txns_apply(control->txns, image);
-    broker_sender_apply(&control->txn_asks.away, image);
+    broker_sender_apply(&control->txn_asks.sender, image);
     conn_gate_configure(&control->gate, image->config);
     quotas_published(control, image);
     node_tls_apply(control->shard->broker->tls);
@@ -215,7 +215,7 @@ void control_begin(struct control *control, struct shard_data *const *shards)
     cluster_member_init(&control->member, &node);
     control->member.channel.responded = control_controller_responded;
     control->forwardable.control = control;
-    txn_asks_init(&control->txn_asks, control);
+    txn_verifier_init(&control->txn_asks, control);
 }
 
 void control_stop(struct control *control)
@@ -236,7 +236,7 @@ void control_fini(struct control *control)
 {
     if (control->member.node.io != NULL) {
         cluster_member_fini(&control->member);
-        broker_sender_fini(&control->txn_asks.away);
+        broker_sender_fini(&control->txn_asks.sender);
     }
     conn_gate_fini(&control->gate);
     quotas_fini(control);

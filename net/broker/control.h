@@ -46,7 +46,7 @@ struct control {
     struct quotas quotas;
     struct cluster_member member;
     struct forwardable forwardable;
-    struct txn_asks txn_asks; /* of partitions led here, to coordinators of transactions */
+    struct txn_verifier txn_asks; /* of partitions led here, to coordinators of transactions */
     struct bucket *bucket;           /* NULL: no tiered storage; replication/tier/bucket/bucket.h */
     struct control_monitor *monitor; /* NULL: there is none */
     bool has_unenforced_acls;        /* and has logged that */

@@ -96,14 +96,14 @@ void forward_request(struct forward *forward, struct request *request,
     controller_channel_send(&request->shard->control->member.channel, &forward->call);
 }
 
-/* The answer's body; null: it cannot be read. */
-static struct slice forward_body(const struct request *request, struct slice answer)
+/* The response's body; null: it cannot be read. */
+static struct slice forward_body(const struct request *request, struct slice response)
 {
     bool has_tags = request->header.version >= request->api->response->flexible_from;
     size_t header = HEADER_BYTES + has_tags;
-    if (slice_is_null(answer) || answer.length < header || (has_tags && answer.data[HEADER_BYTES] != 0))
+    if (slice_is_null(response) || response.length < header || (has_tags && response.data[HEADER_BYTES] != 0))
         return SLICE_NULL;
-    return slice_of(answer.data + header, answer.length - header);
+    return slice_of(response.data + header, response.length - header);
 }
 
 static void forward_done(struct channel_call *call)
@@ -158,16 +158,16 @@ static void forward_read_failed(struct forward *forward, int16_t code)
     struct forward_read *reads = CONTAINER_OF(forward, struct forward_read, forward);
     struct request *request = forward->request;
     const struct wire_struct *root = request->api->response->root;
-    void *answer = arena_alloc(&request->arena, root->size);
+    void *response = arena_alloc(&request->arena, root->size);
     ASSERT(wire_has_own_code(root));
     if (code == KAFKA_ERROR_NONE) {
         reads->handle(request);
-    } else if (answer == NULL) {
+    } else if (response == NULL) {
         request_close(request);
     } else {
-        wire_set_defaults(root, answer);
-        wire_set_codes(root, answer, code, SLICE_NULL);
-        request_answer(request, answer);
+        wire_set_defaults(root, response);
+        wire_set_codes(root, response, code, SLICE_NULL);
+        request_answer(request, response);
     }
 }
 

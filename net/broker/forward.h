@@ -16,19 +16,19 @@
 
 struct forward {
     struct request *request;
-    /* Where there is no answer to pass on: the client's code. NONE: this node has become the active controller, the
-     * request is to be carried out here. Never inside forward_request. */
+    /* Called with the client's error code if there is no response to pass on, and never inside forward_request.
+     * NONE: this node has become the active controller and must handle the request itself. */
     void (*failed)(struct forward *forward, int16_t code);
     struct envelope_request envelope;
     struct channel_call call;
 };
 
-/* The request is finished, or failed() comes. */
+/* Either completes the request or calls failed(). */
 void forward_request(struct forward *forward, struct request *request,
                      void (*failed)(struct forward *forward, int16_t code));
 
-/* The same for an API whose answer has an error code of its own and that has nothing to do here: handle() is called
- * where this node is the active controller, or on a listener for controllers. */
+/* The same for an API whose response has a top-level error code. Instead of forwarding, it calls handle()
+ * if this node is the active controller, or on a listener for controllers. */
 void forward_or_handle(struct request *request, void (*handle)(struct request *request));
 
 #endif

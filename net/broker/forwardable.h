@@ -26,13 +26,13 @@ struct forwardable_ranges {
 
 struct forwardable {
     struct control *control;
-    struct forwardable_ranges _latest, _told;
+    struct forwardable_ranges _latest, _published;
     struct io_call _call; /* goes from shard to shard */
     int _at;
-    bool _is_away;
+    bool _is_in_flight;
 };
 
-/* The active controller has answered over this connection; NULL: it is this node. */
+/* The active controller has responded over this connection; NULL: it is this node. */
 void forwardable_learn(struct forwardable *forwardable, const struct node_link *link);
 bool forwardable_is_idle(const struct forwardable *forwardable);
 

@@ -3,10 +3,10 @@
 #include "core/controller/controller.h"
 #include "net/broker/control.h"
 
-/* Clients ask again by themselves. */
+/* A request that times out is not repeated, because clients retry. */
 enum { ARENA_LIMIT = 1 << 20, BLOCK_TIMEOUT_MS = 5000 };
 
-static void block_answered(struct channel_call *call)
+static void producer_id_block_take_done(struct channel_call *call)
 {
     struct producer_id_block *block = CONTAINER_OF(call, struct producer_id_block, _call);
     struct allocate_producer_ids_response response;
@@ -27,7 +27,7 @@ void producer_id_block_take(struct producer_id_block *block, struct control *con
     arena_init(&block->_arena, io_mem(control->shard->io), ARENA_LIMIT);
     block->_request = (struct allocate_producer_ids_request){.broker_id = image->node_id,
                                                              .broker_epoch = self == NULL ? -1 : self->epoch};
-    block->_call = (struct channel_call){.done = block_answered,
+    block->_call = (struct channel_call){.done = producer_id_block_take_done,
                                          .api_key = API_ALLOCATE_PRODUCER_IDS,
                                          .timeout_ms = BLOCK_TIMEOUT_MS,
                                          .request = &block->_request,

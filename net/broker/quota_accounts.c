@@ -112,7 +112,7 @@ static void quota_handle_close_done(struct io_call *call)
     quota_handle_free(CONTAINER_OF(call, struct quota_handle, _call));
 }
 
-/* The handle is no longer in the cache, and not away. */
+/* The handle is no longer in the cache, and not in flight to another shard. */
 static void quota_handle_retire(struct quota_handle *handle)
 {
     struct quota_cache *cache = handle->_cache;
@@ -138,7 +138,7 @@ static void quota_handle_open_done(struct io_call *call)
     struct quota_handle *handle = CONTAINER_OF(call, struct quota_handle, _call);
     struct quota_account *own = handle->_own, *shared = handle->_shared;
     int64_t now_ns = io_now_ns(handle->_cache->io);
-    handle->_is_away = false;
+    handle->_is_in_flight = false;
     if (shared != NULL) {
         quota_rate_add(&shared->rate, now_ns, quota_rate_sum(&own->rate, now_ns));
         handle->account = shared;
@@ -176,7 +176,7 @@ static void quota_cache_drop(struct quota_cache *cache, struct quota_handle *han
     list_remove(&handle->_link);
     cache->_bytes -= sizeof *handle + handle->_own->_bytes;
     handle->_is_dropped = true;
-    if (!handle->_is_away)
+    if (!handle->_is_in_flight)
         quota_handle_retire(handle);
 }
 
@@ -237,7 +237,7 @@ static struct quota_handle *quota_cache_add(struct quota_cache *cache, const str
         quota_handle_open_done(&handle->_call);
         return handle;
     }
-    handle->_is_away = true;
+    handle->_is_in_flight = true;
     handle->_call = (struct io_call){.run = quota_handle_open, .back = quota_handle_open_done};
     io_call_start(cache->io, io_control_shard(cache->io), &handle->_call);
     return handle;

@@ -61,7 +61,7 @@ struct quota_handle {
     struct io_call _call;
     struct list _link;
     int64_t _used_ns;
-    bool _is_away, _is_dropped;
+    bool _is_in_flight, _is_dropped;
 };
 
 void quota_registry_init(struct quota_registry *registry, struct io *control);

@@ -31,8 +31,8 @@ void quota_rate_add(const struct quota_rate *rate, int64_t now_ns, uint64_t amou
     do {
         int64_t age = quota_rate_age(old, number);
         word = age <= 0 && age >= -rate->count ? old : number << QUOTA_AMOUNT_BITS;
-        uint64_t room = QUOTA_AMOUNT_MAX - (word & QUOTA_AMOUNT_MAX);
-        word += amount < room ? amount : room;
+        uint64_t amount_max = QUOTA_AMOUNT_MAX - (word & QUOTA_AMOUNT_MAX);
+        word += amount < amount_max ? amount : amount_max;
     } while (!atomic_compare_exchange_weak_explicit(sample, &old, word, memory_order_relaxed, memory_order_relaxed));
 }
 

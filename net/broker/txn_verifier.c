@@ -7,79 +7,79 @@
 
 #include <stdlib.h>
 
-enum { FIRST_OF_BROKERS = 4, ASKS_AT_ONCE = 64 };
+enum { FIRST_BROKER_VERSION = 4, VERIFICATIONS_PER_REQUEST = 64 };
 
-typedef struct add_partitions_to_txn_request_add_partitions_to_txn_transaction asked_transaction;
+typedef struct add_partitions_to_txn_request_add_partitions_to_txn_transaction request_transaction;
 typedef struct add_partitions_to_txn_response_add_partitions_to_txn_result transaction_result;
 typedef struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result topic_result;
 
-static struct txn_ask *ask_of(struct list *link)
+static struct txn_verification *verification_of(struct list *link)
 {
-    return CONTAINER_OF(link, struct txn_ask, _link);
+    return CONTAINER_OF(link, struct txn_verification, _link);
 }
 
-static void ask_refuse(struct txn_ask *ask, int32_t index, int16_t error)
+static void verification_refuse(struct txn_verification *entry, int32_t index, int16_t error)
 {
-    bool is_same = ask->_refused == 0 || (ask->_refused > 0 && ask->_refusal == error);
-    ask->_refusal = error;
-    ask->_refused = is_same ? ask->_refused + 1 : -1;
-    if (ask->refused != NULL)
-        ask->refused(ask, index, error);
+    bool is_same = entry->_refused == 0 || (entry->_refused > 0 && entry->_refusal == error);
+    entry->_refusal = error;
+    entry->_refused = is_same ? entry->_refused + 1 : -1;
+    if (entry->refused != NULL)
+        entry->refused(entry, index, error);
 }
 
-static void ask_finish(struct txn_ask *ask, int16_t error)
+static void verification_finish(struct txn_verification *entry, int16_t error)
 {
-    ask->error = error == KAFKA_ERROR_NONE && ask->_refused == ask->count ? ask->_refusal : error;
-    ask->done(ask);
+    entry->error = error == KAFKA_ERROR_NONE && entry->_refused == entry->count ? entry->_refusal : error;
+    entry->done(entry);
 }
 
 /* ---- here -------------------------------------------------------------------------------------------------------- */
 
-static void ask_answered(struct txn_call *call)
+static void verification_run_done(struct txn_call *call)
 {
-    ask_finish(CONTAINER_OF(call, struct txn_ask, _call), call->error);
+    verification_finish(CONTAINER_OF(call, struct txn_verification, _call), call->error);
 }
 
-static void ask_verify(struct txn_ask *ask, struct txn_machine *machine)
+static void verification_check(struct txn_verification *entry, struct txn_machine *machine)
 {
     const struct txn *txn;
-    int16_t error = txn_verify(machine, &ask->producer, &txn);
-    for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < ask->count; i++)
-        if (!txn_has_partition(txn, ask->topics[i].name, ask->topics[i].partitions.items[0]))
-            ask_refuse(ask, i, KAFKA_ERROR_TRANSACTION_ABORTABLE);
-    if (ask->_refused != 0)
-        txn_answer_confirmed(machine, &ask->_call, KAFKA_ERROR_NONE);
+    int16_t error = txn_verify(machine, &entry->producer, &txn);
+    for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < entry->count; i++)
+        if (!txn_has_partition(txn, entry->topics[i].name, entry->topics[i].partitions.items[0]))
+            verification_refuse(entry, i, KAFKA_ERROR_TRANSACTION_ABORTABLE);
+    if (entry->_refused != 0)
+        txn_answer_confirmed(machine, &entry->_call, KAFKA_ERROR_NONE);
     else
-        txn_answer(machine, &ask->_call, error);
+        txn_answer(machine, &entry->_call, error);
 }
 
-static void ask_here(struct txn_ask *ask, struct txn_machine *machine)
+static void verification_run(struct txn_verification *entry, struct txn_machine *machine)
 {
-    ask->_call = (struct txn_call){.answered = ask_answered};
-    if (ask->adds)
-        txn_add_partitions(machine, &ask->producer, ask->topics, ask->count, 2, &ask->_call);
+    entry->_call = (struct txn_call){.answered = verification_run_done};
+    if (entry->adds)
+        txn_add_partitions(machine, &entry->producer, entry->topics, entry->count, 2, &entry->_call);
     else
-        ask_verify(ask, machine);
+        verification_check(entry, machine);
     txns_leave(machine);
 }
 
-bool txn_ask_start(struct txn_asks *asks, struct txn_ask *ask)
+bool txn_verifier_start(struct txn_verifier *verifier, struct txn_verification *entry)
 {
     struct txn_machine *machine;
-    struct control *control = asks->control;
-    int16_t error = txns_enter(control->txns, ask->producer.id, &machine);
-    ask->_refused = 0;
+    struct control *control = verifier->control;
+    int16_t error = txns_enter(control->txns, entry->producer.id, &machine);
+    entry->_refused = 0;
     if (error == KAFKA_ERROR_NONE) {
-        ask_here(ask, machine);
+        verification_run(entry, machine);
         return false;
     }
     const struct image *image = control->shard->image;
     const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC));
-    int32_t index = coordinator_partition_of(image, CONTROLLER_TRANSACTION_TOPIC, ask->producer.id);
+    int32_t index = coordinator_partition_of(image, CONTROLLER_TRANSACTION_TOPIC, entry->producer.id);
     int32_t leader = index < 0 ? -1 : topic->partitions[index].leader;
-    if (leader >= 0 && leader != image->node_id && broker_sender_add(&asks->away, image, leader, &ask->_link))
+    if (leader >= 0 && leader != image->node_id && broker_sender_add(&verifier->sender, image, leader, &entry->_link))
         return true;
-    ask_finish(ask, leader == image->node_id ? error : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    verification_finish(entry, leader == image->node_id ? error : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
     return false;
 }
 
@@ -97,30 +97,30 @@ static int compare_wanted(const void *a, const void *b)
     return order != 0 ? order : (one->index > other->index) - (one->index < other->index);
 }
 
-static bool is_same_transaction(const struct txn_ask *one, const struct txn_ask *other)
+static bool is_same_transaction(const struct txn_verification *one, const struct txn_verification *other)
 {
     return one->adds == other->adds && one->producer.producer_id == other->producer.producer_id &&
            one->producer.epoch == other->producer.epoch;
 }
 
-/* An answer says whose it is by the transactional id: each stands in a request once. */
-static bool may_go_along(struct list *asked, const struct txn_ask *ask)
+/* Results are identified by transactional id, so a request may have each id only once. */
+static bool verification_may_join(struct list *sent, const struct txn_verification *entry)
 {
-    LIST_EACH(link, asked)
-    if (slice_equal(ask_of(link)->producer.id, ask->producer.id))
-        return is_same_transaction(ask_of(link), ask);
+    LIST_EACH(link, sent)
+    if (slice_equal(verification_of(link)->producer.id, entry->producer.id))
+        return is_same_transaction(verification_of(link), entry);
     return true;
 }
 
-/* What all of them want of this transaction, each partition once. */
-static int32_t collect_wanted(struct list *asked, const struct txn_ask *first, struct wanted *wanted)
+/* The distinct partitions that the entries name for this transaction. */
+static int32_t collect_wanted(struct list *sent, const struct txn_verification *first, struct wanted *wanted)
 {
     int32_t count = 0, kept = 0;
-    LIST_EACH(link, asked)
+    LIST_EACH(link, sent)
     {
-        const struct txn_ask *ask = ask_of(link);
-        for (int32_t i = 0; slice_equal(ask->producer.id, first->producer.id) && i < ask->count; i++)
-            wanted[count++] = (struct wanted){ask->topics[i].name, ask->topics[i].partitions.items[0]};
+        const struct txn_verification *entry = verification_of(link);
+        for (int32_t i = 0; slice_equal(entry->producer.id, first->producer.id) && i < entry->count; i++)
+            wanted[count++] = (struct wanted){entry->topics[i].name, entry->topics[i].partitions.items[0]};
     }
     qsort(wanted, (size_t)count, sizeof *wanted, compare_wanted);
     for (int32_t i = 0; i < count; i++)
@@ -129,8 +129,8 @@ static int32_t collect_wanted(struct list *asked, const struct txn_ask *first, s
     return kept;
 }
 
-static bool put_transaction(struct arena *arena, struct list *asked, const struct txn_ask *first, size_t most,
-                            asked_transaction *to)
+static bool put_transaction(struct arena *arena, struct list *sent, const struct txn_verification *first, size_t most,
+                            request_transaction *to)
 {
     struct wanted *wanted = ARENA_ARRAY(arena, struct wanted, most);
     int32_t *indexes = ARENA_ARRAY(arena, int32_t, most);
@@ -141,7 +141,7 @@ static bool put_transaction(struct arena *arena, struct list *asked, const struc
     to->topics.items = ARENA_ARRAY(arena, txn_asked_topic, most);
     if (wanted == NULL || indexes == NULL || to->topics.items == NULL)
         return false;
-    int32_t count = collect_wanted(asked, first, wanted);
+    int32_t count = collect_wanted(sent, first, wanted);
     txn_asked_topic *topic = NULL;
     for (int32_t i = 0; i < count; i++) {
         if (topic == NULL || !slice_equal(topic->name, wanted[i].topic)) {
@@ -163,84 +163,86 @@ static bool is_in(const struct add_partitions_to_txn_request *request, struct sl
     return false;
 }
 
-static const void *asks_write(struct broker_queue *neighbour)
+static const void *txn_verifier_build(struct broker_queue *queue)
 {
-    struct arena *arena = &neighbour->arena;
+    struct arena *arena = &queue->arena;
     struct add_partitions_to_txn_request *request = ARENA_NEW(arena, struct add_partitions_to_txn_request);
     size_t count = 0, partitions = 0;
-    LIST_EACH(link, &neighbour->waiting)
+    LIST_EACH(link, &queue->waiting)
     {
-        if (count == ASKS_AT_ONCE || !may_go_along(&neighbour->sent, ask_of(link)))
+        if (count == VERIFICATIONS_PER_REQUEST || !verification_may_join(&queue->sent, verification_of(link)))
             continue;
         list_remove(link);
-        list_push_back(&neighbour->sent, link);
-        partitions += (size_t)ask_of(link)->count;
+        list_push_back(&queue->sent, link);
+        partitions += (size_t)verification_of(link)->count;
         count++;
     }
     if (request == NULL)
         return NULL;
-    request->transactions.items = ARENA_ARRAY(arena, asked_transaction, count + 1);
+    request->transactions.items = ARENA_ARRAY(arena, request_transaction, count + 1);
     if (request->transactions.items == NULL)
         return NULL;
-    LIST_EACH(link, &neighbour->sent)
+    LIST_EACH(link, &queue->sent)
     {
-        const struct txn_ask *ask = ask_of(link);
-        if (is_in(request, ask->producer.id))
+        const struct txn_verification *entry = verification_of(link);
+        if (is_in(request, entry->producer.id))
             continue;
-        asked_transaction *to = &request->transactions.items[request->transactions.count++];
-        if (!put_transaction(arena, &neighbour->sent, ask, partitions, to))
+        request_transaction *to = &request->transactions.items[request->transactions.count++];
+        if (!put_transaction(arena, &queue->sent, entry, partitions, to))
             return NULL;
     }
     return request;
 }
 
-static void read_topic(struct txn_ask *ask, const topic_result *topic)
+static void read_topic(struct txn_verification *entry, const topic_result *topic)
 {
     for (int32_t i = 0; i < topic->results_by_partition.count; i++) {
         int16_t error = topic->results_by_partition.items[i].partition_error_code;
-        for (int32_t k = 0; error != KAFKA_ERROR_NONE && k < ask->count; k++)
-            if (ask->topics[k].partitions.items[0] == topic->results_by_partition.items[i].partition_index &&
-                slice_equal(ask->topics[k].name, topic->name))
-                ask_refuse(ask, k, error);
+        for (int32_t k = 0; error != KAFKA_ERROR_NONE && k < entry->count; k++)
+            if (entry->topics[k].partitions.items[0] == topic->results_by_partition.items[i].partition_index &&
+                slice_equal(entry->topics[k].name, topic->name))
+                verification_refuse(entry, k, error);
     }
 }
 
-/* What an answer does not speak of is not known. */
-static int16_t read_answer(struct txn_ask *ask, const struct add_partitions_to_txn_response *response)
+/* The outcome is unknown if the response omits the transaction. */
+static int16_t verification_read_response(struct txn_verification *entry,
+                                          const struct add_partitions_to_txn_response *response)
 {
     for (int32_t i = 0; i < response->results_by_transaction.count; i++) {
         const transaction_result *result = &response->results_by_transaction.items[i];
-        if (!slice_equal(result->transactional_id, ask->producer.id))
+        if (!slice_equal(result->transactional_id, entry->producer.id))
             continue;
         for (int32_t k = 0; k < result->topic_results.count; k++)
-            read_topic(ask, &result->topic_results.items[k]);
+            read_topic(entry, &result->topic_results.items[k]);
         return KAFKA_ERROR_NONE;
     }
     return KAFKA_ERROR_NETWORK_EXCEPTION;
 }
 
-static void asks_told(struct broker_queue *neighbour, enum err err)
+static void txn_verifier_responded(struct broker_queue *queue, enum err err)
 {
     struct add_partitions_to_txn_response response = {0};
     int16_t error = err == ERR_UNSUPPORTED ? KAFKA_ERROR_NONE : KAFKA_ERROR_NETWORK_EXCEPTION;
-    bool is_answered = err == ERR_OK && peer_decode(&neighbour->call.got, &response) == ERR_OK;
-    if (is_answered)
+    bool has_response = err == ERR_OK && peer_decode(&queue->call.got, &response) == ERR_OK;
+    if (has_response)
         error = response.error_code;
-    if (error == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED) /* this broker's matter, not the client's */
+    if (error == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED) /* this broker lacks the right, not the client */
         error = KAFKA_ERROR_INVALID_TXN_STATE;
-    for (struct list *link; (link = list_pop_front(&neighbour->sent)) != NULL;) {
-        struct txn_ask *ask = ask_of(link);
-        ask_finish(ask, is_answered && error == KAFKA_ERROR_NONE ? read_answer(ask, &response) : error);
+    for (struct list *link; (link = list_pop_front(&queue->sent)) != NULL;) {
+        struct txn_verification *entry = verification_of(link);
+        verification_finish(
+            entry, has_response && error == KAFKA_ERROR_NONE ? verification_read_response(entry, &response) : error);
     }
 }
 
-void txn_asks_init(struct txn_asks *asks, struct control *control)
+void txn_verifier_init(struct txn_verifier *verifier, struct control *control)
 {
-    *asks = (struct txn_asks){.control = control,
-                              .away = {.api_key = API_ADD_PARTITIONS_TO_TXN,
-                                       .version_min = FIRST_OF_BROKERS,
-                                       .build = asks_write,
-                                       .responded = asks_told}};
+    *verifier = (struct txn_verifier){.control = control,
+                                      .sender = {.api_key = API_ADD_PARTITIONS_TO_TXN,
+                                                 .version_min = FIRST_BROKER_VERSION,
+                                                 .build = txn_verifier_build,
+                                                 .responded = txn_verifier_responded}};
     const struct broker *broker = control->shard->broker;
-    broker_sender_init(&asks->away, control->shard->io, broker->node_id, &broker->to_brokers);
+    broker_sender_init(&verifier->sender, control->shard->io, broker->node_id, &broker->to_brokers);
 }

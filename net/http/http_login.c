@@ -87,7 +87,7 @@ static bool http_login_check_basic(struct http_login *login, const char *text)
     int decoded = EVP_DecodeBlock(login->_basic, (const unsigned char *)text, (int)length) - padding;
     if (decoded <= 0)
         return false;
-    struct slice password = slice_of(login->_basic, (size_t)decoded), user = sasl_cut(&password, ':');
+    struct slice password = slice_of(login->_basic, (size_t)decoded), user = sasl_take_field(&password, ':');
     if (slice_is_null(password))
         return false;
     credential_check_password(&login->_check, login->shard->image, user, password);

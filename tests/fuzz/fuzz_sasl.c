@@ -29,7 +29,7 @@ static void fuzz_scram_server(struct slice input, struct arena *arena)
     static struct scram_server server;
     static const struct scram_keys keys;
     struct page challenge = fuzz_page(), signature = fuzz_page();
-    if (scram_server_read_first(&server, SCRAM_SHA_256, sasl_cut(&input, '\n'), &result) == SASL_CONTINUE &&
+    if (scram_server_read_first(&server, SCRAM_SHA_256, sasl_take_field(&input, '\n'), &result) == SASL_CONTINUE &&
         scram_server_challenge(&server, SLICE_LITERAL("salt"), 4096, "S", &challenge, &result) == SASL_CONTINUE)
         ASSERT(scram_server_finish(&server, &keys, input, &signature, &result) == SASL_FAILED);
 }
@@ -40,7 +40,8 @@ static void fuzz_scram_client(struct slice input, struct arena *arena)
     struct page first = fuzz_page();
     memset(client._server_signature, 0x5a, sizeof client._server_signature);
     ASSERT(scram_client_first(&client, SCRAM_SHA_256, "a", "C", "", &first) == NULL);
-    if (scram_client_read(&client, sasl_cut(&input, '\n')) == NULL && scram_client_verify(&client, input) == NULL)
+    if (scram_client_read(&client, sasl_take_field(&input, '\n')) == NULL &&
+        scram_client_verify(&client, input) == NULL)
         ASSERT(sasl_skip(&input, "v=Wlpa"));
 }
 
@@ -92,7 +93,7 @@ static void fuzz_jaas(struct slice input, struct arena *arena)
 /* A principal and the rules, separated by a line feed. */
 static void fuzz_kerberos_rules(struct slice input, struct arena *arena)
 {
-    struct slice first = sasl_cut(&input, '\n');
+    struct slice first = sasl_take_field(&input, '\n');
     if (slice_is_null(input))
         return;
     const char *principal = arena_string(arena, first.data, first.length);

@@ -76,7 +76,7 @@ const char *sasl_settings_class(struct sasl_settings *settings, const char *key,
         return NULL;
     bool is_kafkas = strncmp(name, package, strlen(package)) == 0;
     for (struct slice rest = slice_from_string(known); is_kafkas && rest.length > 0;)
-        if (slice_equal_string(sasl_cut(&rest, ' '), strrchr(name, '.') + 1))
+        if (slice_equal_string(sasl_take_field(&rest, ' '), strrchr(name, '.') + 1))
             return strrchr(name, '.') + 1;
     sasl_settings_fail(settings, key, "%.200s is a Java plugin, which cannot be loaded; remove the key", name);
     return NULL;

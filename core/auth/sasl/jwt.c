@@ -20,8 +20,8 @@ struct jwt_parts {
 static bool jwt_split(struct slice token, struct jwt_parts *parts)
 {
     struct slice rest = token;
-    parts->header = sasl_cut(&rest, '.');
-    parts->claims = sasl_cut(&rest, '.');
+    parts->header = sasl_take_field(&rest, '.');
+    parts->claims = sasl_take_field(&rest, '.');
     parts->signature = rest;
     parts->signed_part = slice_of(token.data, parts->header.length + 1 + parts->claims.length);
     return !slice_is_null(rest) && parts->header.length <= JWT_HEADER_MAX;
@@ -110,7 +110,7 @@ static struct slice jwt_string(const json_t *json)
 static bool jwt_list_has(struct slice list, uint8_t separator, struct slice wanted)
 {
     while (wanted.length > 0 && !slice_is_null(list))
-        if (slice_equal(slice_trim(sasl_cut(&list, separator)), wanted))
+        if (slice_equal(slice_trim(sasl_take_field(&list, separator)), wanted))
             return true;
     return false;
 }
@@ -147,7 +147,7 @@ static const char *jwt_check_scope(const struct jwt_policy *policy, const json_t
             return "the token's scope has an empty or repeated value";
     }
     for (struct slice rest = slice_from_string(policy->required_scope); !slice_is_null(rest);) {
-        struct slice value = sasl_cut(&rest, ' ');
+        struct slice value = sasl_take_field(&rest, ' ');
         if (value.length > 0 && jwt_scope_count(scope, value) == 0)
             return "the token lacks a required scope";
     }
@@ -225,7 +225,7 @@ static json_t *jwt_list_claim(const char *text)
     json_t *list = json_array();
     struct slice rest = text[0] == '\0' ? SLICE_NULL : slice_from_string(text + 1);
     while (list != NULL && !slice_is_null(rest)) {
-        struct slice item = sasl_cut(&rest, (uint8_t)text[0]);
+        struct slice item = sasl_take_field(&rest, (uint8_t)text[0]);
         if (json_array_append_new(list, json_stringn((const char *)item.data, item.length)) != 0) {
             json_decref(list);
             list = NULL;

@@ -29,13 +29,13 @@ static bool kerberos_rule_parse(struct slice text, struct kerberos_rule *rule)
     if (!sasl_skip(&text, "RULE:[") || text.length < 2 || text.data[0] < '1' || text.data[0] > '9' ||
         text.data[1] != ':')
         return false;
-    rule->component_count = sasl_cut(&text, ':').data[0] - '0';
-    rule->format = sasl_cut(&text, ']');
+    rule->component_count = sasl_take_field(&text, ':').data[0] - '0';
+    rule->format = sasl_take_field(&text, ']');
     if (sasl_skip(&text, "("))
-        rule->match = sasl_cut(&text, ')');
+        rule->match = sasl_take_field(&text, ')');
     if (sasl_skip(&text, "s/")) {
-        rule->from = sasl_cut(&text, '/');
-        rule->to = sasl_cut(&text, '/');
+        rule->from = sasl_take_field(&text, '/');
+        rule->to = sasl_take_field(&text, '/');
         rule->is_global = sasl_skip(&text, "g");
     }
     sasl_skip(&text, "/");
@@ -46,7 +46,7 @@ static bool kerberos_rule_parse(struct slice text, struct kerberos_rule *rule)
 static bool kerberos_rule_format(const struct kerberos_rule *rule, const struct kerberos_name *name, struct page *out)
 {
     for (struct slice rest = rule->format;;) {
-        struct slice literal = sasl_cut(&rest, '$');
+        struct slice literal = sasl_take_field(&rest, '$');
         page_add(out, "%.*s", SLICE_ARG(literal));
         if (slice_is_null(rest))
             return out->length < out->capacity;
@@ -120,7 +120,7 @@ struct slice kerberos_rules_find_invalid(const char *rules)
 {
     static const struct kerberos_name nobody = {.component_count = -1};
     for (struct slice rest = slice_from_string(rules); !slice_is_null(rest);) {
-        struct slice text = slice_trim(sasl_cut(&rest, ','));
+        struct slice text = slice_trim(sasl_take_field(&rest, ','));
         struct kerberos_rule rule;
         char out[SASL_NAME_SIZE];
         if (!kerberos_rule_parse(text, &rule) ||
@@ -135,9 +135,9 @@ struct slice kerberos_rules_find_invalid(const char *rules)
 static bool kerberos_name_parse(const char *principal, struct kerberos_name *name)
 {
     name->parts[0] = slice_from_string(principal);
-    struct slice components = sasl_cut(&name->parts[0], '@');
+    struct slice components = sasl_take_field(&name->parts[0], '@');
     for (name->component_count = 0; !slice_is_null(components) && name->component_count < KERBEROS_COMPONENTS_MAX;)
-        name->parts[++name->component_count] = sasl_cut(&components, '/');
+        name->parts[++name->component_count] = sasl_take_field(&components, '/');
     return slice_is_null(components) && name->parts[0].length > 0 && strlen(principal) < SASL_NAME_SIZE &&
            strchr(principal, '\\') == NULL;
 }
@@ -152,7 +152,7 @@ bool kerberos_rules_apply(const char *rules, const char *default_realm, const ch
     if (!kerberos_name_parse(principal, &name))
         return false;
     for (struct slice rest = slice_from_string(rules); !slice_is_null(rest) && outcome == KERBEROS_NO_MATCH;)
-        outcome = kerberos_rule_parse(slice_trim(sasl_cut(&rest, ',')), &rule)
+        outcome = kerberos_rule_parse(slice_trim(sasl_take_field(&rest, ',')), &rule)
                       ? kerberos_rule_apply(&rule, &name, default_realm, user)
                       : KERBEROS_ERROR;
     return outcome == KERBEROS_MAPPED && strpbrk(user, "/@") == NULL && sasl_set_user(result, slice_from_string(user));

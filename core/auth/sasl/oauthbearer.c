@@ -34,7 +34,7 @@ static bool oauthbearer_is_pair(struct slice key, struct slice value)
 
 static bool oauthbearer_read_auth(struct slice value, struct slice *token)
 {
-    struct slice scheme = sasl_cut(&value, ' ');
+    struct slice scheme = sasl_take_field(&value, ' ');
     while (sasl_skip(&value, " "))
         continue;
     *token = value;
@@ -45,11 +45,11 @@ static bool oauthbearer_read_auth(struct slice value, struct slice *token)
 bool oauthbearer_read(struct slice message, char authzid[SASL_NAME_SIZE], struct slice *token)
 {
     *token = SLICE_NULL;
-    if (!sasl_cut_header(&message, authzid) || !sasl_skip(&message, "\1"))
+    if (!sasl_take_header(&message, authzid) || !sasl_skip(&message, "\1"))
         return false;
     while (!slice_equal_string(message, "\1")) {
-        struct slice value = sasl_cut(&message, OAUTHBEARER_SEPARATOR);
-        struct slice key = sasl_cut(&value, '=');
+        struct slice value = sasl_take_field(&message, OAUTHBEARER_SEPARATOR);
+        struct slice key = sasl_take_field(&value, '=');
         if (!oauthbearer_is_pair(key, value))
             return false;
         if (slice_equal_string(key, "auth") && (!slice_is_null(*token) || !oauthbearer_read_auth(value, token)))

@@ -59,7 +59,7 @@ enum sasl_status plain_server_step(const struct jaas_module *users, struct slice
     struct slice tokens[4];
     size_t count = 0;
     do
-        tokens[count++] = sasl_cut(&message, '\0');
+        tokens[count++] = sasl_take_field(&message, '\0');
     while (!slice_is_null(message) && count < COUNT_OF(tokens));
     if (count != 3)
         return plain_fail(result, "the message is malformed", wrong_counts[count - 1]);

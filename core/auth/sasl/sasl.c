@@ -44,7 +44,7 @@ bool sasl_set_user(struct sasl_result *result, struct slice name)
     return true;
 }
 
-struct slice sasl_cut(struct slice *rest, uint8_t separator)
+struct slice sasl_take_field(struct slice *rest, uint8_t separator)
 {
     struct slice all = *rest;
     const uint8_t *at = all.length == 0 ? NULL : memchr(all.data, separator, all.length);
@@ -94,12 +94,12 @@ void sasl_name_encode(struct page *page, const char *name)
             page_add(page, "%c", *name);
 }
 
-bool sasl_cut_header(struct slice *message, char authzid[SASL_NAME_SIZE])
+bool sasl_take_header(struct slice *message, char authzid[SASL_NAME_SIZE])
 {
     authzid[0] = '\0';
     if (!sasl_skip(message, "n,"))
         return false;
-    struct slice field = sasl_cut(message, ',');
+    struct slice field = sasl_take_field(message, ',');
     if (slice_is_null(*message))
         return false;
     return field.length == 0 || (sasl_skip(&field, "a=") && sasl_name_decode(field, authzid));

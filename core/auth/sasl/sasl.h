@@ -59,14 +59,14 @@ enum sasl_status sasl_fail_for_now(struct sasl_result *result, const char *reaso
 void sasl_assert_accepted(const struct sasl_result *result);
 /* False: the name is empty, too long, or contains a NUL. */
 bool sasl_set_user(struct sasl_result *result, struct slice name) MUST_CHECK;
-/* Cuts the text before the first `separator` off *rest. Without a separator that is all of it, and *rest is null. */
-struct slice sasl_cut(struct slice *rest, uint8_t separator);
+/* Takes the text before the first `separator` from *rest. Without a separator that is all of it, and *rest is null. */
+struct slice sasl_take_field(struct slice *rest, uint8_t separator);
 /* Removes `prefix` from *text if it begins with it. */
 bool sasl_skip(struct slice *text, const char *prefix);
 /* A saslname of RFC 5801, in which ',' and '=' are written as =2C and =3D. */
 bool sasl_name_decode(struct slice text, char name[SASL_NAME_SIZE]) MUST_CHECK;
 void sasl_name_encode(struct page *page, const char *name);
-/* Cuts the GS2 header "n,," or "n,a=NAME," off *message. Channel binding is refused, as in Kafka. */
-bool sasl_cut_header(struct slice *message, char authzid[SASL_NAME_SIZE]) MUST_CHECK;
+/* Takes the GS2 header "n,," or "n,a=NAME," from *message. Channel binding is refused, as in Kafka. */
+bool sasl_take_header(struct slice *message, char authzid[SASL_NAME_SIZE]) MUST_CHECK;
 
 #endif

@@ -84,10 +84,10 @@ static bool scram_sign(const struct scram_transcript *transcript, const uint8_t 
                       out);
 }
 
-/* Cuts the next attribute off *rest. It must begin with `prefix` and have a value. */
+/* Takes the next attribute from *rest. It must begin with `prefix` and have a value. */
 static bool scram_attribute(struct slice *rest, const char *prefix, struct slice *value)
 {
-    *value = sasl_cut(rest, ',');
+    *value = sasl_take_field(rest, ',');
     return sasl_skip(value, prefix) && value->length > 0;
 }
 
@@ -109,8 +109,8 @@ static bool scram_begins_with(struct slice text, struct slice prefix)
 static bool scram_read_extensions(struct slice rest, struct sasl_result *result)
 {
     while (!slice_is_null(rest)) {
-        struct slice value = sasl_cut(&rest, ',');
-        struct slice name = sasl_cut(&value, '=');
+        struct slice value = sasl_take_field(&rest, ',');
+        struct slice name = sasl_take_field(&value, '=');
         if (name.length == 0 || value.length == 0)
             return false;
         if (slice_equal_string(name, "tokenauth"))
@@ -125,7 +125,7 @@ enum sasl_status scram_server_read_first(struct scram_server *server, enum scram
     struct scram_transcript *transcript = &server->_transcript;
     struct slice rest = message, user, nonce;
     char authzid[SASL_NAME_SIZE];
-    if (!sasl_cut_header(&rest, authzid))
+    if (!sasl_take_header(&rest, authzid))
         return sasl_fail(result, "the SCRAM message is malformed or asks for channel binding");
     scram_begin(transcript, mechanism, message.length - rest.length);
     if (!scram_attribute(&rest, "n=", &user) || !sasl_name_decode(user, result->user) ||

@@ -81,7 +81,7 @@ bool assignor_uniform_homogeneous(const struct assignment_input *input, struct a
                                 .topic_of = ARENA_ARRAY(arena, int32_t, partitions),
                                 .topic_keys = ARENA_ARRAY(arena, struct java_key, (size_t)input->topic_count + 1),
                                 .partition_keys = ARENA_ARRAY(arena, struct java_key, partitions)};
-    int32_t *room = ARENA_ARRAY(arena, int32_t, members);
+    int32_t *deficit = ARENA_ARRAY(arena, int32_t, members);
     if (arena->failed)
         return false;
     int32_t total = homogeneous_list_free(&state), extra_count = total % input->member_count;
@@ -91,17 +91,17 @@ bool assignor_uniform_homogeneous(const struct assignment_input *input, struct a
         int32_t quota = total / input->member_count + has_extra, count = state.ends[member] - start;
         if (count > quota)
             homogeneous_revoke(&state, state.owned + start, count, quota);
-        room[member] = count > quota ? 0 : quota - count;
+        deficit[member] = count > quota ? 0 : quota - count;
         /* A later member may own an extra partition already, so one is given out only when it must be. */
-        if (room[member] > 0 && has_extra && input->member_count - member > extra_count) {
-            room[member]--;
+        if (deficit[member] > 0 && has_extra && input->member_count - member > extra_count) {
+            deficit[member]--;
             has_extra = false;
         }
         extra_count -= has_extra;
     }
     int32_t next = 0;
     for (int32_t member = 0; member < input->member_count; member++)
-        for (int32_t i = 0; i < room[member]; i++)
+        for (int32_t i = 0; i < deficit[member]; i++)
             input->owners[state.free[next++]] = member;
     ASSERT(next == state.free_count);
     return true;

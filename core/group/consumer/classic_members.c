@@ -133,7 +133,7 @@ static int16_t classic_join_checked(struct classic_join *join)
     int16_t error = classic_member_value(join, &value);
     if (error != KAFKA_ERROR_NONE)
         return error;
-    if (!consumer_has_room(group, join->member, &value))
+    if (!consumer_has_capacity(group, join->member, &value))
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     if (is_static && join->request->member_id.length == 0) {
         join->member = consumer_replace_member(join->member, join->member_id);
@@ -174,7 +174,7 @@ static int16_t classic_identify(const struct consumer_group *group, struct slice
     return generation == (*member)->base.epoch ? KAFKA_ERROR_NONE : KAFKA_ERROR_ILLEGAL_GENERATION;
 }
 
-static int16_t classic_ask_to_rejoin(struct consumer_member *member)
+static int16_t classic_require_rejoin(struct consumer_member *member)
 {
     if (!modern_rebalance_is_running(&member->base))
         modern_rebalance_start(&member->base, member->rebalance_timeout_ms);
@@ -189,7 +189,7 @@ static int16_t classic_sync_member(struct consumer_member *member, const struct 
         (!slice_is_null(request->protocol_name) && !slice_equal(request->protocol_name, member->protocols[0].name)))
         return KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL;
     if (group->base.assignment_epoch > member->base.epoch && member->state != CONSUMER_UNREVOKED)
-        return classic_ask_to_rejoin(member);
+        return classic_require_rejoin(member);
     struct slice assignment =
         embedded_write_assignment(member->assigned, member->protocols[0].metadata, consumer_image(group), call->arena);
     if (slice_is_null(assignment))
@@ -221,7 +221,7 @@ static void classic_heartbeat(struct modern_group *base, const struct heartbeat_
         modern_session_start(&member->base, member->classic_session_timeout_ms);
         if (member->base.epoch < base->assignment_epoch || member->state == CONSUMER_UNREVOKED ||
             (member->state == CONSUMER_UNRELEASED && !consumer_waits_for_others(member)))
-            error = classic_ask_to_rejoin(member);
+            error = classic_require_rejoin(member);
     }
     modern_end(base->machine, call, error);
 }

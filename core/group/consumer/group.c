@@ -55,8 +55,8 @@ bool consumer_is_full(const struct consumer_group *group, struct slice member_id
            consumer_member_find(group, member_id) == NULL;
 }
 
-bool consumer_has_room(struct consumer_group *group, const struct consumer_member *member,
-                       const consumer_member_value *value)
+bool consumer_has_capacity(struct consumer_group *group, const struct consumer_member *member,
+                           const consumer_member_value *value)
 {
     const struct consumer_group_member_metadata_value_classic_member *classic = value->classic_member_metadata;
     size_t bytes = value->subscribed_topic_regex.length + value->rack_id.length + value->instance_id.length;

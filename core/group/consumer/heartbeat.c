@@ -53,20 +53,20 @@ static const char *heartbeat_problem(const struct consumer_group_heartbeat_reque
 int16_t consumer_check_heartbeat(const struct image *image, struct consumer_heartbeat *heartbeat, int16_t version,
                                  struct arena *arena)
 {
-    struct slice asked = heartbeat->request.server_assignor;
+    struct slice requested = heartbeat->request.server_assignor;
     const char *problem = heartbeat_problem(&heartbeat->request, version);
     enum assignor assignors[ASSIGNOR_COUNT];
     if (problem != NULL)
         return heartbeat_refuse(heartbeat, KAFKA_ERROR_INVALID_REQUEST, problem);
-    if (slice_is_null(asked))
+    if (slice_is_null(requested))
         return KAFKA_ERROR_NONE;
     int count = consumer_configured_assignors(image->config, assignors);
     for (int i = 0; i < count; i++)
-        if (assignors[i] == assignor_named(asked))
+        if (assignors[i] == assignor_named(requested))
             return KAFKA_ERROR_NONE;
     return heartbeat_refuse(heartbeat, KAFKA_ERROR_UNSUPPORTED_ASSIGNOR,
                             arena_printf(arena, "ServerAssignor %.*s is not supported. Supported assignors: %s%s%s.",
-                                         HEARTBEAT_QUOTE(asked), assignor_name(assignors[0]), count > 1 ? ", " : "",
+                                         HEARTBEAT_QUOTE(requested), assignor_name(assignors[0]), count > 1 ? ", " : "",
                                          count > 1 ? assignor_name(assignors[1]) : ""));
 }
 
@@ -222,9 +222,9 @@ static consumer_member_value heartbeat_member_value(const struct heartbeat *hear
     return value;
 }
 
-static bool heartbeat_keeps(struct slice asked, struct slice known)
+static bool heartbeat_keeps(struct slice requested, struct slice known)
 {
-    return slice_is_null(asked) || slice_equal(asked, known);
+    return slice_is_null(requested) || slice_equal(requested, known);
 }
 
 /* Nearly all heartbeats are of this kind. With many groups every object that one reads is a cache miss, so the
@@ -258,7 +258,7 @@ static struct consumer_member *heartbeat_update_member(const struct heartbeat *h
     if (!is_replaced && heartbeat_changes_nothing(heartbeat, member))
         return consumer_follow_topics(group) ? member : NULL;
     consumer_member_value value = heartbeat_member_value(heartbeat, member);
-    if (!heartbeat->has_upgraded && !consumer_has_room(group, member, &value))
+    if (!heartbeat->has_upgraded && !consumer_has_capacity(group, member, &value))
         return NULL;
     if (is_replaced) {
         member = consumer_replace_member(member, heartbeat->member_id);

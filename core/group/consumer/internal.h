@@ -166,8 +166,8 @@ int16_t consumer_identify(const struct consumer_group *group, struct slice membe
 struct slice consumer_new_member_id(const struct group_call *call); /* in its arena */
 bool consumer_is_full(const struct consumer_group *group, struct slice member_id);
 /* Whether the memory budget allows this record in place of the member's, which may be NULL. */
-bool consumer_has_room(struct consumer_group *group, const struct consumer_member *member,
-                       const consumer_member_value *value);
+bool consumer_has_capacity(struct consumer_group *group, const struct consumer_member *member,
+                           const consumer_member_value *value);
 /* Gives a static member's place and partitions to a new member id. NULL: the change has failed. */
 struct consumer_member *consumer_replace_member(struct consumer_member *member, struct slice member_id);
 /* Puts the record, whose names are sorted, and raises the group epoch if the subscription or the topics have

@@ -14,9 +14,9 @@ struct share_edge {
 
 struct share_seat {
     struct share_assignor_member *member;
-    int32_t room; /* how many more partitions of the pool it should get */
-    int32_t next; /* in the ring of members with room */
-    int32_t held; /* 1 + the index of the last partition that it was seen to hold */
+    int32_t deficit; /* how many more partitions of the pool it should get */
+    int32_t next;    /* in the ring of members with a deficit */
+    int32_t held;    /* 1 + the index of the last partition that it was seen to hold */
 };
 
 /* The partitions [first, end) are assigned together: all of them, or those of one topic. */
@@ -76,7 +76,7 @@ static void share_pool_set_quotas(struct share_pool *pool)
     for (int32_t i = 0; i < pool->seat_count; i++) {
         int64_t before = (total * seen + members - 1) / members;
         seen += share_pool_includes(pool, &pool->seats[i]);
-        pool->seats[i].room = (int32_t)((total * seen + members - 1) / members - before);
+        pool->seats[i].deficit = (int32_t)((total * seen + members - 1) / members - before);
     }
 }
 
@@ -89,7 +89,7 @@ static void share_pool_revoke_above_quota(struct share_pool *pool)
             pool->keys[count] = (struct java_key){.hash = share_pool_hash(pool, pool->edges[at + count].partition),
                                                   .index = at + count};
         java_order_sort(pool->keys, (size_t)count);
-        for (int32_t i = 0; i < count - pool->seats[member].room; i++)
+        for (int32_t i = 0; i < count - pool->seats[member].deficit; i++)
             pool->edges[pool->keys[i].index].is_revoked = true;
     }
 }
@@ -114,7 +114,7 @@ static void share_pool_revoke_above_sharing(struct share_pool *pool)
 static void share_pool_give(struct share_pool *pool, struct share_seat *seat, int32_t partition)
 {
     share_set_add(&seat->member->next, pool->arena, &pool->partitions->items[partition]);
-    seat->room--;
+    seat->deficit--;
     seat->held = partition + 1;
 }
 
@@ -123,7 +123,7 @@ static void share_pool_make_ring(struct share_pool *pool)
     int32_t first = -1;
     pool->ring_count = 0;
     for (int32_t i = 0; i < pool->seat_count; i++) {
-        if (pool->seats[i].room <= 0)
+        if (pool->seats[i].deficit <= 0)
             continue;
         if (pool->ring_count++ == 0)
             first = i;
@@ -134,7 +134,7 @@ static void share_pool_make_ring(struct share_pool *pool)
     }
 }
 
-/* The members with room take turns. */
+/* The members with a deficit are served round-robin. */
 static void share_pool_fill(struct share_pool *pool, int32_t partition)
 {
     int32_t missing = pool->sharing;
@@ -149,7 +149,7 @@ static void share_pool_fill(struct share_pool *pool, int32_t partition)
             share_pool_give(pool, seat, partition);
             missing--;
         }
-        if (seat->room > 0) {
+        if (seat->deficit > 0) {
             pool->ring_last = last->next;
         } else {
             last->next = seat->next;

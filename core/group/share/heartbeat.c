@@ -165,8 +165,8 @@ static bool share_heartbeat_put_assignment(struct share_heartbeat *beat)
     struct arena *arena = &beat->arena;
     int32_t target_epoch = beat->group->assignment_epoch;
     bool is_due = beat->is_bumped || member->epoch != target_epoch;
-    bool is_told = beat->request->subscribed_topic_names.count >= 0;
-    if (!is_due && !is_told)
+    bool sends_assignment = beat->request->subscribed_topic_names.count >= 0;
+    if (!is_due && !sends_assignment)
         return true;
     struct share_set assigned = share_member_assigned(member, arena);
     if (is_due) {
@@ -174,17 +174,19 @@ static bool share_heartbeat_put_assignment(struct share_heartbeat *beat)
         struct share_group_current_member_assignment_value value = {
             .member_epoch = target_epoch,
             .previous_member_epoch = member->epoch != target_epoch ? member->epoch : member->previous_epoch};
-        is_told |= !share_set_equal(&assigned, &next);
+        sends_assignment |= !share_set_equal(&assigned, &next);
         assigned = next;
         value.assigned_partitions.items = share_set_to_ids(&next, arena, &value.assigned_partitions.count);
         if (arena->failed || !modern_put(beat->group, SHARE_RECORD_CURRENT, member->id,
                                          &share_group_current_member_assignment_value_schema, &value))
             return false;
     }
-    struct group_assignment *told = is_told ? ARENA_NEW(beat->call->arena, struct group_assignment) : NULL;
-    if (told != NULL)
-        told->topic_partitions.items = share_set_to_ids(&assigned, beat->call->arena, &told->topic_partitions.count);
-    beat->response->assignment = told;
+    struct group_assignment *assignment =
+        sends_assignment ? ARENA_NEW(beat->call->arena, struct group_assignment) : NULL;
+    if (assignment != NULL)
+        assignment->topic_partitions.items =
+            share_set_to_ids(&assigned, beat->call->arena, &assignment->topic_partitions.count);
+    beat->response->assignment = assignment;
     return !arena->failed && !beat->call->arena->failed;
 }
 

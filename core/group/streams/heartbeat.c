@@ -55,14 +55,14 @@ static int16_t streams_heartbeat_check_member(struct streams_heartbeat *beat)
 
 static int16_t streams_heartbeat_open_topology(struct streams_heartbeat *beat)
 {
-    const struct streams_group_heartbeat_request_topology *asked = beat->request->topology;
+    const struct streams_group_heartbeat_request_topology *requested = beat->request->topology;
     const struct streams_topology *stored = beat->group->topology;
-    if (asked == NULL && stored == NULL)
+    if (requested == NULL && stored == NULL)
         return STREAMS_REFUSE(beat, FENCED_MEMBER_EPOCH, "The group has no topology. The member must rejoin.");
-    if (asked == NULL || (stored != NULL && asked->epoch < stored->value.epoch))
+    if (requested == NULL || (stored != NULL && requested->epoch < stored->value.epoch))
         return KAFKA_ERROR_NONE;
-    struct streams_group_topology_value value = {.epoch = asked->epoch,
-                                                 .subtopologies = STREAMS_LIST(asked->subtopologies)};
+    struct streams_group_topology_value value = {.epoch = requested->epoch,
+                                                 .subtopologies = STREAMS_LIST(requested->subtopologies)};
     const char *problem;
     enum err err = streams_topology_open(beat->machine->mem, &value, &beat->topology, &problem);
     if (err == ERR_INVALID)

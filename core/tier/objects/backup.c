@@ -102,7 +102,7 @@ void backup_writer_fini(struct backup_writer *writer)
     wire_writer_fini(&writer->_out);
 }
 
-/* The open batch is built in place, in room that was reserved at the end of the output. */
+/* The open batch is built in place, in space that was reserved at the end of the output. */
 static void backup_writer_close_batch(struct backup_writer *writer)
 {
     struct batch_builder *batch = &writer->_batch;
@@ -125,10 +125,10 @@ void backup_writer_add(struct backup_writer *writer)
     if (writer->_batch.capacity - writer->_batch.length < bytes) {
         backup_writer_close_batch(writer);
         size_t capacity = size_max(BACKUP_BATCH_BYTES, BATCH_HEADER_BYTES + bytes);
-        uint8_t *room = wire_reserve(&writer->_out, capacity);
-        if (room == NULL)
+        uint8_t *buffer = wire_reserve(&writer->_out, capacity);
+        if (buffer == NULL)
             return;
-        batch_builder_init(&writer->_batch, room, capacity);
+        batch_builder_init(&writer->_batch, buffer, capacity);
     }
     bool is_added = batch_builder_add(&writer->_batch, writer->_timestamp_ms, key, value, SLICE_NULL, 0);
     ASSERT(is_added);

@@ -14,7 +14,7 @@
 #include "io/base/err.h"
 
 enum {
-    MANIFEST_USUAL_BYTES = 16 << 10, /* a buffer for the first attempt to download one */
+    MANIFEST_TYPICAL_BYTES = 16 << 10, /* a buffer for the first attempt to download one */
     MANIFEST_MAX_BYTES = 4 << 20,
     MANIFEST_CHUNK_BYTES = 4 << 20, /* what Ringmain writes as the chunk size */
     MANIFEST_DATA_KEY_BYTES = 32,

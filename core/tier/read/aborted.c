@@ -152,10 +152,11 @@ static enum err remote_aborted_add_local(struct partition *partition, struct rem
         log_ref_release(reader->local.read.ref);
     }
     struct log_read local;
-    int count, room = read->aborted_capacity > read->aborted_count ? read->aborted_capacity - read->aborted_count : 0;
+    int count,
+        free_count = read->aborted_capacity > read->aborted_count ? read->aborted_capacity - read->aborted_count : 0;
     log_read_for_remote(partition->log, offset, end_offset, &local);
-    enum err err =
-        log_read_aborted(partition->log, &local, room > 0 ? read->aborted + read->aborted_count : NULL, room, &count);
+    enum err err = log_read_aborted(partition->log, &local, free_count > 0 ? read->aborted + read->aborted_count : NULL,
+                                    free_count, &count);
     log_ref_release(local.ref);
     read->aborted_count += count;
     return err == ERR_OK ? ERR_OK : ERR_IO;

@@ -314,7 +314,7 @@ static void remote_pool_evict(struct remote_pool *pool, int64_t most_bytes,
 }
 
 /* An empty pool takes anything, or a batch that is larger than the pool could never be read. */
-static bool remote_pool_make_room(const struct remote_item *item, size_t bytes,
+static bool remote_pool_evict_for(const struct remote_item *item, size_t bytes,
                                   bool (*may_evict)(const struct remote_item *item))
 {
     struct remote_pool *pool = remote_pool_of(item);
@@ -341,7 +341,7 @@ bool remote_item_start_ahead(struct remote_item *item)
 {
     size_t bytes = remote_download_plan(item);
     if (remote_pool_of(item)->queued_count > 1 || remote_item_is_throttled(item) ||
-        !remote_pool_make_room(item, bytes, remote_item_is_spare))
+        !remote_pool_evict_for(item, bytes, remote_item_is_spare))
         return false;
     remote_item_start(item, bytes);
     return true;
@@ -353,8 +353,8 @@ void remote_cache_start_queued(struct remote_reader *reader)
         while (!list_empty(&reader->pools[i].queued)) {
             struct remote_item *item = CONTAINER_OF(reader->pools[i].queued.next, struct remote_item, link);
             size_t bytes = remote_download_plan(item);
-            if (remote_item_is_throttled(item) || (!remote_pool_make_room(item, bytes, remote_item_is_spare) &&
-                                                   !remote_pool_make_room(item, bytes, remote_item_was_used)))
+            if (remote_item_is_throttled(item) || (!remote_pool_evict_for(item, bytes, remote_item_is_spare) &&
+                                                   !remote_pool_evict_for(item, bytes, remote_item_was_used)))
                 break;
             remote_item_start(item, bytes);
         }

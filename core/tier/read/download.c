@@ -13,7 +13,7 @@ enum {
     INLINE_BYTES = 256 << 10,   /* verified in less time than a job takes to start */
     INDEX_MAX_BYTES = 64 << 20, /* Kafka's offset and time indexes have at most 10 MiB by default */
     INDEX_ENTRY_BYTES = 8,
-    INDEX_USUAL_INTERVAL_BYTES = 4096,
+    INDEX_DEFAULT_INTERVAL_BYTES = 4096,
 };
 
 static const struct manifest *remote_download_manifest(const struct remote_item *item)
@@ -45,7 +45,7 @@ bool remote_download_may_start_early(const struct remote_segment *segment, int k
 {
     const struct remote_item *manifest_item = segment->parts[REMOTE_MANIFEST];
     return kind == MANIFEST_OFFSET_INDEX && manifest_item != NULL && manifest_item->state == REMOTE_LOADING &&
-           segment->extent.size_bytes > INDEX_USUAL_INTERVAL_BYTES; /* otherwise the index is usually empty */
+           segment->extent.size_bytes > INDEX_DEFAULT_INTERVAL_BYTES; /* otherwise the index is usually empty */
 }
 
 static bool remote_download_is_early(const struct remote_item *item)
@@ -56,7 +56,7 @@ static bool remote_download_is_early(const struct remote_item *item)
 /* The most that an offset index has with the default index.interval.bytes. */
 static struct object_range remote_download_guess_index(const struct remote_extent *extent)
 {
-    size_t entries = size_min((size_t)extent->size_bytes / INDEX_USUAL_INTERVAL_BYTES,
+    size_t entries = size_min((size_t)extent->size_bytes / INDEX_DEFAULT_INTERVAL_BYTES,
                               (size_t)(extent->end_offset - extent->start_offset));
     return (struct object_range){0, (int64_t)entries * INDEX_ENTRY_BYTES + MANIFEST_GCM_BYTES};
 }
@@ -73,7 +73,7 @@ size_t remote_download_plan(struct remote_item *item)
     } else if (item->kind != REMOTE_MANIFEST) {
         item->span.stored = manifest->indexes[item->kind];
     } else if (item->span.stored.length == 0) {
-        item->span.stored.length = MANIFEST_USUAL_BYTES;
+        item->span.stored.length = MANIFEST_TYPICAL_BYTES;
     }
     if (remote_download_is_too_large(item))
         return sizeof *item;

@@ -188,8 +188,8 @@ static void remote_fetch_read_ahead(const struct remote_fetch *fetch)
 /* ---- the read ---------------------------------------------------------------------------------------------------- */
 
 /* Whole batches from the one that ends at or above the offset: as many as max_bytes allows, and at least one. */
-static struct slice remote_fetch_cut(const struct remote_fetch *fetch, const struct remote_item *item, int64_t below,
-                                     int64_t *next_offset)
+static struct slice remote_fetch_select_batches(const struct remote_fetch *fetch, const struct remote_item *item,
+                                                int64_t below, int64_t *next_offset)
 {
     size_t start = item->range.hint_offset <= fetch->offset ? item->range.hint_pos : 0, end = start;
     struct batch_header header;
@@ -250,7 +250,7 @@ static enum err remote_fetch_from_segment(struct remote_fetch *fetch)
     if (err != ERR_OK)
         return err;
     int64_t below = span.end_offset < fetch->below ? span.end_offset : fetch->below, next_offset = 0;
-    struct slice batches = item == NULL ? SLICE_NULL : remote_fetch_cut(fetch, item, below, &next_offset);
+    struct slice batches = item == NULL ? SLICE_NULL : remote_fetch_select_batches(fetch, item, below, &next_offset);
     if (batches.length > 0)
         return remote_fetch_serve(fetch, item, batches, next_offset);
     fetch->offset = below;

@@ -3,11 +3,11 @@
  * Everything that is downloaded is an item of a segment: its manifest, one of its indexes, or a range of whole batches.
  *
  *   QUEUED --memory and quota--> LOADING --> READY  --evicted, or idle--> freed
- *                                   '------> FAILED --asked for again after a pause--> freed, and QUEUED anew
+ *                                   '------> FAILED --requested after a pause--> freed, and QUEUED again
  *
  * The budget is split into pools, so that the items of one pool never wait for memory held by items that need them.
  * A function that returns an item gives ERR_AGAIN if it is not there yet, and the partition's fetches and searches are
- * woken later; ERR_NOT_FOUND if the object is missing or cannot be decrypted; and ERR_CORRUPT if it is damaged.
+ * woken later; ERR_NOT_FOUND if the object is missing or cannot be decrypted; and ERR_CORRUPT if it is corrupt.
  * An item that is not pinned is valid until the next download is started.
  */
 #ifndef RINGMAIN_CORE_TIER_READ_INTERNAL_H
@@ -46,7 +46,7 @@ struct remote_segment {
 struct remote_range {
     struct list link;
     struct remote_mark start, end;
-    bool is_cut;           /* the end is not known to be that of a batch, until the range is READY */
+    bool may_split_batch;  /* the end is not known to be that of a batch, until the range is READY */
     int64_t wanted_offset; /* that it was started for */
     struct remote_scan scan;
     size_t hint_pos; /* where the last read ended; the batches before it end below hint_offset */
@@ -181,7 +181,7 @@ enum err remote_range_get(struct remote_segment *segment, int64_t offset, size_t
                           struct remote_item **item) MUST_CHECK;
 /* Starts downloads until window_bytes from the offset on are in the cache or on their way, and returns how many are. */
 size_t remote_range_read_ahead(struct remote_segment *segment, int64_t offset, size_t window_bytes, size_t range_bytes);
-bool remote_range_scanned(struct remote_item *item); /* finishes or requeues it; false: it begins with damage */
+bool remote_range_scanned(struct remote_item *item); /* finishes or requeues it; false: its start is corrupt */
 
 /* aborted.c: fills in the aborted transactions of a read that returns the range's offsets below end_offset. */
 enum err remote_aborted_list(struct partition *partition, struct remote_item *item, struct partition_read *read,

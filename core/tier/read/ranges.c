@@ -1,7 +1,7 @@
 /* Chooses the ranges of a segment that are downloaded, and finds the one that holds an offset.
  *
  * Ranges begin and end at marks, which come from the offset index. So each consists of whole batches, is verified by
- * itself, and is sent without a copy. Where marks are far apart, a range is cut anywhere, and the end of its last whole
+ * itself, and is sent without a copy. Where marks are far apart, a range ends anywhere, and the end of its last whole
  * batch becomes a new mark. */
 #include "core/tier/read/internal.h"
 
@@ -123,8 +123,8 @@ static struct remote_item *remote_range_new(struct remote_segment *segment, stru
     range->wanted_offset = -1;
     if (next != NULL && next->range.start.pos < range->end.pos)
         range->end = next->range.start;
-    range->is_cut = range->end.pos - target_pos > (int64_t)size_max(slack, SLACK_MIN_BYTES);
-    if (range->is_cut)
+    range->may_split_batch = range->end.pos - target_pos > (int64_t)size_max(slack, SLACK_MIN_BYTES);
+    if (range->may_split_batch)
         range->end.pos = target_pos & INT32_MAX;
     list_push_back(next != NULL ? &next->range.link : &segment->ranges, &range->link);
     return item;
@@ -225,7 +225,7 @@ size_t remote_range_read_ahead(struct remote_segment *segment, int64_t offset, s
                 item = NULL;
             }
         }
-        if (item == NULL || item->state == REMOTE_FAILED || item->range.is_cut)
+        if (item == NULL || item->state == REMOTE_FAILED || item->range.may_split_batch)
             return window_bytes;
         remote_item_touch(item);
         at = item->range.end;
@@ -238,10 +238,10 @@ static bool remote_range_grow(struct remote_item *item)
 {
     struct remote_range *range = &item->range;
     struct list *after = range->link.next;
-    int64_t end_pos = range->start.pos + (int64_t)range->scan.cut_batch_bytes;
+    int64_t end_pos = range->start.pos + (int64_t)range->scan.partial_batch_bytes;
     int64_t most_pos =
         after == &item->segment->ranges ? item->segment->extent.size_bytes : remote_range_item(after)->range.start.pos;
-    if (!range->is_cut || end_pos <= range->end.pos || end_pos > most_pos)
+    if (!range->may_split_batch || end_pos <= range->end.pos || end_pos > most_pos)
         return false;
     range->end.pos = end_pos & INT32_MAX;
     remote_item_requeue(item);
@@ -266,7 +266,7 @@ bool remote_range_scanned(struct remote_item *item)
     range->start = (struct remote_mark){(uint32_t)(range->scan.first_offset - base_offset), range->start.pos, true};
     range->end = (struct remote_mark){(uint32_t)(range->scan.next_offset - base_offset),
                                       (range->start.pos + range->scan.valid_bytes) & INT32_MAX, true};
-    range->is_cut = false;
+    range->may_split_batch = false;
     range->aborted.leader_epoch = -1;
     item->bytes.length = range->scan.valid_bytes;
     remote_marks_learn(segment, range->start);

@@ -64,7 +64,7 @@ struct remote_scan remote_scan_batches(struct slice bytes, const struct remote_e
             header.base_offset > start_offset)
             break;
         if (header.size > left)
-            scan.cut_batch_bytes = header.size;
+            scan.partial_batch_bytes = header.size;
         if (header.size > left || !batch_crc_matches(batch, &header))
             break;
         if (header.base_offset < scan.first_offset)

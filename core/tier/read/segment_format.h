@@ -29,7 +29,7 @@ int64_t remote_time_floor(struct slice index, const struct remote_extent *segmen
 struct remote_scan {
     size_t valid_bytes;
     int64_t first_offset, next_offset; /* no other batch of the segment has an offset between them */
-    size_t cut_batch_bytes;            /* the size of the incomplete batch that follows them; 0: none, or damaged */
+    size_t partial_batch_bytes;        /* the size of the incomplete batch that follows them; 0: none, or damaged */
     bool has_transactions;
 };
 struct remote_scan remote_scan_batches(struct slice bytes, const struct remote_extent *segment,

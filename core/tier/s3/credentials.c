@@ -180,8 +180,8 @@ static bool credentials_is_set(const struct s3_credentials *credentials, const c
     return value != NULL && strcasecmp(value, "true") == 0;
 }
 
-static void credentials_ask_instance(struct s3_credentials *credentials, enum io_http_method method, const char *path,
-                                     void (*next)(struct io_http *http))
+static void credentials_query_instance(struct s3_credentials *credentials, enum io_http_method method, const char *path,
+                                       void (*next)(struct io_http *http))
 {
     const char *base = credentials_variable(credentials, "AWS_EC2_METADATA_SERVICE_ENDPOINT");
     const char *mode = credentials_variable(credentials, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE");
@@ -209,7 +209,7 @@ static void credentials_instance_role_done(struct io_http *http)
     char path[256];
     snprintf(path, sizeof path, "meta-data/iam/security-credentials/%.*s", SLICE_ARG(role));
     if (role.length > 0 && credentials_is_header_value(role))
-        credentials_ask_instance(credentials, IO_HTTP_GET, path, credentials_metadata_done);
+        credentials_query_instance(credentials, IO_HTTP_GET, path, credentials_metadata_done);
     else
         credentials_fail(credentials, "the instance has no role");
 }
@@ -230,8 +230,8 @@ static void credentials_instance_token_done(struct io_http *http)
         return;
     }
     snprintf(credentials->_instance_token, sizeof credentials->_instance_token, "%.*s", SLICE_ARG(token));
-    credentials_ask_instance(credentials, IO_HTTP_GET, "meta-data/iam/security-credentials/",
-                             credentials_instance_role_done);
+    credentials_query_instance(credentials, IO_HTTP_GET, "meta-data/iam/security-credentials/",
+                               credentials_instance_role_done);
 }
 
 static void credentials_from_instance(struct s3_credentials *credentials)
@@ -242,7 +242,7 @@ static void credentials_from_instance(struct s3_credentials *credentials)
         return;
     }
     credentials->_candidate = "the instance metadata service (no keys are set)";
-    credentials_ask_instance(credentials, IO_HTTP_PUT, "api/token", credentials_instance_token_done);
+    credentials_query_instance(credentials, IO_HTTP_PUT, "api/token", credentials_instance_token_done);
 }
 
 /* ---- 5. a container ---- */
@@ -268,7 +268,7 @@ static bool credentials_is_container_url(const char *url)
            io_address_parse(text, 0, &address) && !address.is_ipv6 && address.bytes[0] == 127;
 }
 
-static void credentials_ask_container(struct s3_credentials *credentials, enum err err, struct slice token)
+static void credentials_query_container(struct s3_credentials *credentials, enum err err, struct slice token)
 {
     if (err != ERR_OK || !credentials_is_header_value(token)) {
         credentials_fail(credentials, "the authorization token: %s", err_text(err == ERR_OK ? ERR_CORRUPT : err));
@@ -300,9 +300,9 @@ static void credentials_from_container(struct s3_credentials *credentials)
     const char *path = credentials_variable(credentials, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     const char *token = credentials_variable(credentials, "AWS_CONTAINER_AUTHORIZATION_TOKEN");
     if (path != NULL)
-        credentials_read(credentials, path, credentials_ask_container);
+        credentials_read(credentials, path, credentials_query_container);
     else
-        credentials_ask_container(credentials, ERR_OK, slice_from_string(token));
+        credentials_query_container(credentials, ERR_OK, slice_from_string(token));
 }
 
 /* ---- 4. the shared credentials file ---- */

@@ -82,11 +82,12 @@ static const void *end_offsets_build(struct broker_queue *queue)
 static void end_offsets_responded(struct broker_queue *queue, enum err err)
 {
     struct list_offsets_response response;
-    bool is_answered = err == ERR_OK && peer_decode(&queue->call.got, &response) == ERR_OK && response.topics.count > 0;
+    bool has_response =
+        err == ERR_OK && peer_decode(&queue->call.got, &response) == ERR_OK && response.topics.count > 0;
     for (struct list *link; (link = list_pop_front(&queue->sent)) != NULL;) {
         struct share_end_offset *query = QUERY_OF(link);
         query->error = KAFKA_ERROR_NETWORK_EXCEPTION;
-        for (int32_t i = 0; is_answered && i < response.topics.items[0].partitions.count; i++) {
+        for (int32_t i = 0; has_response && i < response.topics.items[0].partitions.count; i++) {
             const struct list_offsets_response_list_offsets_partition_response *result =
                 &response.topics.items[0].partitions.items[i];
             if (result->partition_index != query->partition)

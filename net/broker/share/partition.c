@@ -67,7 +67,7 @@ static void share_free(struct share_partition *partition)
     mem_free(mem, partition, sizeof *partition + partition->key.group_id.length);
 }
 
-static void share_answer_all(struct list *acknowledges, int16_t error)
+static void share_complete_all(struct list *acknowledges, int16_t error)
 {
     for (struct list *link; (link = list_pop_front(acknowledges)) != NULL;) {
         struct share_acknowledge *acknowledge = CONTAINER_OF(link, struct share_acknowledge, _link);
@@ -85,7 +85,7 @@ static void share_drop(struct share_partition *partition)
     partition->phase = SHARE_DROPPED;
     io_timer_stop(shard->shard->io, &partition->_timer);
     wait_queue_move(&partition->waits);
-    share_answer_all(&partition->_queued, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    share_complete_all(&partition->_queued, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     if (!partition->_is_busy)
         share_free(partition);
 }
@@ -195,7 +195,7 @@ static void share_request_run(struct io_call *call)
 static void share_set_busy(struct share_partition *partition)
 {
     partition->_is_busy = true;
-    partition->_shard->service->away_count++;
+    partition->_shard->service->in_flight_count++;
 }
 
 /* Kafka's SharePartition.fetchPersisterError. */
@@ -242,14 +242,14 @@ static void share_request_back(struct io_call *call)
     partition->_is_busy = false;
     if (partition->_request.error != KAFKA_ERROR_NONE)
         share_report_failure(partition);
-    share_answer_all(&partition->_writing, share_client_error(partition->_request.error));
+    share_complete_all(&partition->_writing, share_client_error(partition->_request.error));
     if (partition->phase == SHARE_DROPPED)
         share_free(partition);
     else if (partition->phase == SHARE_LOADING)
         share_load_done(partition);
     else
         share_write_done(partition);
-    service->away_count--;
+    service->in_flight_count--;
 }
 
 static bool share_request_reserve(struct share_partition *partition, int32_t batch_count)
@@ -320,7 +320,7 @@ static void share_find_start_done(struct remote_find *find)
         share_fail_load(partition, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
     else
         share_store_start(partition, find->offset >= 0 ? find->offset : find->below);
-    service->away_count--;
+    service->in_flight_count--;
 }
 
 static void share_choose_start(struct share_partition *partition)
@@ -382,14 +382,14 @@ static void share_write(struct share_partition *partition)
 {
     int32_t count = share_window_queued_count(&partition->window);
     if (count == 0) { /* the log start offset may have passed what was acknowledged */
-        share_answer_all(&partition->_queued, KAFKA_ERROR_NONE);
+        share_complete_all(&partition->_queued, KAFKA_ERROR_NONE);
     } else if (!partition->_shard->service->is_stopping && share_request_reserve(partition, count)) {
         share_window_begin_write(&partition->window, &partition->_request);
         list_splice(&partition->_writing, &partition->_queued);
         share_request_send(partition, SHARE_WRITE);
     } else {
         share_window_fail_queued(&partition->window);
-        share_answer_all(&partition->_queued, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+        share_complete_all(&partition->_queued, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
         wait_queue_move(&partition->waits);
     }
 }

@@ -89,7 +89,7 @@ void share_service_stop(struct share_service *service)
 
 bool share_service_is_idle(const struct share_service *service)
 {
-    return service->away_count == 0 && !service->is_creating && shares_is_idle(service->coordinator) &&
+    return service->in_flight_count == 0 && !service->is_creating && shares_is_idle(service->coordinator) &&
            broker_sender_is_idle(&service->end_offsets);
 }
 

@@ -32,7 +32,7 @@ struct share_service {
     struct broker *broker;
     uint64_t seed; /* of all hashes */
     _Atomic int32_t session_count;
-    _Atomic int32_t away_count; /* work between shards that no request waits for */
+    _Atomic int32_t in_flight_count; /* work between shards that no request waits for */
     _Atomic bool is_stopping;
 
     /* The control shard's: */

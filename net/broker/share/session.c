@@ -196,7 +196,7 @@ static void session_release_done(struct io_scatter *scatter)
     struct share_session *session = CONTAINER_OF(scatter, struct share_session, _release);
     struct share_service *service = session->_shard->service;
     session_free(session);
-    service->away_count--;
+    service->in_flight_count--;
 }
 
 void share_session_close(struct share_session *session)
@@ -204,7 +204,7 @@ void share_session_close(struct share_session *session)
     struct share_service *service = session->_shard->service;
     struct io *io = session->_shard->shard->io;
     session_remove(session);
-    service->away_count++;
+    service->in_flight_count++;
     io_scatter_begin(&session->_release, session_release_done);
     for (int i = 0; i < service->broker->data_shards; i++) {
         session->_calls[i] = (struct share_release_call){.call.run = session_release, .session = session};
@@ -258,7 +258,7 @@ static void watcher_done(struct io_scatter *scatter)
     struct session_watcher *watcher = CONTAINER_OF(scatter, struct session_watcher, scatter);
     struct share_service *service = watcher->shard->service;
     mem_free(io_mem(watcher->shard->shard->io), watcher, watcher_bytes(service));
-    service->away_count--;
+    service->in_flight_count--;
 }
 
 static void watcher_closed(struct conn_watcher *base)
@@ -266,7 +266,7 @@ static void watcher_closed(struct conn_watcher *base)
     struct session_watcher *watcher = CONTAINER_OF(base, struct session_watcher, base);
     struct share_service *service = watcher->shard->service;
     struct io *io = watcher->shard->shard->io;
-    service->away_count++;
+    service->in_flight_count++;
     io_scatter_begin(&watcher->scatter, watcher_done);
     for (int i = 0; i < service->broker->data_shards; i++) {
         watcher->calls[i] = (struct watcher_call){.call.run = watcher_close_sessions, .watcher = watcher};

@@ -63,7 +63,7 @@ static void security_change_put(struct security_change *change, struct slice nam
 static bool security_change_lists(struct slice list, struct slice item)
 {
     while (list.length > 0)
-        if (slice_equal(slice_trim(sasl_cut(&list, ',')), item))
+        if (slice_equal(slice_trim(sasl_take_field(&list, ',')), item))
             return true;
     return false;
 }
@@ -86,7 +86,7 @@ static struct slice security_change_list(struct security_change *change, struct 
     if (after.text == NULL)
         return SLICE_NULL;
     while (before.length > 0) {
-        struct slice item = slice_trim(sasl_cut(&before, ','));
+        struct slice item = slice_trim(sasl_take_field(&before, ','));
         if (!security_change_lists(given, item))
             page_add(&after, "%s%.*s", after.text[0] != '\0' ? "," : "", SLICE_ARG(item));
     }

@@ -74,12 +74,12 @@ static void go_home(struct produce_verify *verify, struct io *control)
     io_post(control, verify->request->shard->index, &verify->_msg);
 }
 
-static void part_refused(struct txn_ask *ask, int32_t index, int16_t error)
+static void part_refused(struct txn_verification *ask, int32_t index, int16_t error)
 {
     CONTAINER_OF(ask, struct produce_verify, _ask)->_asking[index]->_verdict = error;
 }
 
-static void coordinator_answered(struct txn_ask *ask)
+static void coordinator_answered(struct txn_verification *ask)
 {
     struct produce_verify *verify = CONTAINER_OF(ask, struct produce_verify, _ask);
     verify->_error = ask->error;
@@ -91,7 +91,7 @@ static void ask_coordinator(struct io_msg *msg, struct io *io)
     struct produce_verify *verify = CONTAINER_OF(msg, struct produce_verify, _msg);
     struct control *control = broker_control(verify->request->shard->broker)->control;
     const struct batch_header *header = &verify->_asking[0]->append->header;
-    verify->_ask = (struct txn_ask){
+    verify->_ask = (struct txn_verification){
         .done = coordinator_answered,
         .refused = part_refused,
         .producer = {
@@ -99,7 +99,7 @@ static void ask_coordinator(struct io_msg *msg, struct io *io)
         .topics = verify->_topics,
         .count = verify->_asking_count,
         .adds = adds(verify)};
-    txn_ask_start(&control->txn_asks, &verify->_ask);
+    txn_verifier_start(&control->txn_asks, &verify->_ask);
 }
 
 /* ---- the connection's shard -------------------------------------------------------------------------------------- */

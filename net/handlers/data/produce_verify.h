@@ -32,7 +32,7 @@ struct produce_verify {
     struct on_partitions _on;
     struct io_msg _msg;
     struct io_timer _timer;
-    struct txn_ask _ask;
+    struct txn_verification _ask;
     txn_asked_topic *_topics; /* what the coordinator is asked for, one partition each */
     struct produce_verify_part **_asking;
     int32_t _asking_count;

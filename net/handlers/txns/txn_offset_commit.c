@@ -22,7 +22,7 @@ typedef struct txn_offset_commit_response_txn_offset_commit_response_partition p
 
 struct txn_offset_commit {
     struct group_request base;
-    struct txn_ask ask;
+    struct txn_verification ask;
     txn_asked_topic topic; /* the group's partition, as it is asked for */
     struct group_guard guard;
     bool is_away;        /* the coordinator of the transaction is another broker */
@@ -85,7 +85,7 @@ static bool try_again(struct txn_offset_commit *state)
            io_timer_start(io, &state->timer, io_now_ns(io) + AGAIN_MS * 1000000) == ERR_OK;
 }
 
-static void verified(struct txn_ask *ask)
+static void verified(struct txn_verification *ask)
 {
     struct txn_offset_commit *state = CONTAINER_OF(ask, struct txn_offset_commit, ask);
     int16_t error = ask->error;
@@ -131,7 +131,7 @@ static void begin(struct txn_offset_commit *state)
 {
     state->topic =
         (txn_asked_topic){.name = SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), .partitions = {&state->group_partition, 1}};
-    state->ask = (struct txn_ask){.done = verified,
+    state->ask = (struct txn_verification){.done = verified,
                                   .producer = {.id = state->asked.transactional_id,
                                                .producer_id = state->asked.producer_id,
                                                .epoch = state->asked.producer_epoch},
@@ -139,7 +139,7 @@ static void begin(struct txn_offset_commit *state)
                                   .count = 1,
                                   .adds = state->base.call.version >= FIRST_THAT_ADDS};
     state->is_away = false;
-    if (txn_ask_start(&state->base.request->shard->control->txn_asks, &state->ask)) {
+    if (txn_verifier_start(&state->base.request->shard->control->txn_asks, &state->ask)) {
         state->is_away = true;
         guard_group(state);
     }

@@ -30,7 +30,7 @@ static const char *http_bearer(struct client *client, struct arena *arena)
     if (status != SASL_CONTINUE)
         snprintf(client->why, sizeof client->why, "There is no OAuth token: %s", login->why);
     for (struct slice rest = login->response; status == SASL_CONTINUE && line == NULL && !slice_is_null(rest);) {
-        struct slice field = sasl_cut(&rest, '\x01');
+        struct slice field = sasl_take_field(&rest, '\x01');
         if (sasl_skip(&field, "auth="))
             line = arena_printf(arena, "Authorization: %.*s\r\n", SLICE_ARG(field));
     }

@@ -146,10 +146,10 @@ static struct catalog_cursor *reader_cursor_of(const struct tiering *tiering, co
                                                int32_t index)
 {
     struct catalog_cursor *cursor = index < 0 || index >= tiering->cursor_count ? NULL : tiering->cursors[index];
-    bool is_asked = cursor != NULL && cursor->state == CURSOR_SENT && cursor->node_id == queue->node_id &&
-                    cursor->generation == tiering->generation &&
-                    (cursor->next_offset < 0) == (queue->sender == &tiering->lookups);
-    return is_asked ? cursor : NULL;
+    bool is_requested = cursor != NULL && cursor->state == CURSOR_SENT && cursor->node_id == queue->node_id &&
+                        cursor->generation == tiering->generation &&
+                        (cursor->next_offset < 0) == (queue->sender == &tiering->lookups);
+    return is_requested ? cursor : NULL;
 }
 
 static void reader_end_request(struct tiering *tiering, struct broker_queue *queue)

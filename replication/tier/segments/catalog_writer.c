@@ -66,8 +66,8 @@ static struct slice writer_build_batch(struct tier_worker *worker, struct broker
         batch_builder_init(&builder, bytes, capacity);
     for (size_t at = 0; bytes != NULL && at < values.length;) {
         struct slice value = slice_of(values.data + at + 4, get_u32(values.data + at));
-        bool has_room = batch_builder_add(&builder, io_wall_ms(worker->io), SLICE_NULL, value, SLICE_NULL, 0);
-        ASSERT(has_room);
+        bool is_added = batch_builder_add(&builder, io_wall_ms(worker->io), SLICE_NULL, value, SLICE_NULL, 0);
+        ASSERT(is_added);
         at += 4 + value.length;
     }
     wire_writer_fini(&values);

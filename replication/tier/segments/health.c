@@ -2,12 +2,12 @@
 
 #include "replication/tier/segments/internal.h"
 
-#define HEALTH_SHOWN_NS (60 * TIERING_SECOND)
+#define HEALTH_REPORTED_NS (60 * TIERING_SECOND)
 
 bool health_deletions_fail(const struct tiering *tiering)
 {
     int64_t failed_ns = tiering == NULL ? 0 : atomic_load(&tiering->deletion_failed_ns);
-    return failed_ns > 0 && (io_now_ns(tiering->node->io) - failed_ns - HEALTH_SHOWN_NS) / TIERING_MS <
+    return failed_ns > 0 && (io_now_ns(tiering->node->io) - failed_ns - HEALTH_REPORTED_NS) / TIERING_MS <
                                 tiering->image->config->remote_log_manager_task_interval_ms;
 }
 
@@ -23,7 +23,7 @@ static bool health_has_gap(const struct tier_worker *worker, const struct partit
 const char *health_read_problem(const struct tier_worker *worker, const struct partition *partition)
 {
     const struct remote_shard *remote = &worker->remote;
-    if (remote->unreadable.err != ERR_OK && io_now_ns(worker->io) - remote->unreadable.failed_ns < HEALTH_SHOWN_NS &&
+    if (remote->unreadable.err != ERR_OK && io_now_ns(worker->io) - remote->unreadable.failed_ns < HEALTH_REPORTED_NS &&
         uuid_equal(remote->unreadable.partition.topic_id, partition->topic_id) &&
         remote->unreadable.partition.partition == partition->index &&
         remote->unreadable.start_offset >= partition_log_start(partition))

@@ -233,7 +233,7 @@ struct tier_partition *worker_find(const struct tier_worker *worker, struct uuid
 /* The replica, if it is online and this broker still leads it in the same epoch; otherwise NULL. */
 struct partition *worker_led_partition(const struct tier_partition *owner);
 /* True: the partition may start a task. Otherwise it is visited again when it may. */
-bool worker_has_room(struct tier_partition *owner, enum tier_task_kind kind);
+bool worker_may_start(struct tier_partition *owner, enum tier_task_kind kind);
 void worker_visit_soon(struct tier_partition *owner, enum tier_task_kind kind);
 void worker_count(const struct tier_partition *owner, enum metric metric, uint64_t count);
 void worker_note_store(struct tier_worker *worker, const struct s3_request *request); /* logs failure and recovery */

@@ -300,7 +300,7 @@ static bool removal_is_running(const struct tier_partition *owner, struct uuid i
 static void removal_announce_purge(struct tier_partition *owner, const struct catalog_log *log)
 {
     struct object_name name = catalog_purge_marker_name(log);
-    if (removal_is_running(owner, name.segment_id) || !worker_has_room(owner, TIER_REMOVAL))
+    if (removal_is_running(owner, name.segment_id) || !worker_may_start(owner, TIER_REMOVAL))
         return;
     struct removal *removal = removal_new(owner, name);
     if (removal == NULL)
@@ -332,12 +332,12 @@ void removal_visit(struct tier_partition *owner, struct partition *partition)
     if (log == NULL || log->count == 0 || worker_block(owner->worker) != TIERING_UNBLOCKED)
         return;
     bool purges = removal_may_purge(owner, partition, log);
-    bool looks_at_all = purges || (owner->needs_full_scan && log->count > log->finished_count);
+    bool scans_all = purges || (owner->needs_full_scan && log->count > log->finished_count);
     if (partition != NULL)
         removal_advance_deletable(owner, partition, log);
     for (int32_t i = 0; i < log->count; i++) {
         const struct catalog_segment *segment = log->segments[i];
-        if (!looks_at_all && segment->start_offset >= owner->deletable_offset)
+        if (!scans_all && segment->start_offset >= owner->deletable_offset)
             break;
         bool is_due =
             (purges && segment->record_offset < owner->purge.offset) || removal_is_due(owner, partition, segment);
@@ -347,7 +347,7 @@ void removal_visit(struct tier_partition *owner, struct partition *partition)
         }
         if (!is_due || removal_is_running(owner, segment->id))
             continue;
-        if (!worker_has_room(owner, TIER_REMOVAL))
+        if (!worker_may_start(owner, TIER_REMOVAL))
             return;
         removal_assert_allowed(owner, partition, log, segment);
         removal_start(owner, log, segment);

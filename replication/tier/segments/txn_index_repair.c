@@ -7,7 +7,7 @@
 #include "core/partition/local_start.h"
 #include "replication/tier/segments/internal.h"
 
-enum { REPAIR_ARENA_BYTES = 1 << 30, REPAIR_RETRY_MS = 5000, REPAIR_DAMAGE_PAUSE_MS = 600000 };
+enum { REPAIR_ARENA_BYTES = 1 << 30, REPAIR_RETRY_MS = 5000, REPAIR_CORRUPT_PAUSE_MS = 600000 };
 
 struct txn_index_repair {
     struct tier_worker *worker;
@@ -124,7 +124,7 @@ static void txn_index_repair_finish(struct txn_index_repair *repair, struct part
              "repeats",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
         partition->next_index_repair_ns =
-            io_now_ns(worker->io) + (err_is_shortage(err) ? REPAIR_RETRY_MS : REPAIR_DAMAGE_PAUSE_MS) * TIERING_MS;
+            io_now_ns(worker->io) + (err_is_shortage(err) ? REPAIR_RETRY_MS : REPAIR_CORRUPT_PAUSE_MS) * TIERING_MS;
     }
     producer_state_fini(&repair->producers);
     arena_fini(&repair->arena);

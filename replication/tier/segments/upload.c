@@ -20,7 +20,7 @@ enum {
     UPLOAD_RETRY_MS = 5000,
     UPLOAD_BACKOFF_MIN_MS = 100,
     UPLOAD_BACKOFF_MAX_MS = 5000,
-    UPLOAD_DAMAGE_PAUSE_MS = 60000,
+    UPLOAD_CORRUPT_PAUSE_MS = 60000,
     UPLOAD_CATALOG_AGE_MS = 1000, /* two fetches of an idle catalog, so an upload rarely waits for it */
     UPLOAD_CATALOG_POLL_MS = 100,
     UPLOAD_EPOCH_LINE_BYTES = 34,
@@ -262,7 +262,7 @@ void upload_visit(struct tier_partition *owner, struct partition *partition)
         return;
     }
     if (upload_is_paused(owner) || !producer_chain_prepare(owner, partition, offset) ||
-        !worker_has_room(owner, TIER_UPLOAD))
+        !worker_may_start(owner, TIER_UPLOAD))
         return;
     if (upload_start(owner, partition, offset) != ERR_OK)
         upload_pause(owner, "a local segment cannot be read", UPLOAD_BACKOFF_MIN_MS);
@@ -366,7 +366,7 @@ static void upload_fail_reading(struct upload *upload, const struct partition *p
              "a segment is not uploaded because it is damaged or cannot be read; later ones wait for it",
              "topic=%s partition=%d segment=%020lld error=\"%s\"", partition->topic, partition->index,
              (long long)upload->segment.base_offset, err_text(err));
-        upload_pause(owner, "a local segment is damaged", UPLOAD_DAMAGE_PAUSE_MS);
+        upload_pause(owner, "a local segment is damaged", UPLOAD_CORRUPT_PAUSE_MS);
     } else if (err != ERR_CANCELED) {
         upload_pause(owner, "a local segment cannot be read", UPLOAD_BACKOFF_MIN_MS);
     }
@@ -512,7 +512,7 @@ static void upload_put_done(struct s3_request *request)
     struct tier_partition *owner = upload->owner;
     worker_note_store(owner->worker, request);
     if (request->err == ERR_CORRUPT && upload->backoff_ms == UPLOAD_BACKOFF_MAX_MS) { /* the file may have changed */
-        upload_pause(owner, upload_store_problem(request->err), UPLOAD_DAMAGE_PAUSE_MS);
+        upload_pause(owner, upload_store_problem(request->err), UPLOAD_CORRUPT_PAUSE_MS);
         upload_cancel_all(owner);
         return;
     }

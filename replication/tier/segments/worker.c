@@ -125,7 +125,7 @@ static void worker_enqueue(struct tier_partition *owner, enum tier_task_kind kin
         list_push_back(&owner->worker->tasks[kind].waiting, &owner->tasks[kind].waiting_link);
 }
 
-bool worker_has_room(struct tier_partition *owner, enum tier_task_kind kind)
+bool worker_may_start(struct tier_partition *owner, enum tier_task_kind kind)
 {
     if (io_now_ns(owner->worker->io) < owner->tasks[kind].paused_until_ns)
         return false;
@@ -178,7 +178,7 @@ void worker_note_store(struct tier_worker *worker, const struct s3_request *requ
 
 /* ---- the periodic round ---- */
 
-static void worker_look_at_replica(struct tier_worker *worker, struct partition *partition, bool rolls)
+static void worker_visit_replica(struct tier_worker *worker, struct partition *partition, bool rolls)
 {
     const struct catalog_log *log = remote_log_of(partition);
     bool is_tiered = partition->config->remote_storage_enable;
@@ -200,7 +200,7 @@ static bool worker_leads_catalog(const struct tier_worker *worker, const struct 
            topic->partitions[index].leader == worker->context->broker_id;
 }
 
-static void worker_look_for_deleted_topics(struct tier_worker *worker)
+static void worker_visit_deleted_topics(struct tier_worker *worker)
 {
     const struct image *image = worker->context->image;
     const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CATALOG_TOPIC));
@@ -262,7 +262,7 @@ static bool worker_walk(struct tier_worker *worker)
             return false;
         worker->round.next = worker->round.next->next;
         if (partition->state == PARTITION_ONLINE)
-            worker_look_at_replica(worker, partition, worker->round.rolls);
+            worker_visit_replica(worker, partition, worker->round.rolls);
     }
     return true;
 }
@@ -281,7 +281,7 @@ static void worker_round(struct io_timer *timer)
             MAYBE(err != ERR_OK); /* the next delivery tries again */
             return;
         }
-        worker_look_for_deleted_topics(worker);
+        worker_visit_deleted_topics(worker);
     }
     worker->round.next = NULL;
     if ((size_t)worker->round.claim_count != worker->by_id.count) {

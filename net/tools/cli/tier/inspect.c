@@ -182,10 +182,11 @@ static enum err inspect_take_batches(struct inspect_group *group, struct inspect
     struct remote_scan scan =
         remote_scan_batches(slice_of(bytes.data + skipped, bytes.length - skipped), &extent, segment->next);
     int64_t pos = segment->next.pos + (int64_t)scan.valid_bytes;
-    if ((scan.valid_bytes == 0 && scan.cut_batch_bytes == 0) || pos + (int64_t)scan.cut_batch_bytes > extent.size_bytes)
+    if ((scan.valid_bytes == 0 && scan.partial_batch_bytes == 0) ||
+        pos + (int64_t)scan.partial_batch_bytes > extent.size_bytes)
         return ERR_CORRUPT;
     segment->next = (struct remote_mark){(uint32_t)(scan.next_offset - extent.start_offset), pos & INT32_MAX, true};
-    segment->next_batch_bytes = (int64_t)scan.cut_batch_bytes;
+    segment->next_batch_bytes = (int64_t)scan.partial_batch_bytes;
     if (pos == extent.size_bytes)
         segment->entries[OBJECT_LOG] = NULL;
     return ERR_OK;
