@@ -11,19 +11,14 @@ import subprocess
 import time
 import urllib.parse
 
-from tests.cluster.monitoring import PATIENCE_S, SMALL, commit_offset, get, open_metrics_ports
 from tests.harness import frames
 from tests.harness.browser import Browser
+from tests.harness.monitoring import MARKUP, PATIENCE_S, SMALL, commit_offset, get, open_metrics_ports, url_of
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
-MARKUP = "<img src=x onerror=alert(1)>"
 GROUP = f"a/b&c {MARKUP}"
 KEY, VALUE = "</span><b>key</b>", '{"id":12345678901234567890,"note":"<script>alert(2)</script>"}'
-
-
-def url_of(node: Node) -> str:
-    return f"http://{node.host}:{node.settings['ringmain.metrics.port']}/"
 
 
 def populate(cluster: Cluster) -> None:

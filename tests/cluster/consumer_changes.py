@@ -3,25 +3,31 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
 from typing import Any
 
-from tests.cluster import group_types
-from tests.cluster.consumer_clients import FRANZ, PARTITIONS, TIMING, Group, prepare
-from tests.cluster.consumer_protocol import GROUPS, RETRIED, ask, canonical, classic_join, join, move_coordinators, wait_for_partitions
-from tests.cluster.group_types import Member, differences
-from tests.harness.nodes import Cluster, wait_for
+from tests.harness.checks import difference, wait_until
+from tests.harness.consumers import FRANZ, PARTITIONS, TIMING, Group, prepare
+from tests.harness.groups import (
+    GROUPS,
+    RETRIED,
+    SETTINGS,
+    TYPES,
+    Member,
+    ask,
+    canonical,
+    classic_join,
+    coordinator_of,
+    join,
+    move_coordinators,
+    wait_for_partitions,
+)
+from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.wire import Code, Fields, call
 
 PATIENCE_S = 120
 SINGLE = TIMING | {"offsets.topic.replication.factor": "1", "group.initial.rebalance.delay.ms": "0"}
 CLIENTS = [Need.KAFKA, Need.GO]
-
-
-def expect(what: str, condition: Callable[[], bool]) -> None:
-    if not wait_for(condition, PATIENCE_S, 0.2):
-        raise RuntimeError(f"it is not so that {what}")
 
 
 def start_three_clients(group: Group) -> None:
@@ -37,7 +43,7 @@ def franz_go_falls_back_to_the_classic_protocol(cluster: Cluster) -> list[str]:
     group.start("franz-go", FRANZ, cluster.brokers[0].address, "g", "t")
     group.settle("classic")
     response = ask(cluster, "g", "ConsumerGroupHeartbeat", join("a", SubscribedTopicNames=["t"]))
-    return differences("a heartbeat of the consumer protocol", response["ErrorCode"], Code.UNSUPPORTED_VERSION)
+    return difference("a heartbeat of the consumer protocol", response["ErrorCode"], Code.UNSUPPORTED_VERSION)
 
 
 @scenario(Tier.ALL, needs=CLIENTS, nodes="Rbc", settings=SINGLE | {"auto.create.topics.enable": "false"}, prepare=prepare, seconds=900)
@@ -51,16 +57,16 @@ def consumers_follow_a_topic_that_is_created_grown_and_replaced(cluster: Cluster
         has_members = len(assigned) >= 2  # franz-go joins only when its topic exists
         return described["GroupState"] == "Stable" and has_members and not any(assigned) and not group.owners()
 
-    expect("the group waits for its topic", is_stable_without_partitions)
+    wait_until(is_stable_without_partitions, "the group waits for its topic")
     cluster.create("t", partitions=PARTITIONS // 2, replicas=1)
-    expect("the new topic is assigned", lambda: len(group.owners()) == PARTITIONS // 2)
+    wait_until(lambda: len(group.owners()) == PARTITIONS // 2, "the new topic is assigned")
     cluster.run("topic", "alter", "t", "--partitions", str(PARTITIONS)).check_returncode()
     group.settle("consumer")
     group.settle("consumer")
-    expect("offsets are committed", lambda: committed(cluster, "g") == [2] * PARTITIONS)
+    wait_until(lambda: committed(cluster, "g") == [2] * PARTITIONS, "offsets are committed")
     cluster.run("topic", "delete", "t").check_returncode()
-    expect("the partitions of the deleted topic are revoked", is_stable_without_partitions)
-    expect("its offsets are deleted", lambda: not committed(cluster, "g"))
+    wait_until(is_stable_without_partitions, "the partitions of the deleted topic are revoked")
+    wait_until(lambda: not committed(cluster, "g"), "its offsets are deleted")
     group.stop("franz-go")  # it refuses to read a topic whose id has changed, with any broker
     cluster.create("t", partitions=PARTITIONS, replicas=1)
     group.start("franz-go-again", FRANZ, cluster.brokers[0].address, "g", "t")
@@ -80,18 +86,18 @@ def check_kafkas_tool(cluster: Cluster, group: Group, topic_id: bytes) -> list[s
 
     described = ask(cluster, "g", "ConsumerGroupDescribe", {})
     ids = {topic["TopicId"] for member in described["Members"] for topic in member["Assignment"]["TopicPartitions"]}
-    problems = differences("the ids of the assigned topics", ids, {topic_id})
+    problems = difference("the ids of the assigned topics", ids, {topic_id})
     shown, epoch = tool("--describe", "--members", "--verbose"), described["GroupEpoch"]
-    problems += differences(f"current and target assignments in {shown}", shown.count(f" {epoch} t:"), 2 * len(group.members))
+    problems += difference(f"current and target assignments in {shown}", shown.count(f" {epoch} t:"), 2 * len(group.members))
     reset = ("--reset-offsets", "--topic", "t", "--to-earliest", "--execute")
-    problems += differences("a reset with members is refused", "is inactive" in tool(*reset), True)
-    problems += differences("a deletion with members is refused", "GroupNotEmptyException" in tool("--delete"), True)
+    problems += difference("a reset with members is refused", "is inactive" in tool(*reset), True)
+    problems += difference("a deletion with members is refused", "GroupNotEmptyException" in tool("--delete"), True)
     for name in list(group.members):
         group.stop(name)
-    problems += differences("the state", "uniform Empty 0" in tool("--describe", "--state"), True)
-    problems += differences("the offsets after the last member", committed(cluster, "g"), [1] * PARTITIONS)
+    problems += difference("the state", "uniform Empty 0" in tool("--describe", "--state"), True)
+    problems += difference("the offsets after the last member", committed(cluster, "g"), [1] * PARTITIONS)
     tool(*reset)
-    return problems + differences("the offsets after a reset", committed(cluster, "g"), [0] * PARTITIONS)
+    return problems + difference("the offsets after a reset", committed(cluster, "g"), [0] * PARTITIONS)
 
 
 def join_classic(cluster: Cluster, group: str) -> Fields:
@@ -100,7 +106,7 @@ def join_classic(cluster: Cluster, group: str) -> Fields:
     return joined if joined["ErrorCode"] != 0 else ask(cluster, group, "SyncGroup", identity | {"Assignments": []}, 3) | identity
 
 
-NO_MIGRATION = group_types.SETTINGS | {"group.consumer.migration.policy": "disabled"}
+NO_MIGRATION = SETTINGS | {"group.consumer.migration.policy": "disabled"}
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=NO_MIGRATION)
@@ -110,22 +116,22 @@ def without_migration_a_group_with_members_keeps_its_protocol(cluster: Cluster) 
         return int(ask(cluster, group, "ConsumerGroupHeartbeat", join("a", SubscribedTopicNames=["orders"]))["ErrorCode"])
 
     cluster.create("orders", replicas=1)
-    group_types.coordinator_of(cluster, "old")
+    coordinator_of(cluster, "old")
     classic = join_classic(cluster, "old")
-    problems = differences("a consumer that joins a classic group", join_consumer("old"), Code.GROUP_ID_NOT_FOUND)
-    problems += differences("the classic member's heartbeat", ask(cluster, "old", "Heartbeat", classic)["ErrorCode"], 0)
-    problems += differences("the first consumer of a group", join_consumer("new"), 0)
-    problems += differences("a classic member after it", join_classic(cluster, "new")["ErrorCode"], Code.INCONSISTENT_GROUP_PROTOCOL)
+    problems = difference("a consumer that joins a classic group", join_consumer("old"), Code.GROUP_ID_NOT_FOUND)
+    problems += difference("the classic member's heartbeat", ask(cluster, "old", "Heartbeat", classic)["ErrorCode"], 0)
+    problems += difference("the first consumer of a group", join_consumer("new"), 0)
+    problems += difference("a classic member after it", join_classic(cluster, "new")["ErrorCode"], Code.INCONSISTENT_GROUP_PROTOCOL)
     ask(cluster, "old", "LeaveGroup", {"Members": [classic]})
     ask(cluster, "new", "ConsumerGroupHeartbeat", {"MemberId": "a", "MemberEpoch": -1})
-    return problems + differences("joining the empty groups", [join_consumer("old"), join_classic(cluster, "new")["ErrorCode"]], [0, 0])
+    return problems + difference("joining the empty groups", [join_consumer("old"), join_classic(cluster, "new")["ErrorCode"]], [0, 0])
 
 
 TRANSACTIONS = {f"transaction.state.log.{key}": "1" for key in ("num.partitions", "replication.factor", "min.isr")}
 
 
-@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=group_types.SETTINGS | TRANSACTIONS)
-@scenario(Tier.ALL, nodes="Abc", settings=group_types.SETTINGS | TRANSACTIONS)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS | TRANSACTIONS)
+@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS | TRANSACTIONS)
 def a_fenced_consumer_cannot_commit_in_a_transaction(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     producer: Fields = {"TransactionalId": "x"}
@@ -144,7 +150,7 @@ def a_fenced_consumer_cannot_commit_in_a_transaction(cluster: Cluster) -> list[s
         return send("TxnOffsetCommit", {"GroupId": "g", "MemberId": member, "GenerationId": epoch, "Topics": offsets}, 5)
 
     cluster.create("orders", replicas=1)
-    member = Member(group_types.coordinator_of(cluster, "g"), "consumer", "g", "a")
+    member = Member(coordinator_of(cluster, "g"), "consumer", "g", "a")
     member.wait_for_holdings(1)
     call((node.host, node.port), "FindCoordinator", {"KeyType": 1, "CoordinatorKeys": ["x"]})
     epoch = member.epoch
@@ -156,33 +162,33 @@ def a_fenced_consumer_cannot_commit_in_a_transaction(cluster: Cluster) -> list[s
     Member(node, "consumer", "g", "a").wait_for_holdings(1)
     errors += [commit_as("a", epoch, 5), send("EndTxn", {"Committed": False}, 5)]
     expected = [0, 0, 0, 0, Code.ILLEGAL_GENERATION, Code.UNKNOWN_MEMBER_ID, Code.ILLEGAL_GENERATION, 0]
-    expect("only the first transaction's offset is committed", lambda: committed(cluster, "g") == [1])
-    return differences("the errors", errors, expected)
+    wait_until(lambda: committed(cluster, "g") == [1], "only the first transaction's offset is committed")
+    return difference("the errors", errors, expected)
 
 
-@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=group_types.SETTINGS)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS)
 def the_apis_of_disabled_group_types_are_listed_and_refused(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     updates = [{"Feature": f"{name}.version", "MaxVersionLevel": 0, "UpgradeType": 2} for name in ("group", "share", "streams")]
-    problems = differences("the downgrade", call((node.host, node.port), "UpdateFeatures", {"FeatureUpdates": updates})["ErrorCode"], 0)
-    expect("heartbeats are refused", lambda: {Member(node, kind, "g", "a").beat()["ErrorCode"] for kind in group_types.TYPES} == {35})
+    problems = difference("the downgrade", call((node.host, node.port), "UpdateFeatures", {"FeatureUpdates": updates})["ErrorCode"], 0)
+    wait_until(lambda: {Member(node, kind, "g", "a").beat()["ErrorCode"] for kind in TYPES} == {35}, "heartbeats are refused")
     listed = {api["ApiKey"] for api in call((node.host, node.port), "ApiVersions", {}, 2)["ApiKeys"]}
-    return problems + differences("APIs that are not listed", {68, 69, *range(76, 80), *range(83, 93)} - listed, set())
+    return problems + difference("APIs that are not listed", {68, 69, *range(76, 80), *range(83, 93)} - listed, set())
 
 
 def commit(cluster: Cluster, group: str, member: str = "", epoch: int = -1) -> None:
     offsets = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 7}]}]
     body = {"MemberId": member, "GenerationIdOrMemberEpoch": epoch, "Topics": offsets}
-    expect(f"{group} commits", lambda: ask(cluster, group, "OffsetCommit", body, 9)["ErrorCode"] == 0)
+    wait_until(lambda: ask(cluster, group, "OffsetCommit", body, 9)["ErrorCode"] == 0, f"{group} commits")
 
 
 def write_history(cluster: Cluster, prefix: str) -> list[tuple[str, str]]:
     """Leaves records that compaction removes, and offsets before all records of their group. Returns (type, id) of the groups."""
-    groups = [(kind, f"{prefix}-{kind}") for kind in group_types.TYPES]
+    groups = [(kind, f"{prefix}-{kind}") for kind in TYPES]
     for kind, name in groups:
         if kind != "share":
             commit(cluster, name)
-        node = group_types.coordinator_of(cluster, name)
+        node = coordinator_of(cluster, name)
         gone, first, second = (Member(node, kind, name, member, member) for member in ("gone", "a", "b"))
         gone.wait_for_holdings(4 if kind == "streams" else 2)
         first.beat()
@@ -199,7 +205,7 @@ def write_history(cluster: Cluster, prefix: str) -> list[tuple[str, str]]:
         ask(cluster, name, "ConsumerGroupHeartbeat", join("a", SubscribedTopicNames=["orders"]))
     for name in (downgraded, deleted):
         ask(cluster, name, "ConsumerGroupHeartbeat", {"MemberId": "a", "MemberEpoch": -1})
-    node = group_types.coordinator_of(cluster, deleted)
+    node = coordinator_of(cluster, deleted)
     call((node.host, node.port), "DeleteGroups", {"GroupsNames": [deleted]})
     return [*groups, ("consumer", upgraded), ("classic", downgraded), ("consumer", deleted)]
 
@@ -223,10 +229,10 @@ def wait_for_compaction(cluster: Cluster) -> None:
         done.check_returncode()
         return "-1" in done.stdout.split()
 
-    expect("compaction removes all tombstones", lambda: not has_tombstones())
+    wait_until(lambda: not has_tombstones(), "compaction removes all tombstones")
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=group_types.SETTINGS | {"log.cleaner.backoff.ms": "200"}, seconds=900)
+@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {"log.cleaner.backoff.ms": "200"}, seconds=900)
 def groups_of_all_types_load_from_a_compacted_log(cluster: Cluster) -> list[str]:
     """Apache Kafka writes and compacts the log for Ringmain, and then Ringmain for Apache Kafka and for itself."""
     ours, theirs = cluster.brokers
@@ -243,5 +249,5 @@ def groups_of_all_types_load_from_a_compacted_log(cluster: Cluster) -> list[str]
         for node in loaders:
             move_coordinators(cluster, [node])
             for kind, name in groups:
-                problems += differences(f"{name} on node {node.id}", describe(cluster, kind, name), before[name])
+                problems += difference(f"{name} on node {node.id}", describe(cluster, kind, name), before[name])
     return problems

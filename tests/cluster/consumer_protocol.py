@@ -9,76 +9,25 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from tests.harness import frames
-from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.groups import GROUPS, ask, canonical, classic_join, join, move_coordinators, wait_for_partitions
+from tests.harness.nodes import Cluster, wait_for
 from tests.harness.programs import previous_release
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.wire import Fields, call
 
-GROUPS = "__consumer_offsets"
-RETRIED = (14, 15, 16)
 # Targets are computed at once and nobody times out, so that no response depends on the time.
 UNTIMED = {
     "group.consumer.assignment.interval.ms": "0",
     "group.consumer.session.timeout.ms": "600000",
     "group.consumer.max.session.timeout.ms": "600000",
 }
-LONG_MS = 600000
 TOPICS = ("t0", "t1", "t2", "t3")
-
-
-def ask(cluster: Cluster, group: str, api: str, body: Fields, version: int | None = None) -> Fields:
-    """The response of the group's coordinator, whichever node that is."""
-    responses: list[Fields] = []
-
-    def is_answered() -> bool:
-        for node in (node for node in cluster.brokers if node.is_running()):
-            response = call((node.host, node.port), api, {"GroupId": group, "GroupIds": [group]} | body, version)
-            response = response["Groups"][0] if "Groups" in response else response
-            if response["ErrorCode"] not in RETRIED:
-                responses.append(response)
-                return True
-        return False
-
-    if not wait_for(is_answered, 90, 0.2):
-        raise RuntimeError(f"no coordinator answers {api} for {group}")
-    return responses[0]
-
-
-def join(member: str, **fields: Any) -> Fields:
-    return {"MemberId": member, "MemberEpoch": 0, "RebalanceTimeoutMs": LONG_MS, "TopicPartitions": []} | fields
-
-
-def canonical(value: Any) -> Any:
-    """Without the order of lists, which has no meaning in these responses, and without what names the group."""
-    if isinstance(value, dict):
-        return {name: canonical(item) for name, item in value.items() if name not in ("GroupId", "ErrorMessage")}
-    return sorted(map(canonical, value), key=repr) if isinstance(value, list) else value
-
-
-def move_coordinators(cluster: Cluster, leaders: list[Node]) -> None:
-    """Partition n of the offsets topic gets leaders[n]."""
-    places = [{"PartitionIndex": n, "Replicas": [node.id]} for n, node in enumerate(leaders)]
-    node = cluster.brokers[0]
-    call((node.host, node.port), "AlterPartitionReassignments", {"Topics": [{"Name": GROUPS, "Partitions": places}]})
-    if not wait_for(lambda: all(cluster.partition(GROUPS, n)["replicas"] == [to.id] for n, to in enumerate(leaders)), 90, 0.3):
-        raise RuntimeError("the coordinators have not moved")
 
 
 def split_coordinators(cluster: Cluster) -> None:
     """Groups whose ids have an even sum of characters are on the first broker, and the others on the second."""
     places = ",".join(str(node.id) for node in cluster.brokers)
     cluster.run("topic", "create", GROUPS, "--replica-assignment", places, "--config", "cleanup.policy=compact").check_returncode()
-
-
-def wait_for_partitions(cluster: Cluster, topic: str, count: int) -> bytes:
-    """The topic's id, once every broker knows that many partitions."""
-
-    def describe(node: Node) -> Fields:
-        return call((node.host, node.port), "Metadata", {"Topics": [{"Name": topic}], "AllowAutoTopicCreation": False})
-
-    if not wait_for(lambda: all(len(describe(node)["Partitions"]) == count for node in cluster.brokers), 60):
-        raise RuntimeError(f"{topic} does not get {count} partitions")
-    return bytes(describe(cluster.brokers[0])["TopicId"])
 
 
 def create_topics(cluster: Cluster) -> dict[str, bytes]:
@@ -107,12 +56,6 @@ def create_topics(cluster: Cluster) -> dict[str, bytes]:
     return ids
 
 
-def subscription(topics: list[str], owned: list[tuple[str, list[int]]]) -> bytes:
-    """Version 1 of the classic consumer protocol."""
-    data = struct.pack(">hi", 1, len(topics)) + b"".join(map(frames.string, topics)) + struct.pack(">ii", -1, len(owned))
-    return data + b"".join(frames.string(name) + struct.pack(f">i{len(some)}i", len(some), *some) for name, some in owned)
-
-
 def read_assignment(data: bytes) -> list[tuple[str, list[int]]]:
     found, pos = [], 6
     for _ in range(struct.unpack_from(">i", data, 2)[0] if data else 0):
@@ -121,12 +64,6 @@ def read_assignment(data: bytes) -> list[tuple[str, list[int]]]:
         found.append((data[pos + 2 : end].decode(), sorted(struct.unpack_from(f">{count}i", data, end + 4))))
         pos = end + 4 + 4 * count
     return sorted(found)
-
-
-def classic_join(member: str, topics: list[str], owned: list[tuple[str, list[int]]]) -> Fields:
-    protocols = [{"Name": "range", "Metadata": subscription(topics, owned)}]
-    timeouts = {"SessionTimeoutMs": LONG_MS, "RebalanceTimeoutMs": LONG_MS}
-    return {"MemberId": member, "ProtocolType": "consumer", "Protocols": protocols} | timeouts
 
 
 @dataclass

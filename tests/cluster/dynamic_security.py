@@ -7,12 +7,12 @@ import ssl
 import subprocess
 import urllib.request
 
-from tests.cluster.tls import AUTHORIZER, HOST, PATIENCE, Site
 from tests.harness.broker import Broker
 from tests.harness.certificates import issue, openssl
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
+from tests.harness.tls import AUTHORIZER, HOST, PATIENCE, Site
 
 DIRECTORY_PROVIDER = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"

@@ -13,25 +13,10 @@ from itertools import islice
 from typing import Any
 
 from tests.harness.certificates import issue
-from tests.harness.gateway import BINARY, JSON, PATIENCE_SECONDS, TEXT, Gateway, basic, encoded
+from tests.harness.gateway import BINARY, JSON, ONE_NODE, PATIENCE_SECONDS, TEXT, Gateway, basic, create, encoded, values
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import PASSWORDS, secure, write_properties
-
-ONE_NODE = {
-    "offsets.topic.replication.factor": "1",
-    "offsets.topic.num.partitions": "1",
-    "transaction.state.log.replication.factor": "1",
-    "transaction.state.log.min.isr": "1",
-    "auto.create.topics.enable": "false",
-}
-
-
-def create(cluster: Cluster, gateway: Gateway, topic: str, *options: str, partitions: int = 1) -> None:
-    cluster.create(topic, *options, partitions=partitions, replicas=1)
-    for partition in range(partitions):
-        path = f"/topics/{topic}/partitions/{partition}/offsets"
-        assert wait_for(lambda path=path: gateway.call("GET", path).status == 200, PATIENCE_SECONDS)  # type: ignore[misc]
 
 
 def read_with_kcat(cluster: Cluster, topic: str) -> list[Any]:
@@ -46,10 +31,6 @@ def end_offset(gateway: Gateway, topic: str) -> int:
 def committed(gateway: Gateway, instance: str, topic: str) -> list[int]:
     body = {"partitions": [{"topic": topic, "partition": 0}]}
     return [item["offset"] for item in gateway.call("GET", instance + "/offsets", body).expect(200)["offsets"]]
-
-
-def values(records: list[Any]) -> list[Any]:
-    return [record["value"] for record in records]
 
 
 def check_metadata(cluster: Cluster, gateway: Gateway) -> None:

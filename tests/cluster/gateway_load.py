@@ -11,8 +11,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from tests.cluster.gateway import ONE_NODE, create, values
-from tests.harness.gateway import JSON, PATIENCE_SECONDS, Gateway
+from tests.harness.gateway import JSON, ONE_NODE, PATIENCE_SECONDS, Gateway, create, values
 from tests.harness.nodes import JAVA, Cluster, end_with_parent, wait_for
 from tests.harness.programs import python_with
 from tests.harness.scenario import Need, Tier, scenario

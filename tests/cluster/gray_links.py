@@ -5,27 +5,13 @@ from __future__ import annotations
 import subprocess
 import time
 
-from tests.harness.load import Load
+from tests.harness.load import Load, longest_stalls
 from tests.harness.network import NET, NOBODY, ip
 from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
 WAIT_MAX_SECONDS = 3.0
 REPAIR_MAX_SECONDS = 2.0
-
-
-def longest_stalls(loads: list[Load], seconds: float) -> list[float]:
-    """For each producer, the longest time without an acknowledgement."""
-    now = begin = time.monotonic()
-    sizes, moved, longest = [-1] * len(loads), [begin] * len(loads), [0.0] * len(loads)
-    while now - begin < seconds:
-        time.sleep(0.02)
-        now = time.monotonic()
-        for i, load in enumerate(loads):
-            longest[i] = max(longest[i], now - moved[i])
-            if (size := load.acked.stat().st_size) != sizes[i]:
-                sizes[i], moved[i] = size, now
-    return longest
 
 
 def log_bytes(node: Node, topic: str) -> int:

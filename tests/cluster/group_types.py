@@ -7,72 +7,13 @@ import json
 import random
 import subprocess
 from collections.abc import Sequence
-from typing import Any
 
-from tests.cluster.console import MARKUP, url_of
-from tests.cluster.monitoring import PATIENCE_S, SMALL, get, metrics, open_metrics_ports
-from tests.harness import wire
 from tests.harness.browser import Browser
+from tests.harness.checks import difference
+from tests.harness.groups import SETTINGS, TYPES, Member, coordinator_of
+from tests.harness.monitoring import MARKUP, PATIENCE_S, get, metrics, open_metrics_ports, url_of
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
-
-TYPES = ("consumer", "share", "streams")
-ROLES = ("ActiveTasks", "StandbyTasks", "WarmupTasks")
-SETTINGS = {
-    **SMALL,
-    **{f"group.{kind}.assignment.interval.ms": "0" for kind in TYPES},
-    **{f"group.{kind}.{bound}session.timeout.ms": "600000" for kind in TYPES for bound in ("", "max.")},
-    "group.streams.initial.rebalance.delay.ms": "0",
-    "share.coordinator.state.topic.num.partitions": "1",
-    "share.coordinator.state.topic.replication.factor": "1",
-    "share.coordinator.state.topic.min.isr": "1",
-}
-TOPOLOGY = {
-    "Subtopologies": [
-        {"SubtopologyId": "0", "SourceTopics": ["orders"], "RepartitionSinkTopics": ["keyed"]},
-        {"SubtopologyId": "1", "RepartitionSourceTopics": [{"Name": "keyed"}], "StateChangelogTopics": [{"Name": "totals"}]},
-    ]
-}
-
-
-class Member:
-    """It does at once what a response says."""
-
-    def __init__(self, node: Node, kind: str, group: str, name: str, process: str = "p") -> None:
-        self.node, self.kind, self.group, self.name, self.process = node, kind, group, name, process
-        self.epoch = 0
-        self.topics = ["orders"]
-        self.owned: wire.Fields = {role: [] for role in ROLES} if kind == "streams" else {"TopicPartitions": []}
-
-    def beat(self, *, reports: bool = True) -> wire.Fields:
-        body = {"GroupId": self.group, "MemberId": self.name, "MemberEpoch": self.epoch}
-        body |= self.owned if self.kind != "share" and (reports or self.epoch == 0) else {}
-        body |= {} if self.kind == "share" else {"RebalanceTimeoutMs": 600000}
-        body |= {"ProcessId": self.process} if self.kind == "streams" else {"SubscribedTopicNames": self.topics}
-        body |= {"Topology": TOPOLOGY} if self.kind == "streams" and self.epoch == 0 else {}
-        response = wire.call((self.node.host, self.node.port), f"{self.kind.title()}GroupHeartbeat", body)
-        if response["ErrorCode"] == 0:
-            self.epoch = response["MemberEpoch"]
-            told = response if self.kind == "streams" else response["Assignment"] or {}
-            self.owned |= {key: told[key] for key in self.owned if told.get(key) is not None}
-        return response
-
-    def holdings(self) -> list[tuple[str, Any, int]]:
-        lists = ((key, one) for key, entries in self.owned.items() for one in entries)
-        return sorted((key, one.get("TopicId") or one["SubtopologyId"], index) for key, one in lists for index in one["Partitions"])
-
-    def wait_for_holdings(self, count: int) -> None:
-        if not wait_for(lambda: self.beat()["ErrorCode"] == 0 and len(self.holdings()) == count, 3 * PATIENCE_S):
-            raise RuntimeError(f"the member of {self.group} has {self.holdings()}; the response is {self.beat()}")
-
-
-def coordinator_of(cluster: Cluster, group: str) -> Node:
-    def find() -> int:
-        found = wire.call((cluster.node(1).host, cluster.node(1).port), "FindCoordinator", {"CoordinatorKeys": [group]})
-        return int(found["Coordinators"][0]["NodeId"])
-
-    wait_for(lambda: find() > 0, PATIENCE_S)
-    return cluster.node(find())
 
 
 def join_all_types(cluster: Cluster, name: str) -> dict[str, Member]:
@@ -85,10 +26,6 @@ def join_all_types(cluster: Cluster, name: str) -> dict[str, Member]:
     return members
 
 
-def differences(what: str, found: object, expected: object) -> list[str]:
-    return [] if found == expected else [f"{what}: {found}, not {expected}"]
-
-
 def check_share_lag(node: Node, start_offset: int, lag: int) -> list[str]:
     """Of partition 0, in the metrics and on both of the console's pages."""
 
@@ -98,7 +35,7 @@ def check_share_lag(node: Node, start_offset: int, lag: int) -> list[str]:
         row = json.loads(get(node, "/api/group?name=share")[1])["offsets"][0]
         listed = next(one for one in json.loads(get(node, "/api/node")[1])["groups"] if one["id"] == "share")
         found = [*(shown.get(name + labels) for name in names), row["committed_offset"], row["lag"], listed["topics"][0]["lag"]]
-        return differences("a share group's start offset and lag", found, [start_offset, lag, lag] * 2)
+        return difference("a share group's start offset and lag", found, [start_offset, lag, lag] * 2)
 
     return [] if wait_for(lambda: not problems(), PATIENCE_S) else problems()
 
@@ -109,42 +46,42 @@ def check_share_offsets(cluster: Cluster, member: Member) -> list[str]:
 
     reset = ("group", "reset-offsets", "share", "--topic", "orders", "--to-offset", "1")
     cluster.run("produce", "orders", "--partition", "0", text="a\nb\nc\n").check_returncode()
-    problems = differences("a reset with a member is refused", "Stop the consumers first" in cluster.run(*reset).stderr, True)
+    problems = difference("a reset with a member is refused", "Stop the consumers first" in cluster.run(*reset).stderr, True)
     member.epoch = -1
     member.beat()
     cluster.run(*reset).check_returncode()
-    problems += differences("start offsets and lag", start_offsets(), [(1, 2), (0, 0)])
-    problems += differences("the lag", [row["lag"] for row in cluster.query("group", "lag", "share")], [2])
+    problems += difference("start offsets and lag", start_offsets(), [(1, 2), (0, 0)])
+    problems += difference("the lag", [row["lag"] for row in cluster.query("group", "lag", "share")], [2])
     problems += check_share_lag(member.node, 1, 2)
     cluster.run("consume", "orders", "--share", "share", "--count", "1", "--timeout", "60000", seconds=90).check_returncode()
     problems += check_share_lag(member.node, 1, 1)  # the stored start offset is the one before the acknowledgement
     cluster.run("group", "delete-offsets", "share", "--topic", "orders").check_returncode()
-    problems += differences("deleted start offsets", start_offsets(), [])
+    problems += difference("deleted start offsets", start_offsets(), [])
     cluster.run("group", "delete", "share").check_returncode()
-    return problems + differences("groups", [one["group"] for one in cluster.query("group", "list")], ["consumer", "streams"])
+    return problems + difference("groups", [one["group"] for one in cluster.query("group", "list")], ["consumer", "streams"])
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS, start=False)
 def the_tools_show_groups_of_all_types(cluster: Cluster) -> list[str]:
     members, node = join_all_types(cluster, "m"), cluster.node(1)
     listed = [(one["group"], one["type"], one["state"]) for one in cluster.query("group", "list")]
-    problems = differences("the list", listed, [(kind, kind, "Stable") for kind in TYPES])
+    problems = difference("the list", listed, [(kind, kind, "Stable") for kind in TYPES])
     consumer, share, streams = cluster.query("group", "describe", *TYPES)
-    problems += differences("owners", [row["member"] for row in consumer["offsets"] + streams["offsets"]], ["m"] * 6)
-    problems += differences("shared partitions", share["members"][0]["assignment"], ["orders-0", "orders-1"])
-    problems += differences("tasks", streams["members"][0]["active_tasks"], ["0_0", "0_1", "1_0", "1_1"])
-    problems += differences("preflight", cluster.query("cluster", "preflight")["problems"], [])
+    problems += difference("owners", [row["member"] for row in consumer["offsets"] + streams["offsets"]], ["m"] * 6)
+    problems += difference("shared partitions", share["members"][0]["assignment"], ["orders-0", "orders-1"])
+    problems += difference("tasks", streams["members"][0]["active_tasks"], ["0_0", "0_1", "1_0", "1_1"])
+    problems += difference("preflight", cluster.query("cluster", "preflight")["problems"], [])
     shown = metrics(node)
     for kind, member in members.items():
-        problems += differences(f"stable {kind} groups", shown.get(f'ringmain_{kind}_groups{{state="Stable"}}'), 1)
+        problems += difference(f"stable {kind} groups", shown.get(f'ringmain_{kind}_groups{{state="Stable"}}'), 1)
         rebalances = shown.get(f'ringmain_group_rebalances_total{{type="{kind}"}}', 0)
         names = (f'group_count{{protocol="{kind}"}}', f'{kind}_group_count{{state="Stable"}}', f"{kind}_group_rebalance_count")
         found = [shown.get(f"kafka_server_group_coordinator_metrics_{name}") for name in names]
-        problems += differences(f"Kafka's metrics of {kind} groups", found, [1, 1, rebalances])
+        problems += difference(f"Kafka's metrics of {kind} groups", found, [1, 1, rebalances])
         if rebalances < member.epoch - 1:
             problems.append(f"the metrics count too few rebalances of {kind} groups")
         detail = json.loads(get(node, f"/api/group?name={kind}")[1])
-        problems += differences(f"{kind} in the console", detail["members"][0]["topics"][0], {"topic": "orders", "partitions": [0, 1]})
+        problems += difference(f"{kind} in the console", detail["members"][0]["topics"][0], {"topic": "orders", "partitions": [0, 1]})
     for topic, words in (("__consumer_offsets", ("subscribed_topic_names=", "subtopology_id=")), ("__share_group_state", ("state_epoch=",))):
         command = [cluster.binary, "dump", "--records", str(node.data / f"{topic}-0/{0:020}.log")]
         dump = subprocess.run(command, capture_output=True, text=True, check=True).stdout
@@ -177,7 +114,7 @@ def compare_step(pair: Sequence[Member], chance: random.Random) -> list[str]:
         is_told = response.get("ActiveTasks", response.get("Assignment")) is not None
         statuses = [status["StatusCode"] for status in response.get("Status") or []]
         seen.append((response["ErrorCode"], member.epoch, is_told, statuses, member.holdings()))
-    return differences(f"{pair[0].kind} member {pair[0].name}", seen[0], seen[1])
+    return difference(f"{pair[0].kind} member {pair[0].name}", seen[0], seen[1])
 
 
 def compare_histories(cluster: Cluster, kind: str, seed: int) -> list[str]:

@@ -8,6 +8,7 @@ import subprocess
 import time
 
 from tests.harness import programs
+from tests.harness.checks import require
 from tests.harness.nodes import Cluster, Node, Plan, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.topics import produce, records
@@ -15,11 +16,6 @@ from tests.harness.topics import produce, records
 SETTINGS = {"ringmain.shards": "1", "ringmain.metrics.enable": "false"}
 LINES = [str(number) for number in range(100)]
 SECONDS = 60
-
-
-def require(condition: bool, what: str) -> None:
-    if not condition:
-        raise RuntimeError(f"not true: {what}")
 
 
 def launch(nodes: list[Node], *options: str) -> None:
@@ -39,17 +35,17 @@ def is_ready(node: Node) -> bool:
 
 def start(nodes: list[Node], *options: str) -> None:
     launch(nodes, *options)
-    expect(nodes, 'msg="ready"')
+    expect_logged(nodes, 'msg="ready"')
 
 
-def expect(nodes: list[Node], text: str) -> None:
+def expect_logged(nodes: list[Node], text: str) -> None:
     for node in nodes:
         wait_for(lambda: text in node.log() or not node.is_running(), SECONDS)  # noqa: B023
         require(text in node.log(), f"node {node.id} logs '{text}': {node.log_tail()}")
 
 
 def expect_refusal(node: Node, text: str) -> None:
-    expect([node], text)
+    expect_logged([node], text)
     require(node.process is not None and node.process.wait(SECONDS) > 0, f"node {node.id} exits with an error")
 
 
@@ -86,7 +82,7 @@ def hosts(nodes: list[Node]) -> str:
 
 def upgrade_voters(cluster: Cluster) -> None:
     require(wait_for(lambda: cluster.run("cluster", "upgrade-voters").returncode == 0, SECONDS, 0.3), "the voters become dynamic")
-    expect(cluster.nodes[:3], "the set of voters changed")
+    expect_logged(cluster.nodes[:3], "the set of voters changed")
 
 
 def voters(cluster: Cluster) -> list[int]:
@@ -110,10 +106,10 @@ def identity_empty_nodes_wait_for_the_one_with_data(cluster: Cluster) -> list[st
         node.lose_disk()
         node.host = f"{cluster.net}.{node.id + 10}"
     launch(empty, "--cluster", cluster.hosts)
-    expect(empty, f"waiting_for=1@{first.host}:9093")
+    expect_logged(empty, f"waiting_for=1@{first.host}:9093")
     require(not any(map(is_ready, empty)), "the empty nodes form no cluster")
     start([first], "--cluster", cluster.hosts)
-    expect(empty, 'msg="ready"')
+    expect_logged(empty, 'msg="ready"')
     require(len({identity(node, "cluster.id") for node in cluster.nodes}) == 1, "all nodes have one cluster id")
     expect_records(cluster, 3)
     return []
@@ -170,7 +166,7 @@ def identity_controller_without_initial_voters_does_not_vote(cluster: Cluster) -
     launch([second])
     time.sleep(1)
     start([first])
-    expect([second], 'msg="ready"')
+    expect_logged([second], 'msg="ready"')
     require("role=leader" not in second.log() and voters(cluster) == [1], "node 1 is the only voter")
     fill(cluster, [2, 1])
     return []
@@ -189,7 +185,7 @@ def identity_dynamic_voters_survive_a_move_and_a_lost_majority(cluster: Cluster)
     start(cluster.nodes, "--cluster", cluster.hosts)
     expect_records(cluster, 3)
     for node in cluster.nodes:
-        expect([first], f"{node.id}@{node.host}:9093")
+        expect_logged([first], f"{node.id}@{node.host}:9093")
     require("stop the node first" in recover_quorum(first, "--force-voter").stderr, "a running node is not changed")
     kill(cluster.nodes)
     for node in lost:
@@ -234,7 +230,7 @@ def identity_joining_brokers_get_one_id_each(cluster: Cluster) -> list[str]:
     launch(joiners, "--join", first.address)
     time.sleep(0.5)
     first.resume()
-    expect(joiners, 'msg="ready"')
+    expect_logged(joiners, 'msg="ready"')
     ids = [int(identity(node, "node.id")) for node in joiners]
     require(len(set(ids)) == 3, f"the node ids differ: {ids}")
     fill(cluster, [ids[0], 1])

@@ -5,8 +5,7 @@ from __future__ import annotations
 import socket
 import time
 
-from tests.cluster.gray_links import longest_stalls
-from tests.harness.load import Load
+from tests.harness.load import Load, longest_stalls
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.programs import compiled
 from tests.harness.scenario import Tier, scenario

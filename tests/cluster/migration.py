@@ -10,8 +10,10 @@ import os
 import subprocess
 from pathlib import Path
 
-from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent, wait_for
+from tests.harness.migration import switch
+from tests.harness.nodes import JAVA, Cluster, Node, end_with_parent, wait_for
 from tests.harness.ports import free_port
+from tests.harness.programs import compile_java
 from tests.harness.scenario import Tier, scenario
 
 SEED = os.environ.get("RINGMAIN_SEED", "1")
@@ -43,14 +45,6 @@ RINGMAIN_SETTINGS = {
 }
 COMPACTED = ("__consumer_offsets", "__transaction_state")
 ALWAYS_STORED = {"acl", "config", "feature", "group", "offset", "producer", "quota", "scram", "token", "topic", "transaction"}
-
-
-def compile_java(cluster: Cluster, name: str) -> str:
-    """Returns the directory of the classes."""
-    folder = str(cluster.folder / name)
-    compiler = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", f"{KAFKA}/*", "-d", folder]
-    subprocess.run([*compiler, str(TOP / f"tests/cluster/{name}.java")], check=True)
-    return folder
 
 
 class Client:
@@ -91,13 +85,6 @@ def apache_settings(node: Node, sasl_address: str) -> dict[str, str]:
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true",
     }
-
-
-def switch(node: Node, kind: str, settings: dict[str, str]) -> None:
-    if not node.stop():
-        raise RuntimeError(f"node {node.id} does not stop by itself")
-    node.plan.kind, node.settings = kind, settings
-    node.start()
 
 
 def settled_description(client: Client, level: str) -> set[str]:

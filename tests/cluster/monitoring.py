@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ctypes
 import fcntl
-import http.client
 import json
 import re
 import signal
@@ -15,42 +14,9 @@ import time
 from pathlib import Path
 
 from tests.harness import frames
+from tests.harness.monitoring import PATIENCE_S, SMALL, commit_offset, get, metrics, open_metrics_ports
 from tests.harness.nodes import TOP, Cluster, Node, wait_for
-from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
-
-SMALL = {
-    "ringmain.shards": "1",
-    "ringmain.journal.bytes": "0",
-    "offsets.topic.num.partitions": "1",
-    "offsets.topic.replication.factor": "1",
-    "group.initial.rebalance.delay.ms": "0",
-}
-PATIENCE_S = 60
-
-
-def open_metrics_ports(cluster: Cluster) -> None:
-    for node in cluster.nodes:
-        node.settings |= {"ringmain.metrics.host": node.host, "ringmain.metrics.port": str(free_port(node.host))}
-
-
-def get(node: Node, path: str, headers: dict[str, str] | None = None) -> tuple[int, str]:
-    """Status and body; 0 if the port does not respond."""
-    host, port = node.settings["ringmain.metrics.host"], int(node.settings["ringmain.metrics.port"])
-    connection = http.client.HTTPConnection(host, port, timeout=PATIENCE_S)
-    try:
-        connection.request("GET", path, headers=headers or {})
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    except (OSError, http.client.HTTPException) as error:
-        return 0, str(error)
-    finally:
-        connection.close()
-
-
-def metrics(node: Node) -> dict[str, float]:
-    status, text = get(node, "/metrics")
-    return {name: float(value) for name, value in re.findall(r"^([^#].*) (\S+)$", text, re.M)} if status == 200 else {}
 
 
 def expect_state(node: Node, ready: str, health: int, broker_state: int) -> list[str]:
@@ -116,13 +82,6 @@ def a_stuck_shard_fails_the_liveness_check(cluster: Cluster) -> list[str]:
     is_reported = wait_for(lambda: get(node, "/live") == (503, "stuck: shard 0 has not responded for 10 seconds\n"), PATIENCE_S, 0.5)
     libc.ptrace(ptrace_detach, thread, None, None)
     return ([] if is_reported else ["/live does not report the shard"]) + expect_state(node, "ok", 200, 3)
-
-
-def commit_offset(cluster: Cluster, group: str, topic: str, offset: int) -> None:
-    """The first attempt may find the coordinator still loading."""
-    words = ["group", "reset-offsets", group, "--topic", topic, "--to-offset", str(offset)]
-    if not wait_for(lambda: cluster.run(*words).returncode == 0, PATIENCE_S, 0.2):
-        raise RuntimeError(f"the offset was not committed: {cluster.run(*words)}")
 
 
 def old_batch(age_s: int) -> bytes:

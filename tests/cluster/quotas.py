@@ -134,16 +134,16 @@ def observe_mutations(node: Node) -> Iterator[tuple[str, Any]]:
         yield f"a deletion in version {version}", outcome(call(node, "DeleteTopics", delete, version, "admin"), "Responses")
 
 
-def produce(node: Node, client_id: str, size: int) -> wire.Fields:
+def produce_as(node: Node, client_id: str, size: int) -> wire.Fields:
     body = wire.one(Name="data", Index=0, Records=frames.random_batch(size), Acks=1, TimeoutMs=30000)
     return call(node, "Produce", body, 9, client_id)
 
 
 def observe_bytes(node: Node) -> Iterator[tuple[str, Any]]:
     create_topic(node, "data", 1, 7, "test")
-    wait_for(lambda: produce(node, "test", 6000)["ErrorCode"] == 0, 60)
+    wait_for(lambda: produce_as(node, "test", 6000)["ErrorCode"] == 0, 60)
     set_quota(node, "writer", PRODUCE, 1000)
-    response = produce(node, "writer", 105000)
+    response = produce_as(node, "writer", 105000)
     yield "a Produce over the quota", (response["ErrorCode"], round(response["ThrottleTimeMs"] / 5000))
     fetch = wire.one(Topic="data", Partition=0, PartitionMaxBytes=1 << 20, MaxBytes=1 << 20, SessionEpoch=0)
     set_quota(node, "reader", FETCH, 700)
@@ -152,8 +152,8 @@ def observe_bytes(node: Node) -> Iterator[tuple[str, Any]]:
         seen = response["ErrorCode"], len(response["Responses"]), response["SessionId"] != 0, response["ThrottleTimeMs"] > 0
         yield f"a Fetch {attempt} the quota", seen
     call(node, "AlterClientQuotas", {"Entries": [entry([("client-id", None)], (PRODUCE, 1000))]})
-    wait_for(lambda: produce(node, "anybody", 20000)["ThrottleTimeMs"] > 0, 60)
-    yield "an empty client id", produce(node, "", 20000)["ThrottleTimeMs"]
+    wait_for(lambda: produce_as(node, "anybody", 20000)["ThrottleTimeMs"] > 0, 60)
+    yield "an empty client id", produce_as(node, "", 20000)["ThrottleTimeMs"]
 
 
 def observe(cluster: Cluster) -> dict[str, Any]:

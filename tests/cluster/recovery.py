@@ -7,29 +7,9 @@ import subprocess
 
 from tests.harness import programs
 from tests.harness.nodes import LATE_FENCING, MANY_SHARDS, Cluster, Node, Plan, wait_for
+from tests.harness.numbered_topic import await_isr, create, numbers, write
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.topics import produce, records
-
-
-def numbers(first: int, last: int) -> str:
-    return "".join(f"{n}\n" for n in range(first, last + 1))
-
-
-def write(cluster: Cluster, first: int, last: int) -> None:
-    if not produce(cluster, "t", numbers(first, last)):  # a second command could store them twice
-        raise RuntimeError("the records were not acknowledged")
-
-
-def await_isr(cluster: Cluster, *ids: int) -> None:
-    if not wait_for(lambda: sorted(cluster.partition("t")["isr"]) == list(ids), 60, 0.2):
-        raise RuntimeError(f"the ISR is not {ids}: {cluster.partition('t')}")
-
-
-def create(cluster: Cluster, *ids: int) -> None:
-    done = cluster.run("topic", "create", "t", "--replica-assignment", ":".join(map(str, ids)))
-    if done.returncode != 0:
-        raise RuntimeError(done.stderr)
-    await_isr(cluster, *sorted(ids))
 
 
 def kill_together(nodes: list[Node]) -> None:

@@ -13,12 +13,12 @@ import urllib.request
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from tests.cluster.migration import compile_java
 from tests.harness.broker import Broker
 from tests.harness.certificates import issue
 from tests.harness.identity_provider import AUDIENCE, CLIENT_ID, CLIENT_SECRET, ISSUER, IdentityProvider, SigningKey
 from tests.harness.nodes import JAVA, TOP, Cluster, wait_for
 from tests.harness.ports import free_port
+from tests.harness.programs import compile_java
 from tests.harness.scenario import Need, Tier, scenario
 
 HOST = "127.0.0.1"

@@ -66,7 +66,7 @@ def framed(schema_id: int, payload: bytes) -> bytes:
     return struct.pack(">bI", 0, schema_id) + payload
 
 
-def produce(cluster: Cluster, values: list[bytes]) -> None:
+def append_values(cluster: Cluster, values: list[bytes]) -> None:
     host, port = cluster.bootstrap.rsplit(":", 1)
     with socket.create_connection((host, int(port)), 30) as connection:
         for value in values:
@@ -82,8 +82,8 @@ def select(cluster: Cluster, url: str, columns: str) -> subprocess.CompletedProc
 def framed_values_are_decoded_and_bad_ones_are_rows(cluster: Cluster) -> list[str]:
     cluster.create("orders", replicas=1)
     good = [framed(1, b"\x02\x02"), framed(1, b"\x04\0"), framed(2, b"\0\x08\x03"), framed(3, b'{"n":4}'), b'{"n":5}']
-    produce(cluster, [*good, framed(9, b"x"), framed(9, b"y"), framed(2, b"\0\x12\x80\x80\x80\x80\x04")])
-    produce(cluster, [framed(4, b"\x02\x02\x08\x06")])
+    append_values(cluster, [*good, framed(9, b"x"), framed(9, b"y"), framed(2, b"\0\x12\x80\x80\x80\x80\x04")])
+    append_values(cluster, [framed(4, b"\x02\x02\x08\x06")])
     header = "json_object('__value_schema_id', char(0, 0, 0, 0, 2, 0))"
     assert cluster.run("sql", f"INSERT INTO orders (value, headers) VALUES (x'0807', {header})").returncode == 0
     requests: list[str] = []

@@ -21,10 +21,10 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
-from tests.cluster.migration import compile_java
 from tests.harness import topics
+from tests.harness.checks import require_equal
 from tests.harness.nodes import JAVA, MANY_SHARDS, TOP, Cluster, Node
-from tests.harness.programs import python_with
+from tests.harness.programs import compile_java, python_with
 from tests.harness.scenario import Need, Tier, scenario
 
 STATE_TOPIC = "__share_group_state"
@@ -110,13 +110,8 @@ def client(cluster: Cluster, library: str) -> Iterator[Client]:
             process.kill()
 
 
-def expect(what: str, got: object, wanted: object) -> None:
-    if got != wanted:
-        raise RuntimeError(f"{what}: {got!r}, not {wanted!r}")
-
-
 def send(cluster: Cluster, topic: str, values: Sequence[object]) -> None:
-    expect(f"producing to {topic}", topics.produce(cluster, topic, "".join(f"{value}\n" for value in values)), True)
+    require_equal(f"producing to {topic}", topics.produce(cluster, topic, "".join(f"{value}\n" for value in values)), True)
 
 
 def make_queue(cluster: Cluster, name: str, *settings: str, partitions: int = 1) -> None:
@@ -124,12 +119,12 @@ def make_queue(cluster: Cluster, name: str, *settings: str, partitions: int = 1)
     cluster.create(name, partitions=partitions, replicas=min(3, len(cluster.brokers)))
     options = [word for each in ("share.auto.offset.reset=earliest", *settings) for word in ("--set", each)]
     done = cluster.run("config", "alter", "group", name, *options)
-    expect(f"configuring {name}: {done.stderr}", done.returncode, 0)
+    require_equal(f"configuring {name}: {done.stderr}", done.returncode, 0)
 
 
 def consume(cluster: Cluster, name: str, count: int) -> list[int]:
     done = cluster.run("consume", name, "--share", name, "--count", str(count), "--timeout", "60000", seconds=PATIENCE_S)
-    expect(f"consume --share: {done.stderr}", (done.returncode, "acknowledgement failed" in done.stderr), (0, False))
+    require_equal(f"consume --share: {done.stderr}", (done.returncode, "acknowledgement failed" in done.stderr), (0, False))
     return [int(line) for line in done.stdout.split()]
 
 
@@ -138,13 +133,13 @@ def a_share_group_goes_on_without_the_node_that_held_its_state(cluster: Cluster)
     make_queue(cluster, "jobs", partitions=3)
     for partition in range(3):
         lines = "".join(f"{value}\n" for value in range(partition, 90, 3))
-        expect("producing", topics.produce(cluster, "jobs", lines, "--partition", str(partition)), True)
+        require_equal("producing", topics.produce(cluster, "jobs", lines, "--partition", str(partition)), True)
     before = consume(cluster, "jobs", 40)
     cluster.wait_for_isr(STATE_TOPIC, 3)
     coordinator = cluster.wait_for_leader(STATE_TOPIC)
-    expect("stopping the share coordinator", coordinator.stop(), True)
+    require_equal("stopping the share coordinator", coordinator.stop(), True)
     cluster.wait_for_leader(STATE_TOPIC, other_than=coordinator)
-    expect("the records", sorted(before + consume(cluster, "jobs", 50)), list(range(90)))
+    require_equal("the records", sorted(before + consume(cluster, "jobs", 50)), list(range(90)))
     return []
 
 
@@ -152,14 +147,14 @@ def check_acknowledgement_types(cluster: Cluster, program: Client, name: str) ->
     make_queue(cluster, name)
     send(cluster, name, ["a", "b", "c"])
     program.ask(f"join {name} {name} {name} 0")
-    expect(f"{name}: the first delivery", program.take(name), ["a/1", "b/1", "c/1"])
-    expect(f"{name}: acknowledging", program.ask(f"acknowledge {name} accept release reject"), "ok")
+    require_equal(f"{name}: the first delivery", program.take(name), ["a/1", "b/1", "c/1"])
+    require_equal(f"{name}: acknowledging", program.ask(f"acknowledge {name} accept release reject"), "ok")
     for count in range(2, 6):
-        expect(f"{name}: a released record", program.take(name), [f"b/{count}"])
-        expect(f"{name}: releasing", program.ask(f"acknowledge {name} release"), "ok")
+        require_equal(f"{name}: a released record", program.take(name), [f"b/{count}"])
+        require_equal(f"{name}: releasing", program.ask(f"acknowledge {name} release"), "ok")
     send(cluster, name, ["d"])
-    expect(f"{name}: after the delivery limit", program.take(name), ["d/1"])
-    expect(f"{name}: accepting", program.ask(f"acknowledge {name} accept"), "ok")
+    require_equal(f"{name}: after the delivery limit", program.take(name), ["d/1"])
+    require_equal(f"{name}: accepting", program.ask(f"acknowledge {name} accept"), "ok")
     program.ask(f"close {name}")
 
 
@@ -168,8 +163,8 @@ def check_record_limit(cluster: Cluster, program: Client, name: str) -> None:
     send(cluster, name, range(100))
     program.ask(f"join {name} {name} {name} 1")
     for value in range(3):
-        expect(f"{name}: record_limit", program.take(name), [f"{value}/1"])
-        expect(f"{name}: accepting", program.ask(f"acknowledge {name} accept"), "ok")
+        require_equal(f"{name}: record_limit", program.take(name), [f"{value}/1"])
+        require_equal(f"{name}: accepting", program.ask(f"acknowledge {name} accept"), "ok")
     program.ask(f"close {name}")
 
 
@@ -188,24 +183,24 @@ def check_one_group(cluster: Cluster, programs: Sequence[Client]) -> None:
         for program, records in zip(programs, got, strict=True):
             if polled := program.ask("poll all 200").split():
                 records += polled
-                expect("accepting", program.ask("acknowledge all accept"), "ok")
-    expect("one group of three libraries", sorted(each for records in got for each in records), sorted(f"{i}/1" for i in range(sent)))
+                require_equal("accepting", program.ask("acknowledge all accept"), "ok")
+    require_equal("one group of three libraries", sorted(each for records in got for each in records), sorted(f"{i}/1" for i in range(sent)))
 
 
 def check_locks(cluster: Cluster, java: Client, other: Client) -> None:
     make_queue(cluster, "locks", "share.record.lock.duration.ms=8000")
     send(cluster, "locks", ["kept", "lost"])
     java.ask("join slow locks locks 0")
-    expect("the first delivery", java.take("slow"), ["kept/1", "lost/1"])
+    require_equal("the first delivery", java.take("slow"), ["kept/1", "lost/1"])
     other.ask("join next locks locks 0")
     until = time.monotonic() + 12
-    expect("releasing one", java.ask("acknowledge slow renew release"), "ok")
-    expect("the released record", other.take("next"), ["lost/2"])
+    require_equal("releasing one", java.ask("acknowledge slow renew release"), "ok")
+    require_equal("the released record", other.take("next"), ["lost/2"])
     while time.monotonic() < until:
-        expect("a renewed record", java.take("slow")[0], "kept/1")
-        expect("renewing", java.ask("acknowledge slow renew accept"), "ok")
+        require_equal("a renewed record", java.take("slow")[0], "kept/1")
+        require_equal("renewing", java.ask("acknowledge slow renew accept"), "ok")
         time.sleep(1)
-    expect("acknowledging after the lock has expired", other.ask("acknowledge next accept") != "ok", True)
+    require_equal("acknowledging after the lock has expired", other.ask("acknowledge next accept") != "ok", True)
     java.process.kill()
     while "kept/2" not in other.take("next"):
         other.ask("acknowledge next accept")
@@ -227,7 +222,7 @@ def move(cluster: Cluster, topic: str, to: Node) -> None:
     plan = cluster.folder / "plan.json"
     plan.write_text(f'{{"version": 1, "partitions": [{{"topic": "{topic}", "partition": 0, "replicas": [{to.id}]}}]}}')
     done = cluster.kafka("reassign.ReassignPartitionsCommand", "--reassignment-json-file", str(plan), "--execute")
-    expect(f"moving {topic}: {done.stderr}", (done.returncode, cluster.wait_for_replicas(topic, [to.id])), (0, True))
+    require_equal(f"moving {topic}: {done.stderr}", (done.returncode, cluster.wait_for_replicas(topic, [to.id])), (0, True))
 
 
 @scenario(Tier.ALL, nodes="Rbc,Ab", seconds=900, settings=SETTINGS | {
@@ -243,15 +238,15 @@ def share_state_moves_between_ringmain_and_apache_kafka(cluster: Cluster) -> lis
     send(cluster, "jobs", ["stuck"])
     with client(cluster, "java") as java:
         java.ask("join first jobs jobs 0")
-        expect("the first delivery", java.take("first"), ["stuck/1"])
+        require_equal("the first delivery", java.take("first"), ["stuck/1"])
         java.ask("close first")
         move(cluster, "jobs", ours)
         for count, (topic, node) in enumerate([(STATE_TOPIC, ours), (STATE_TOPIC, theirs), ("jobs", theirs), (STATE_TOPIC, ours)], 2):
             move(cluster, topic, node)
             send(cluster, "jobs", [count])
             java.ask(f"join m{count} jobs jobs 0")
-            expect(f"after {topic} moved to {node.id}", java.take(f"m{count}"), [f"stuck/{count}", f"{count}/1"])
-            expect("acknowledging", java.ask(f"acknowledge m{count} renew accept"), "ok")
+            require_equal(f"after {topic} moved to {node.id}", java.take(f"m{count}"), [f"stuck/{count}", f"{count}/1"])
+            require_equal("acknowledging", java.ask(f"acknowledge m{count} renew accept"), "ok")
             java.ask(f"close m{count}")
     return []
 
@@ -267,24 +262,24 @@ def java_follows_a_share_partitions_leader_and_kafkas_tool_manages_the_offsets(c
     send(cluster, "jobs", ["done"])
     with client(cluster, "java") as java:
         java.ask("join m jobs jobs 0")
-        expect("before the change", (java.take("m"), java.ask("acknowledge m accept")), (["done/1"], "ok"))
+        require_equal("before the change", (java.take("m"), java.ask("acknowledge m accept")), (["done/1"], "ok"))
         send(cluster, "jobs", ["held"])
-        expect("a held record", java.take("m"), ["held/1"])
+        require_equal("a held record", java.take("m"), ["held/1"])
         cluster.wait_for_isr(STATE_TOPIC, 3)
         leader = cluster.wait_for_leader("jobs")
         leader.kill()
         cluster.wait_for_leader("jobs", other_than=leader)
-        expect("acknowledging at a leader that is gone", java.ask("acknowledge m accept") != "ok", True)
-        expect("after the change", (java.take("m"), java.ask("acknowledge m accept")), (["held/1"], "ok"))
-        expect("the lag", tool("--describe").split()[-1], "0")
-        expect("a reset with members", "not empty" in tool(*reset), True)
+        require_equal("acknowledging at a leader that is gone", java.ask("acknowledge m accept") != "ok", True)
+        require_equal("after the change", (java.take("m"), java.ask("acknowledge m accept")), (["held/1"], "ok"))
+        require_equal("the lag", tool("--describe").split()[-1], "0")
+        require_equal("a reset with members", "not empty" in tool(*reset), True)
         java.ask("close m")
         tool(*reset)
         java.ask("join m jobs jobs 0")
-        expect("after a reset", java.take("m"), ["done/1", "held/1"])
+        require_equal("after a reset", java.take("m"), ["done/1", "held/1"])
         java.ask("close m")
-    expect("deleting the offsets", "Successful" in tool("--delete-offsets", "--topic", "jobs"), True)
-    expect("deleting the group", "was successful" in tool("--delete"), True)
+    require_equal("deleting the offsets", "Successful" in tool("--delete-offsets", "--topic", "jobs"), True)
+    require_equal("deleting the group", "was successful" in tool("--delete"), True)
     return []
 
 

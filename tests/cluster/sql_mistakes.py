@@ -11,11 +11,10 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 
-from tests.cluster.sql_queries import ONE_BROKER
 from tests.harness import sql
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
-from tests.harness.sql import Checks, Record, Running
+from tests.harness.sql import ONE_BROKER, Checks, Record, Running
 
 PEOPLE = [
     {"first": "Ada", "last": "King", "at": "2020-01-01T00:00:00.000Z", "ms": 1577836800000, "error": "a", "n": 9, "paid": True,

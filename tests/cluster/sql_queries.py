@@ -10,14 +10,7 @@ from pathlib import Path
 from tests.harness import sql
 from tests.harness.nodes import Cluster, end_with_parent, wait_for
 from tests.harness.scenario import Need, Tier, scenario
-from tests.harness.sql import Checks, Record
-
-SMALL_COORDINATORS = {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2", "group.initial.rebalance.delay.ms": "0"}
-ONE_BROKER = SMALL_COORDINATORS | {
-    "offsets.topic.replication.factor": "1",
-    "transaction.state.log.replication.factor": "1",
-    "transaction.state.log.min.isr": "1",
-}
+from tests.harness.sql import ONE_BROKER, Checks, Record
 
 
 def check_ranges(checks: Checks) -> None:

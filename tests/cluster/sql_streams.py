@@ -13,11 +13,10 @@ import subprocess
 import time
 from pathlib import Path
 
-from tests.cluster.sql_queries import ONE_BROKER, SMALL_COORDINATORS
 from tests.harness import sql
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
-from tests.harness.sql import PATIENCE_SECONDS, Checks, Record, Running
+from tests.harness.sql import ONE_BROKER, PATIENCE_SECONDS, SMALL_COORDINATORS, Checks, Record, Running
 
 HOUR_MS = 3600000  # windows this long do not close by the clock while a test runs
 

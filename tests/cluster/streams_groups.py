@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-from tests.cluster.migration import compile_java
 from tests.harness.nodes import JAVA, Cluster, Node, end_with_parent, wait_for
+from tests.harness.programs import compile_java
 from tests.harness.scenario import Tier, scenario
 
 PATIENCE_S = 180

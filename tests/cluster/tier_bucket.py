@@ -3,80 +3,20 @@
 from __future__ import annotations
 
 import itertools
-import json
 import re
 import shutil
-import socket
 import struct
-import subprocess
 import threading
-from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 from tests.harness import certificates, frames
+from tests.harness.bucket import ALONE, SETTINGS, TIERED, fill, numbers_of, offline, restore, status_of, verify, wait_for_backup, wait_for_upload
+from tests.harness.checks import PATIENCE, differences, must, wait_until
 from tests.harness.minio import SECRET_KEY, Fault, FaultProxy, Minio
-from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
 
-SETTINGS = {
-    "remote.log.manager.task.interval.ms": "100",
-    "ringmain.tier.backup.interval.ms": "200",
-    "ringmain.tier.check.interval.ms": "200",
-    "rlmm.config.remote.log.metadata.topic.num.partitions": "3",
-    "ringmain.shards": "2",
-    "ringmain.journal.bytes": "0",
-}
-ALONE = SETTINGS | {"offsets.topic.replication.factor": "1", "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1"}
-TIERED = ("--config", "remote.storage.enable=true", "--config", "internal.segment.bytes=2000")  # one record in each segment
 ORPHAN = "gone-PGSRaVjdRFG2Xnl7AYX1nQ/0/{:020}-PGSRaVjdRFG2Xnl7AYX1nQ.log"
-PATIENCE = 120
-
-
-def require(condition: Callable[[], object], what: str) -> None:
-    if not wait_for(lambda: bool(condition()), PATIENCE, 0.1):
-        raise RuntimeError(f"timed out waiting until {what}")
-
-
-def must(cluster: Cluster, *words: str, text: str | None = None) -> str:
-    done = cluster.run(*words, text=text, seconds=PATIENCE)
-    if done.returncode != 0:
-        raise RuntimeError(f"{' '.join(words)} failed: {done.stdout[-400:]} {done.stderr[-400:]}")
-    return done.stdout
-
-
-def offline(cluster: Cluster, *words: str, settings: dict[str, str]) -> subprocess.CompletedProcess[str]:
-    overrides = [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
-    return subprocess.run([cluster.binary, "tier", *words, *overrides], capture_output=True, text=True, timeout=PATIENCE)
-
-
-def fill(cluster: Cluster, topic: str, numbers: Iterable[int], partition: int = 0) -> None:
-    leader = cluster.wait_for_leader(topic, partition)
-    with socket.create_connection((leader.host, leader.port), PATIENCE) as connection:
-        for number in numbers:
-            batch = frames.batch(b"%-1200d" % number)
-            require(lambda: frames.produce(connection, topic, [partition], batch, -1) == [0], "a record is written")  # noqa: B023
-
-
-def numbers_of(cluster: Cluster, topic: str, *options: str) -> list[int]:
-    return [int(line) for line in must(cluster, "consume", topic, "--exit", "--partition", "0", *options).splitlines()]
-
-
-def status_of(cluster: Cluster, topic: str) -> dict[str, Any]:
-    rows = (cluster.query("tier", "status", topic) or {}).get("partitions")
-    return dict(rows[0]) if rows else {}
-
-
-def wait_for_upload(cluster: Cluster, topic: str, offset: int) -> None:
-    require(lambda: status_of(cluster, topic).get("pending_upload_offset") == offset, f"{topic} is uploaded up to {offset}")
-
-
-def wait_for_backup(store: Minio, *parts: bytes) -> None:
-    def is_complete() -> bool:
-        backup = b"".join(map(store.get, store.keys("ringmain/")))
-        return all(part in backup for part in parts)
-
-    require(is_complete, "the backup is complete")
 
 
 def edit_backup(store: Minio, old: bytes, new: bytes) -> None:
@@ -86,10 +26,6 @@ def edit_backup(store: Minio, old: bytes, new: bytes) -> None:
         if old in batch:
             rest = batch[21:].replace(old, new)
             store.put(key, batch[:17] + struct.pack(">I", frames.crc32c(rest)) + rest)
-
-
-def differences(expected: dict[str, tuple[object, object]]) -> list[str]:
-    return [f"{what}: expected {wanted!r}, found {found!r}" for what, (wanted, found) in expected.items() if wanted != found]
 
 
 @scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
@@ -120,7 +56,7 @@ def wrong_store_settings_give_one_clear_message(cluster: Cluster) -> list[str]:
         cluster.start()
         cluster.create("orders", *TIERED, replicas=1)
         fill(cluster, "orders", range(3))
-        require(lambda: "does not exist" in cluster.run("tier", "status").stdout, "the status has the reason")
+        wait_until(lambda: "does not exist" in cluster.run("tier", "status").stdout, "the status has the reason")
         warnings = [line for line in cluster.node(1).log().splitlines() if "level=info" not in line and "bucket" in line]
         configuration = must(cluster, "config", "describe", "broker", "1", "--all")
         return problems + differences({
@@ -141,12 +77,6 @@ def a_store_without_tls_and_a_refused_storage_class_are_explained(cluster: Clust
         return [f"expected {expected!r}: {text!r}" for expected, text in outputs.items() if expected not in text]
 
 
-def verify(cluster: Cluster, *options: str) -> tuple[int, list[str], list[str], int, int]:
-    done = cluster.run("tier", "verify", "--config", str(cluster.node(1).folder / "server.properties"), "--json", *options, seconds=PATIENCE)
-    found = json.loads(done.stdout)
-    return done.returncode, [x["key"] for x in found["missing"]], [x["key"] for x in found["damaged"]], len(found["orphaned"]), found["deleted"]
-
-
 def verify_finds_lost_and_orphaned_objects(cluster: Cluster, orphan_count: int) -> list[str]:
     with Minio(cluster.folder, prefix="a b+c=d/") as store:
         proxy, lock = FaultProxy(store), threading.Lock()
@@ -161,7 +91,7 @@ def verify_finds_lost_and_orphaned_objects(cluster: Cluster, orphan_count: int) 
         cluster.start()
         cluster.create("orders", *TIERED, "--config", "local.retention.bytes=1", replicas=1)
         fill(cluster, "orders", range(8))
-        require(lambda: status_of(cluster, "orders").get("local_start_offset", 0) >= 7, "the local segments are deleted")
+        wait_until(lambda: status_of(cluster, "orders").get("local_start_offset", 0) >= 7, "the local segments are deleted")
         records, sound = numbers_of(cluster, "orders"), verify(cluster)
         proxy.choose = lambda method, target: Fault.NONE
 
@@ -171,7 +101,7 @@ def verify_finds_lost_and_orphaned_objects(cluster: Cluster, orphan_count: int) 
         store.put(store.prefix + "notes.txt", b"not ours")
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda number: store.put(store.prefix + ORPHAN.format(number), b"x"), range(orphan_count)))
-        require(lambda: logs[1] in cluster.node(1).log(), "the periodic check names the missing object")
+        wait_until(lambda: logs[1] in cluster.node(1).log(), "the periodic check names the missing object")
         return differences({
             "records through a failing proxy": (list(range(8)), records),
             "a sound bucket": ((0, [], [], 0, 0), sound),
@@ -205,12 +135,12 @@ def prepare_history(cluster: Cluster, store: Minio, replicas: int) -> None:
     for group, offset in (("behind", "5"), ("ahead", "10")):
         must(cluster, "group", "reset-offsets", group, "--topic", "orders", "--partition", "0", "--to-offset", offset)
     must(cluster, "quota", "alter", "--user", "alice", "--set", "producer_byte_rate=123456")
-    require(lambda: len(store.keys("orders")) == 18, "the deleted segments are gone")
+    wait_until(lambda: len(store.keys("orders")) == 18, "the deleted segments are gone")
     wait_for_backup(store, b"alice", b"behind", b"ahead", struct.pack(">qq", 3, 10))
 
 
 def committed(cluster: Cluster, group: str) -> list[int]:
-    require(lambda: cluster.run("group", "describe", group).returncode == 0, "the group is loaded")
+    wait_until(lambda: cluster.run("group", "describe", group).returncode == 0, "the group is loaded")
     return [int(offset) for offset in re.findall(r'"committed\w*": *(\d+)', must(cluster, "group", "describe", group, "--json"))]
 
 
@@ -229,12 +159,8 @@ def check_history(cluster: Cluster, topic_id: str) -> list[str]:
     fill(cluster, "orders", range(20, 23))
     wait_for_upload(cluster, "orders", 11)
     must(cluster, "produce", "payments", "--transactional-id", "payer", text="2\n")
-    require(lambda: numbers_of(cluster, "payments", "--isolation", "committed") == [0, 2], "a new transaction is readable")
+    wait_until(lambda: numbers_of(cluster, "payments", "--isolation", "committed") == [0, 2], "a new transaction is readable")
     return problems + differences({"orders with new records": ([*range(3, 9), 20, 21, 22], numbers_of(cluster, "orders"))})
-
-
-def restore(cluster: Cluster, node: Node, *options: str) -> subprocess.CompletedProcess[str]:
-    return offline(cluster, "restore", "--config", str(node.write_properties()), *options, settings={})
 
 
 @scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
@@ -263,7 +189,7 @@ def a_node_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
         cluster.wait_for_leader("orders", seconds=PATIENCE)
         must(cluster, "topic", "delete-records", "orders", "--all")
         must(cluster, "topic", "delete", "payments")
-        require(lambda: "belongs to the cluster" in cluster.run("tier", "status").stdout, "the old cluster notices the new owner")
+        wait_until(lambda: "belongs to the cluster" in cluster.run("tier", "status").stdout, "the old cluster notices the new owner")
         deletion = verify(cluster, "--delete-orphans", "--min-age", "0")
         return problems + differences({
             "a used directory": (True, refusal.returncode == 1 and "is not empty" in refusal.stderr),
@@ -335,7 +261,7 @@ def a_cluster_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
             cluster.start()
             if is_mistake:
                 cluster.create("orders", *TIERED)
-                require(lambda: "an earlier cluster" in first.log(), "the empty cluster notices that the bucket is not its own")
+                wait_until(lambda: "an earlier cluster" in first.log(), "the empty cluster notices that the bucket is not its own")
         return grow_and_check(cluster, topic_id)
 
 

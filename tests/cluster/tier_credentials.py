@@ -14,8 +14,9 @@ import threading
 import time
 import urllib.parse
 
-from tests.cluster.tier_bucket import ALONE, TIERED, differences, fill, require, wait_for_upload
 from tests.harness import certificates
+from tests.harness.bucket import ALONE, TIERED, fill, wait_for_upload
+from tests.harness.checks import differences, wait_until
 from tests.harness.minio import ACCESS_KEY, SECRET_KEY, Minio
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
@@ -210,7 +211,7 @@ def temporary_credentials_are_renewed_fifteen_minutes_before_they_expire(cluster
         fill(cluster, "orders", range(2))
         wait_for_upload(cluster, "orders", 1)
         first_count = mock.renewal_count
-        require(lambda: mock.renewal_count > first_count, "the keys are renewed")  # the backup makes requests
+        wait_until(lambda: mock.renewal_count > first_count, "the keys are renewed")  # the backup makes requests
         seconds = time.monotonic() - began
         fill(cluster, "orders", [2])
         wait_for_upload(cluster, "orders", 2)

@@ -8,11 +8,12 @@ import socket
 import subprocess
 import threading
 
-from tests.cluster.tier_bucket import PATIENCE, SETTINGS, TIERED, differences, fill, must, numbers_of, require, status_of, wait_for_upload
-from tests.cluster.tiered_reads import first_segment
+from tests.harness.bucket import SETTINGS, TIERED, fill, numbers_of, status_of, wait_for_upload
+from tests.harness.checks import PATIENCE, differences, must, wait_until
 from tests.harness.minio import Minio
 from tests.harness.nodes import Cluster, Node
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.tiered import first_segment
 
 ALL_REMOTE = (*TIERED, "--config", "local.retention.bytes=1")
 FAST = SETTINGS | {"log.segment.delete.delay.ms": "0"}
@@ -20,7 +21,7 @@ FAST = SETTINGS | {"log.segment.delete.delay.ms": "0"}
 
 def wait_for_refusal(cluster: Cluster, node: Node, finding: str) -> int:
     """The exit code of `tier status`."""
-    require(lambda: finding in cluster.run("tier", "status").stdout and finding in node.log(), f"node {node.id} reports that it {finding}")
+    wait_until(lambda: finding in cluster.run("tier", "status").stdout and finding in node.log(), f"node {node.id} reports that it {finding}")
     return cluster.run("tier", "status").returncode
 
 
@@ -39,10 +40,10 @@ def the_first_uploader_writes_nothing_under_a_mistyped_prefix(cluster: Cluster) 
         cluster.start()
         cluster.assign("orders", [1, 2, 3], *ALL_REMOTE)
         fill(cluster, "orders", range(4))
-        require(lambda: store.keys("ringmain/owner"), "another broker has claimed the right prefix")
+        wait_until(lambda: store.keys("ringmain/owner"), "another broker has claimed the right prefix")
         code, starts = wait_for_refusal(cluster, wrong, "is not that of most brokers"), [first_segment(node, "orders") for node in cluster.nodes]
         restart_with(wrong, {})
-        require(lambda: all(first_segment(node, "orders") == 3 for node in cluster.nodes), "all replicas have deleted the uploaded segments")
+        wait_until(lambda: all(first_segment(node, "orders") == 3 for node in cluster.nodes), "all replicas have deleted the uploaded segments")
         return differences({
             "the exit code": (1, code),
             "the local starts before the correction": ([0, 0, 0], starts),
@@ -65,7 +66,7 @@ def a_broker_writes_nothing_to_an_empty_store_or_an_old_copy(cluster: Cluster) -
         wrong.stop()
         cluster.assign("payments", [2], *ALL_REMOTE)
         fill(cluster, "payments", range(2))
-        require(lambda: len(store.keys("payments")) == 3, "the other brokers upload")
+        wait_until(lambda: len(store.keys("payments")) == 3, "the other brokers upload")
         other.put(store.prefix + "ringmain/owner", store.get(store.prefix + "ringmain/owner"))
         wrong.start()
         codes.append(wait_for_refusal(cluster, wrong, "lacks the newest remote segment"))
@@ -85,7 +86,7 @@ def uploads_continue_while_a_followers_disk_is_full(cluster: Cluster) -> list[st
         cluster.assign("__remote_log_metadata", [leader.id, follower.id], "--config", "min.insync.replicas=2")
         cluster.assign("orders", [leader.id], *ALL_REMOTE)
         fill(cluster, "orders", range(4))
-        require(lambda: status_of(cluster, "orders").get("local_start_offset") == 3, "the local segments are deleted")
+        wait_until(lambda: status_of(cluster, "orders").get("local_start_offset") == 3, "the local segments are deleted")
         return differences({"the follower's disk is full": (True, "a log directory is full" in follower.log())})
 
 

@@ -6,27 +6,14 @@ import re
 import socket
 import struct
 
-from tests.cluster.tier_bucket import (
-    ALONE,
-    PATIENCE,
-    TIERED,
-    differences,
-    fill,
-    must,
-    numbers_of,
-    require,
-    restore,
-    verify,
-    wait_for_backup,
-    wait_for_upload,
-)
-from tests.cluster.tiered_failures import CATALOG, SOUND_BUCKET, TOPIC, segment_starts
-from tests.cluster.tiered_migration import apache_settings
-from tests.cluster.tiered_reads import LATEST, LATEST_TIERED, SETTINGS, append, list_offset, wait_for_offset
 from tests.harness import frames
+from tests.harness.bucket import ALONE, TIERED, fill, numbers_of, restore, verify, wait_for_backup, wait_for_upload
+from tests.harness.checks import PATIENCE, differences, must, wait_until
+from tests.harness.migration import apache_settings
 from tests.harness.minio import Fault, FaultProxy, Minio
 from tests.harness.nodes import Cluster, Node
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.tiered import CATALOG, LATEST, LATEST_TIERED, SETTINGS, SOUND_BUCKET, TOPIC, append, list_offset, segment_starts, wait_for_offset
 
 INIT_PRODUCER_ID = 22
 
@@ -52,7 +39,7 @@ def new_producer_id(node: Node) -> int:
         return int(struct.unpack_from(">10xq", frames.call(connection, INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 60000)))[0])
 
     with socket.create_connection((node.host, node.port), PATIENCE) as connection:
-        require(lambda: ask() >= 0, "the broker has producer ids")
+        wait_until(lambda: ask() >= 0, "the broker has producer ids")
         return ask()
 
 
@@ -92,7 +79,7 @@ def a_restore_follows_the_last_leader_through_overlapping_segments(cluster: Clus
         restored, tiered_end = numbers_of(cluster, TOPIC), list_offset(keeper, TOPIC, LATEST_TIERED)
         append_large(keeper, range(28, 31), 11)
         must(cluster, "config", "alter", "topic", TOPIC, "--set", "local.retention.bytes=1")
-        require(lambda: not (keeper.data / f"{TOPIC}-0/{8:020}.log").exists(), "the new records are only remote")
+        wait_until(lambda: not (keeper.data / f"{TOPIC}-0/{8:020}.log").exists(), "the new records are only remote")
         return differences({
             "segments before the restore": ([0, 3, 4, 6, 6], starts),
             "records": ([*range(5), 15, 16, 17], restored),
@@ -131,7 +118,7 @@ def a_restore_recognizes_topics_and_producers_that_are_newer_than_the_backup(clu
             fill(cluster, topic, [11])
         for topic in ("recreated", "created"):
             wait_for_upload(cluster, topic, 1)
-        require(lambda: not store.keys("deleted"), "the objects of a deleted topic are gone")
+        wait_until(lambda: not store.keys("deleted"), "the objects of a deleted topic are gone")
         ids = [topic_id(cluster, topic) for topic in ("recreated", "created")]
 
         store.configure(cluster)  # the new cluster does not use the proxy

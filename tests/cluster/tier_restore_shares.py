@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import struct
 
-from tests.cluster.tier_bucket import ALONE, TIERED, differences, fill, must, require, restore, wait_for_backup, wait_for_upload
+from tests.harness.bucket import ALONE, TIERED, fill, restore, wait_for_backup, wait_for_upload
+from tests.harness.checks import differences, must, wait_until
 from tests.harness.minio import Minio
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
@@ -38,7 +39,7 @@ def lose_the_cluster(cluster: Cluster, store: Minio) -> None:
         shares = b"".join(store.get(key) for key in store.keys("ringmain/") if "/shares-" in key)
         return all(struct.pack(">iq", 0, offset) in shares for offset in (2, 6))
 
-    require(has_start_offsets, "the backup has the start offsets")
+    wait_until(has_start_offsets, "the backup has the start offsets")
     wait_for_backup(store, b"__share_group_state", b"__consumer_offsets", b"ahead\x18share.auto.offset.reset")
     cluster.node(1).kill()
     cluster.node(1).lose_disk()
@@ -77,7 +78,7 @@ def a_restored_share_group_can_be_reset_and_deleted(cluster: Cluster) -> list[st
     with Minio(cluster.folder) as store:
         lose_the_cluster(cluster, store)
         restore_and_start(cluster)
-        require(lambda: "jobs" in cluster.run("group", "describe", "ahead").stdout, "the group is loaded")
+        wait_until(lambda: "jobs" in cluster.run("group", "describe", "ahead").stdout, "the group is loaded")
         must(cluster, "group", "reset-offsets", "ahead", "--topic", "jobs", "--to-offset", "3")
         must(cluster, "group", "delete", "behind")
         return differences({"after the reset": ([3], consume(cluster, "ahead", 1)), "after the deletion": ([0], consume(cluster, "behind", 1))})

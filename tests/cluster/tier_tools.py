@@ -8,21 +8,8 @@ import re
 import struct
 from typing import Any
 
-from tests.cluster.tier_bucket import (
-    ALONE,
-    PATIENCE,
-    SETTINGS,
-    TIERED,
-    differences,
-    fill,
-    must,
-    numbers_of,
-    offline,
-    require,
-    restore,
-    wait_for_backup,
-    wait_for_upload,
-)
+from tests.harness.bucket import ALONE, SETTINGS, TIERED, fill, numbers_of, offline, restore, wait_for_backup, wait_for_upload
+from tests.harness.checks import PATIENCE, differences, must, wait_until
 from tests.harness.minio import FaultProxy, Minio
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
@@ -117,10 +104,10 @@ def check_refusals(cluster: Cluster, store: Minio, proxy: FaultProxy) -> list[st
     without_deletion = test(), verify(cluster, "--delete-orphans")
     upload(cluster, store, "gone", 1)
     must(cluster, "topic", "delete", "gone")
-    require(lambda: "cannot be deleted" in cluster.run("tier", "status").stdout, "the status names the refused deletions")
+    wait_until(lambda: "cannot be deleted" in cluster.run("tier", "status").stdout, "the status names the refused deletions")
     status = cluster.run("tier", "status").returncode
     refuse(proxy, "no method")
-    require(lambda: not store.keys("gone") and cluster.run("tier", "status").returncode == 0, "the status has no complaint")
+    wait_until(lambda: not store.keys("gone") and cluster.run("tier", "status").returncode == 0, "the status has no complaint")
     return differences({
         "verify of refused objects": ((1, 2), (unreadable[0], len(unreadable[1]["unreadable"]))),
         "dry run of refused objects": ((1, False, [True]), mentions(dry_run, "cannot be read")),
@@ -148,7 +135,7 @@ def check_gaps(cluster: Cluster, store: Minio) -> list[str]:
     code, found = verify(cluster, "--delete-orphans", "--min-age", "0")
     kept = store.keys("orders")
     verify(cluster, "--delete-orphans", "--min-age", "0", "--force")
-    require(lambda: "in no segment" in cluster.run("tier", "status").stdout, "the status names the gap")
+    wait_until(lambda: "in no segment" in cluster.run("tier", "status").stdout, "the status names the gap")
     return differences({
         "the status": (1, cluster.run("tier", "status").returncode),
         "the dry run": ((1, False, [True] * 3), mentions(dry_run, *texts)),
@@ -235,5 +222,5 @@ def each_restored_node_leads_its_share_of_a_topic(cluster: Cluster) -> list[str]
         cluster.wait_for_isr(CATALOG, 3, seconds=PATIENCE)
         must(cluster, "topic", "alter", "orders", "--replication-factor", "3")
         must(cluster, "cluster", "rebalance", "--execute")
-        require(lambda: leaders() == [4, 4, 4], "each node leads four partitions")
+        wait_until(lambda: leaders() == [4, 4, 4], "each node leads four partitions")
         return differences({"moves of a second plan": ([], cluster.query("cluster", "rebalance")["moves"])})

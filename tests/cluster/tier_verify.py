@@ -5,8 +5,9 @@ from __future__ import annotations
 import shlex
 import socket
 
-from tests.cluster.tier_bucket import ALONE, PATIENCE, TIERED, differences, fill, must, require, verify, wait_for_upload
 from tests.harness import frames
+from tests.harness.bucket import ALONE, TIERED, fill, verify, wait_for_upload
+from tests.harness.checks import PATIENCE, differences, must, wait_until
 from tests.harness.minio import Minio
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
@@ -51,12 +52,12 @@ def check_garbage(cluster: Cluster, store: Minio) -> list[str]:
     def has_stopped() -> bool:
         return cluster.run("tier", "status", seconds=PATIENCE).stdout.count("cannot be decoded") == 3
 
-    require(has_stopped, "the status names all partitions")
+    wait_until(has_stopped, "the status names all partitions")
     must(cluster, "topic", "delete-records", "orders", "--partition", "0", "--before-offset", "6")
     status, code, kept = cluster.run("tier", "status", seconds=PATIENCE), verify(cluster)[0], len(store.keys("orders"))
     must(cluster, *shlex.split(status.stdout.splitlines()[-1])[1:])
-    require(lambda: len(store.keys("orders")) == 3, "the deletions resume")
-    require(lambda: cluster.run("tier", "status").returncode == 0, "the status has no complaint")
+    wait_until(lambda: len(store.keys("orders")) == 3, "the deletions resume")
+    wait_until(lambda: cluster.run("tier", "status").returncode == 0, "the status has no complaint")
     return differences({
         "exit codes of status and verify": ((1, 1), (status.returncode, code)),
         "objects before the records are ignored": (21, kept),
@@ -89,7 +90,7 @@ def tier_verify_reads_large_segments_and_many_small_ones(cluster: Cluster) -> li
         with socket.create_connection((leader.host, leader.port), PATIENCE) as connection:
             for megabytes in (3, 3, 9, 1, 3, 5):
                 batch = frames.batch(bytes(megabytes * 1000000))
-                require(lambda: frames.produce(connection, "large", [0], batch, -1) == [0], "a record is written")  # noqa: B023
+                wait_until(lambda: frames.produce(connection, "large", [0], batch, -1) == [0], "a record is written")  # noqa: B023
         wait_for_upload(cluster, "large", 5)
         wait_for_upload(cluster, "small", 520)
         sound = damaged(cluster, "--contents")

@@ -6,15 +6,29 @@ import re
 import struct
 import time
 
-from tests.cluster.migration import compile_java
-from tests.cluster.tier_bucket import differences, require
-from tests.cluster.tiered_failures import CATALOG, TOPIC, alter, append_numbers, segment_starts
-from tests.cluster.tiered_migration import apache_settings
-from tests.cluster.tiered_reads import EARLIEST_LOCAL, LATEST, LATEST_TIERED, PATIENCE_SECONDS, SETTINGS, TIERED, add_replica, fetch, wait_for_offset
 from tests.harness import wire
+from tests.harness.checks import differences, wait_until
+from tests.harness.migration import apache_settings
 from tests.harness.minio import Fault, FaultProxy, Minio
 from tests.harness.nodes import Cluster, Node, Plan
+from tests.harness.programs import compile_java
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.tiered import (
+    CATALOG,
+    EARLIEST_LOCAL,
+    LATEST,
+    LATEST_TIERED,
+    PATIENCE_SECONDS,
+    SETTINGS,
+    TIERED,
+    TOPIC,
+    add_replica,
+    alter,
+    append_numbers,
+    fetch,
+    segment_starts,
+    wait_for_offset,
+)
 
 OF_TOPIC, OF_BROKER = 2, 4
 SET, DELETE, APPEND = 0, 1, 2
@@ -135,7 +149,7 @@ def first_offset_at(node: Node, at: int) -> int | str:
         found[:] = fetch(node, {TOPIC: [at]}, 1000)[TOPIC]
         return bool(found[0]["Records"]) or found[0]["ErrorCode"] == wire.Code.OFFSET_OUT_OF_RANGE
 
-    require(is_answered, f"node {node.id} answers a fetch of offset {at}")
+    wait_until(is_answered, f"node {node.id} answers a fetch of offset {at}")
     return int(struct.unpack_from(">q", found[0]["Records"])[0]) if found[0]["Records"] else "OFFSET_OUT_OF_RANGE"
 
 
@@ -163,7 +177,7 @@ def apache_kafka_finds_every_offset_after_a_paused_leader_has_resumed_its_upload
         cluster.assign(TOPIC, [old.id, new.id])
         append_numbers(old, range(3), 400_000)
         alter(cluster, TIERED[1])
-        require(lambda: cluster.excluded, "the first leader is paused")
+        wait_until(lambda: cluster.excluded, "the first leader is paused")
         cluster.wait_for_leader(TOPIC, other_than=old, seconds=PATIENCE_SECONDS)
         append_numbers(new, range(3, 6))
         alter(cluster, "local.retention.ms=1")

@@ -5,52 +5,42 @@ from __future__ import annotations
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.cluster.monitoring import open_metrics_ports
-from tests.cluster.tier_bucket import TIERED as ONE_RECORD_SEGMENTS
-from tests.cluster.tier_bucket import differences, fill, must, require, status_of, verify, wait_for_upload
-from tests.cluster.tiered_reads import (
+from tests.harness import topics, wire
+from tests.harness.bucket import TIERED as ONE_RECORD_SEGMENTS
+from tests.harness.bucket import fill, status_of, verify, wait_for_upload
+from tests.harness.checks import differences, must, wait_until
+from tests.harness.minio import Fault, FaultProxy, Minio
+from tests.harness.monitoring import open_metrics_ports
+from tests.harness.nodes import Cluster
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.tiered import (
     ALL_REMOTE,
+    CATALOG,
     EARLIEST,
     EARLIEST_LOCAL,
     LATEST,
     LATEST_TIERED,
     PATIENCE_SECONDS,
     SETTINGS,
+    SOUND_BUCKET,
     TIERED,
+    TOPIC,
     add_replica,
-    append,
+    alter,
+    append_numbers,
     fetch,
     offset,
+    segment_starts,
+    wait_for_gauge,
     wait_for_offset,
 )
-from tests.cluster.tiered_upload import wait_for_gauge
-from tests.harness import frames, topics, wire
-from tests.harness.minio import Fault, FaultProxy, Minio
-from tests.harness.nodes import Cluster, Node
-from tests.harness.scenario import Need, Tier, scenario
 
-TOPIC, CATALOG = "orders", "__remote_log_metadata"
 NEEDS = [Need.MINIO, Need.KAFKA]
-SOUND_BUCKET: tuple[int, list[str], list[str], int, int] = (0, [], [], 0, 0)
 SLOW_PURGE = SETTINGS | {"remote.log.manager.expiration.thread.pool.size": "1", "broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms": "500"}
-
-
-def alter(cluster: Cluster, *settings: str) -> None:
-    must(cluster, "config", "alter", "topic", TOPIC, *(word for setting in settings for word in ("--set", setting)))
-
-
-def append_numbers(node: Node, numbers: range, size: int = 1) -> None:
-    for number in numbers:
-        append(node, TOPIC, frames.batch((b"%d" % number).ljust(size)))
-    wait_for_offset(node, TOPIC, LATEST, numbers.stop)
 
 
 def numbers_of(cluster: Cluster) -> list[int]:
     return [int(value) for value in topics.records(cluster, TOPIC)]
-
-
-def segment_starts(store: Minio) -> list[int]:
-    return [int(key.rsplit("/", 1)[1][:20]) for key in store.keys(TOPIC) if key.endswith(".log")]
 
 
 @scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False)
@@ -74,7 +64,7 @@ def overlapping_segments_are_read_and_counted_once_and_all_expire(cluster: Clust
         time.sleep(3)
         problems += differences({"the start with 1.5 records too many": (0, offset(new, TOPIC, EARLIEST))})
         alter(cluster, "retention.ms=1")
-        require(lambda: not store.keys(TOPIC), "all objects have expired")
+        wait_until(lambda: not store.keys(TOPIC), "all objects have expired")
         return problems
 
 
@@ -94,7 +84,7 @@ def a_topic_that_is_deleted_while_its_leader_is_down_loses_its_objects(cluster: 
         cluster.assign(TOPIC, [other.id], *ALL_REMOTE)
         append_numbers(other, range(2))
         wait_for_offset(other, TOPIC, EARLIEST_LOCAL, 2)
-        require(lambda: not old_keys & set(store.keys(TOPIC)), "the old topic's objects are gone")
+        wait_until(lambda: not old_keys & set(store.keys(TOPIC)), "the old topic's objects are gone")
         return differences({"the new topic's records": ([0, 1], numbers_of(cluster))})
 
 
@@ -164,10 +154,10 @@ def a_move_and_a_deletion_do_not_wait_for_stalled_requests(cluster: Cluster) -> 
         wait_for_offset(node, TOPIC, EARLIEST_LOCAL, 2)
         proxy.choose = lambda method, target: Fault.STALL if method == "PUT" and target.endswith(".log") else Fault.NONE
         append_numbers(node, range(2, 4))
-        require(lambda: proxy.faults[Fault.STALL], "an upload has begun")
+        wait_until(lambda: proxy.faults[Fault.STALL], "an upload has begun")
         target = node.data / ("b" if (node.data / f"a/{TOPIC}-0").exists() else "a")
         must(cluster, "log-dirs", "move", TOPIC, "--broker", "1", "--to", str(target))
-        require((target / f"{TOPIC}-0").exists, "the replica has moved")
+        wait_until((target / f"{TOPIC}-0").exists, "the replica has moved")
         problems = differences({"both starts": ([0, 2], [offset(node, TOPIC, at) for at in (EARLIEST, EARLIEST_LOCAL)])})
         proxy.choose = lambda method, target: Fault.NONE
         wait_for_offset(node, TOPIC, EARLIEST_LOCAL, 4)
@@ -178,7 +168,7 @@ def a_move_and_a_deletion_do_not_wait_for_stalled_requests(cluster: Cluster) -> 
         stalled = proxy.faults[Fault.STALL]
         proxy.choose = lambda method, target: Fault.STALL if method == "GET" and f"/{TOPIC}-" in target else Fault.NONE
         waiting = pool.submit(fetch, node, {TOPIC: [0]}, 600_000)
-        require(lambda: proxy.faults[Fault.STALL] > stalled, "a download has begun")
+        wait_until(lambda: proxy.faults[Fault.STALL] > stalled, "a download has begun")
         must(cluster, "topic", "delete-records", TOPIC, "--before-offset", "2")
         error = waiting.result()[TOPIC][0]["ErrorCode"]
         proxy.choose = lambda method, target: Fault.NONE
@@ -203,7 +193,7 @@ def prepare_purge(cluster: Cluster, store: Minio) -> FaultProxy:
 
 def kill_the_leader_during_a_purge(cluster: Cluster, proxy: FaultProxy) -> None:
     alter(cluster, "remote.storage.enable=false", "remote.log.delete.on.disable=true")
-    require(lambda: proxy.faults[Fault.STALL], "the purge has begun")
+    wait_until(lambda: proxy.faults[Fault.STALL], "the purge has begun")
     cluster.node(1).kill()
     alter(cluster, "remote.storage.enable=true")
     proxy.choose = lambda method, target: Fault.NONE
@@ -219,14 +209,14 @@ def check_after_purge(cluster: Cluster, store: Minio, start: int) -> list[str]:
     cluster.wait_for_isr(TOPIC, 2, seconds=PATIENCE_SECONDS)
     alter(cluster, "local.retention.bytes=1")
     wait_for_gauge(old, "local_start_offset", 11)
-    require(lambda: segment_starts(store) == list(range(start, 11)), f"the bucket has exactly the segments from {start} on")
+    wait_until(lambda: segment_starts(store) == list(range(start, 11)), f"the bucket has exactly the segments from {start} on")
     problems = differences({"records of the new leader": (list(range(start, 12)), numbers_of(cluster)), "verify": (SOUND_BUCKET, verify(cluster))})
     new.stop()
     cluster.wait_for_leader(TOPIC, other_than=new, seconds=PATIENCE_SECONDS)
     wait_for_offset(old, TOPIC, LATEST, 12)
     problems += differences({"records of the former leader": (list(range(start, 12)), numbers_of(cluster))})
     alter(cluster, "retention.ms=1")
-    require(lambda: not store.keys(TOPIC), "all objects have expired")
+    wait_until(lambda: not store.keys(TOPIC), "all objects have expired")
     return problems
 
 
@@ -260,12 +250,12 @@ def corrupt_a_segment_and_repair_it(cluster: Cluster) -> list[str]:
         cluster.assign(TOPIC, [leader.id, follower.id], "--config", "internal.segment.bytes=2000")
         fill(cluster, TOPIC, range(6))
         path = leader.data / f"{TOPIC}-0/{2:020}.log"
-        require(lambda: path.read_bytes()[500:501] == b" ", "the record is in its segment")
+        wait_until(lambda: path.read_bytes()[500:501] == b" ", "the record is in its segment")
         with path.open("r+b") as segment:
             segment.seek(500)
             segment.write(b"!")
         alter(cluster, "remote.storage.enable=true")
-        require(lambda: "a local segment is damaged" in cluster.run("tier", "status").stdout, "the status has the reason")
+        wait_until(lambda: "a local segment is damaged" in cluster.run("tier", "status").stdout, "the status has the reason")
         wait_for_upload(cluster, TOPIC, 2)
         problems = differences({
             "segments before the repair": ([0, 1], segment_starts(store)),

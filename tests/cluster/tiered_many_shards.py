@@ -7,12 +7,12 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.cluster.monitoring import metrics, open_metrics_ports
-from tests.cluster.tiered_reads import EARLIEST_LOCAL, PATIENCE_SECONDS, SETTINGS, TIERED, append, wait_for_offset
 from tests.harness import frames
 from tests.harness.minio import FaultProxy, Minio
+from tests.harness.monitoring import metrics, open_metrics_ports
 from tests.harness.nodes import MANY_SHARDS, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.tiered import EARLIEST_LOCAL, PATIENCE_SECONDS, SETTINGS, TIERED, append, wait_for_offset
 
 PARTITIONS, BATCHES, DEEP_BATCHES, BATCH_BYTES, CONSUMERS = 104, 30, 800, 100_000, 4
 CACHE_BYTES = 256 << 20

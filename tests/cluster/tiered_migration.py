@@ -5,35 +5,16 @@ from __future__ import annotations
 import json
 import time
 
-from tests.cluster.migration import compile_java, switch
-from tests.cluster.tier_bucket import differences, must
-from tests.cluster.tiered_reads import EARLIEST, EARLIEST_LOCAL, LATEST, SETTINGS, TIERED, add_replica, first_segment, offset
+from tests.harness.checks import differences, must
 from tests.harness.load import Load, check
+from tests.harness.migration import apache_settings, switch
 from tests.harness.minio import Minio
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.tiered import EARLIEST, EARLIEST_LOCAL, LATEST, SETTINGS, TIERED, add_replica, first_segment, offset
 
 TOPIC = "orders"
 PATIENCE_SECONDS = 240
-
-
-def apache_settings(cluster: Cluster, store: Minio) -> dict[str, str]:
-    """The test's bucket is opened to unsigned requests, so that the plugin needs no S3 library."""
-    actions = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"]
-    statement = {"Effect": "Allow", "Principal": {"AWS": ["*"]}, "Action": actions, "Resource": [f"arn:aws:s3:::{store.bucket}/*"]}
-    status, why = store.request("PUT", "", json.dumps({"Version": "2012-10-17", "Statement": [statement]}).encode(), {"policy": ""})
-    if status // 100 != 2:
-        raise RuntimeError(f"MinIO refuses the bucket policy: {why!r}")
-    return {
-        "remote.log.storage.system.enable": "true",
-        "remote.log.storage.manager.class.name": "BucketStorage",
-        "remote.log.storage.manager.class.path": compile_java(cluster, "BucketStorage"),
-        "rsm.config.url": f"{store.endpoint}/{store.bucket}/{store.prefix}",
-        "remote.log.metadata.manager.listener.name": "PLAINTEXT",
-        "remote.log.manager.task.interval.ms": "500",
-        "log.initial.task.delay.ms": "200",
-        "log.cleaner.enable": "false",
-    }
 
 
 def wait_until_more_is_remote(cluster: Cluster) -> None:

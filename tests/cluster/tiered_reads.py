@@ -7,56 +7,30 @@ import struct
 import subprocess
 import time
 
-from tests.cluster.monitoring import metrics, open_metrics_ports
 from tests.harness import frames, topics, wire
 from tests.harness.minio import Fault, FaultProxy, Minio
+from tests.harness.monitoring import metrics, open_metrics_ports
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
-
-SETTINGS = {
-    "remote.log.manager.task.interval.ms": "100",
-    "log.retention.check.interval.ms": "100",
-    "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
-    "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
-    "rlmm.config.remote.log.metadata.topic.min.isr": "1",
-    "transaction.state.log.replication.factor": "1",
-    "transaction.state.log.min.isr": "1",
-}
-TIERED = ("--config", "remote.storage.enable=true")
-ALL_REMOTE = (*TIERED, "--config", "local.retention.ms=1")
-LATEST, EARLIEST, LARGEST_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING = -1, -2, -3, -4, -5, -6
-PATIENCE_SECONDS = 90
-
-
-def list_offset(node: Node, topic: str, at: int, partition: int = 0, timeout_ms: int = 30000) -> wire.Fields:
-    asked = wire.one(ReplicaId=-1, Name=topic, PartitionIndex=partition, CurrentLeaderEpoch=-1, Timestamp=at, TimeoutMs=timeout_ms)
-    return wire.call((node.host, node.port), "ListOffsets", asked)
-
-
-def offset(node: Node, topic: str, at: int, partition: int = 0) -> int:
-    return int(list_offset(node, topic, at, partition)["Offset"])
-
-
-def wait_for_offset(node: Node, topic: str, at: int, expected: int, partition: int = 0) -> None:
-    if not wait_for(lambda: offset(node, topic, at, partition) == expected, PATIENCE_SECONDS, 0.1):
-        raise RuntimeError(f"ListOffsets {at} of {topic}-{partition} stays {list_offset(node, topic, at, partition)}, not {expected}")
-
-
-def append(node: Node, topic: str, batch: bytes, partitions: int = 1) -> None:
-    with socket.create_connection((node.host, node.port), 60) as connection:
-        for partition in range(partitions):
-            if not wait_for(lambda: frames.produce(connection, topic, [partition], batch, -1) == [0], PATIENCE_SECONDS):  # noqa: B023
-                raise RuntimeError(f"{topic}-{partition} takes no records")
-
-
-def fetch(node: Node, offsets: dict[str, list[int]], wait_ms: int) -> dict[str, list[wire.Fields]]:
-    """One offset for each partition of these topics."""
-    asked = [
-        {"Topic": topic, "Partitions": [{"Partition": i, "FetchOffset": at, "PartitionMaxBytes": 1 << 20} for i, at in enumerate(starts)]}
-        for topic, starts in offsets.items()
-    ]
-    response = wire.call((node.host, node.port), "Fetch", {"ReplicaId": -1, "MaxWaitMs": wait_ms, "MinBytes": 1, "Topics": asked}, 12)
-    return {topic["Topic"]: topic["Partitions"] for topic in response["Responses"]}
+from tests.harness.tiered import (
+    ALL_REMOTE,
+    EARLIEST,
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING,
+    LARGEST_TIMESTAMP,
+    LATEST,
+    LATEST_TIERED,
+    PATIENCE_SECONDS,
+    SETTINGS,
+    TIERED,
+    add_replica,
+    append,
+    fetch,
+    first_segment,
+    list_offset,
+    offset,
+    wait_for_offset,
+)
 
 
 def check_boundaries(cluster: Cluster, node: Node) -> list[str]:
@@ -136,19 +110,6 @@ def consumers_read_remote_records(cluster: Cluster) -> list[str]:
         if below["ErrorCode"] != wire.Code.OFFSET_OUT_OF_RANGE or struct.unpack_from(">q", above["Records"]) != (1,):
             problems.append(f"after DeleteRecords inside a remote segment, offset 0 gets error {below['ErrorCode']}")
         return problems + check_stop_during_search(node, proxy)
-
-
-def add_replica(cluster: Cluster, topic: str, replicas: list[int]) -> None:
-    asked = wire.one(TimeoutMs=30000, Name=topic, PartitionIndex=0, Replicas=replicas)
-    node = cluster.node(replicas[0])
-    if not wait_for(lambda: wire.call((node.host, node.port), "AlterPartitionReassignments", asked, 0)["ErrorCode"] == 0, 30):
-        raise RuntimeError(f"{topic} cannot be reassigned")
-    if not wait_for(lambda: sorted(cluster.partition(topic)["isr"]) == sorted(replicas), PATIENCE_SECONDS, 0.1):
-        raise RuntimeError(f"{topic} does not come to the ISR {replicas}: {cluster.partition(topic)}")
-
-
-def first_segment(node: Node, topic: str) -> int:
-    return min(int(path.stem) for path in node.data.glob(f"{topic}-0/*.log"))
 
 
 def check_duplicate_is_recognized(node: Node, topic: str, duplicate: bytes) -> list[str]:

@@ -6,48 +6,33 @@ import socket
 import subprocess
 import time
 
-from tests.cluster.console import url_of
-from tests.cluster.monitoring import metrics, open_metrics_ports
 from tests.harness import frames
 from tests.harness.browser import Browser
+from tests.harness.checks import must, require
 from tests.harness.minio import Fault, FaultProxy, Minio
+from tests.harness.monitoring import open_metrics_ports, url_of
 from tests.harness.nodes import JAVA, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import secure
+from tests.harness.tiered import TOPIC, gauge, wait_for_gauge
 
 SETTINGS = {
     "remote.log.manager.task.interval.ms": "100",
     "log.retention.check.interval.ms": "200",
     "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
 }
-TOPIC = "orders"
 TIERED = ("--config", "remote.storage.enable=true")
 PATIENCE_SECONDS = 120
 
 
-def require(is_met: bool, problem: str) -> None:
-    if not is_met:
-        raise RuntimeError(problem)
-
-
-def gauge(node: Node, name: str) -> float:
-    return metrics(node).get(f'ringmain_partition_{name}{{topic="{TOPIC}",partition="0"}}', -1)
-
-
-def wait_for_gauge(node: Node, name: str, value: int) -> None:
-    is_met = wait_for(lambda: gauge(node, name) >= value, PATIENCE_SECONDS, 0.2)
-    require(is_met, f"{name} of node {node.id} stays {gauge(node, name)}, below {value}")
-
-
-def produce(cluster: Cluster, first: int, count: int) -> None:
-    done = cluster.run("produce", TOPIC, "--timeout", "60000", text="\n".join(map(str, range(first, first + count))), seconds=90)
-    require(done.returncode == 0, f"the records were not produced: {done.stderr[-300:]}")
+def produce_numbers(cluster: Cluster, first: int, count: int) -> None:
+    must(cluster, "produce", TOPIC, "--timeout", "60000", text="\n".join(map(str, range(first, first + count))))
 
 
 def append(node: Node, batch: bytes, count: int) -> None:
     with socket.create_connection((node.host, node.port), 60) as connection:
         for _ in range(count):
-            require(wait_for(lambda: frames.produce(connection, TOPIC, [0], batch) == [0], PATIENCE_SECONDS), "a batch is refused")
+            require(wait_for(lambda: frames.produce(connection, TOPIC, [0], batch) == [0], PATIENCE_SECONDS), "a batch is accepted")
 
 
 def check_records(cluster: Cluster, count: int) -> list[str]:
@@ -63,17 +48,17 @@ def a_leader_that_is_paused_during_an_upload_leaves_no_gap(cluster: Cluster) -> 
         store.configure(cluster, proxy.endpoint)
         cluster.start()
         cluster.create(TOPIC, *TIERED, "--config", "local.retention.ms=1")
-        produce(cluster, 0, 100)
+        produce_numbers(cluster, 0, 100)
         leader = cluster.wait_for_leader(TOPIC)
         wait_for_gauge(leader, "pending_upload_offset", 100)
         proxy.choose = lambda method, target: Fault.STALL if method == "PUT" and target.endswith(".indexes") else Fault.NONE
-        produce(cluster, 100, 100)
-        require(wait_for(lambda: proxy.faults[Fault.STALL] > 0, PATIENCE_SECONDS), "the second upload does not start")
+        produce_numbers(cluster, 100, 100)
+        require(wait_for(lambda: proxy.faults[Fault.STALL] > 0, PATIENCE_SECONDS), "the second upload starts")
         leader.pause()
         cluster.excluded = [leader]
         proxy.choose = lambda method, target: Fault.NONE
         successor = cluster.wait_for_leader(TOPIC, other_than=leader, seconds=PATIENCE_SECONDS)
-        produce(cluster, 200, 100)
+        produce_numbers(cluster, 200, 100)
         wait_for_gauge(successor, "pending_upload_offset", 300)
         leader.resume()
         cluster.excluded = []
@@ -150,7 +135,7 @@ def a_secured_cluster_uploads_with_the_keys_of_aivens_plugin(cluster: Cluster) -
         }
         cluster.start()
         cluster.create(TOPIC, *TIERED, "--config", "local.retention.ms=1")
-        produce(cluster, 0, 100)
+        produce_numbers(cluster, 0, 100)
         for node in cluster.nodes:
             wait_for_gauge(node, "local_start_offset", 100)
         shown = cluster.run("config", "describe", "broker", "1", "--json").stdout + "".join(node.log() for node in cluster.nodes)

@@ -6,9 +6,9 @@ import contextlib
 import signal
 import subprocess
 
-from tests.cluster.recovery import await_isr, create, numbers, write
 from tests.harness.gateway import Gateway
 from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
+from tests.harness.numbered_topic import await_isr, create, numbers, write
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.sql import PATIENCE_SECONDS, Checks, Running
 

@@ -1,19 +1,29 @@
 """Code that the Python tests share.
 
-  broker        a single Ringmain node
-  nodes         Ringmain and Apache Kafka nodes as processes, and clusters of them
-  ports         ports that parallel tests do not share
-  network       a network namespace for each node, with links that can be cut
-  secure        TLS, SASL and an authorizer for the nodes and the clients of a cluster
-  minio         an S3 server, and a proxy that injects faults
-  frames        request frames and record batches as bytes
-  wire          any Kafka message as a dictionary, encoded with the schemas in Apache Kafka's jar
-  topics, load  producing, consuming and comparing replicas; an idempotent load that verifies its records
-  transactions  a transactional client that verifies exactly-once delivery
-  programs      test clients and released versions of Ringmain, built on demand
-  requirements  what a test needs from the machine
-  results       the counts of passed, failed and skipped checks
-  runner        selects tests by name and tier, and runs each in its own process
-  scenario      the decorator that declares a scenario in tests/cluster
+  broker          a single Ringmain node
+  nodes           Ringmain and Apache Kafka nodes as processes, and clusters of them
+  ports           ports that parallel tests do not share
+  network         a network namespace for each node, with links that can be cut
+  secure          TLS, SASL and an authorizer for the nodes and the clients of a cluster
+  minio           an S3 server, and a proxy that injects faults
+  frames          request frames and record batches as bytes
+  wire            any Kafka message as a dictionary, encoded with the schemas in Apache Kafka's jar
+  topics, load    producing, consuming and comparing replicas; an idempotent load that verifies its records
+  transactions    a transactional client that verifies exactly-once delivery
+  numbered_topic  one partition of consecutive numbers
+  groups          group members that are single requests
+  consumers       real clients in one consumer group
+  tiered          offsets, fetches and replicas of tiered topics
+  bucket          `ringmain tier` and the objects that it checks and restores
+  migration       switching a node between Apache Kafka and Ringmain
+  monitoring      the metrics port
+  tls             a broker with TLS listeners
+  gateway, sql    `ringmain rest` and `ringmain sql`
+  checks          require, wait_until, must and comparisons
+  programs        test clients and released versions of Ringmain, built on demand
+  requirements    what a test needs from the machine
+  results         the counts of passed, failed and skipped checks
+  runner          selects tests by name and tier, and runs each in its own process
+  scenario        the decorator that declares a scenario in tests/cluster
 
 A script that is run directly puts the root of the repository on sys.path before it imports `tests.harness`."""

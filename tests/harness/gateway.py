@@ -15,13 +15,20 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from tests.harness.nodes import Cluster, end_with_parent
+from tests.harness.nodes import Cluster, end_with_parent, wait_for
 
 PATIENCE_SECONDS = 60
 V2 = "application/vnd.kafka.v2+json"
 JSON = "application/vnd.kafka.json.v2+json"
 BINARY = "application/vnd.kafka.binary.v2+json"
 TEXT = "application/vnd.kafka.text.v2+json"
+ONE_NODE = {
+    "offsets.topic.replication.factor": "1",
+    "offsets.topic.num.partitions": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+    "auto.create.topics.enable": "false",
+}
 
 
 def encoded(data: bytes) -> str:
@@ -151,3 +158,14 @@ class Gateway:
                     fields[name] = value
         finally:
             connection.close()
+
+
+def create(cluster: Cluster, gateway: Gateway, topic: str, *options: str, partitions: int = 1) -> None:
+    cluster.create(topic, *options, partitions=partitions, replicas=1)
+    for partition in range(partitions):
+        path = f"/topics/{topic}/partitions/{partition}/offsets"
+        assert wait_for(lambda path=path: gateway.call("GET", path).status == 200, PATIENCE_SECONDS)  # type: ignore[misc]
+
+
+def values(records: list[Any]) -> list[Any]:
+    return [record["value"] for record in records]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from tests.harness.nodes import Cluster, end_with_parent, wait_for
@@ -83,3 +84,17 @@ def check(cluster: Cluster, topic: str, partitions: int, acked: Path) -> list[st
     if count == 0:
         problems.append("nothing was acknowledged")
     return problems[:20]
+
+
+def longest_stalls(loads: list[Load], seconds: float) -> list[float]:
+    """For each producer, the longest time without an acknowledgement."""
+    now = begin = time.monotonic()
+    sizes, moved, longest = [-1] * len(loads), [begin] * len(loads), [0.0] * len(loads)
+    while now - begin < seconds:
+        time.sleep(0.02)
+        now = time.monotonic()
+        for i, load in enumerate(loads):
+            longest[i] = max(longest[i], now - moved[i])
+            if (size := load.acked.stat().st_size) != sizes[i]:
+                sizes[i], moved[i] = size, now
+    return longest

@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.harness.nodes import TOP
+from tests.harness.nodes import KAFKA, TOP, Cluster
 
 PREVIOUS_RELEASE = "722165f"
 
@@ -81,3 +81,11 @@ def maven_file(coordinate: str) -> Path:
         if not any(target.glob("*")):
             _run("mvn", "-q", "-B", "dependency:copy", f"-Dartifact={coordinate}", f"-DoutputDirectory={target}")
     return next(target.glob("*"))
+
+
+def compile_java(cluster: Cluster, name: str) -> str:
+    """Returns the directory of the classes."""
+    folder = str(cluster.folder / name)
+    compiler = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", f"{KAFKA}/*", "-d", folder]
+    subprocess.run([*compiler, str(TOP / f"tests/cluster/{name}.java")], check=True)
+    return folder

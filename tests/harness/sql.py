@@ -21,6 +21,12 @@ from tests.harness.nodes import Cluster, end_with_parent, wait_for
 
 PATIENCE_SECONDS = 120
 Row = dict[str, Any]
+SMALL_COORDINATORS = {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2", "group.initial.rebalance.delay.ms": "0"}
+ONE_BROKER = SMALL_COORDINATORS | {
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
 
 
 @dataclass(frozen=True)
