@@ -1,4 +1,4 @@
-"""Runs the scenarios of this folder, each on a new cluster of real processes. tests/harness/scenario.py says how to add one."""
+"""Runs the scenarios below this folder, each on a new cluster of real processes. tests/harness/scenario.py says how to add one."""
 
 from __future__ import annotations
 
@@ -15,7 +15,9 @@ def main() -> int:
     parser = runner.make_parser(__doc__)
     parser.add_argument("--nodes", help="for example Abc,Rbc,Rb: R is Ringmain, A is Apache Kafka; b is a broker, c a controller")
     arguments = parser.parse_intermixed_args()
-    runner.import_all((path for path in HERE.glob("*.py") if path.name != "run.py"), "tests.cluster.")
+    for folder in sorted({path.parent for path in HERE.rglob("*.py")}):
+        package = ".".join(folder.relative_to(HERE.parents[1]).parts)
+        runner.import_all((path for path in folder.glob("*.py") if path != HERE / "run.py"), package + ".")
     return runner.run_cases("cluster", scenario.cases(arguments.binary, arguments.nodes), arguments)
 
 

@@ -51,7 +51,7 @@ def measure(cluster: Cluster, how: str, number: int) -> int:
     default_ms = "30000" if USES_JAVA else "60000"
     patience_ms = os.environ.get("WAITS_TIMEOUT_MS", "700") if how in ("pause", "unplug") else default_ms
     path = cluster.folder / topic
-    producer = [*JAVA, str(TOP / "tests/cluster/Waits.java")] if USES_JAVA else [compiled("tests/cluster/waits.c", "-lrdkafka")]
+    producer = [*JAVA, str(TOP / "tests/cluster/clients/Waits.java")] if USES_JAVA else [compiled("tests/cluster/clients/waits.c", "-lrdkafka")]
     process = subprocess.Popen([*producer, cluster.bootstrap, topic, str(path), patience_ms], preexec_fn=end_with_parent, text=True)
     cluster.loads.append(process)
     wait_for(path.exists, 30)

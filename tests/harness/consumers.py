@@ -45,7 +45,7 @@ def librdkafka_python() -> Path:
 
 def prepare() -> None:
     librdkafka_python()
-    subprocess.run(["go", "build", "-o", FRANZ, "."], cwd=TOP / "tests/cluster/franz_member", check=True)
+    subprocess.run(["go", "build", "-o", FRANZ, "."], cwd=TOP / "tests/cluster/clients/franz_member", check=True)
 
 
 class Group:

@@ -1,4 +1,4 @@
-"""Programs that tests build on demand into build/: C clients, and the previous release of Ringmain. A failed build raises an error."""
+"""Programs that tests build on demand into build/: C and Java clients, and the previous release of Ringmain. A failed build raises an error."""
 
 from __future__ import annotations
 
@@ -87,5 +87,5 @@ def compile_java(cluster: Cluster, name: str) -> str:
     """Returns the directory of the classes."""
     folder = str(cluster.folder / name)
     compiler = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", f"{KAFKA}/*", "-d", folder]
-    subprocess.run([*compiler, str(TOP / f"tests/cluster/{name}.java")], check=True)
+    subprocess.run([*compiler, str(TOP / f"tests/cluster/clients/{name}.java")], check=True)
     return folder

@@ -1,4 +1,4 @@
-"""Declares the scenarios of tests/cluster. Its run.py imports every Python file of that folder, so a new file needs no registration.
+"""Declares the scenarios of tests/cluster. Its run.py imports every Python file below that folder, so a new file needs no registration.
 
     @scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
     def leader_killed_under_load(cluster: Cluster) -> list[str]:

@@ -1,4 +1,5 @@
-/* Subscription patterns behave as in RE2/J. tests/cluster/consumer_protocol.py compares random ones with Kafka. */
+/* Subscription patterns behave as in RE2/J. tests/cluster/groups/consumer_protocol.py compares random ones
+ * with Kafka. */
 #include "core/group/consumer/topic_regex.h"
 
 #include "tests/support/test.h"

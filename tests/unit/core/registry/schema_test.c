@@ -1,4 +1,4 @@
-/* Avro and Protobuf payloads as JSON. tests/cluster/schemas.py compares random ones with the Python libraries. */
+/* Avro and Protobuf payloads as JSON. tests/cluster/tools/schemas.py compares random ones with the Python libraries. */
 #include "core/registry/avro.h"
 #include "core/registry/protobuf.h"
 #include "tests/support/test.h"

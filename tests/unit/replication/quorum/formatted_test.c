@@ -1,6 +1,6 @@
 /* Goal: formatted directories are understood by Kafka and by us, whoever formatted them.
  * Method: a file of Kafka 4.3.1's StorageTool is read; ours are read again; each cut and each flipped byte is noticed.
- * That Kafka starts on ours shows tests/cluster/format.py. */
+ * That Kafka starts on ours shows tests/cluster/operations/format.py. */
 #include "replication/quorum/formatted.h"
 
 #include "tests/support/test.h"

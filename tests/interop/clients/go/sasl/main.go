@@ -1,4 +1,4 @@
-// franz-go for tests/cluster/sasl.py: ADDRESS MECHANISM USER SECRET. Fifty clients log in at once and produce a record each.
+// franz-go for tests/cluster/security/sasl.py: ADDRESS MECHANISM USER SECRET. Fifty clients log in at once and produce a record each.
 // The mechanism TOKEN is SCRAM-SHA-256 with a delegation token.
 package main
 

@@ -1,4 +1,4 @@
-// franz-go over mutual TLS, for tests/cluster/tls.py: produces records and reads them back.
+// franz-go over mutual TLS, for tests/cluster/security/tls.py: produces records and reads them back.
 // usage: tls BOOTSTRAP AUTHORITY.pem KEY-STORE.pem
 package main
 

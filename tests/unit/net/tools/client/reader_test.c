@@ -244,7 +244,7 @@ static void offsets_of_many_partitions_are_found_at_once(void **state)
     assert_true(items[2].offset == -1 && items[2].error == KAFKA_ERROR_NONE);
 }
 
-/* A single node stays in epoch 0. tests/cluster/truncation.py has an election. */
+/* A single node stays in epoch 0. tests/cluster/tools/truncation.py has an election. */
 static void a_position_beyond_the_end_of_its_epoch_fails_or_goes_back(void **state)
 {
     struct reader_record record;

@@ -1,5 +1,5 @@
 /* The gateway in front of a simulated broker: time limits, a breaking network, lost clients and failing allocations.
- * tests/cluster/gateway.py checks the API itself. */
+ * tests/cluster/tools/gateway.py checks the API itself. */
 #include "net/tools/rest/gateway.h"
 
 #include "core/auth/credential/scram_keys.h"

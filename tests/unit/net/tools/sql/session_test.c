@@ -1,5 +1,6 @@
-/* Statements against a whole simulated broker. tests/cluster/sql_*.py cover the language with real processes; here each
- * kind of statement runs with failing allocations and breaking connections, and must be right or say that it failed. */
+/* Statements against a whole simulated broker. tests/cluster/tools/sql_*.py cover the language with real processes;
+ * here each kind of statement runs with failing allocations and breaking connections, and must be right or say that it
+ * failed. */
 #include "net/tools/sql/format.h"
 #include "net/tools/sql/session.h"
 #include "tests/support/sim_broker.h"

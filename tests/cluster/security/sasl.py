@@ -324,7 +324,7 @@ def other_clients_log_in_with_sasl(cluster: Cluster) -> list[str]:
         with site.java() as ask:
             _, token_id, hmac, _ = ask("token", "OPEN", "PLAIN", jaas("PLAIN", username="alice", password=USERS["PLAIN"][1])).split()
         check_clients(site, "franz-go", "OPEN", [str(site.folder / "go")], {**secrets, "TOKEN": (token_id, hmac)}, "Invalid username")
-        check_clients(site, "KafkaJS", "TLS", ["node", str(TOP / "tests/cluster/sasl_client.js")], secrets, "Invalid username")
+        check_clients(site, "KafkaJS", "TLS", ["node", str(TOP / "tests/cluster/clients/sasl_client.js")], secrets, "Invalid username")
         check_clients(site, "kafka-python", "TLS", [str(built / "venv/bin/python"), "-c", KAFKA_PYTHON], USERS, "Error")
     return site.problems
 

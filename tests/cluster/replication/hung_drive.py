@@ -86,7 +86,7 @@ def one_drive_hangs(cluster: Cluster, bad: Path, hang: Hang, settings: dict[str,
 def blocked_appends_do_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     bad, switch = cluster.node(1).folder / "bad", cluster.folder / "block"
     cluster.node(1).environment = {
-        "LD_PRELOAD": compiled("tests/cluster/blocked_write.c", "-shared", "-fPIC", "-D_GNU_SOURCE"),
+        "LD_PRELOAD": compiled("tests/cluster/clients/blocked_write.c", "-shared", "-fPIC", "-D_GNU_SOURCE"),
         "ASAN_OPTIONS": "verify_asan_link_order=0",
         "BLOCKED_WRITE_PATH": f"{bad}/",
         "BLOCKED_WRITE_SWITCH": str(switch),

@@ -51,7 +51,7 @@ def block_writes(cluster: Cluster, path: str) -> list[str]:
     blocked, switch = cluster.node(1), cluster.folder / "block"
     blocked.settings["ringmain.shards"] = "2"
     blocked.environment = {
-        "LD_PRELOAD": compiled("tests/cluster/blocked_write.c", "-shared", "-fPIC", "-D_GNU_SOURCE"),
+        "LD_PRELOAD": compiled("tests/cluster/clients/blocked_write.c", "-shared", "-fPIC", "-D_GNU_SOURCE"),
         "ASAN_OPTIONS": "verify_asan_link_order=0",
         "BLOCKED_WRITE_PATH": path,
         "BLOCKED_WRITE_SWITCH": str(switch),

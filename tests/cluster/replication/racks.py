@@ -16,7 +16,7 @@ SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 class Reader:
     def __init__(self, cluster: Cluster, topic: str, rack: str) -> None:
         self.path = Path(cluster.folder / f"{topic}-{rack}")
-        words = [compiled("tests/cluster/reader.c", "-lrdkafka"), cluster.bootstrap, topic, rack]
+        words = [compiled("tests/cluster/clients/reader.c", "-lrdkafka"), cluster.bootstrap, topic, rack]
         with self.path.open("w") as out:
             self.process = subprocess.Popen(words, stdout=out, text=True, preexec_fn=end_with_parent)
         cluster.loads.append(self.process)

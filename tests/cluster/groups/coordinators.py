@@ -137,7 +137,7 @@ def offsets_survive_coordinator_failover(cluster: Cluster) -> list[str]:
 
 @scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
 def consumer_starts_while_the_coordinators_followers_are_paused(cluster: Cluster) -> list[str]:
-    program = compiled("tests/cluster/resume.c", "-lrdkafka")
+    program = compiled("tests/cluster/clients/resume.c", "-lrdkafka")
     cluster.create("resumed", partitions=1)
     cluster.run("produce", "resumed", text="x\n" * 100)
     cluster.run("consume", "resumed", "--group", "resumes", "--count", "7")

@@ -20,7 +20,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 from tests.harness import topics
 from tests.harness.checks import require_equal
 from tests.harness.nodes import JAVA, MANY_SHARDS, TOP, Cluster, Node
@@ -69,7 +69,7 @@ def librdkafka_python() -> Path:
 
 def prepare_clients() -> None:
     librdkafka_python()
-    subprocess.run(["go", "build", "-o", GO_PROGRAM, "."], cwd=TOP / "tests/cluster/share_consumer", check=True)
+    subprocess.run(["go", "build", "-o", GO_PROGRAM, "."], cwd=TOP / "tests/cluster/clients/share_consumer", check=True)
 
 
 class Client:
