@@ -20,6 +20,7 @@
   tls             a broker with TLS listeners
   gateway, sql    `ringmain rest` and `ringmain sql`
   checks          require, wait_until, must and comparisons
+  stalls          stalls of the machine, after which a timed scenario is repeated
   programs        test clients and released versions of Ringmain, built on demand
   requirements    what a test needs from the machine
   results         the counts of passed, failed and skipped checks

@@ -10,6 +10,7 @@ does not apply to the nodes that `run.py --nodes` chose. Stack the decorator to 
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -19,6 +20,7 @@ from tests.harness.nodes import Cluster, Plan
 from tests.harness.requirements import Need, is_met
 from tests.harness.results import Skip
 from tests.harness.runner import Case, Tier, name_of
+from tests.harness.stalls import ATTEMPTS, StallMonitor
 
 __all__ = ["Need", "Skip", "Tier", "cases", "scenario"]
 
@@ -38,22 +40,34 @@ class Scenario:
     namespaces: bool
     seconds: int
     prepare: Callable[[], object] | None
+    timed: bool
 
     def run(self, binary: str) -> list[str]:
         if self.prepare is not None:
             self.prepare()
+        attempt = 1
+        while (problems := self.attempt(binary, self.timed and attempt < ATTEMPTS)) is None:
+            attempt += 1
+        return problems
+
+    def attempt(self, binary: str, may_repeat: bool) -> list[str] | None:
+        """None: stalls of the machine explain all its problems."""
         network = Network.open() if self.namespaces else None
         if self.namespaces and network is None:
             raise RuntimeError("cannot create a network namespace")
         if not self.namespaces and is_met(Need.NAMESPACES):
             enter_private_loopback()  # scenarios that run in parallel can use the same ports
         plans = Plan.read(DEFAULT_NODES if self.nodes is None else self.nodes)
-        with Cluster(binary, plans, dict(self.settings), network) as cluster:
+        monitor = StallMonitor() if may_repeat else contextlib.nullcontext()
+        with monitor as stalls, Cluster(binary, plans, dict(self.settings), network) as cluster:
             if self.proxies:
                 cluster.add_proxies()
             if self.start and plans:
                 cluster.start()
             problems = self.function(cluster) + cluster.crashes()
+            if stalls and problems and all(map(stalls.explains, problems)):
+                print("\n    ".join([f"repeating {name_of(self.function)}, because the machine has stalled", *problems]), flush=True)
+                return None
             cluster.keeps_folder = bool(problems)
             return [*problems, f"logs and data are in {cluster.folder}"] if problems else []
 
@@ -77,6 +91,7 @@ def scenario(
     namespaces: bool = False,
     seconds: int = 400,
     prepare: Callable[[], object] | None = None,
+    timed: bool = False,
 ) -> Callable[[Function], Function]:
     """
     needs       what the scenario itself uses; Apache Kafka nodes and namespaces add their own requirements
@@ -86,11 +101,12 @@ def scenario(
     proxies     controllers are reached through proxies, for Cluster.cut_off
     namespaces  each node has a network namespace, for Cluster.isolate and Cluster.unplug
     prepare     runs first, while packages can still be downloaded; the scenario itself has only a loopback interface
+    timed       it is repeated, within `seconds`, if stalls of the machine explain its problems (stalls.py)
     """
 
     def register(function: Function) -> Function:
         _SCENARIOS.append(
-            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare))
+            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed))
         return function
 
     return register

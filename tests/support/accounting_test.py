@@ -24,6 +24,7 @@ SCENARIOS = """
 import os, signal, time
 from tests.harness.programs import compiled
 from tests.harness.scenario import Need, Skip, Tier, scenario
+from tests.harness.stalls import TimingProblem
 
 @scenario(Tier.CHECK, nodes="")
 def good(cluster): return []
@@ -48,6 +49,23 @@ def node_crashes(cluster):
 def does_not_apply(cluster): raise Skip("not here")
 @scenario(Tier.ALL, nodes="", needs=[Need.GO])
 def needs_go(cluster): return []
+
+runs = []
+def stall(bad_runs, *others, age=0):
+    runs.append(time.time() - age)
+    if len(runs) > bad_runs: return []
+    time.sleep(0.2)
+    os.system(f"kill -STOP {os.getpid()}; sleep 0.5; kill -CONT {os.getpid()}")
+    time.sleep(0.5)
+    return [TimingProblem("late", runs[-1], time.time() - age), *others]
+@scenario(Tier.ALL, nodes="", timed=True)
+def stalls_once(cluster): return stall(1)
+@scenario(Tier.ALL, nodes="", timed=True)
+def stalls_always(cluster): return stall(3)
+@scenario(Tier.ALL, nodes="", timed=True)
+def stalls_and_loses(cluster): return stall(1, "a record is lost")
+@scenario(Tier.ALL, nodes="", timed=True)
+def stalls_afterwards(cluster): return stall(1, age=60)
 """
 
 
@@ -97,6 +115,8 @@ def scenarios(tree: Path) -> None:
     run("a tier without scenarios fails", (0, 1, 0), "--tier", "ci")
     failing = ("reports", "raises", "returns_nothing", "exits", "hangs", "does_not_compile", "node_crashes")
     run("every kind of failure is counted", (0, len(failing), 0), "--jobs", "3", *failing)
+    run("a timed scenario is repeated after a stall", (1, 0, 0), "stalls_once")
+    run("a stall hides no failure", (0, 3, 0), "--jobs", "3", "stalls_always", "stalls_and_loses", "stalls_afterwards")
     run("scenarios that cannot run are skipped", (0, 0, 2), "does_not_apply", "needs_go")
     run("they fail in CI", (0, 2, 0), "does_not_apply", "needs_go", RINGMAIN_REQUIRE_ALL="1")
 

@@ -2,28 +2,24 @@
 
 from __future__ import annotations
 
-import collections
 import re
 
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.stalls import logged_problem
 from tests.harness.topics import wait_until_replicated
 from tests.harness.transactions import Transactions
 
 NEEDS = [Need.LIBRDKAFKA, Need.KCAT]
+ABOVE_INFO = re.compile(r"level=(warn|error|fatal)\b")
 TEMPORARY_FOLDER = re.compile(r'msg="[^"]*(does not last|temporary)[^"]*" path=')  # this warning is right: the test's data is in /tmp
 
 
 def complaints(cluster: Cluster) -> list[str]:
-    """The first line of each message above level info, with its count."""
-    found = collections.defaultdict(list)
-    for node in cluster.nodes:
-        for line in node.log().splitlines():
-            match = re.search(r'level=(?:warn|error|fatal)\b.*?msg="([^"]*)"', line)
-            if match and not TEMPORARY_FOLDER.search(line):
-                found[match[1]].append(f"node {node.id}: {line}")
-    return [f"{len(lines)} x {lines[0]}" for lines in found.values()]
+    """The lines above level info."""
+    lines = [(node, line) for node in cluster.nodes for line in node.log().splitlines()]
+    return [logged_problem(node, line) for node, line in lines if ABOVE_INFO.search(line) and not TEMPORARY_FOLDER.search(line)]
 
 
 def run_and_restart(cluster: Cluster) -> list[str]:
@@ -44,7 +40,7 @@ def run_and_restart(cluster: Cluster) -> list[str]:
     return problems + complaints(cluster)
 
 
-@scenario(Tier.CI, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, timed=True)
 def healthy_cluster_logs_no_warning(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         node.use_options("--cluster", cluster.hosts)

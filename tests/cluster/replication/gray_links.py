@@ -9,6 +9,7 @@ from tests.harness.load import Load, longest_stalls
 from tests.harness.network import NET, NOBODY, ip
 from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.stalls import TimingProblem, logged_problem
 
 WAIT_MAX_SECONDS = 3.0
 REPAIR_MAX_SECONDS = 2.0
@@ -29,13 +30,14 @@ def cut_link(cluster: Cluster, name: str, one: Node, other: Node, both_ways: boo
     if not all(load.makes_progress(20) for load in loads):
         return [f"{name}: the producers do not start"]
     cluster.excluded = [one, other]
+    cut_at = time.time()
     if both_ways:
         cluster.network.cut(one.id, [other.id])
     else:
         ip(cluster.network.spaces[one.id], f"neighbour replace {NET}.{other.id} lladdr {NOBODY} dev wire nud permanent")
     stalls = longest_stalls(loads, seconds)
     cluster.heal(one)
-    repaired = time.monotonic()
+    repaired, healed_at = time.monotonic(), time.time()
     behind = [(min(cluster.brokers, key=lambda node: log_bytes(node, topic)), topic) for topic in topics]
     sizes = [log_bytes(node, topic) for node, topic in behind]
     wait_for(lambda: all(log_bytes(node, topic) > size for (node, topic), size in zip(behind, sizes, strict=True)), 30, 0.02)
@@ -44,9 +46,9 @@ def cut_link(cluster: Cluster, name: str, one: Node, other: Node, both_ways: boo
         cluster.wait_for_isr(topic, 3)
     cluster.excluded = []
     print(f"    {name}: acks=all waited {stalls[0]:.1f} and {stalls[1]:.1f} s; replication resumed after {repair:.1f} s", flush=True)
-    problems = [f"{name}: acks=all waited {stall:.1f} s" for stall in stalls if stall > WAIT_MAX_SECONDS]
+    problems: list[str] = [TimingProblem(f"{name}: acks=all waited {stall:.1f} s", cut_at, healed_at) for stall in stalls if stall > WAIT_MAX_SECONDS]
     if repair > REPAIR_MAX_SECONDS:
-        problems.append(f"{name}: replication resumed only {repair:.1f} s after the repair")
+        problems.append(TimingProblem(f"{name}: replication resumed only {repair:.1f} s after the repair", healed_at, healed_at + repair))
     return problems + [problem for load in loads for problem in load.stop()]
 
 
@@ -55,7 +57,7 @@ def without_controller(cluster: Cluster) -> list[Node]:
     return [n for n in cluster.brokers if n is not controller][:2]
 
 
-@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True)
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
 def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
     one, other = without_controller(cluster)
     problems = cut_link(cluster, "both-ways", one, other, True, 8) + cut_link(cluster, "one-way", one, other, False, 4)
@@ -64,7 +66,7 @@ def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True)
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
 def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[str]:
     problems = []
     for name, both_ways, seconds in (("both-ways", True, 19), ("one-way", False, 8)):
@@ -75,7 +77,7 @@ def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[st
     return problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=900)
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True)
 def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
     limits = ("min.insync.replicas=2", "segment.bytes=134217728", "retention.bytes=134217728", "file.delete.delay.ms=1000")
     loads = []
@@ -90,5 +92,6 @@ def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
     cluster.loads += loads
     errors = [load.communicate(timeout=700)[1] for load in loads]
     problems = [f"a load has failed: {error[-300:]}" for load, error in zip(loads, errors, strict=True) if load.returncode != 0]
-    lines = [line for node in cluster.nodes for line in node.log().splitlines()]
-    return problems + [line for line in lines if "level=warn" in line and "does not last" not in line or " the ISR" in line][:10]
+    lines = [(node, line) for node in cluster.nodes for line in node.log().splitlines()]
+    unwanted = [(node, line) for node, line in lines if "level=warn" in line and "does not last" not in line or " the ISR" in line]
+    return problems + [logged_problem(node, line) for node, line in unwanted]
