@@ -3,10 +3,6 @@
 # named debian at the top of a source tree, so it runs in a temporary one.
 # usage: [RINGMAIN_CROSS=ARCHITECTURE RINGMAIN_SYSROOT=FOLDER] build.sh BINARY VERSION OUTPUT-FOLDER
 set -euo pipefail
-if ! command -v dh >/dev/null; then
-    echo "make deb needs debhelper: apt-get install debhelper" >&2
-    exit 1
-fi
 RINGMAIN_BINARY=$(realpath "$1") RINGMAIN_SOURCE=$(realpath "$(dirname "$0")/../..")
 export RINGMAIN_BINARY RINGMAIN_SOURCE
 version=$2 output=$3
