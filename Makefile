@@ -3,7 +3,8 @@
 #
 #   make            build/ringmain               make SAN=address|thread|undefined   the same in build-<san>/
 #   make test T=produce   builds and runs the unit tests whose path has "produce", without optimization, in build-debug/
-#   make check      quick lint, unit tests, simulations, and tests of the binary with the clients found on this machine
+#   make check      unit tests, some simulation seeds, and tests of the binary with librdkafka and kcat
+#   make check FULL_CHECK=1   also quick lint, all simulations, and the clients in other languages
 #   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
 #   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
@@ -190,14 +191,15 @@ unit-programs: $(UNIT_BIN)
 unit: $(if $(T),$(UNIT_BIN),tests)
 	$(Q)tests/support/run_unit.sh $(BUILD) '$(T)'
 
-check: lint-quick tests
-	$(Q)tests/support/run_check.sh $(BUILD)
+check: $(if $(FULL_CHECK),lint-quick) tests
+	$(Q)tests/support/run_check.sh $(BUILD) $(if $(FULL_CHECK),full)
 
-check-all: $(if $(PARTS),tests,check)
+check-all: FULL_CHECK = 1
+check-all: $(if $(PARTS),tests,lint-quick check)
 	$(Q)tests/support/run_beyond_check.sh $(BUILD) $(or $(PARTS),ci rest)
 
 sim: $(SIM_BIN) $(BUILD)/tests/raft/raft
-	$(Q)tests/support/run_sim.sh $(BUILD)
+	$(Q)tests/support/run_sim.sh $(BUILD) $(if $(FULL_CHECK),all)
 
 interop: all
 	$(Q)tests/interop/run.sh $(BUILD)/ringmain

@@ -45,7 +45,8 @@ broker_start "$binary" "$work/node" auto.create.topics.enable=true group.initial
     can_run cli kcat && { run cli 200 python3 tests/interop/cli.py "$binary" & }
     can_run lines kcat && { run lines 300 tests/interop/lines.sh "$binary" "$broker_address" "$real" & }
     can_run transactions "c go java" kcat && { run transactions 400 python3 tests/interop/transactions.py "$binary" $(these c go java) & }
-    can_run adopt java kcat && { run adopt 300 tests/interop/adopt.sh "$binary" & }
+    [ -z "${RINGMAIN_ONLY_C_CLIENTS:-}" ] && can_run adopt java kcat &&
+        { run adopt 300 tests/interop/adopt.sh "$binary" & }
     for job in $(jobs -p); do [ "$job" = "$broker_pid" ] || wait "$job"; done
 }
 grep -E "level=(error|fatal)" "$work/node/broker.log" | tail -5

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds the client programs whose toolchain is on this machine into build/interop/ (kept between runs), all at once.
 # Prints one line a client: "ready NAME"; "SKIP NAME: reason" if its toolchain or library is not available;
-# "FAILED NAME: reason" if the client itself does not compile.
+# "FAILED NAME: reason" if the client itself does not compile. RINGMAIN_ONLY_C_CLIENTS=1 leaves out all but librdkafka and kcat.
 set -u
 cd "$(dirname "$0")/../.."
 here=$PWD/tests/interop/clients out=$PWD/build/interop
@@ -63,8 +63,10 @@ need() { # NAME TOOL...
 }
 need kcat kcat &
 need c gcc &
-need python python3 &
-need go go &
-need js node npm &
-need java java javac mvn &
+if [ -z "${RINGMAIN_ONLY_C_CLIENTS:-}" ]; then
+    need python python3 &
+    need go go &
+    need js node npm &
+    need java java javac mvn &
+fi
 wait

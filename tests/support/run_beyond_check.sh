@@ -1,5 +1,5 @@
 #!/bin/bash
-# The tests that `make check` leaves out, in parts. .ci/run runs the parts of "ci", `make check-all` those of "ci" and "rest".
+# The tests that `make check FULL_CHECK=1` leaves out, in parts. .ci/run runs the parts of "ci", `make check-all` those of "ci" and "rest".
 # usage: run_beyond_check.sh BUILD-FOLDER ci|rest|PART...
 set -u
 cd "$(dirname "$0")/../.." || exit
@@ -85,6 +85,7 @@ part_conformance() ( # meanwhile the previous release is built; the scenarios th
     python3 -c 'from tests.harness import programs; programs.previous_release()' >/dev/null 2>&1 &
     run "differential test of clusters" 300 python3 tests/conformance/cluster.py "$binary"
     run "differential test of controllers" 300 python3 tests/conformance/decisions.py "$binary"
+    run "differential test of ACLs" 600 python3 tests/conformance/acls.py "$binary"
     wait
 )
 
@@ -95,10 +96,7 @@ part_peers() { run peers 900 python3 tests/peers/run.py "$binary" --tier ci --jo
 part_cross() { run "the other architecture" 1800 tests/cross/run.sh "$binary"; }
 part_benchmark() { run "benchmark smoke" 600 make -s bench PEER=none BENCH=--smoke; }
 
-part_more_conformance() {
-    run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"
-    run "differential test of ACLs" 600 python3 tests/conformance/acls.py "$binary"
-}
+part_more_conformance() { run "differential test of compaction" 600 tests/conformance/compaction.sh "$binary"; }
 part_more_clusters() { run "clusters, the rest" 7200 python3 tests/cluster/run.py "$binary" --tier all --jobs "$jobs"; }
 part_more_packaging() { run "packaging, the rest" 2400 python3 tests/packaging/run.py "$binary" --tier all; }
 part_more_peers() { run "peers, the rest" 7200 python3 tests/peers/run.py "$binary" --tier all --jobs "$jobs"; }

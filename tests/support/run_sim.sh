@@ -1,11 +1,21 @@
 #!/bin/bash
 # What `make sim` runs: the deterministic simulations of one broker, of clusters and of Raft, and the walks that inject one fault
-# at each step. With CI set, it runs every seed and step, and otherwise a quarter of them. usage: run_sim.sh BUILD-FOLDER
+# at each step. By default it runs a quarter of the seeds and steps; "sample" is a few seeds and no walk.
+# usage: run_sim.sh BUILD-FOLDER [all|sample]
 set -u
 cd "$(dirname "$0")/../.." || exit
 sim=$1/tests/sim/sim raft=$1/tests/raft/raft
 . tests/support/totals.sh
-[ -n "${CI:-}" ] && part=1 || part=4
+[ "${2:-}" = all ] && part=1 || part=4
+
+if [ "${2:-}" = sample ]; then
+    run raft 600 "$raft" --seeds 2000
+    run simulation 600 "$sim" --seeds 25
+    run simulated-clusters 600 "$sim" --cluster --seeds 25
+    run simulated-tiering 600 "$sim" --cluster --tiered --seeds 15
+    finish sim
+    exit
+fi
 
 run raft 600 "$raft" --seeds "${RAFT_SEEDS:-20000}"
 run walk-quorum 600 "$sim" --walk quorum --every $((10 * part))
