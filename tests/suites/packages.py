@@ -1,4 +1,5 @@
-"""Downloads published packages at pinned versions into build/suites, once, with each registry's own client. Nothing is patched."""
+"""Downloads published packages at pinned versions into build/suites, once, with each registry's own client.
+No source is patched; suites.py may update a dependency in a crate's lock file."""
 
 from __future__ import annotations
 
