@@ -27,6 +27,7 @@ int handler_open(void **state)
 
 int handler_close(void **state)
 {
+    client_drop_responses(&handler.client);
     client_close(&handler.client);
     arena_fini(&handler.arena);
     sim_broker_close(&handler.host);

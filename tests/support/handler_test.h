@@ -17,7 +17,7 @@
 #include "core/meta/record.h"
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
-#include "net/tools/client/client.h"
+#include "tests/support/client_pipeline.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 

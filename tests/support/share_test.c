@@ -143,6 +143,7 @@ void share_test_produce(const struct topic *topic, int32_t partition, int count,
 
 void share_test_restart(void)
 {
+    client_drop_responses(&handler.client);
     client_close(&handler.client);
     sim_broker_stop(&handler.host);
     sim_broker_boot(&handler.host);

@@ -1,7 +1,6 @@
-/* net/tools/client/client.h -- a Kafka client for the command line: any broker of a cluster, one call at a time or
- * several requests on their way (client_send, client_receive).
+/* net/tools/client/client.h -- a Kafka client for the command line: any broker of a cluster, one call at a time.
  *
- * Blocks: runs a machine of one shard in the calling thread and turns its loop until core/peer, which does the work,
+ * Blocks: runs a machine of one shard in the calling thread and turns its loop until network.h, which does the work,
  * has the answer. Each call uses the highest version that both sides know. An error closes the connection it happened
  * on; what was on its way there has no answer any more.
  *
@@ -11,17 +10,12 @@
 #ifndef RINGMAIN_NET_TOOLS_CLIENT_CLIENT_H
 #define RINGMAIN_NET_TOOLS_CLIENT_CLIENT_H
 
-#include "core/peer/peer.h"
-#include "core/wire/messages.h"
 #include "io/reactor/fs.h"
 #include "io/real/machine.h"
+#include "net/tools/client/network.h"
 
-enum { CLIENT_ANY_BROKER = -1, CLIENT_NOT_THERE = -2, CLIENT_LINKS_MAX = 64, CLIENT_IN_FLIGHT_MAX = 8 };
+enum { CLIENT_ANY_BROKER = -1, CLIENT_NOT_THERE = -2, CLIENT_LINKS_MAX = 64 };
 enum { CLIENT_SLOW_MS = 2500 };
-
-struct client_link;
-struct client_network;
-struct network;
 
 struct client {
     struct machine *machine;             /* NULL: somebody else's */
@@ -41,10 +35,10 @@ struct client {
     bool is_rejected;              /* the last connection failed in the TLS handshake or the login */
     struct arena _security_arena;
     bool _sends_http_login;       /* an HTTP server has asked for it */
-    struct client_link *_awaited; /* whose answer is waited for: a signal closes it */
-    struct client_link *_links[CLIENT_LINKS_MAX];
-    int _link_count;
-    struct client_network *_network;
+    struct peer *_awaited;        /* whose answer is waited for: a signal closes it */
+    struct network _blocking;     /* of client_call; it follows changes of timeout_ms */
+    struct network _network;      /* of client_network */
+    int _bootstrap_count, _address_count;
 };
 
 /* bootstrap: "host:port[,host:port]", used as long as the client lives. Connects to nothing yet. */
@@ -65,16 +59,15 @@ enum err client_set_bootstrap(struct client *client, const char *servers) MUST_C
  * client->turn runs them. It is made by the first call and closed by client_close. NULL: out of memory. */
 struct network *client_network(struct client *client);
 /* Gives another network the client's bootstrap addresses, first the one that has responded. */
-enum err client_share_bootstrap(const struct client *client, struct network *network) MUST_CHECK;
+enum err client_share_bootstrap(struct client *client, struct network *network) MUST_CHECK;
 /* Tells where a broker is, as Metadata answers it. */
 enum err client_know(struct client *client, int32_t node, struct slice host, int32_t port) MUST_CHECK;
-/* node: CLIENT_ANY_BROKER or one that was made known. request and response are the API's structs. */
+/* node: CLIENT_ANY_BROKER or one that was made known. request and response are the API's structs; a request
+ * that is NULL could not be allocated. */
 enum err client_call(struct client *client, int32_t node, int16_t api_key, const void *request, void *response,
                      struct arena *arena) MUST_CHECK;
-/* Sends and does not wait for the answer; at most CLIENT_IN_FLIGHT_MAX to one node. */
-enum err client_send(struct client *client, int32_t node, int16_t api_key, const void *request) MUST_CHECK;
-/* The answer to the oldest request on its way to the node; ERR_CLOSED when there is none (any more). */
-enum err client_receive(struct client *client, int32_t node, void *response, struct arena *arena) MUST_CHECK;
+/* The connection that a call would use, opened if needed. *node becomes its node in network.h. NULL: client->why. */
+struct peer *client_peer(struct client *client, int32_t *node);
 /* The version that a call would use; -1: the broker does not have the API; CLIENT_NOT_THERE: there is no telling, see
  * client->why. Connects when needed. */
 int client_version(struct client *client, int32_t node, int16_t api_key);
@@ -91,8 +84,6 @@ bool client_gives_up(const struct client *client, int64_t until_ns);
 bool client_is_interrupted(struct client *client);
 /* What follows is the answer to the signals that have come; another one ends it. */
 void client_go_on(struct client *client);
-/* Nobody will take what client_send has asked for: those connections are closed. */
-void client_drop_answers(struct client *client);
 /* Metadata of the named topics (count -1: all), brokers made known on the way. */
 enum err client_metadata(struct client *client, const struct slice *names, int count, bool create,
                          struct metadata_response *response, struct arena *arena) MUST_CHECK;

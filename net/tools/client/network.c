@@ -15,6 +15,7 @@ struct network_link {
     struct list waiting; /* flights that are not sent yet */
     struct peer peer;
     bool was_up, has_responded;
+    enum err err; /* why it last went down */
     /* While it connects to any broker: */
     int address, tried_count;
     int32_t patience_ms; /* for one address */
@@ -40,7 +41,7 @@ static void network_link_connect(struct network_link *link);
 
 /* ---- addresses ---- */
 
-static struct network_address *network_address_of(const struct network *network, int32_t node)
+const struct network_address *network_address_of(const struct network *network, int32_t node)
 {
     for (int i = 0; i < network->_address_count; i++)
         if (network->_addresses[i].node == node)
@@ -66,10 +67,14 @@ enum err network_add_address(struct network *network, int32_t node, struct slice
 {
     if (host.length == 0 || host.length >= IO_HOST_SIZE || port < 1 || port > UINT16_MAX)
         return ERR_INVALID;
-    struct network_address *address = node == NETWORK_ANY_BROKER ? NULL : network_address_of(network, node);
-    if (address == NULL && network->_address_count == NETWORK_BROKERS_MAX)
+    if (node == NETWORK_ANY_BROKER)
+        node = NETWORK_FIRST_BOOTSTRAP + network->_address_count;
+    const struct network_address *known = network_address_of(network, node);
+    if (known == NULL && network->_address_count == NETWORK_BROKERS_MAX)
         return ERR_LIMIT;
-    if (address == NULL && (address = network_new_address(network)) == NULL)
+    struct network_address *address =
+        known == NULL ? network_new_address(network) : &network->_addresses[known - network->_addresses];
+    if (address == NULL)
         return ERR_NO_MEMORY;
     *address = (struct network_address){.node = node, .port = (uint16_t)port};
     memcpy(address->host, host.data, host.length);
@@ -79,7 +84,7 @@ enum err network_add_address(struct network *network, int32_t node, struct slice
 /* A broker with an invalid address stays unknown, and calls to it say so. */
 static enum err network_learn_broker(struct network *network, int32_t node, struct slice host, int32_t port)
 {
-    enum err err = node < 0 ? ERR_OK : network_add_address(network, node, host, port);
+    enum err err = node < 0 || network->has_fixed_addresses ? ERR_OK : network_add_address(network, node, host, port);
     return err == ERR_INVALID ? ERR_OK : err;
 }
 
@@ -94,10 +99,8 @@ static enum err network_learn(struct network *network, int16_t api_key, const vo
             err = network_learn_broker(network, metadata->brokers.items[i].node_id, metadata->brokers.items[i].host,
                                        metadata->brokers.items[i].port);
     } else if (api_key == API_FIND_COORDINATOR) {
-        const struct find_coordinator_response *found = response;
-        const struct find_coordinator_response_coordinator *first = found->coordinators.items;
-        err = found->coordinators.count > 0 ? network_learn_broker(network, first->node_id, first->host, first->port)
-                                            : network_learn_broker(network, found->node_id, found->host, found->port);
+        struct find_coordinator_response_coordinator found = network_coordinator(response);
+        err = network_learn_broker(network, found.node_id, found.host, found.port);
     }
     return err;
 }
@@ -146,11 +149,8 @@ static void network_turn_end(struct io_hook *hook)
     list_splice(&due, &network->_finished);
     while (!list_empty(&due))
         network_flight_deliver(CONTAINER_OF(due.next, struct network_flight, link), NULL);
-    if (network->_closed == NULL || network->_link_count > 0 || !list_empty(&network->_finished))
-        return;
-    io_hook_stop(hook);
-    mem_free(network->mem, network->_addresses, (size_t)network->_address_capacity * sizeof *network->_addresses);
-    network->_closed(network);
+    if (network->_closed != NULL && network_try_close(network))
+        network->_closed(network);
 }
 
 /* A listener with another security protocol closes the connection without a response. */
@@ -207,7 +207,7 @@ static void network_link_send(struct network_link *link, struct network_flight *
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
     flight->exchange = (struct peer_call){.done = network_exchange_done,
-                                          .arena = &flight->arena,
+                                          .arena = call->response_arena != NULL ? call->response_arena : &flight->arena,
                                           .timeout_ms = timeout_ms > INT32_MAX ? INT32_MAX : (int32_t)timeout_ms};
     list_remove(&flight->link);
     enum err err = version < 0
@@ -241,9 +241,9 @@ static void network_link_open(struct network_link *link, const struct network_ad
     link->peer.connect_timeout_ms = timeout_ms;
     link->peer.client_id = link->network->client_id;
     bool has_host = stream_endpoint_set(&link->peer.endpoint, slice_from_string(address->host), address->port);
-    enum err err = has_host ? peer_open(&link->peer) : ERR_UNKNOWN_HOST;
-    if (err != ERR_OK)
-        network_link_fail_waiting(link, err, err_text(err));
+    link->err = has_host ? peer_open(&link->peer) : ERR_UNKNOWN_HOST;
+    if (link->err != ERR_OK)
+        network_link_fail_waiting(link, link->err, err_text(link->err));
 }
 
 /* A silent address holds up the others only briefly. If all fail, those that were cut short get twice the time. */
@@ -265,7 +265,8 @@ static void network_link_begin_round(struct network_link *link, int32_t patience
 
 static void network_link_connect(struct network_link *link)
 {
-    const struct network_address *address = network_address_of(link->network, link->node);
+    const struct network_address *address =
+        network_address_of(link->network, link->node == NETWORK_ANY_BROKER ? NETWORK_FIRST_BOOTSTRAP : link->node);
     link->why[0] = '\0';
     if (address == NULL) {
         snprintf(link->why, sizeof link->why, "Broker %d is not among the live brokers of the cluster.", link->node);
@@ -277,15 +278,21 @@ static void network_link_connect(struct network_link *link)
     }
 }
 
+static size_t network_link_explain(const struct network_link *link, const char *suffix, char *why, size_t size)
+{
+    const struct peer *peer = &link->peer;
+    return (size_t)snprintf(
+        why, size, "Cannot connect to %s:%u: %s.%s", peer->endpoint.host, (unsigned)peer->endpoint.port,
+        link->err == ERR_TIMEOUT ? "no response in time" : peer_failure_text(peer, link->err), suffix);
+}
+
 static void network_link_connect_failed(struct network_link *link, enum err err)
 {
     const struct network *network = link->network;
     const struct peer *peer = &link->peer;
     char why[NETWORK_WHY_SIZE + IO_HOST_SIZE];
     size_t length = strlen(link->why);
-    snprintf(why, sizeof why, "Cannot connect to %s:%u: %s.%s", peer->endpoint.host, (unsigned)peer->endpoint.port,
-             err == ERR_TIMEOUT ? "no response in time" : peer_failure_text(peer, err),
-             network_protocol_hint(link, err));
+    network_link_explain(link, network_protocol_hint(link, err), why, sizeof why);
     if (strstr(link->why, why) == NULL && length + 1 + strlen(why) < sizeof link->why)
         memcpy(length == 0 ? link->why : stpcpy(link->why + length, " "), why, strlen(why) + 1);
     link->was_impatient |= err == ERR_TIMEOUT && peer->connect_timeout_ms < network->timeout_ms;
@@ -312,6 +319,7 @@ static void network_link_down(struct peer *peer, enum err why)
 {
     struct network_link *link = CONTAINER_OF(peer, struct network_link, peer);
     struct network *network = link->network;
+    link->err = why;
     if (link->is_orphan) {
         network_link_free(link);
         return;
@@ -353,6 +361,32 @@ static bool network_link_has_moved(const struct network_link *link)
         return false;
     const struct network_address *address = network_address_of(link->network, link->node);
     return address->port != link->peer.endpoint.port || strcmp(address->host, link->peer.endpoint.host) != 0;
+}
+
+struct peer *network_peer(struct network *network, int32_t node)
+{
+    struct network_link *link = network_link_of(&network->shared, node);
+    return link == NULL ? NULL : &link->peer;
+}
+
+void network_connect(struct peer *peer)
+{
+    network_link_connect(CONTAINER_OF(peer, struct network_link, peer));
+}
+
+bool network_explain(struct network *network, int32_t first, int count, char *why, size_t size)
+{
+    const char *hint = "";
+    bool is_rejected = false;
+    size_t length = 0;
+    for (int i = 0; i < count && length < size; i++) {
+        const struct network_link *link = network_link_of(&network->shared, first + i);
+        ASSERT(link != NULL);
+        is_rejected |= link->err == ERR_TLS || link->err == ERR_AUTHENTICATION;
+        hint = hint[0] != '\0' ? hint : network_protocol_hint(link, link->err);
+        length += network_link_explain(link, i + 1 < count ? " " : hint, why + length, size - length);
+    }
+    return is_rejected;
 }
 
 /* ---- calls ---- */
@@ -407,20 +441,28 @@ enum err network_send_metadata(struct network *network, struct network_call *cal
     struct network_flight *flight = network_flight_new(network, call, API_METADATA);
     if (flight == NULL)
         return ERR_NO_MEMORY;
-    struct arena *arena = &flight->arena;
+    flight->request = network_metadata_request(&flight->arena, names, count, may_create);
+    return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
+}
+
+struct metadata_request *network_metadata_request(struct arena *arena, const struct slice *names, int count,
+                                                  bool may_create)
+{
     struct metadata_request *request = ARENA_NEW(arena, struct metadata_request);
     struct metadata_request_metadata_request_topic *topics =
         ARENA_ARRAY(arena, struct metadata_request_metadata_request_topic, count < 0 ? 0 : (size_t)count);
-    if (request != NULL && topics != NULL) {
-        WIRE_DEFAULTS(metadata_request_schema, request);
-        request->allow_auto_topic_creation = may_create;
-        request->topics.items = count < 0 ? NULL : topics;
-        request->topics.count = count;
-        for (int i = 0; i < count; i++)
-            topics[i].name = slice_of(arena_copy(arena, names[i].data, names[i].length), names[i].length);
+    if (request == NULL || topics == NULL)
+        return NULL;
+    WIRE_DEFAULTS(metadata_request_schema, request);
+    request->allow_auto_topic_creation = may_create;
+    request->topics.items = count < 0 ? NULL : topics;
+    request->topics.count = count;
+    for (int i = 0; i < count; i++) {
+        topics[i].name = slice_of(arena_copy(arena, names[i].data, names[i].length), names[i].length);
+        if (topics[i].name.data == NULL)
+            return NULL;
     }
-    flight->request = request;
-    return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
+    return request;
 }
 
 enum err network_send_find_coordinator(struct network *network, struct network_call *call, struct slice group)
@@ -428,24 +470,29 @@ enum err network_send_find_coordinator(struct network *network, struct network_c
     struct network_flight *flight = network_flight_new(network, call, API_FIND_COORDINATOR);
     if (flight == NULL)
         return ERR_NO_MEMORY;
-    struct find_coordinator_request *request = ARENA_NEW(&flight->arena, struct find_coordinator_request);
-    if (request != NULL) {
-        WIRE_DEFAULTS(find_coordinator_request_schema, request);
-        request->key = slice_of(arena_copy(&flight->arena, group.data, group.length), group.length);
-        request->coordinator_keys.items = &request->key;
-        request->coordinator_keys.count = 1;
-    }
-    flight->request = request;
+    flight->request = network_coordinator_request(&flight->arena, 0, group);
     return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
 }
 
-int16_t network_coordinator(const struct network_call *call, int32_t *node)
+struct find_coordinator_request *network_coordinator_request(struct arena *arena, int8_t key_type, struct slice key)
 {
-    const struct find_coordinator_response *response = call->response;
-    bool is_batched = response->coordinators.count > 0;
-    int16_t error = is_batched ? response->coordinators.items[0].error_code : response->error_code;
-    *node = is_batched ? response->coordinators.items[0].node_id : response->node_id;
-    return error == KAFKA_ERROR_NONE && *node < 0 ? KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE : error;
+    struct find_coordinator_request *request = ARENA_NEW(arena, struct find_coordinator_request);
+    key.data = arena_copy(arena, key.data, key.length);
+    if (request == NULL || key.data == NULL)
+        return NULL;
+    *request =
+        (struct find_coordinator_request){.key = key, .key_type = key_type, .coordinator_keys = {&request->key, 1}};
+    return request;
+}
+
+struct find_coordinator_response_coordinator network_coordinator(const struct find_coordinator_response *response)
+{
+    if (response->coordinators.count > 0)
+        return response->coordinators.items[0];
+    return (struct find_coordinator_response_coordinator){.error_code = response->error_code,
+                                                          .node_id = response->node_id,
+                                                          .host = response->host,
+                                                          .port = response->port};
 }
 
 int16_t network_error_code(enum err err)
@@ -508,4 +555,14 @@ void network_close(struct network *network, void (*closed)(struct network *netwo
     network->_closed = closed;
     network_channel_close(&network->shared);
     io_at_turn_end(network->io, &network->_hook);
+}
+
+bool network_try_close(struct network *network)
+{
+    network_channel_close(&network->shared);
+    if (network->_link_count > 0 || !list_empty(&network->_finished))
+        return false;
+    io_hook_stop(&network->_hook);
+    mem_free(network->mem, network->_addresses, (size_t)network->_address_capacity * sizeof *network->_addresses);
+    return true;
 }

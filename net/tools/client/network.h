@@ -1,5 +1,5 @@
 /* net/tools/client/network.h -- requests to the brokers of one cluster as one user, without blocking. The reader, the
- * producer and the group member are built on it.
+ * producer, the group member and the blocking calls of client.h are built on it.
  *
  *   network     the bootstrap addresses, the credentials, and the brokers' addresses as the responses have named them
  *   channel     one connection per broker, opened when it is needed
@@ -21,6 +21,7 @@
 #include "core/wire/messages.h"
 
 enum { NETWORK_ANY_BROKER = -1, NETWORK_BROKERS_MAX = 4096, NETWORK_WHY_SIZE = 768 };
+enum { NETWORK_FIRST_BOOTSTRAP = INT32_MIN }; /* the node id of the first bootstrap address; the others count up */
 
 struct network;
 struct network_flight;
@@ -30,6 +31,7 @@ struct network_call {
     void (*done)(struct network_call *call); /* never inside network_send */
     int16_t version_max;                     /* 0: the highest that both sides know */
     int32_t wait_ms;                         /* how long the broker may hold the request, on top of the timeout */
+    struct arena *response_arena;            /* optional: for what *response points to; forbids a release in flight */
     /* The results, valid from done() until the call is sent again or released: */
     enum err err;       /* ERR_AUTHENTICATION, ERR_TLS and ERR_UNSUPPORTED are not retriable; see network_may_retry */
     const char *why;    /* after an error: a sentence that names the broker */
@@ -47,7 +49,7 @@ struct network_channel {
 };
 
 struct network_address {
-    int32_t node; /* NETWORK_ANY_BROKER for a bootstrap address */
+    int32_t node;
     uint16_t port;
     char host[IO_HOST_SIZE];
 };
@@ -55,8 +57,9 @@ struct network_address {
 struct network {
     struct io *io;
     struct mem *mem;
-    int32_t timeout_ms;     /* of connecting, and of a call without a byte of its response */
-    struct slice client_id; /* "ringmain" after network_init */
+    int32_t timeout_ms;       /* of connecting, and of a call without a byte of its response */
+    struct slice client_id;   /* "ringmain" after network_init */
+    bool has_fixed_addresses; /* responses do not add or change addresses */
     struct network_channel shared;
     char cluster_id[64];                   /* empty until the first Metadata response */
     const struct peer_security *_security; /* the caller's */
@@ -73,8 +76,18 @@ void network_init(struct network *network, struct io *io, const struct peer_secu
 /* Adds a bootstrap address (NETWORK_ANY_BROKER), or says where a broker is. Metadata and FindCoordinator responses do
  * the latter by themselves. */
 enum err network_add_address(struct network *network, int32_t node, struct slice host, int32_t port) MUST_CHECK;
+const struct network_address *network_address_of(const struct network *network, int32_t node); /* NULL: unknown */
 /* After all of its other channels have been closed. closed() follows, never inside, and may free the network. */
 void network_close(struct network *network, void (*closed)(struct network *network));
+/* The same for a caller that runs the loop itself, and repeats this until it returns true. */
+bool network_try_close(struct network *network);
+
+/* The shared channel's connection to a node, in any state. Only the first call for a node can fail (NULL). */
+struct peer *network_peer(struct network *network, int32_t node);
+/* Opens such a connection without a request. It must be off, and the node's address known. */
+void network_connect(struct peer *peer);
+/* Writes why network_connect failed for `count` nodes from `first` on. True: TLS or a login was the reason. */
+bool network_explain(struct network *network, int32_t first, int count, char *why, size_t size);
 
 void network_channel_init(struct network_channel *channel, struct network *network);
 /* Closes its connections. Calls that are left get done() with ERR_CANCELED, unless they are released first. The channel
@@ -91,7 +104,12 @@ enum err network_send_metadata(struct network *network, struct network_call *cal
 /* FindCoordinator for a group. The key is copied. In done(), network_coordinator has the result. */
 enum err network_send_find_coordinator(struct network *network, struct network_call *call,
                                        struct slice group) MUST_CHECK;
-int16_t network_coordinator(const struct network_call *call, int32_t *node); /* returns Kafka's error code */
+/* The coordinator in a response of any version. */
+struct find_coordinator_response_coordinator network_coordinator(const struct find_coordinator_response *response);
+/* The requests of those two functions, with copies of the names. NULL: out of memory. */
+struct metadata_request *network_metadata_request(struct arena *arena, const struct slice *names, int count,
+                                                  bool may_create);
+struct find_coordinator_request *network_coordinator_request(struct arena *arena, int8_t key_type, struct slice key);
 
 /* Frees the response. If the call is in flight, its done() will not come; the broker may still carry it out, and its
  * connection stays busy until then (close the channel to end a long Fetch). Harmless on an unused call. */

@@ -228,7 +228,7 @@ static void rest_user_on_result(struct producer_listener *listener, union produc
 static struct rest_user *rest_user_open(struct rest_gateway *gateway, struct slice credentials)
 {
     static const struct producer_options settings = {.acks = -1, .is_idempotent = true};
-    const struct client *client = gateway->options.client;
+    struct client *client = gateway->options.client;
     struct rest_user *user = MEM_NEW(gateway->mem, struct rest_user);
     if (user == NULL)
         return NULL;

@@ -103,13 +103,17 @@ static void group_client_exchange_done(struct network_call *exchange)
 static void group_client_coordinator_done(struct network_call *exchange)
 {
     struct group_client_call *call = CONTAINER_OF(exchange, struct group_client_call, exchange);
-    int32_t node = GROUP_CLIENT_NO_COORDINATOR;
-    int16_t error = exchange->err != ERR_OK ? network_error_code(exchange->err) : network_coordinator(exchange, &node);
-    if (error != KAFKA_ERROR_NONE) {
-        group_client_conclude(call, error);
+    if (exchange->err != ERR_OK) {
+        group_client_conclude(call, network_error_code(exchange->err));
         return;
     }
-    call->_client->_coordinator = node;
+    struct find_coordinator_response_coordinator found = network_coordinator(exchange->response);
+    if (found.error_code != KAFKA_ERROR_NONE || found.node_id < 0) {
+        group_client_conclude(call, found.error_code != KAFKA_ERROR_NONE ? found.error_code
+                                                                         : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
+    call->_client->_coordinator = found.node_id;
     group_client_attempt(call);
 }
 

@@ -163,13 +163,13 @@ static void quotas_survive_a_restart(void **state)
 /* The client ignores the throttle times and keeps its pipeline full. */
 static void a_producer_gets_its_rate_and_delays_nobody_else(void **state)
 {
-    enum { RATE = 20000, BYTES = 4000, SECONDS = 330 };
+    enum { RATE = 20000, BYTES = 4000, SECONDS = 330, IN_FLIGHT = 8 };
     struct produce_request *request = produce_request_of(BYTES);
     int64_t begun_ms = now_ms(), total = 0;
     set(NULL, "ringmain", QUOTA_PRODUCE, RATE);
     for (int waiting = 0; now_ms() - begun_ms < SECONDS * 1000; waiting--, total += BYTES) {
         struct produce_response response;
-        for (; waiting < CLIENT_IN_FLIGHT_MAX; waiting++)
+        for (; waiting < IN_FLIGHT; waiting++)
             assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_PRODUCE, request), ERR_OK);
         assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
         if (response.throttle_time_ms < 1000)

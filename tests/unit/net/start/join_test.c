@@ -5,6 +5,7 @@
 #include "net/broker/control.h"
 #include "net/tools/client/client.h"
 #include "net/http/gauges.h"
+#include "tests/support/client_pipeline.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 
@@ -464,7 +465,7 @@ static void send_metadata(const char *name)
 
 static void give_up(void)
 {
-    client_drop_answers(&client);
+    client_drop_responses(&client);
     wait_ms(300);
 }
 

@@ -42,6 +42,7 @@ static int open_few_sessions(void **state)
 
 static int close_all(void **state)
 {
+    client_drop_responses(&second);
     if (b.client == &second)
         client_close(&second);
     return handler_close(state);
@@ -49,6 +50,7 @@ static int close_all(void **state)
 
 static void disconnect_b(void)
 {
+    client_drop_responses(&second);
     client_close(&second);
     b.client = &handler.client;
 }
