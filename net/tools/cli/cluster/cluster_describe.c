@@ -2,6 +2,7 @@
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/cluster/cluster_offline.h"
+#include "net/tools/cli/table.h"
 
 static const char *const state_names[] = {"up", "fenced", "gone"};
 
@@ -136,20 +137,17 @@ static void print_table(const struct cluster_view *view)
         printf("active controller %d", view->controller);
     if (view->quorum_leader >= 0)
         print_ids(", voters ", view->voters);
-    printf("\n  broker  %-*s  %-*s  state        replicas  leaders     data MB  disk free\n", host_width, "address",
-           rack_width, "rack");
+    putchar('\n');
+    const struct cli_table table = {.indent = 2, .gap = 2, .widths = {6, -host_width, -rack_width, -11, 8, 7, 10, 9}};
+    CLI_ROW(&table, "broker", "address", "rack", "state", "replicas", "leaders", "data MB", "disk free");
     for (int32_t i = 0; i < view->broker_count; i++) {
         const struct cluster_broker *b = &view->brokers[i];
-        char address[300], data[32] = "?", disk[32] = "?";
-        snprintf(address, sizeof address, "%.*s:%d", (int)size_min(b->host.length, 280), (const char *)b->host.data,
-                 b->port);
-        if (b->bytes >= 0)
-            snprintf(data, sizeof data, "%.1f", (double)b->bytes / 1e6);
-        if (b->disk_bytes > 0)
-            snprintf(disk, sizeof disk, "%.0f %%", 100.0 * (double)b->free_bytes / (double)b->disk_bytes);
-        printf("  %6d  %-*s  %-*.*s  %-11s  %8d  %7d  %10s  %9s%s\n", b->id, host_width, address, rack_width,
-               SLICE_ARG(b->rack), b->failure != NULL ? "unreachable" : state_names[b->state], b->replicas, b->leads,
-               data, disk, b->is_cordoned ? "  cordoned" : "");
+        const char *rack = arena_string(&view->cli->arena, b->rack.data, b->rack.length);
+        CLI_ROW(&table, CLI_INTEGER(b->id), CLI_CELL("%.*s:%d", SLICE_ARG(b->host), b->port), rack == NULL ? "?" : rack,
+                b->failure != NULL ? "unreachable" : state_names[b->state], CLI_INTEGER(b->replicas),
+                CLI_INTEGER(b->leads), b->bytes >= 0 ? CLI_CELL("%.1f", (double)b->bytes / 1e6) : "?",
+                b->disk_bytes > 0 ? CLI_CELL("%.0f %%", 100.0 * (double)b->free_bytes / (double)b->disk_bytes) : "?",
+                b->is_cordoned ? "cordoned" : NULL);
     }
     print_partitions(view, "Offline partitions", is_offline);
     print_partitions(view, "Under-replicated partitions", is_under_replicated);

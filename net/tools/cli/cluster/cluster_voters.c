@@ -4,6 +4,7 @@
 #include "core/wire/error.h"
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_health.h"
+#include "net/tools/cli/table.h"
 
 enum { ADDRESS_SIZE = 300 };
 
@@ -42,7 +43,9 @@ static bool is_dynamic(const member *leader)
 
 /* ---- showing ----------------------------------------------------------------------------------------------------- */
 
-/* Into `list`, or as a line without one. */
+static const struct cli_table voters_table = {.indent = 2, .gap = 2, .widths = {6, -8, -6, 10, -22}};
+
+/* Appends the member to `list`, or prints its row if that is NULL. */
 static void show_member(const struct cluster_view *view, const member *leader, const member *one, json_t *list)
 {
     char directory[UUID_TEXT_SIZE], address[ADDRESS_SIZE] = "";
@@ -54,8 +57,8 @@ static void show_member(const struct cluster_view *view, const member *leader, c
     if (at != NULL)
         snprintf(address, sizeof address, "%.*s:%u", SLICE_ARG(at->host), (unsigned)at->port);
     if (list == NULL)
-        printf("  %6d  %-8s  %-6s  %10lld  %-22s  %s\n", one->replica_id, role, state, (long long)one->log_end_offset,
-               has_directory ? directory : "-", at == NULL ? "-" : address);
+        CLI_ROW(&voters_table, CLI_INTEGER(one->replica_id), role, state, CLI_INTEGER(one->log_end_offset),
+                has_directory ? directory : "-", at == NULL ? "-" : address);
     else
         json_array_append_new(list, json_pack("{s:i,s:s,s:s,s:I,s:s?,s:o}", "id", one->replica_id, "role", role,
                                               "state", state, "end_offset", (json_int_t)one->log_end_offset,
@@ -70,9 +73,10 @@ static int voters_show(const struct cluster_view *view)
         return CLI_FAILED;
     const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
     json_t *list = view->cli->json ? json_array() : NULL;
-    if (list == NULL)
-        printf("%s quorum, leader epoch %d\n    node  role      state   end offset  directory               address\n",
-               is_dynamic(leader) ? "dynamic" : "static", view->quorum_epoch);
+    if (list == NULL) {
+        printf("%s quorum, leader epoch %d\n", is_dynamic(leader) ? "dynamic" : "static", view->quorum_epoch);
+        CLI_ROW(&voters_table, "node", "role", "state", "end offset", "directory", "address");
+    }
     for (int32_t i = 0; i < quorum->current_voters.count; i++)
         show_member(view, leader, &quorum->current_voters.items[i], list);
     for (int32_t i = 0; i < quorum->observers.count; i++)

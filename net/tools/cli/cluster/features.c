@@ -2,6 +2,7 @@
 #include "core/wire/error.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/start/format_dirs.h"
+#include "net/tools/cli/table.h"
 
 #include <stdlib.h>
 
@@ -71,8 +72,9 @@ static void features_describe(const struct features *features)
 {
     const struct api_versions_response *versions = &features->versions;
     json_t *list = features->cli.json ? json_array() : NULL;
+    const struct cli_table table = {.gap = 1, .widths = {-34, -10}};
     if (!features->cli.json)
-        printf("%-34s %-10s %s\n", "feature", "finalized", "supported");
+        CLI_ROW(&table, "feature", "finalized", "supported");
     for (int32_t i = 0; i < versions->supported_features.count; i++) {
         const features_range *range = &versions->supported_features.items[i];
         int16_t level = features_finalized(versions, range->name);
@@ -82,10 +84,9 @@ static void features_describe(const struct features *features)
                                                   "level", level, "release", features_release_of(range->name, level),
                                                   "min", range->min_version, "max", range->max_version));
         else
-            printf("%-34.*s %-10s %s to %s\n", SLICE_ARG(range->name),
-                   features_level_text(range->name, level, texts[0]),
-                   features_level_text(range->name, range->min_version, texts[1]),
-                   features_level_text(range->name, range->max_version, texts[2]));
+            CLI_ROW(&table, CLI_CELL("%.*s", SLICE_ARG(range->name)), features_level_text(range->name, level, texts[0]),
+                    features_level_text(range->name, range->min_version, texts[1]), "to",
+                    features_level_text(range->name, range->max_version, texts[2]));
     }
     if (features->cli.json)
         cli_print_json(

@@ -3,6 +3,7 @@
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "net/tools/cli/admin_commands.h"
+#include "net/tools/cli/table.h"
 
 #include <stdlib.h>
 
@@ -132,6 +133,8 @@ static json_t *dirs_json(const struct dirs *dirs, int32_t broker, const dirs_res
                      dirs_json_bytes(dir->usable_bytes), "replicas", replicas);
 }
 
+static const struct cli_table dirs_table = {.gap = 2, .widths = {6, -8, 8, 10, 8, 8}};
+
 static void dirs_print(const struct dirs *dirs, int32_t broker, const dirs_result *dir)
 {
     const struct dirs_replica *end = dirs->replicas + dirs->replica_count;
@@ -142,12 +145,11 @@ static void dirs_print(const struct dirs *dirs, int32_t broker, const dirs_resul
         count += one->dir == dir;
         bytes += one->dir == dir ? one->of->partition_size : 0;
     }
-    printf("%6d  %-8s  %8d  %10.1f", broker, dirs_state(dir), count, (double)bytes / 1e6);
-    if (dir->total_bytes >= 0)
-        printf("  %8.1f  %8.1f", (double)dir->usable_bytes / 1e9, (double)dir->total_bytes / 1e9);
-    else
-        printf("  %8s  %8s", "-", "-");
-    printf("  %s\n", text_quotable(dir->log_dir, path, sizeof path));
+    CLI_ROW(&dirs_table, CLI_INTEGER(broker), dirs_state(dir), CLI_INTEGER(count),
+            CLI_CELL("%.1f", (double)bytes / 1e6),
+            dir->total_bytes >= 0 ? CLI_CELL("%.1f", (double)dir->usable_bytes / 1e9) : "-",
+            dir->total_bytes >= 0 ? CLI_CELL("%.1f", (double)dir->total_bytes / 1e9) : "-",
+            text_quotable(dir->log_dir, path, sizeof path));
     for (const struct dirs_replica *one = dirs->replicas; dirs->shows_partitions && one < end; one++) {
         if (one->dir != dir)
             continue;
@@ -168,7 +170,7 @@ static bool dirs_describe(struct dirs *dirs)
     json_t *list = dirs->cli.json ? json_array() : NULL;
     bool ok = true;
     if (!dirs->cli.json)
-        printf("broker  state     replicas     data MB   free GB  total GB  directory\n");
+        CLI_ROW(&dirs_table, "broker", "state", "replicas", "data MB", "free GB", "total GB", "directory");
     for (int32_t b = 0; b < metadata.brokers.count; b++) {
         int32_t broker = metadata.brokers.items[b].node_id;
         if (dirs->broker >= 0 && broker != dirs->broker)

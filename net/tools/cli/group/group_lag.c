@@ -5,6 +5,7 @@
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/coordinator.h"
 #include "net/tools/cli/group/group_view.h"
+#include "net/tools/cli/table.h"
 #include "net/tools/client/sort_names.h"
 
 enum { LAG_LATEST = -1, LAG_NAME_BYTES = 256 };
@@ -185,23 +186,19 @@ static json_t *lag_json_row(const struct lag_row *row, struct lag_rates rates)
                      seconds >= 0 ? json_real(seconds) : json_null());
 }
 
+static const struct cli_table lag_table = {.gap = 1, .widths = {-24, -24, 7, 11, 11, 10, 10, 10}};
+
 static void lag_print_row(const struct lag_row *row, struct lag_rates rates)
 {
     char group[LAG_NAME_BYTES], topic[LAG_NAME_BYTES];
     double seconds = lag_catch_up_seconds(row, rates);
-    printf("%-24s %-24s %7d", text_quotable(row->group, group, sizeof group),
-           text_quotable(row->topic, topic, sizeof topic), row->members);
-    if (row->unknown < row->partitions)
-        printf(" %11lld %11lld", (long long)row->lag, (long long)row->max_lag);
-    else
-        printf(" %11s %11s", "-", "-");
-    if (rates.is_known && seconds >= 0)
-        printf(" %10.0f %10.0f %8.0f s", rates.consumed, rates.produced, seconds);
-    else if (rates.is_known)
-        printf(" %10.0f %10.0f %10s", rates.consumed, rates.produced, "-");
-    if (row->unknown > 0)
-        printf("  (no offset for %d of %d partitions)", row->unknown, row->partitions);
-    printf("\n");
+    bool has_lag = row->unknown < row->partitions;
+    const char *catch_up = seconds >= 0 ? CLI_CELL("%.0f s", seconds) : "-";
+    CLI_ROW(&lag_table, text_quotable(row->group, group, sizeof group), text_quotable(row->topic, topic, sizeof topic),
+            CLI_INTEGER(row->members), has_lag ? CLI_INTEGER(row->lag) : "-", has_lag ? CLI_INTEGER(row->max_lag) : "-",
+            rates.is_known ? CLI_CELL("%.0f", rates.consumed) : NULL,
+            rates.is_known ? CLI_CELL("%.0f", rates.produced) : NULL, rates.is_known ? catch_up : NULL,
+            row->unknown > 0 ? CLI_CELL(" (no offset for %d of %d partitions)", row->unknown, row->partitions) : NULL);
 }
 
 static void lag_show(const struct cli *cli, const struct lag_sample *sample, const struct lag_sample *earlier)
@@ -209,10 +206,10 @@ static void lag_show(const struct cli *cli, const struct lag_sample *sample, con
     const struct lag_row *before = earlier->first;
     double seconds = (double)(sample->time_ns - earlier->time_ns) / 1e9;
     json_t *list = cli->json ? json_array() : NULL;
-    if (!cli->json) {
-        printf("%-24s %-24s %7s %11s %11s", "group", "topic", "members", "lag", "max lag");
-        printf(before == NULL ? "\n" : " consumed/s produced/s   catch-up\n");
-    }
+    if (!cli->json && before == NULL)
+        CLI_ROW(&lag_table, "group", "topic", "members", "lag", "max lag");
+    else if (!cli->json)
+        CLI_ROW(&lag_table, "group", "topic", "members", "lag", "max lag", "consumed/s", "produced/s", "catch-up");
     for (const struct lag_row *row = sample->first; row != NULL; row = row->next) {
         while (before != NULL && lag_compare_rows(before, row) < 0)
             before = before->next;

@@ -2,10 +2,11 @@
 
 #include "core/meta/acl.h"
 #include "core/wire/text.h"
+#include "net/tools/cli/table.h"
 
 #include <ctype.h>
 
-enum { ACCESS_COLUMNS_MAX = 8, ACCESS_WIDTH_MAX = 100 };
+enum { ACCESS_TITLE_SIZE = 32, ACCESS_WIDTH_MAX = 100 };
 
 bool access_parse_principal(const char *option, const char *text, struct slice *type, struct slice *name)
 {
@@ -36,23 +37,25 @@ static const char *access_cell(struct cli *cli, const json_t *value)
 
 static void access_print_table(struct cli *cli, const json_t *rows, const char *const *keys, size_t key_count)
 {
-    size_t widths[ACCESS_COLUMNS_MAX];
-    ASSERT(key_count <= ACCESS_COLUMNS_MAX);
+    struct cli_table table = {.gap = 2};
+    char titles[CLI_TABLE_COLUMNS_MAX][ACCESS_TITLE_SIZE] = {0};
+    const char *cells[CLI_TABLE_COLUMNS_MAX] = {0};
     for (size_t k = 0; k < key_count; k++) {
-        widths[k] = strlen(keys[k]);
+        size_t width = strlen(keys[k]);
+        ASSERT(k < CLI_TABLE_COLUMNS_MAX && width < ACCESS_TITLE_SIZE);
+        for (size_t i = 0; i < width; i++)
+            titles[k][i] = (char)(keys[k][i] == '_' ? '-' : toupper(keys[k][i]));
         for (size_t i = 0; i < json_array_size(rows); i++)
-            widths[k] =
-                size_max(widths[k], strlen(access_cell(cli, json_object_get(json_array_get(rows, i), keys[k]))));
-        widths[k] = k + 1 == key_count ? 0 : size_min(widths[k], ACCESS_WIDTH_MAX);
-        for (const char *c = keys[k]; *c != '\0'; c++)
-            putchar(*c == '_' ? '-' : toupper(*c));
-        printf("%*s", k + 1 == key_count ? 0 : (int)(widths[k] - strlen(keys[k]) + 2), "");
+            width = size_max(width, strlen(access_cell(cli, json_object_get(json_array_get(rows, i), keys[k]))));
+        table.widths[k] = k + 1 == key_count ? 0 : -(int)size_min(width, ACCESS_WIDTH_MAX);
+        cells[k] = titles[k];
     }
-    putchar('\n');
-    for (size_t i = 0; i < json_array_size(rows); i++)
+    cli_table_row(&table, cells);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
         for (size_t k = 0; k < key_count; k++)
-            printf("%-*s%s", (int)widths[k], access_cell(cli, json_object_get(json_array_get(rows, i), keys[k])),
-                   k + 1 == key_count ? "\n" : "  ");
+            cells[k] = access_cell(cli, json_object_get(json_array_get(rows, i), keys[k]));
+        cli_table_row(&table, cells);
+    }
 }
 
 void access_print(struct cli *cli, json_t *rows, const char *const *keys, size_t key_count, const char *if_empty)

@@ -1,6 +1,7 @@
 #include "net/tools/cli/tier/restore.h"
 
 #include "io/base/array.h"
+#include "net/tools/cli/table.h"
 
 #include <stdarg.h>
 #include <time.h>
@@ -126,16 +127,13 @@ static bool restore_is_shown(const struct restore *restore, const struct image_t
     return !topic->is_internal && !uuid_equal(topic->id, restore->owner.id);
 }
 
-static void restore_print_topic(const struct restore *restore, const struct image_topic *topic, int width)
+static void restore_print_topic(const struct restore *restore, const struct image_topic *topic,
+                                const struct cli_table *table)
 {
     struct restore_totals totals = restore_sum_topic(restore, topic);
-    printf("%-*s  %10d  %8lld  %12lld  ", width, topic->name, topic->partition_count, totals.segments, totals.restored);
-    if (!topic->config.remote_storage_enable)
-        puts("all: the topic was not tiered");
-    else if (totals.lost > 0)
-        printf("at least %lld\n", totals.lost);
-    else
-        puts("none known");
+    const char *lost = totals.lost > 0 ? CLI_CELL("at least %lld", totals.lost) : "none known";
+    CLI_ROW(table, topic->name, CLI_INTEGER(topic->partition_count), CLI_INTEGER(totals.segments),
+            CLI_INTEGER(totals.restored), topic->config.remote_storage_enable ? lost : "all: the topic was not tiered");
 }
 
 static void restore_print_topics(const struct restore *restore)
@@ -144,10 +142,12 @@ static void restore_print_topics(const struct restore *restore)
     int width = (int)strlen("TOPIC");
     for (int32_t i = 0; i < image->topic_count; i++)
         width = (int)size_max((size_t)width, image->topics[i]->name_length);
-    printf("\n%-*s  PARTITIONS  SEGMENTS  %12s  LOST OFFSETS\n", width, "TOPIC", "OFFSETS");
+    const struct cli_table table = {.gap = 2, .widths = {-width, 10, 8, 12}};
+    putchar('\n');
+    CLI_ROW(&table, "TOPIC", "PARTITIONS", "SEGMENTS", "OFFSETS", "LOST OFFSETS");
     for (int32_t i = 0; i < image->topic_count; i++)
         if (restore_is_shown(restore, image->topics[i]))
-            restore_print_topic(restore, image->topics[i], width);
+            restore_print_topic(restore, image->topics[i], &table);
     putchar('\n');
 }
 

@@ -3,6 +3,7 @@
 #include "core/config/ignored_records.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "net/tools/cli/table.h"
 #include "net/tools/cli/tier/tier.h"
 
 #include <stdlib.h>
@@ -152,19 +153,20 @@ static void status_print(const struct tier_status *status)
     int width = (int)strlen("TOPIC");
     for (size_t i = 0; i < json_array_size(status->partitions); i++)
         width = (int)size_max((size_t)width, status_text(json_array_get(status->partitions, i), "topic").length);
+    const struct cli_table table = {.gap = 2, .widths = {-width, 9, 6, 10, 11, 11, 10, 9, 9, 9}};
     if (json_array_size(status->partitions) > 0)
-        printf("%-*s  PARTITION  LEADER  %10s  %11s  %11s  %10s  %9s  %9s  %9s  UPLOAD\n", width, "TOPIC", "START",
-               "LOCAL-START", "UPLOADED-TO", "END", "LOCAL", "REMOTE", "LAG");
+        CLI_ROW(&table, "TOPIC", "PARTITION", "LEADER", "START", "LOCAL-START", "UPLOADED-TO", "END", "LOCAL", "REMOTE",
+                "LAG", "UPLOAD");
     for (size_t i = 0; i < json_array_size(status->partitions); i++) {
         const json_t *row = json_array_get(status->partitions, i);
-        printf("%-*s  %9lld  %6lld  %10lld  %11lld  %11lld  %10lld  %9s  %9s  %9s  %s\n", width,
-               text_quotable(status_text(row, "topic"), texts[0], STATUS_TEXT_SIZE), status_number(row, "partition"),
-               status_number(row, "leader"), status_number(row, "start_offset"),
-               status_number(row, "local_start_offset"), status_number(row, "pending_upload_offset"),
-               status_number(row, "end_offset"), status_size(status_number(row, "local_bytes"), sizes[0]),
-               status_size(status_number(row, "remote_bytes"), sizes[1]),
-               status_size(status_number(row, "copy_lag_bytes"), sizes[2]),
-               text_quotable(status_text(row, "copy_state"), texts[1], STATUS_TEXT_SIZE));
+        CLI_ROW(&table, text_quotable(status_text(row, "topic"), texts[0], STATUS_TEXT_SIZE),
+                CLI_INTEGER(status_number(row, "partition")), CLI_INTEGER(status_number(row, "leader")),
+                CLI_INTEGER(status_number(row, "start_offset")), CLI_INTEGER(status_number(row, "local_start_offset")),
+                CLI_INTEGER(status_number(row, "pending_upload_offset")), CLI_INTEGER(status_number(row, "end_offset")),
+                status_size(status_number(row, "local_bytes"), sizes[0]),
+                status_size(status_number(row, "remote_bytes"), sizes[1]),
+                status_size(status_number(row, "copy_lag_bytes"), sizes[2]),
+                text_quotable(status_text(row, "copy_state"), texts[1], STATUS_TEXT_SIZE));
     }
     for (size_t i = 0; i < json_array_size(status->problems); i++) {
         const json_t *problem = json_array_get(status->problems, i);

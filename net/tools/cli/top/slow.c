@@ -4,6 +4,7 @@
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/table.h"
 
 #include <time.h>
 
@@ -76,20 +77,19 @@ static const char *slow_text(const json_t *request, const char *key, char text[T
 
 static void slow_print(const json_t *all)
 {
-    static const char row[] = "%-8s  %6s  %-16s  %9s  %-20s  %-15s  %s\n";
-    printf(row, "TIME", "BROKER", "REQUEST", "MS", "CLIENT", "ADDRESS", "WAITED FOR");
+    const struct cli_table table = {.gap = 2, .widths = {-8, 6, -16, 9, -20, -15}};
+    CLI_ROW(&table, "TIME", "BROKER", "REQUEST", "MS", "CLIENT", "ADDRESS", "WAITED FOR");
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *request = json_array_get(all, i);
         time_t seconds = (time_t)(json_integer_value(json_object_get(request, "time_ms")) / 1000);
-        char when[16] = "?", node[16], duration[32], texts[4][TEXT_SIZE];
+        char when[16] = "?", texts[4][TEXT_SIZE];
         struct tm local;
         if (localtime_r(&seconds, &local) != NULL)
             strftime(when, sizeof when, "%T", &local);
-        snprintf(node, sizeof node, "%d", (int)json_integer_value(json_object_get(request, "node")));
-        snprintf(duration, sizeof duration, "%.1f", slow_duration_ms(request));
-        printf(row, when, node, slow_text(request, "api", texts[0]), duration,
-               slow_text(request, "client_id", texts[1]), slow_text(request, "address", texts[2]),
-               slow_text(request, "waited_for", texts[3]));
+        CLI_ROW(&table, when, CLI_INTEGER(json_integer_value(json_object_get(request, "node"))),
+                slow_text(request, "api", texts[0]), CLI_CELL("%.1f", slow_duration_ms(request)),
+                slow_text(request, "client_id", texts[1]), slow_text(request, "address", texts[2]),
+                slow_text(request, "waited_for", texts[3]));
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/config/config.h"
 #include "io/real/mem_real.h"
+#include "net/tools/cli/table.h"
 #include "net/tools/tune/export.h"
 #include "net/tools/tune/value.h"
 
@@ -91,15 +92,16 @@ static int tune_list_profiles(struct tune_call *call)
     if (!tune_record_read(&call->host->sysfs, &record, call->why))
         return tune_call_failed(call, CLI_FAILED);
     json_t *profiles = json_array();
+    const struct cli_table table = {.widths = {-9}};
     if (!call->is_json)
-        printf("%-9s%s\n", "PROFILE", "DESCRIPTION");
+        CLI_ROW(&table, "PROFILE", "DESCRIPTION");
     for (int i = 0; i < tune_builtin_count; i++) {
         if (!tune_profile_load(&call->arena, tune_builtins[i].name, fitting, &profile, call->why)) {
             json_decref(profiles);
             return tune_call_failed(call, CLI_FAILED);
         }
         if (!call->is_json)
-            printf("%-9s%s\n", profile.name, profile.description);
+            CLI_ROW(&table, profile.name, profile.description);
         json_array_append_new(profiles,
                               json_pack("{s:s,s:s}", "name", profile.name, "description", profile.description));
     }
