@@ -1,6 +1,7 @@
 #include "net/tools/cli/rest.h"
 
 #include "core/config/listener_keys.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "io/stream/tls_context.h"
 #include "net/tools/cli/command_config.h"
@@ -201,7 +202,7 @@ static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, c
         client->turn(client);
     }
     rest_gateway_stop(gateway);
-    int64_t until_ns = io_now_ns(client->io) + (int64_t)REST_STOP_MS * 1000000;
+    int64_t until_ns = io_now_ns(client->io) + REST_STOP_MS * NS_PER_MS;
     while (!rest_gateway_has_stopped(gateway) && client->interrupts == 1 && io_now_ns(client->io) < until_ns)
         client->turn(client);
     if (!rest_gateway_has_stopped(gateway)) {

@@ -1,3 +1,4 @@
+#include "io/base/duration.h"
 #include "net/tools/cli/sql.h"
 
 #include "io/real/terminal.h"
@@ -12,7 +13,7 @@ static struct sql_console *sql_console_of(struct sql_listener *listener)
 
 static int64_t sql_console_now_ms(const struct sql_console *console)
 {
-    return io_measure_ns(console->session.client->io) / 1000000;
+    return io_measure_ns(console->session.client->io) / NS_PER_MS;
 }
 
 static void sql_console_clear_progress(struct sql_console *console)

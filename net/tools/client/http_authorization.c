@@ -1,17 +1,17 @@
 #include "net/tools/client/http_authorization.h"
 
 #include "core/auth/login/login.h"
+#include "io/base/base64.h"
 
-#include <openssl/evp.h>
 #include <stdio.h>
 
 static const char *http_basic(struct slice user, struct slice password, struct arena *arena)
 {
     const char *pair = arena_printf(arena, "%.*s:%.*s", SLICE_ARG(user), SLICE_ARG(password));
-    unsigned char *encoded = pair == NULL ? NULL : arena_alloc(arena, strlen(pair) / 3 * 4 + 5);
+    char *encoded = pair == NULL ? NULL : arena_alloc(arena, base64_padded_length(strlen(pair)) + 1);
     if (encoded == NULL)
         return NULL;
-    EVP_EncodeBlock(encoded, (const unsigned char *)pair, (int)strlen(pair));
+    base64_encode_padded(BASE64_STANDARD, slice_from_string(pair), encoded);
     return arena_printf(arena, "Authorization: Basic %s\r\n", encoded);
 }
 

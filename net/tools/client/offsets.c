@@ -1,6 +1,7 @@
 #include "net/tools/client/offsets.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/client.h"
 #include "net/tools/client/leaders.h"
 
@@ -53,7 +54,7 @@ static void offsets_end_attempt(struct offsets_query *query)
         is_settled &= query->items[i]._is_settled;
     offsets_release(query);
     if (!is_settled && network_may_retry(query->err) && io_now_ns(io) < query->_until_ns &&
-        io_timer_start(io, &query->_pause, io_now_ns(io) + OFFSETS_PAUSE_MS * (int64_t)1000000) == ERR_OK)
+        io_timer_start(io, &query->_pause, io_now_ns(io) + OFFSETS_PAUSE_MS * NS_PER_MS) == ERR_OK)
         return;
     query->_is_running = false;
     query->done(query);
@@ -193,7 +194,7 @@ enum err offsets_start(struct offsets_query *query, struct network *network)
     query->_network = network;
     query->_metadata = (struct network_call){.done = offsets_metadata_done};
     query->_pause = (struct io_timer){.fire = offsets_pause_done};
-    query->_until_ns = io_now_ns(network->io) + (int64_t)query->retry_ms * 1000000;
+    query->_until_ns = io_now_ns(network->io) + query->retry_ms * NS_PER_MS;
     query->_is_running = true;
     list_init(&query->_requests);
     arena_init(&query->_arena, network->mem, OFFSETS_ARENA_BYTES);

@@ -49,11 +49,6 @@ struct offsets_query {
 enum err offsets_start(struct offsets_query *query, struct network *network) MUST_CHECK;
 void offsets_cancel(struct offsets_query *query); /* done() will not come; harmless if it is not running */
 
-static inline bool offsets_is_running(const struct offsets_query *query)
-{
-    return query->_is_running;
-}
-
 struct client;
 /* Runs the query to its end, with retries for the client's timeout. False: it was interrupted, or client->why says
  * which item has failed. */

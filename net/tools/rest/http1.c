@@ -1,5 +1,7 @@
 #include "net/tools/rest/http1.h"
 
+#include "io/base/hex.h"
+
 enum { HTTP1_CHUNK_LINE_MAX = 1024, HTTP1_TRAILER_MAX_BYTES = 8192 };
 
 static struct slice http1_after(struct slice text, size_t count)
@@ -42,13 +44,6 @@ bool http1_parse_number(struct slice text, int64_t *value)
             __builtin_add_overflow(*value, text.data[i] - '0', value))
             return false;
     return text.length > 0;
-}
-
-static int http1_hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
 }
 
 /* ---- the head ---- */
@@ -184,7 +179,7 @@ static bool http1_parse_chunk_size(struct slice line, uint64_t *size)
     struct slice digits = http1_cut(&line, ';'); /* extensions are ignored */
     *size = 0;
     for (size_t i = 0; i < digits.length; i++) {
-        int digit = http1_hex_digit(digits.data[i]);
+        int digit = hex_digit_value(digits.data[i]);
         if (digit < 0 || *size >> 56 != 0)
             return false;
         *size = *size << 4 | (uint64_t)digit;
@@ -246,8 +241,8 @@ struct slice http1_unescape(struct slice text, struct arena *arena)
         out[length++] = text.data[i];
         if (text.data[i] != '%')
             continue;
-        int high = i + 2 < text.length ? http1_hex_digit(text.data[i + 1]) : -1;
-        int low = high < 0 ? -1 : http1_hex_digit(text.data[i + 2]);
+        int high = i + 2 < text.length ? hex_digit_value(text.data[i + 1]) : -1;
+        int low = high < 0 ? -1 : hex_digit_value(text.data[i + 2]);
         if (low < 0)
             return SLICE_NULL;
         out[length - 1] = (uint8_t)(high << 4 | low);

@@ -1,6 +1,7 @@
 #include "net/tools/rest/http1_server.h"
 
 #include "core/json/json_write.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -20,8 +21,6 @@ enum {
     HTTP1_ARENA_BYTES = 1 << 30,
     HTTP1_BACKLOG = 4096,
 };
-
-static const int64_t http1_second_ns = 1000000000;
 
 struct http1_connection {
     struct list link;
@@ -47,7 +46,7 @@ struct http1_connection {
 
 static int64_t http1_deadline_ns(const struct http1_connection *connection, int64_t seconds)
 {
-    return io_now_ns(connection->server->_io) + seconds * http1_second_ns;
+    return io_now_ns(connection->server->_io) + seconds * NS_PER_SECOND;
 }
 
 static void http1_schedule(struct http1_connection *connection)
@@ -422,7 +421,7 @@ static bool http1_feed_body(struct http1_connection *connection, struct http1_ex
         exchange->problem = problem;
         exchange->_on_body = NULL;
     } else if (!exchange->_streams_body) {
-        connection->receive_deadline_ns += added * http1_second_ns / HTTP1_BODY_BYTES_PER_SECOND;
+        connection->receive_deadline_ns += added * NS_PER_SECOND / HTTP1_BODY_BYTES_PER_SECOND;
         return false;
     } else if (added > 0) {
         connection->receive_deadline_ns = http1_deadline_ns(connection, HTTP1_STREAM_IDLE_SECONDS);
@@ -601,7 +600,7 @@ static void http1_sweep(struct io_timer *timer)
 {
     struct http1_server *server = CONTAINER_OF(timer, struct http1_server, _sweep);
     int64_t now_ns = io_now_ns(server->_io);
-    if (io_timer_start(server->_io, timer, now_ns + http1_second_ns) != ERR_OK)
+    if (io_timer_start(server->_io, timer, now_ns + NS_PER_SECOND) != ERR_OK)
         UNREACHABLE(); /* it has just left its place in the heap */
     LIST_EACH(it, &server->_connections)
     http1_check_deadlines(CONTAINER_OF(it, struct http1_connection, link), now_ns);
@@ -652,7 +651,7 @@ enum err http1_server_start(struct http1_server *server, struct io *io, const st
     server->listener.stopped = http1_listener_stopped;
     list_init(&server->_connections);
     stream_tls_queue_init(&server->_handshakes);
-    enum err err = io_timer_start(io, &server->_sweep, io_now_ns(io) + http1_second_ns);
+    enum err err = io_timer_start(io, &server->_sweep, io_now_ns(io) + NS_PER_SECOND);
     if (err == ERR_OK)
         err = io_listen(io, &server->listener, address, &(struct io_listen_options){.backlog = HTTP1_BACKLOG});
     server->_is_listening = err == ERR_OK;

@@ -195,12 +195,6 @@ static bool rest_check_text(struct slice text, bool *has_control)
     return true;
 }
 
-bool rest_is_utf8(struct slice text)
-{
-    bool has_control = false;
-    return rest_check_text(text, &has_control);
-}
-
 bool rest_mentions(struct slice text, const char *lower)
 {
     for (size_t at = 0, length = strlen(lower); at + length <= text.length; at++)

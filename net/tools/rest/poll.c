@@ -4,6 +4,7 @@
  * instance's format stays the next one, and the positions go back if the response cannot be sent. */
 #include "core/wire/error.h"
 #include "io/base/array.h"
+#include "io/base/duration.h"
 #include "net/tools/rest/instance.h"
 
 enum {
@@ -174,7 +175,7 @@ static void rest_poll_resume(struct rest_instance *instance)
         return;
     if (!is_rebalancing && (!rest_poll_check_positions(request, &is_starting) || rest_poll_read(request)))
         return;
-    int64_t startup_ns = instance->began_ns + (int64_t)REST_STARTUP_MS * 1000000;
+    int64_t startup_ns = instance->began_ns + REST_STARTUP_MS * NS_PER_MS;
     int64_t until_ns = is_starting && startup_ns > poll->until_ns ? startup_ns : poll->until_ns;
     if (io_now_ns(request->gateway->io) >= until_ns || rest_instance_is_wanted(instance))
         rest_poll_reply_empty(request);

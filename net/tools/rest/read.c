@@ -2,6 +2,7 @@
 #include "net/tools/rest/read.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 
 enum {
     REST_READ_BYTES = 1 << 20,
@@ -128,7 +129,7 @@ static void rest_read_advance(struct rest_read *read)
     enum reader_result result = rest_read_fill(read);
     bool is_starting = read->range->high_watermark < 0 || (read->count == 0 && !rest_read_is_at_end(read));
     int64_t wait_ms = is_starting && read->timeout_ms < REST_STARTUP_MS ? REST_STARTUP_MS : read->timeout_ms;
-    int64_t until_ns = read->began_ns + wait_ms * 1000000;
+    int64_t until_ns = read->began_ns + wait_ms * NS_PER_MS;
     bool is_over = io_now_ns(io) >= until_ns || (read->count > 0 && rest_read_is_at_end(read));
     if (result == READER_FAILED && read->count == 0)
         rest_read_fail(read, read->reader->reader.failure);

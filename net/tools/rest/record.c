@@ -1,6 +1,7 @@
 #include "net/tools/rest/record.h"
 
 #include "core/json/json_normalize.h"
+#include "core/wire/text.h"
 #include "io/base/base64.h"
 #include "core/wire/batch.h"
 
@@ -253,7 +254,7 @@ static enum rest_format rest_check_data(struct slice bytes, enum rest_format for
     struct json_fault fault;
     if (slice_is_null(bytes) || format == REST_BINARY)
         return REST_BINARY;
-    return (format == REST_JSON ? json_scan(bytes, &root, &fault) : rest_is_utf8(bytes)) ? format : REST_NO_FORMAT;
+    return (format == REST_JSON ? json_scan(bytes, &root, &fault) : text_is_utf8(bytes)) ? format : REST_NO_FORMAT;
 }
 
 static void rest_write_data(struct json_writer *json, const char *name, struct slice bytes, enum rest_format format)

@@ -8,6 +8,7 @@
 
 #include "core/json/json_scan.h"
 #include "core/json/json_write.h"
+#include "io/base/duration.h"
 #include "io/base/hash.h"
 #include "net/tools/client/produce/producer.h"
 #include "net/tools/client/consume/reader.h"
@@ -174,7 +175,7 @@ static inline bool rest_is_strimzi(const struct rest_request *request)
 
 static inline int64_t rest_after_ms(const struct rest_gateway *gateway, int64_t ms)
 {
-    return io_now_ns(gateway->io) + ms * 1000000;
+    return io_now_ns(gateway->io) + ms * NS_PER_MS;
 }
 
 /* ---- input.c ---- */
@@ -196,8 +197,7 @@ bool rest_read_number(struct rest_request *request, const char *name, int64_t mo
 struct slice rest_string(struct json_span span, struct arena *arena);
 bool rest_integer(struct json_span span, int64_t least, int64_t most, int64_t *value) MUST_CHECK;
 bool rest_time(struct json_span span, int64_t *timestamp_ms) MUST_CHECK; /* milliseconds, or a string of RFC 3339 */
-bool rest_is_utf8(struct slice text);
-bool rest_mentions(struct slice text, const char *lower); /* in any case */
+bool rest_mentions(struct slice text, const char *lower);                /* in any case */
 bool rest_is_name(struct slice text); /* 1 to REST_NAME_MAX bytes of UTF-8 without control characters */
 
 static inline bool rest_is_absent(struct json_span span)

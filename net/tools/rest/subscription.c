@@ -1,5 +1,6 @@
 /* The requests that choose a consumer instance's partitions and positions, and that commit them. */
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/sort_names.h"
 #include "net/tools/rest/instance.h"
 
@@ -128,7 +129,7 @@ static void rest_open_partition(struct json_writer *json, const struct group_pos
 static void rest_when_stable(struct rest_instance *instance)
 {
     struct rest_request *request = instance->request;
-    int64_t timeout_ms = instance->user->network.timeout_ms, until_ns = instance->began_ns + timeout_ms * 1000000;
+    int64_t timeout_ms = instance->user->network.timeout_ms, until_ns = instance->began_ns + timeout_ms * NS_PER_MS;
     if (!rest_check_access(request) || rest_instance_report_failure(instance))
         return;
     if (instance->member.state != MEMBER_JOINING) {

@@ -4,6 +4,7 @@
  * An open connection to a broker stays authenticated after its user is deleted. So the login is repeated for as long as
  * the user has requests or instances. The requests are interrupted if it is rejected or has not succeeded in time. */
 #include "core/auth/login/login.h"
+#include "core/wire/text.h"
 #include "io/base/base64.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
@@ -199,7 +200,7 @@ static void rest_user_recheck(struct rest_user *user)
 static const struct login_options *rest_user_login_options(struct rest_user *user)
 {
     struct slice value = user->credentials, scheme = http1_cut(&value, ' ');
-    if (value.length == 0 || !rest_is_utf8(value) || memchr(value.data, ' ', value.length) != NULL)
+    if (value.length == 0 || !text_is_utf8(value) || memchr(value.data, ' ', value.length) != NULL)
         return NULL;
     if (http1_equal_ignoring_case(scheme, "bearer"))
         return login_options_of_token(value, &user->_arena);

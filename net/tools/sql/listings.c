@@ -1,3 +1,4 @@
+#include "io/base/duration.h"
 #include "net/tools/sql/catalog.h"
 
 #include "core/wire/error.h"
@@ -217,7 +218,7 @@ static int sql_compare_lag_rows(const void *a, const void *b)
 bool sql_list_lag(struct sql_listing *listing)
 {
     struct sql_query *query = listing->query;
-    int64_t until_ns = io_now_ns(query->client->io) + (int64_t)query->client->timeout_ms * 1000000;
+    int64_t until_ns = io_now_ns(query->client->io) + query->client->timeout_ms * NS_PER_MS;
     for (int16_t error; (error = sql_add_all_groups(listing)) != KAFKA_ERROR_NONE;) {
         if (!kafka_error_retriable(error) || io_now_ns(query->client->io) >= until_ns)
             return sql_fail(query, "Cannot list the offsets of the groups: %s: %s.", kafka_error_name(error),

@@ -1,5 +1,6 @@
 #include "net/tools/sql/query.h"
 
+#include "io/base/duration.h"
 #include "net/tools/sql/spill.h"
 
 #include <stdarg.h>
@@ -99,7 +100,7 @@ static bool sql_pause(struct sql_query *query)
 {
     struct sql_listener *listener = query->session->listener;
     query->paused_ns = io_now_ns(query->client->io);
-    if (query->statement.is_continuous && query->paused_ns - query->reported_ns >= SQL_REPORT_MS * (int64_t)1000000)
+    if (query->statement.is_continuous && query->paused_ns - query->reported_ns >= SQL_REPORT_MS * NS_PER_MS)
         sql_report_counts(query);
     return listener->on_pause(listener, query->live != NULL) || sql_stop(query);
 }
@@ -110,7 +111,7 @@ static bool sql_may_continue(struct sql_query *query)
         return sql_end_with(query, SQL_INTERRUPTED);
     if (query->outcome != SQL_DONE)
         return false;
-    return io_now_ns(query->client->io) - query->paused_ns < SQL_PAUSE_MS * (int64_t)1000000 || sql_pause(query);
+    return io_now_ns(query->client->io) - query->paused_ns < SQL_PAUSE_MS * NS_PER_MS || sql_pause(query);
 }
 
 bool sql_poll(struct sql_query *query)
@@ -129,7 +130,7 @@ bool sql_wait(struct sql_query *query)
     struct io_timer timer = {.fire = sql_wait_done};
     if (query->live != NULL && !sql_pause(query))
         return false;
-    if (io_timer_start(io, &timer, io_now_ns(io) + SQL_PAUSE_MS * (int64_t)1000000) != ERR_OK)
+    if (io_timer_start(io, &timer, io_now_ns(io) + SQL_PAUSE_MS * NS_PER_MS) != ERR_OK)
         return sql_fail_memory(query);
     query->client->turn(query->client);
     io_timer_stop(io, &timer);

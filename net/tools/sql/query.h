@@ -8,6 +8,7 @@
 #define RINGMAIN_NET_TOOLS_SQL_QUERY_H
 
 #include "core/json/json_write.h"
+#include "io/base/duration.h"
 #include "net/tools/client/network.h"
 #include "net/tools/sql/session.h"
 #include "net/tools/sql/sqlite.h"
@@ -106,7 +107,7 @@ void sql_close_database(sqlite3 *db); /* also finalizes its statements; NULL is 
 
 static inline int64_t sql_now_ms(const struct sql_query *query)
 {
-    return io_now_ns(query->client->io) / 1000000;
+    return io_now_ns(query->client->io) / NS_PER_MS;
 }
 
 #endif

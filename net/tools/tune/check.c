@@ -1,4 +1,5 @@
 /* tune_check: the checks of the hardware, then the profile's settings, then the drift. */
+#include "io/base/prefix.h"
 #include "net/tools/tune/apply.h"
 #include "net/tools/tune/check_internal.h"
 #include "net/tools/tune/export.h"
@@ -34,16 +35,16 @@ void check_say(struct checker *checker, enum tune_level level, const char *setti
 static const char *check_describe(struct sysfs *sysfs, const struct tune_step *step, int differing, int count)
 {
     const char *path = step->path, *current = step->current;
-    if (tune_ends_with(path, "/current_clocksource") && strcmp(current, "tsc") != 0)
+    if (string_ends_with(path, "/current_clocksource") && strcmp(current, "tsc") != 0)
         return sysfs_format(sysfs, "With the clock source %s, every clock read is a system call.", current);
-    if (tune_ends_with(path, "/transparent_hugepage/enabled") && strcmp(current, "always") == 0)
+    if (string_ends_with(path, "/transparent_hugepage/enabled") && strcmp(current, "always") == 0)
         return "The kernel uses transparent huge pages for all processes.";
-    if (tune_ends_with(path, "/scaling_governor"))
+    if (string_ends_with(path, "/scaling_governor"))
         return sysfs_format(sysfs, "%d of %d CPU frequency policies do not use the %s governor.", differing, count,
                             step->wanted);
-    if (tune_ends_with(path, "/queue/scheduler") && step->device[0] != '\0')
+    if (string_ends_with(path, "/queue/scheduler") && step->device[0] != '\0')
         return sysfs_format(sysfs, "%s uses the I/O scheduler %s.", step->device, current);
-    if (tune_ends_with(path, "/queue/read_ahead_kb") && step->device[0] != '\0')
+    if (string_ends_with(path, "/queue/read_ahead_kb") && step->device[0] != '\0')
         return sysfs_format(sysfs, "%s has %s KiB read-ahead.", step->device, current);
     if (count > 1)
         return sysfs_format(sysfs, "%d of %d files %s differ from the profile.", differing, count, step->rule->key);
@@ -105,7 +106,7 @@ static void check_plan(struct checker *checker, const struct tune_plan *plan)
             rule->target == TUNE_TARGET_VOLUME || rule->target == TUNE_TARGET_DRIVE || rule->target == TUNE_TARGET_NVME;
         length = is_by_drive ? 1 : tune_plan_rule_length(plan, i);
         /* check_system reports these two, whatever the profile says. */
-        if (rule->target != TUNE_TARGET_DEEP_IDLE_STATE && !tune_ends_with(rule->path, "/kernel/io_uring_disabled"))
+        if (rule->target != TUNE_TARGET_DEEP_IDLE_STATE && !string_ends_with(rule->path, "/kernel/io_uring_disabled"))
             check_steps(checker, &plan->steps[i], length);
     }
 }

@@ -1,4 +1,5 @@
 /* The checks of the log directories' file systems and drives. The drives' queue settings are in the profiles. */
+#include "io/base/prefix.h"
 #include "net/tools/tune/check_internal.h"
 
 static void check_file_system(struct checker *checker, const struct storage *storage)
@@ -11,7 +12,7 @@ static void check_file_system(struct checker *checker, const struct storage *sto
     else if (strcmp(type, "tmpfs") == 0 || strcmp(type, "ramfs") == 0)
         check_say(checker, TUNE_BROKEN, path, "Its data is lost at a reboot. Choose another directory.", "%s is on %s.",
                   path, type);
-    else if (tune_starts_with(type, "nfs") || tune_starts_with(type, "fuse") || strcmp(type, "cifs") == 0)
+    else if (string_starts_with(type, "nfs") || string_starts_with(type, "fuse") || strcmp(type, "cifs") == 0)
         check_say(checker, TUNE_BROKEN, path, "Network and FUSE file systems may not honor fsync. Use a local disk.",
                   "%s is on %s.", path, type);
     else

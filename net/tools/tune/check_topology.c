@@ -1,4 +1,5 @@
 /* The checks of interrupts, NIC queues and NUMA nodes, and the broker's layout as notes. */
+#include "io/base/prefix.h"
 #include "net/tools/tune/check_internal.h"
 
 #include <stdio.h>
@@ -41,7 +42,7 @@ static void check_device_irqs(struct checker *checker, const char *device, const
         count++;
     }
     int cpu = cpus_nth(&used, 0);
-    bool is_nvme = tune_starts_with(device, "nvme");
+    bool is_nvme = string_starts_with(device, "nvme");
     bool is_intended = !is_nvme && check_is_helper_cpu(checker, cpu); /* as the latency profile places them */
     if (count == 1 || cpus_count(&used) != 1 || is_intended)
         check_say(checker, TUNE_OK, device, NULL, "The interrupts of %s (%d) do not compete for a shard's core.",

@@ -1,5 +1,6 @@
 #include "net/tools/tune/export.h"
 
+#include "io/base/prefix.h"
 #include "net/tools/tune/measurements.h"
 #include "net/tools/tune/value.h"
 
@@ -72,7 +73,7 @@ static void export_sysctl(struct export_text *text)
         const struct tune_step *step = &text->plan->steps[i];
         const struct tune_rule *rule = step->rule;
         const char *value = export_sysctl_value(text, step);
-        if (!tune_starts_with(rule->path, TUNE_SYSCTL_ROOT) || rule->target != TUNE_TARGET_NONE ||
+        if (!string_starts_with(rule->path, TUNE_SYSCTL_ROOT) || rule->target != TUNE_TARGET_NONE ||
             rule->formula != TUNE_FORMULA_NONE || value == NULL)
             continue;
         export_begin_rule(text, rule);
@@ -89,10 +90,11 @@ static void export_udev(struct export_text *text)
     for (int i = 0; i < text->profile->rule_count; i++) {
         const struct tune_rule *rule = &text->profile->rules[i];
         if ((rule->target != TUNE_TARGET_DRIVE && rule->target != TUNE_TARGET_NVME) ||
-            !tune_starts_with(rule->path, "/sys/block/{") || rule->formula != TUNE_FORMULA_NONE ||
+            !string_starts_with(rule->path, "/sys/block/{") || rule->formula != TUNE_FORMULA_NONE ||
             strstr(rule->path, "}/") == NULL || rule->bound == TUNE_BOUND_OR_MORE || !export_is_active(text, rule))
             continue;
-        bool needs_solid_state = tune_ends_with(rule->path, "/scheduler") && strcmp(rule->values.items[0], "none") == 0;
+        bool needs_solid_state =
+            string_ends_with(rule->path, "/scheduler") && strcmp(rule->values.items[0], "none") == 0;
         export_begin_rule(text, rule);
         export_add(text, sysfs_format(text->sysfs,
                                       "ACTION==\"add|change\", KERNEL==\"nvme[0-9]*n[0-9]*\", ENV{DEVTYPE}==\"disk\", "
@@ -107,7 +109,7 @@ static void export_tuned_section(struct export_text *text, const char *section, 
     export_add(text, section);
     for (int i = 0; i < text->plan->step_count; i++) {
         const struct tune_step *step = &text->plan->steps[i];
-        if (!tune_starts_with(step->path, prefix) || !export_has_value(text, step))
+        if (!string_starts_with(step->path, prefix) || !export_has_value(text, step))
             continue;
         export_begin_rule(text, step->rule);
         const char *line =
@@ -140,7 +142,7 @@ static const char *export_quote(struct sysfs *sysfs, const char *word)
 const char *tune_step_command(struct sysfs *sysfs, const struct tune_step *step)
 {
     const char *value = export_quote(sysfs, step->wanted);
-    if (tune_starts_with(step->path, TUNE_SYSCTL_ROOT))
+    if (string_starts_with(step->path, TUNE_SYSCTL_ROOT))
         return sysfs_format(sysfs, "sysctl -w %s=%s", export_quote(sysfs, tune_path_name(sysfs->arena, step->path)),
                             value);
     return sysfs_format(sysfs, "echo %s > %s", value, export_quote(sysfs, step->path));

@@ -1,5 +1,6 @@
 #include "net/tools/tune/plan.h"
 
+#include "io/base/prefix.h"
 #include "net/tools/tune/measurements.h"
 #include "net/tools/tune/value.h"
 
@@ -30,7 +31,7 @@ static void plan_add_devices(struct tune_host *host, struct plan_devices *device
 {
     for (int i = 0; i < names->count; i++) {
         struct plan_device device = {names->items[i], nic};
-        if (tune_starts_with(device.name, prefix))
+        if (string_starts_with(device.name, prefix))
             ARRAY_APPEND(host->sysfs.arena, devices->items, devices->count, &device);
     }
 }
@@ -140,7 +141,7 @@ static void plan_choose(struct sysfs *sysfs, struct tune_step *step, const struc
     if (step->rule->bound == TUNE_BOUND_OR_MORE)
         step->wanted = plan_keep_higher(sysfs, step->wanted, step->current);
     /* A sysctl may also be written in hexadecimal, or as a list of ranges. */
-    bool needs_number = tune_starts_with(step->path, TUNE_SYSCTL_ROOT) && tune_value_number(step->current, &number);
+    bool needs_number = string_starts_with(step->path, TUNE_SYSCTL_ROOT) && tune_value_number(step->current, &number);
     if (first == values->count)
         plan_settle(step, step->rule->is_optional ? TUNE_STEP_UNAVAILABLE : TUNE_STEP_INVALID,
                     sysfs_format(sysfs, "The kernel does not offer '%s', only %s.", step->wanted,
@@ -152,16 +153,16 @@ static void plan_choose(struct sysfs *sysfs, struct tune_step *step, const struc
 /* Why a file that differs is not ours to change, or NULL. */
 static const char *plan_find_owner(struct tune_host *host, const struct tune_step *step)
 {
-    const char *twin = tune_ends_with(step->path, "_ratio") ? tune_value_twin(step->path) : NULL;
+    const char *twin = string_ends_with(step->path, "_ratio") ? tune_value_twin(step->path) : NULL;
     if (twin != NULL && strcmp(step->current, "0") == 0)
         return "It is 0 because the corresponding _bytes setting is in use.";
-    if (tune_ends_with(step->path, "/queue/scheduler") && strcmp(step->wanted, "none") == 0 &&
+    if (string_ends_with(step->path, "/queue/scheduler") && strcmp(step->wanted, "none") == 0 &&
         sysfs_number(&host->sysfs, 0, "%.*srotational", (int)(sysfs_basename(step->path) - step->path), step->path) ==
             1)
         return "A rotational disk needs its I/O scheduler to keep seeks short.";
     if (step->rule->target == TUNE_TARGET_NIC_IRQ && host->has_irqbalance)
         return "irqbalance is running and would move the interrupts again. Stop it to have them placed.";
-    if (step->rule->is_optional && tune_ends_with(step->path, "/rps_sock_flow_entries") &&
+    if (step->rule->is_optional && string_ends_with(step->path, "/rps_sock_flow_entries") &&
         plan_find_devices(host, TUNE_TARGET_FEW_QUEUE_NIC).count == 0)
         return "Every NIC has enough queues, so flow steering is not needed.";
     return NULL;

@@ -1,5 +1,6 @@
 #include "net/tools/tune/profile.h"
 
+#include "io/base/prefix.h"
 #include "io/real/host/sysfs.h"
 #include "net/tools/tune/value.h"
 
@@ -56,14 +57,14 @@ bool tune_fail(char why[TUNE_WHY_SIZE], const char *format, ...)
 
 bool tune_path_is_allowed(const char *path)
 {
-    return (tune_starts_with(path, TUNE_SYSCTL_ROOT) || tune_starts_with(path, "/proc/irq/") ||
-            tune_starts_with(path, "/sys/")) &&
+    return (string_starts_with(path, TUNE_SYSCTL_ROOT) || string_starts_with(path, "/proc/irq/") ||
+            string_starts_with(path, "/sys/")) &&
            strstr(path, "/..") == NULL && strstr(path, "/.*") == NULL && strstr(path, "/.[") == NULL;
 }
 
 const char *tune_path_name(struct arena *arena, const char *path)
 {
-    if (!tune_starts_with(path, TUNE_SYSCTL_ROOT))
+    if (!string_starts_with(path, TUNE_SYSCTL_ROOT))
         return path;
     const char *relative = path + strlen(TUNE_SYSCTL_ROOT);
     char *name = strchr(relative, '.') != NULL ? NULL : arena_string(arena, relative, strlen(relative));
@@ -77,7 +78,7 @@ static bool profile_find_variable(struct profile_reader *reader, const struct tu
                                   const struct names *table, int *index)
 {
     for (*index = 1; *index < table->count; ++*index)
-        if (tune_starts_with(text, table->items[*index]))
+        if (string_starts_with(text, table->items[*index]))
             return true;
     struct names known = {table->items + 1, table->count - 1};
     return tune_fail(reader->why, "%s: '%s' does not start with a known variable. Here you can use %s.", rule->origin,
@@ -196,7 +197,7 @@ static bool profile_parse_rule(struct profile_reader *reader, struct profile_fil
 static const char *profile_argument(const char *line, const char *directive)
 {
     size_t length = strlen(directive);
-    if (!tune_starts_with(line, directive) || (line[length] != ' ' && line[length] != '\t'))
+    if (!string_starts_with(line, directive) || (line[length] != ' ' && line[length] != '\t'))
         return NULL;
     return line + length + strspn(line + length, " \t");
 }
@@ -224,7 +225,7 @@ static bool profile_parse_line(struct profile_reader *reader, struct profile_fil
 
 static bool profile_parse(struct profile_reader *reader, struct profile_file *file, const char *text)
 {
-    text += tune_starts_with(text, "\xef\xbb\xbf") ? 3 : 0; /* a byte-order mark */
+    text += string_starts_with(text, "\xef\xbb\xbf") ? 3 : 0; /* a byte-order mark */
     for (int number = 1; *text != '\0' && !reader->files.arena->failed; number++) {
         size_t length = strcspn(text, "\r\n");
         file->origin = sysfs_format(&reader->files, "%s:%d", file->name, number);
@@ -233,7 +234,7 @@ static bool profile_parse(struct profile_reader *reader, struct profile_file *fi
         if (!profile_parse_line(reader, file, profile_trim(reader, text, length)))
             return false;
         text += length;
-        text += tune_starts_with(text, "\r\n") ? 2 : *text != '\0';
+        text += string_starts_with(text, "\r\n") ? 2 : *text != '\0';
     }
     return true;
 }

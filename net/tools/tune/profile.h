@@ -74,14 +74,4 @@ const char *tune_path_name(struct arena *arena, const char *path);
 /* Fills `why` and returns false. */
 bool tune_fail(char why[TUNE_WHY_SIZE], const char *format, ...) PRINTF_LIKE(2, 3);
 
-static inline bool tune_starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-static inline bool tune_ends_with(const char *text, const char *suffix)
-{
-    return strlen(text) >= strlen(suffix) && strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
-}
-
 #endif

@@ -1,5 +1,6 @@
 #include "net/tools/tune/value.h"
 
+#include "io/base/prefix.h"
 #include "net/tools/tune/profile.h"
 
 #include <stdlib.h>
@@ -12,7 +13,8 @@ const char *tune_value_read(struct sysfs *sysfs, const char *path)
 
 bool tune_value_is_mask(const char *path)
 {
-    return tune_ends_with(path, "ps_cpus") || tune_ends_with(path, "/cpumask") || tune_ends_with(path, "smp_affinity");
+    return string_ends_with(path, "ps_cpus") || string_ends_with(path, "/cpumask") ||
+           string_ends_with(path, "smp_affinity");
 }
 
 const char *tune_value_normalize(struct sysfs *sysfs, const char *path, const char *text)
@@ -20,11 +22,11 @@ const char *tune_value_normalize(struct sysfs *sysfs, const char *path, const ch
     char formatted[CPUS_TEXT_SIZE];
     struct cpus cpus;
     const char *left = strchr(text, '['), *right = left == NULL ? NULL : strchr(left, ']');
-    if (right != NULL && tune_starts_with(path, "/sys/"))
+    if (right != NULL && string_starts_with(path, "/sys/"))
         return sysfs_format(sysfs, "%.*s", (int)(right - left - 1), left + 1);
     if (tune_value_is_mask(path) && cpus_parse_mask(text, &cpus))
         return sysfs_format(sysfs, "%s", cpus_format_mask(&cpus, formatted));
-    if (tune_ends_with(path, "/smp_affinity_list") && cpus_parse_list(text, &cpus))
+    if (string_ends_with(path, "/smp_affinity_list") && cpus_parse_list(text, &cpus))
         return sysfs_format(sysfs, "%s", cpus_format_list(&cpus, formatted));
     return text;
 }
@@ -37,12 +39,12 @@ static const char *value_sibling(struct sysfs *sysfs, const char *path, const ch
 struct names tune_value_choices(struct sysfs *sysfs, const char *path)
 {
     const char *text;
-    if (tune_ends_with(path, "/current_clocksource"))
+    if (string_ends_with(path, "/current_clocksource"))
         text = sysfs_value(sysfs, "%s", value_sibling(sysfs, path, "available_clocksource"));
-    else if (tune_ends_with(path, "/scaling_governor"))
+    else if (string_ends_with(path, "/scaling_governor"))
         text = sysfs_value(sysfs, "%s", value_sibling(sysfs, path, "scaling_available_governors"));
     else if ((text = sysfs_value(sysfs, "%s", path)) != NULL &&
-             (!strchr(text, '[') || !tune_starts_with(path, "/sys/")))
+             (!strchr(text, '[') || !string_starts_with(path, "/sys/")))
         text = NULL;
     return names_split(sysfs->arena, text, " []");
 }
@@ -71,7 +73,8 @@ const char *tune_value_twin(const char *path)
 
 const char *tune_value_side_effect(struct sysfs *sysfs, const char *path)
 {
-    return tune_ends_with(path, "/queue/scheduler") ? value_sibling(sysfs, path, "nr_requests") : tune_value_twin(path);
+    return string_ends_with(path, "/queue/scheduler") ? value_sibling(sysfs, path, "nr_requests")
+                                                      : tune_value_twin(path);
 }
 
 void tune_make_printable(char *text)

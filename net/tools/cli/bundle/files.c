@@ -2,6 +2,7 @@
 #include "core/meta/record.h"
 #include "core/wire/batch.h"
 #include "core/wire/text.h"
+#include "io/base/prefix.h"
 #include "io/real/capture.h"
 #include "net/tools/cli/bundle/bundle.h"
 
@@ -64,11 +65,6 @@ static struct bundle_listing bundle_list(struct bundle *bundle, const char *dire
     if (listing.count > 1)
         qsort(listing.items, listing.count, sizeof *listing.items, bundle_compare_files);
     return listing;
-}
-
-static bool bundle_ends_with(const char *name, const char *suffix)
-{
-    return strlen(name) >= strlen(suffix) && strcmp(name + strlen(name) - strlen(suffix), suffix) == 0;
 }
 
 /* Files in /proc and /sys do not know their size, so this reads until there is no more. */
@@ -146,7 +142,7 @@ static void bundle_list_log_dir(struct bundle *bundle, const char *path, struct 
         struct bundle_listing inner = bundle_list(bundle, top.items[i].path);
         for (size_t k = 0; k < inner.count; k++) {
             bundle_print_file(bundle, &inner.items[k]);
-            if (inner.items[k].info.size > 0 && bundle_ends_with(inner.items[k].name, ".log"))
+            if (inner.items[k].info.size > 0 && string_ends_with(inner.items[k].name, ".log"))
                 bundle_consider_segment(newest, &inner.items[k]);
         }
     }
@@ -271,8 +267,8 @@ void bundle_add_metadata(struct bundle *bundle, const char *metadata_dir)
     const char *snapshot = NULL;
     int64_t left_bytes = 0;
     for (size_t i = 0; i < listing.count; i++) {
-        snapshot = bundle_ends_with(listing.items[i].name, ".checkpoint") ? listing.items[i].path : snapshot;
-        left_bytes += bundle_ends_with(listing.items[i].name, ".log") ? listing.items[i].info.size : 0;
+        snapshot = string_ends_with(listing.items[i].name, ".checkpoint") ? listing.items[i].path : snapshot;
+        left_bytes += string_ends_with(listing.items[i].name, ".log") ? listing.items[i].info.size : 0;
     }
     bundle_append_file(bundle, path, "quorum-state");
     bundle_printf(bundle, "\n");
@@ -282,7 +278,7 @@ void bundle_add_metadata(struct bundle *bundle, const char *metadata_dir)
     if (left_bytes > BUNDLE_METADATA_BYTES)
         bundle_note(bundle, "These are the records in the last %d MiB of the log.", BUNDLE_METADATA_BYTES >> 20);
     for (size_t i = 0; i < listing.count; i++) {
-        if (!bundle_ends_with(listing.items[i].name, ".log"))
+        if (!string_ends_with(listing.items[i].name, ".log"))
             continue;
         left_bytes -= listing.items[i].info.size;
         if (left_bytes < BUNDLE_METADATA_BYTES)

@@ -1,6 +1,7 @@
 #include "net/tools/cli/cluster/cluster_move.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/cluster/cluster_settings.h"
 
 typedef struct alter_partition_reassignments_request_reassignable_topic move_topic;
@@ -151,7 +152,7 @@ static void move_show_progress(struct move_run *run)
         for (int i = 0; i < WIDTH; i++)
             bar[i] = i < (int64_t)run->done * WIDTH / run->moves->count ? '#' : '.';
         fprintf(stderr, "\r[%s] %s\033[K", bar, text);
-    } else if (now_ns - run->reported_ns >= MOVE_REPORT_MS * (int64_t)1000000) {
+    } else if (now_ns - run->reported_ns >= MOVE_REPORT_MS * NS_PER_MS) {
         run->reported_ns = now_ns;
         fprintf(stderr, "Reassigned %s.\n", text);
     }
@@ -233,7 +234,7 @@ static int32_t move_count_unfinished(struct move_run *run)
  * may lag behind the controller's for a moment. */
 static bool move_verify(struct move_run *run)
 {
-    int64_t until_ns = io_now_ns(run->cli->client.io) + MOVE_SETTLE_MS * (int64_t)1000000;
+    int64_t until_ns = io_now_ns(run->cli->client.io) + MOVE_SETTLE_MS * NS_PER_MS;
     int32_t unfinished;
     while ((unfinished = move_count_unfinished(run)) > 0 && !client_gives_up(&run->cli->client, until_ns))
         client_pause(&run->cli->client, MOVE_PAUSE_MOST_MS / 5);

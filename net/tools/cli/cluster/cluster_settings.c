@@ -1,6 +1,7 @@
 #include "net/tools/cli/cluster/cluster_settings.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 
 typedef struct incremental_alter_configs_request_alter_configs_resource settings_resource;
 typedef struct incremental_alter_configs_request_alterable_config settings_change;
@@ -157,7 +158,7 @@ static bool settings_await_cordon(struct cli *cli, int32_t id, bool is_wanted)
     enum { WAIT_MS = 3000, PAUSE_MS = 50 };
     const struct describe_log_dirs_request request = {0}; /* no topics: only the directories */
     struct describe_log_dirs_response response;
-    int64_t until_ns = io_now_ns(cli->client.io) + WAIT_MS * (int64_t)1000000;
+    int64_t until_ns = io_now_ns(cli->client.io) + WAIT_MS * NS_PER_MS;
     while (cli_call(cli, id, API_DESCRIBE_LOG_DIRS, &request, &response)) {
         bool is_cordoned = response.results.count > 0;
         for (int32_t i = 0; i < response.results.count; i++)

@@ -3,6 +3,7 @@
 #include "core/config/config.h"
 #include "core/meta/acl.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/probe.h"
 
 enum {
@@ -369,14 +370,14 @@ static void survey_poll_quorum(struct survey *survey)
     if (survey_quorum_is_settled(survey))
         return;
     if (survey->view->quorum_leader >= 0 &&
-        survey_now_ns(survey) - survey->quorum_heard_ns > SURVEY_DOUBT_MS * (int64_t)1000000) {
+        survey_now_ns(survey) - survey->quorum_heard_ns > SURVEY_DOUBT_MS * NS_PER_MS) {
         survey->view->quorum_state = CLUSTER_QUORUM_NO_LEADER; /* it has resigned or failed meanwhile */
         survey->view->quorum_leader = -1;
     }
     for (int32_t i = 0; i < survey->route_count; i++) {
         struct survey_route *route = &survey->routes[i];
         if (route->probe != NULL || route->is_refused ||
-            (route->sent_ns != 0 && survey_now_ns(survey) - route->sent_ns < SURVEY_RETRY_MS * (int64_t)1000000))
+            (route->sent_ns != 0 && survey_now_ns(survey) - route->sent_ns < SURVEY_RETRY_MS * NS_PER_MS))
             continue;
         route->sent_ns = survey_now_ns(survey);
         route->probe = survey_send(survey, route->host, route->port, API_DESCRIBE_QUORUM, &survey->quorum_request);
@@ -432,14 +433,14 @@ static bool survey_poll_brokers(struct survey *survey)
 static void survey_run(struct survey *survey, int64_t deadline_ns)
 {
     struct client *client = survey->probes.client;
-    int64_t start_ns = survey_now_ns(survey), least_ns = start_ns + SURVEY_LEAST_MS * (int64_t)1000000;
-    int64_t patient_ns = start_ns + SURVEY_PATIENT_MS * (int64_t)1000000;
+    int64_t start_ns = survey_now_ns(survey), least_ns = start_ns + SURVEY_LEAST_MS * NS_PER_MS;
+    int64_t patient_ns = start_ns + SURVEY_PATIENT_MS * NS_PER_MS;
     if (survey->view->cli->timeout == NULL && deadline_ns < least_ns)
         deadline_ns = least_ns;
     while (!survey->is_out_of_memory) {
         bool are_brokers_done = survey_poll_brokers(survey);
         bool is_known = survey->view->quorum_state == CLUSTER_QUORUM_KNOWN;
-        if (!is_known && survey_now_ns(survey) - start_ns >= SURVEY_WIDEN_MS * (int64_t)1000000)
+        if (!is_known && survey_now_ns(survey) - start_ns >= SURVEY_WIDEN_MS * NS_PER_MS)
             survey_widen(survey);
         survey_poll_quorum(survey);
         if (are_brokers_done && survey_quorum_is_settled(survey))

@@ -1,6 +1,7 @@
 #include "net/tools/cli/cluster/cluster_view.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/cluster/cluster_survey.h"
 
 #include <stdlib.h>
@@ -233,7 +234,7 @@ const struct describe_quorum_response_listener *cluster_voter_listener(const str
 static bool view_build(struct cluster_view *view, struct cli *cli, enum survey_scope scope)
 {
     int timeout_ms = cli->client.timeout_ms, limit_ms = cli_status_timeout_ms(cli);
-    int64_t deadline_ns = io_now_ns(cli->client.io) + (int64_t)limit_ms * 1000000;
+    int64_t deadline_ns = io_now_ns(cli->client.io) + limit_ms * NS_PER_MS;
     *view = (struct cluster_view){.cli = cli, .is_whole = true, .quorum_leader = -1, .quorum_epoch = -1};
     cli->client.timeout_ms = limit_ms;
     bool ok = ask_brokers(view) && (scope == SURVEY_QUORUM || ask_partitions(view));

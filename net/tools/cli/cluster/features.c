@@ -1,5 +1,6 @@
 /* `ringmain features`: shows and changes the finalized feature levels of a cluster (KIP-584, KIP-778). */
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/start/format_dirs.h"
 #include "net/tools/cli/table.h"
@@ -169,7 +170,7 @@ static bool features_apply(struct features *features)
 static void features_await(struct features *features)
 {
     struct client *client = &features->cli.client;
-    int64_t until_ns = io_now_ns(client->io) + CLIENT_SLOW_MS * (int64_t)1000000;
+    int64_t until_ns = io_now_ns(client->io) + CLIENT_SLOW_MS * NS_PER_MS;
     struct api_versions_response now;
     while (features_read(&features->cli, &now) && !client_gives_up(client, until_ns)) {
         bool is_visible = true;

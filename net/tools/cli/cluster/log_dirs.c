@@ -2,6 +2,7 @@
  * broker (DescribeLogDirs and AlterReplicaLogDirs, KIP-113). */
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/table.h"
 
@@ -274,11 +275,11 @@ static bool dirs_await_move(struct dirs *dirs)
         if (progress.left == 0)
             return true;
         copying_ns = progress.copying > 0 ? now_ns : copying_ns;
-        if (now_ns - copying_ns > client->timeout_ms * (int64_t)1000000)
+        if (now_ns - copying_ns > client->timeout_ms * NS_PER_MS)
             return cli_error("%d replicas are not being moved. The move was canceled or has failed; see the log of "
                              "broker %d.",
                              progress.left, (int)dirs->broker);
-        if (now_ns - reported_ns >= DIRS_REPORT_MS * (int64_t)1000000) {
+        if (now_ns - reported_ns >= DIRS_REPORT_MS * NS_PER_MS) {
             reported_ns = now_ns;
             fprintf(stderr, "%d replicas and %.1f MB are left.\n", progress.left, (double)progress.left_bytes / 1e6);
         }

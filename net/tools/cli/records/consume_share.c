@@ -2,9 +2,10 @@
 #include "net/tools/cli/records/consume_share.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/consume/share_consumer.h"
 
-enum { NS_PER_MS = 1000000, WAIT_MS = 500, PAUSE_MS = 200, EXIT_AFTER_MS = 2000 };
+enum { WAIT_MS = 500, PAUSE_MS = 200, EXIT_AFTER_MS = 2000 };
 
 static bool share_print_records(struct consumer *consumer, struct share_consumer *member)
 {
@@ -32,7 +33,7 @@ static bool share_print_records(struct consumer *consumer, struct share_consumer
 static bool share_retry(struct share_consumer *member, int16_t error, int64_t since_ns)
 {
     struct client *client = member->client;
-    int64_t until_ns = since_ns + (int64_t)client->timeout_ms * NS_PER_MS;
+    int64_t until_ns = since_ns + client->timeout_ms * NS_PER_MS;
     if (kafka_error_retriable(error) && !client_gives_up(client, until_ns)) {
         client_retry(client, PAUSE_MS, until_ns, error == KAFKA_ERROR_NETWORK_EXCEPTION ? (int16_t)0 : error);
         return true;
@@ -65,7 +66,7 @@ static bool share_run(struct consumer *consumer, struct share_consumer *member)
             well_ns = now_ns;
         if (error != KAFKA_ERROR_NONE || consumer->printed != printed || member->leader_count == 0)
             busy_ns = now_ns;
-        if (consumer->exit_at_end && now_ns - busy_ns >= (int64_t)EXIT_AFTER_MS * NS_PER_MS)
+        if (consumer->exit_at_end && now_ns - busy_ns >= EXIT_AFTER_MS * NS_PER_MS)
             return true;
     }
     return true;

@@ -2,12 +2,12 @@
 #include "net/tools/cli/security/secure.h"
 
 #include "core/auth/credential/scram_keys.h"
+#include "io/base/base64.h"
 #include "io/real/ownership.h"
 #include "io/real/private_files.h"
 #include "net/tools/cli/security/authority.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 
@@ -270,15 +270,15 @@ static bool secure_write_scrape(const struct secure *secure)
 static const char *secure_credential(struct arena *arena, const struct secure_user *user)
 {
     uint8_t salt[SECURE_RANDOM_BYTES], salted[SCRAM_DIGEST_MAX];
-    unsigned char salt_text[2 * sizeof salt], salted_text[2 * sizeof salted];
+    char salt_text[2 * sizeof salt] = "", salted_text[2 * sizeof salted] = "";
     if (user->password == NULL)
         return "";
     if (RAND_bytes(salt, sizeof salt) != 1 ||
         !scram_salt_password(SCRAM_SHA_512, slice_from_string(user->password), slice_of(salt, sizeof salt),
                              SECURE_ITERATIONS, salted))
         return NULL;
-    EVP_EncodeBlock(salt_text, salt, sizeof salt);
-    EVP_EncodeBlock(salted_text, salted, (int)scram_digest_bytes(SCRAM_SHA_512));
+    base64_encode_padded(BASE64_STANDARD, slice_of(salt, sizeof salt), salt_text);
+    base64_encode_padded(BASE64_STANDARD, slice_of(salted, scram_digest_bytes(SCRAM_SHA_512)), salted_text);
     return arena_printf(arena, "SCRAM-SHA-512=[name=%s,iterations=%d,salt=\"%s\",saltedpassword=\"%s\"]", user->name,
                         SECURE_ITERATIONS, salt_text, salted_text);
 }

@@ -2,9 +2,9 @@
  * so that the secret never appears in the process list. */
 #include "core/controller/security.h"
 #include "core/wire/error.h"
+#include "io/base/base64.h"
 #include "net/tools/cli/security/access.h"
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -45,9 +45,9 @@ static json_t *token_json(struct cli *cli, const described_token *token, struct 
     for (int32_t i = 0; i < token->renewers.count; i++)
         json_array_append_new(renewers, token_json_principal(cli, token->renewers.items[i].principal_type,
                                                              token->renewers.items[i].principal_name));
-    char *password = hmac.length == 0 ? NULL : arena_alloc(&cli->arena, hmac.length * 2 + 4);
+    char *password = hmac.length == 0 ? NULL : arena_alloc(&cli->arena, base64_padded_length(hmac.length) + 1);
     if (password != NULL)
-        EVP_EncodeBlock((unsigned char *)password, hmac.data, (int)hmac.length);
+        base64_encode_padded(BASE64_STANDARD, hmac, password);
     return json_pack(
         "{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s*}", "id", cli_json_text(token->token_id), "owner",
         token_json_principal(cli, token->principal_type, token->principal_name), "requester",

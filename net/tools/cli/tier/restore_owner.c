@@ -1,6 +1,7 @@
 /* The owner is running if one of its brokers' heartbeats changes while this command waits. No two clocks are compared,
  * so neither their skew nor the modification times in a copy of the bucket affect the result. */
 #include "io/base/array.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/tier/restore.h"
 
 enum { OWNER_POLL_MS = 250, OWNER_SLACK_MS = 2000, OWNER_LISTING_PAUSE_MS = 5000 };
@@ -38,7 +39,7 @@ static bool owner_watch_heartbeats(struct restore *restore, struct owner_broker 
     if (wait_ms > 0)
         restore_remark(restore, "The old cluster has not shut down cleanly. Waiting %lld seconds for its heartbeats.",
                        (long long)(wait_ms / 1000));
-    int64_t until_ns = io_now_ns(client->io) + wait_ms * 1000000;
+    int64_t until_ns = io_now_ns(client->io) + wait_ms * NS_PER_MS;
     for (int poll = 0; io_now_ns(client->io) < until_ns || (wait_ms > 0 && poll < 2); poll++) {
         client_pause(client, OWNER_POLL_MS);
         for (struct owner_broker *broker = brokers; broker < brokers + count; broker++) {

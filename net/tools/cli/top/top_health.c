@@ -1,5 +1,7 @@
 #include "net/tools/cli/top/top_health.h"
 
+#include "io/base/duration.h"
+
 enum { TOP_OVERDUE_MS = 900, TOP_RECHECK_MS = 200 };
 
 int32_t top_quorum_leader(const struct top_sample *sample)
@@ -27,7 +29,7 @@ static bool top_is_alone(const struct top_sample *sample)
 
 static int64_t top_health_stall_ms(const struct top_health *health, const struct top_sample *sample)
 {
-    return top_is_alone(sample) ? 0 : (sample->time_ns - health->_changed_ns) / 1000000;
+    return top_is_alone(sample) ? 0 : (sample->time_ns - health->_changed_ns) / NS_PER_MS;
 }
 
 int top_health_doubt_ms(const struct top_health *health, const struct top_sample *sample)

@@ -3,6 +3,7 @@
  * Every run has a new broker and an empty log directory. The order of the two runs alternates from round to round, so
  * that a trend of the machine favors neither. The setting is changed through the record, so `ringmain tune undo`
  * restores it even if this process is killed. */
+#include "io/base/prefix.h"
 #include "net/tools/cli/tune/tune.h"
 
 #include "io/real/children.h"
@@ -238,7 +239,7 @@ static bool measure_find_steps(struct measure *measure, const char *key)
                          "The profile has no setting '%s' for this machine. See `ringmain tune list --profile %s`.",
                          key, measure->call->profile.name);
     const char *path = measure->steps->path;
-    if (tune_starts_with(path, "/proc/irq/") || tune_starts_with(path, "/sys/class/net/"))
+    if (string_starts_with(path, "/proc/irq/") || string_starts_with(path, "/sys/class/net/"))
         return tune_fail(why, "The benchmark runs over loopback, so it cannot measure a setting of a NIC. Run "
                               "`ringmain bench` on another machine.");
     for (int i = 0; i < measure->step_count; i++)

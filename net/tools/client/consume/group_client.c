@@ -1,10 +1,15 @@
 #include "net/tools/client/consume/group_client.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 
 #include <stdlib.h>
 
-enum { GROUP_CLIENT_PAUSE_NS = 100000000, GROUP_CLIENT_ARENA_BYTES = 256 << 20, GROUP_CLIENT_NO_COORDINATOR = -1 };
+enum {
+    GROUP_CLIENT_PAUSE_NS = 100 * NS_PER_MS,
+    GROUP_CLIENT_ARENA_BYTES = 256 << 20,
+    GROUP_CLIENT_NO_COORDINATOR = -1
+};
 
 static void group_client_attempt(struct group_client_call *call);
 
@@ -166,7 +171,7 @@ enum err group_client_send(struct group_client *client, struct group_client_call
     call->_api_key = api_key;
     call->_request = request;
     call->_pause.fire = group_client_pause_over;
-    call->_deadline_ns = io_now_ns(client->network->io) + (int64_t)client->network->timeout_ms * 1000000;
+    call->_deadline_ns = io_now_ns(client->network->io) + client->network->timeout_ms * NS_PER_MS;
     enum err err = group_client_start(call);
     if (err != ERR_OK)
         call->_client = NULL;

@@ -1,6 +1,7 @@
 #include "net/tools/client/consume/member.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "io/base/hash.h"
 #include "net/tools/client/consume/assignor.h"
 
@@ -27,7 +28,7 @@ static int64_t member_now_ns(const struct member *member)
 
 static int64_t member_after_ms(int64_t ns, int32_t ms)
 {
-    return ns + (int64_t)ms * 1000000;
+    return ns + ms * NS_PER_MS;
 }
 
 static struct member *member_of_call(struct group_client_call *call)

@@ -119,17 +119,6 @@ struct reader_range *reader_add(struct reader *reader, struct slice topic, int32
     return range;
 }
 
-struct reader_range *reader_find(const struct reader *reader, struct slice topic, int32_t partition)
-{
-    LIST_EACH(it, &reader->_ranges)
-    {
-        struct reader_range *range = READER_RANGE_OF(it);
-        if (range->partition == partition && slice_equal(range->topic, topic))
-            return range;
-    }
-    return NULL;
-}
-
 void reader_remove(struct reader *reader, struct reader_range *range)
 {
     reader_rewind(reader, range);

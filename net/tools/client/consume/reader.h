@@ -123,7 +123,6 @@ void reader_close(struct reader *reader);
  * OFFSETS_LATEST. end_offset: READER_NO_END, or at most the end of the log. NULL: out of memory. */
 struct reader_range *reader_add(struct reader *reader, struct slice topic, int32_t partition, int64_t offset,
                                 int64_t end_offset) MUST_CHECK;
-struct reader_range *reader_find(const struct reader *reader, struct slice topic, int32_t partition);
 void reader_remove(struct reader *reader, struct reader_range *range);
 /* Removes all ranges. The connections stay open, and fetches start small again. */
 void reader_clear(struct reader *reader);

@@ -3,6 +3,7 @@
  *
  *   a range without a position -> ListOffsets     a range without a leader -> Metadata     the others -> Fetch
  */
+#include "io/base/duration.h"
 #include "net/tools/client/consume/reader_internal.h"
 
 #include "core/wire/error.h"
@@ -133,7 +134,7 @@ bool reader_chunk_is_early(const struct reader *reader, const struct reader_chun
 
 void reader_delay(struct reader *reader, struct reader_range *range)
 {
-    range->_retry_ns = reader_now_ns(reader) + READER_RETRY_MS * (int64_t)1000000;
+    range->_retry_ns = reader_now_ns(reader) + READER_RETRY_MS * NS_PER_MS;
 }
 
 /* The range is tried again after a pause and new metadata. The caller is told if the error is not retriable, or has
@@ -148,7 +149,7 @@ static void reader_note_error(struct reader *reader, struct reader_range *range,
         reader->retried_error = error;
     if (range->_failing_since_ns == 0)
         range->_failing_since_ns = reader_now_ns(reader);
-    int64_t lasted_ms = (reader_now_ns(reader) - range->_failing_since_ns) / 1000000;
+    int64_t lasted_ms = (reader_now_ns(reader) - range->_failing_since_ns) / NS_PER_MS;
     if (range->_has_failure || (is_retriable && lasted_ms < reader->_network->timeout_ms))
         return;
     range->_has_failure = reader_queue(
@@ -592,7 +593,7 @@ void reader_send_requests(struct reader *reader)
 {
     struct reader_needs needs = reader_survey(reader);
     /* A leader that is cut off from the controller keeps sending empty responses. */
-    bool is_old = reader_now_ns(reader) - reader->_metadata_ns > READER_METADATA_MAX_AGE_MS * (int64_t)1000000;
+    bool is_old = reader_now_ns(reader) - reader->_metadata_ns > READER_METADATA_MAX_AGE_MS * NS_PER_MS;
     enum err err = ERR_OK;
     if ((needs.needs_leader || (needs.has_work && is_old)) && !network_is_in_flight(&reader->_metadata))
         err = reader_request_metadata(reader);

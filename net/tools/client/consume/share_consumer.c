@@ -1,10 +1,10 @@
 #include "net/tools/client/consume/share_consumer.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/coordinator.h"
 
 enum {
-    NS_PER_MS = 1000000,
     ARENA_BYTES = 256 << 20,
     FETCH_BYTES = 8 << 20,
     POLL_RECORDS = 500,

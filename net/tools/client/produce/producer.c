@@ -1,4 +1,5 @@
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/produce/producer_internal.h"
 
 enum { PRODUCER_PARTITIONS_MAX = 1000000 };
@@ -286,7 +287,7 @@ enum err producer_look_up(struct producer *producer, struct producer_lookup *loo
     producer_topic_refresh(topic);
     if (!network_is_in_flight(&topic->metadata) && !io_timer_running(&topic->refresh))
         return ERR_NO_MEMORY;
-    lookup->_deadline_ns = topic->used_ns + (int64_t)lookup->timeout_ms * 1000000;
+    lookup->_deadline_ns = topic->used_ns + lookup->timeout_ms * NS_PER_MS;
     list_push_back(&topic->lookups, &lookup->_link);
     return ERR_OK;
 }

@@ -12,10 +12,11 @@
 #define RINGMAIN_NET_TOOLS_CLIENT_PRODUCE_PRODUCER_INTERNAL_H
 
 #include "core/wire/batch.h"
+#include "io/base/duration.h"
 #include "io/base/hash.h"
 #include "net/tools/client/produce/producer.h"
 
-enum { PRODUCER_BATCH_BYTES = 256 * 1024, PRODUCER_RETRY_NS = 100000000 };
+enum { PRODUCER_BATCH_BYTES = 256 * 1024, PRODUCER_RETRY_NS = 100 * NS_PER_MS };
 
 /* A producer_error that owns its message. */
 struct producer_failure {

@@ -2,6 +2,7 @@
  *   a response:           producer_request_done -> complete its batches, or keep their errors for the recovery
  */
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/produce/producer_internal.h"
 #include "net/tools/client/produce/transaction.h"
 
@@ -14,7 +15,7 @@ enum {
 
 /* A broker without state of a producer accepts any sequence, so batches could overtake one that failed. They are sent
  * ahead only while the last acknowledgment is so recent that the state cannot have expired. */
-static const int64_t producer_state_trusted_ns = 10000000000;
+static const int64_t producer_state_trusted_ns = 10 * NS_PER_SECOND;
 
 struct producer_request {
     struct list link;
@@ -168,7 +169,7 @@ static bool producer_partition_is_overdue(const struct producer_partition *parti
 {
     const struct producer *producer = partition->topic->producer;
     int64_t since_ns = partition->failing_since_ns != 0 ? partition->failing_since_ns : partition->blocked_since_ns;
-    int64_t due_ns = io_now_ns(producer->io) - (int64_t)producer->network->timeout_ms * 1000000;
+    int64_t due_ns = io_now_ns(producer->io) - producer->network->timeout_ms * NS_PER_MS;
     return since_ns != 0 && since_ns <= due_ns && producer_batch_of(partition->batches.next)->queued_ns <= due_ns;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/client/produce/producer.h"
 
 #include <stdio.h>
@@ -68,7 +69,7 @@ static void sender_on_retry(struct producer_listener *listener, const struct pro
         snprintf(client->why, sizeof client->why, "%s", error->message);
     if (sender->retrying_since_ns == 0)
         sender->retrying_since_ns = io_now_ns(client->io);
-    if (client->on_retrying == NULL || (io_now_ns(client->io) - sender->retrying_since_ns) / 1000000 < CLIENT_SLOW_MS)
+    if (client->on_retrying == NULL || (io_now_ns(client->io) - sender->retrying_since_ns) / NS_PER_MS < CLIENT_SLOW_MS)
         return;
     snprintf(reason, sizeof reason, "The cluster responds with %s.", kafka_error_name(error->code));
     client->on_retrying(error->err == ERR_OK ? reason : error->message);
@@ -81,7 +82,7 @@ static void sender_on_retry(struct producer_listener *listener, const struct pro
 static enum err sender_await_topic(struct sender *sender, struct slice name, struct arena *arena)
 {
     struct client *client = sender->client;
-    int64_t until_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
+    int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
     for (;;) {
         struct metadata_response response;
         arena_reset(arena);

@@ -1,5 +1,7 @@
 #include "net/tools/sql/parse/tokens.h"
 
+#include "io/base/prefix.h"
+
 #include <ctype.h>
 #include <strings.h>
 
@@ -10,7 +12,7 @@ static bool sql_is_word_byte(uint8_t byte)
 
 static bool sql_starts_with(const uint8_t *at, const uint8_t *end, const char *prefix)
 {
-    return (size_t)(end - at) >= strlen(prefix) && memcmp(at, prefix, strlen(prefix)) == 0;
+    return slice_starts_with(slice_of(at, (size_t)(end - at)), slice_from_string(prefix));
 }
 
 /* It stops at a comment that is not closed. */
