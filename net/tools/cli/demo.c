@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-enum { NODES = 3, DEFAULT_PORT = 9092, START_MS = 60000, LOOK_MS = 250, REST_MS = 5000, STOP_MS = 20000 };
+enum { NODES = 3, DEFAULT_PORT = 9092, START_MS = 60000, POLL_MS = 250, RESTART_DELAY_MS = 5000, STOP_MS = 20000 };
 
 struct demo {
     struct cli cli;
@@ -15,7 +15,7 @@ struct demo {
     bool is_secure;
     char security[FS_PATH_MAX]; /* the directory of `ringmain secure` */
     int processes[NODES];       /* -1: none runs */
-    int rest_ms[NODES];         /* until one that ended starts again */
+    int restart_in_ms[NODES];   /* until one that ended starts again */
     struct io_listener probe;   /* binds each port once, to see that it is free */
     bool is_probing;
 };
@@ -85,7 +85,7 @@ static bool is_ready(struct demo *demo)
 
 static bool wait_until_ready(struct demo *demo)
 {
-    for (int waited_ms = 0; waited_ms < START_MS && demo->cli.client.interrupts == 0; waited_ms += LOOK_MS) {
+    for (int waited_ms = 0; waited_ms < START_MS && demo->cli.client.interrupts == 0; waited_ms += POLL_MS) {
         for (int i = 0; i < NODES; i++)
             if (has_ended(demo, i)) {
                 fprintf(stderr, "ringmain: Node %d exited during startup. See %s/%d.log.\n", i + 1, demo->directory,
@@ -94,7 +94,7 @@ static bool wait_until_ready(struct demo *demo)
             }
         if (is_ready(demo))
             return true;
-        client_pause(&demo->cli.client, LOOK_MS);
+        client_pause(&demo->cli.client, POLL_MS);
     }
     if (demo->cli.client.interrupts == 0)
         fprintf(stderr, "ringmain: The nodes did not form a cluster in time. See %s/*.log.\n", demo->directory);
@@ -107,15 +107,15 @@ static void watch(struct demo *demo)
     while (demo->cli.client.interrupts == 0) {
         for (int i = 0; i < NODES; i++) {
             if (has_ended(demo, i)) {
-                printf("Node %d has exited and restarts in %d seconds.\n", i + 1, REST_MS / 1000);
+                printf("Node %d has exited and restarts in %d seconds.\n", i + 1, RESTART_DELAY_MS / 1000);
                 fflush(stdout);
-                demo->rest_ms[i] = REST_MS;
-            } else if (demo->processes[i] < 0 && (demo->rest_ms[i] -= LOOK_MS) <= 0) {
+                demo->restart_in_ms[i] = RESTART_DELAY_MS;
+            } else if (demo->processes[i] < 0 && (demo->restart_in_ms[i] -= POLL_MS) <= 0) {
                 start_node(demo, i);
-                demo->rest_ms[i] = REST_MS;
+                demo->restart_in_ms[i] = RESTART_DELAY_MS;
             }
         }
-        client_pause(&demo->cli.client, LOOK_MS);
+        client_pause(&demo->cli.client, POLL_MS);
     }
 }
 
@@ -131,7 +131,7 @@ static bool end_nodes(struct demo *demo)
     return clean;
 }
 
-static void say_what_to_try(const struct demo *demo)
+static void demo_print_examples(const struct demo *demo)
 {
     char option[FS_PATH_MAX + 48] = "";
     if (demo->is_secure)
@@ -143,7 +143,7 @@ static void say_what_to_try(const struct demo *demo)
            "  echo 'hello' | ringmain produce greetings%s\n"
            "  ringmain cluster describe%s\n"
            "  kill -9 %d           (kills node 2 to show a failover; it restarts after %d seconds)\n",
-           NODES, demo->hosts, demo->directory, option, option, option, demo->processes[1], REST_MS / 1000);
+           NODES, demo->hosts, demo->directory, option, option, option, demo->processes[1], RESTART_DELAY_MS / 1000);
     if (demo->is_secure)
         printf(
             "It requires TLS and a login. Without --command-config these commands are refused. The user is admin, its\n"
@@ -224,7 +224,7 @@ static int run(struct demo *demo)
         ok = start_node(demo, i);
     ok = ok && wait_until_ready(demo);
     if (ok) {
-        say_what_to_try(demo);
+        demo_print_examples(demo);
         watch(demo);
     }
     bool clean = end_nodes(demo);

@@ -79,7 +79,7 @@ static bool read_voters(struct storage *storage)
     return true;
 }
 
-/* This node votes alone, under the address that its controller's listener is told by. */
+/* This node is the only voter, with the advertised address of its controller listener. */
 static bool stand_alone(struct storage *storage)
 {
     const struct broker_config *config = storage->format.config;

@@ -34,13 +34,13 @@ static bool recovery_fail(const struct recovery *recovery, const char *what, enu
 
 static bool recovery_read_identity(struct recovery *recovery)
 {
-    enum { LIMIT = 64 << 10, ROOM_FOR_NAMES = 400 };
+    enum { LIMIT = 64 << 10, FILE_NAME_BYTES = 400 };
     struct client *client = &recovery->cli.client;
     char path[FS_PATH_MAX];
     void *data;
     size_t length;
     struct fs_info info;
-    if (strlen(recovery->directory) > FS_PATH_MAX - ROOM_FOR_NAMES)
+    if (strlen(recovery->directory) > FS_PATH_MAX - FILE_NAME_BYTES)
         return recovery_fail(recovery, "the path is too long", ERR_LIMIT);
     snprintf(path, sizeof path, "%.700s/meta.properties", recovery->directory);
     enum err err = fs_read_file(io_fs(client->io), client->mem, path, LIMIT, &data, &length);

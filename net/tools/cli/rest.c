@@ -216,8 +216,8 @@ static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, c
 static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct rest_options *options)
 {
     const char *config = cli->command_config;
-    const char *usual = options->dialect == REST_STRIMZI ? "127.0.0.1:8080" : "127.0.0.1:8082";
-    const char *listen = arguments->listen != NULL ? arguments->listen : usual;
+    const char *default_address = options->dialect == REST_STRIMZI ? "127.0.0.1:8080" : "127.0.0.1:8082";
+    const char *listen = arguments->listen != NULL ? arguments->listen : default_address;
     cli->command_config = NULL;
     cli->is_server = true;
     if (!cli_connect(cli))

@@ -20,12 +20,12 @@ struct sql_console {
 
 int sql_command(int argc, char **argv);
 
-/* The printer's format and shows_totals are set already. False: said why. */
+/* The printer's format and shows_totals are set already. False: the error has been printed. */
 bool sql_console_open(struct sql_console *console, struct client *client, const struct sql_options *options) MUST_CHECK;
 void sql_console_close(struct sql_console *console);
-/* Runs the statements of a text until one fails or a signal comes. False: said why. */
+/* Runs the statements of a text until one fails or a signal comes. False: the error has been printed. */
 bool sql_console_run(struct sql_console *console, struct slice text);
-bool sql_format_named(const char *name, enum sql_format *format); /* False: said why. */
+bool sql_format_named(const char *name, enum sql_format *format); /* False: the error has been printed. */
 
 bool sql_shell(struct sql_console *console);
 

@@ -24,10 +24,10 @@ static void sql_console_clear_progress(struct sql_console *console)
 }
 
 /* The sentence may quote a record, so it is escaped. That takes no memory from the statement, which may have none. */
-static void sql_console_say(struct sql_console *console, const char *sentence)
+static void sql_console_print_message(struct sql_console *console, const char *sentence)
 {
-    uint8_t room[6 * SQL_WHY_SIZE];
-    struct json_writer line = {.data = room, .capacity = sizeof room, .limit = sizeof room};
+    uint8_t buffer[6 * SQL_WHY_SIZE];
+    struct json_writer line = {.data = buffer, .capacity = sizeof buffer, .limit = sizeof buffer};
     sql_console_clear_progress(console);
     sql_write_printable(&line, slice_from_string(sentence));
     cli_error("%.*s", SLICE_ARG(json_writer_text(&line)));
@@ -102,7 +102,7 @@ static void sql_console_notice(struct sql_listener *listener, const char *senten
     /* The rows so far come first. A failure to write them shows again at the next write. */
     if (console->printer.is_terminal && sql_printer_release(&console->printer))
         (void)sql_console_write(console);
-    sql_console_say(console, sentence);
+    sql_console_print_message(console, sentence);
 }
 
 bool sql_console_open(struct sql_console *console, struct client *client, const struct sql_options *options)
@@ -114,7 +114,7 @@ bool sql_console_open(struct sql_console *console, struct client *client, const 
     sql_printer_init(&console->printer, client->mem);
     if (sql_session_open(&console->session, client, options, &console->listener))
         return true;
-    sql_console_say(console, console->session.why);
+    sql_console_print_message(console, console->session.why);
     return false;
 }
 
@@ -144,11 +144,11 @@ static bool sql_console_run_one(struct sql_console *console, struct slice text)
                       sql_console_write(console);
     sql_printer_fini(&console->printer);
     if (outcome == SQL_FAILED)
-        sql_console_say(console, console->session.why);
+        sql_console_print_message(console, console->session.why);
     else if (console->_lacks_memory)
-        sql_console_say(console, "A row needs more memory than --memory allows.");
+        sql_console_print_message(console, "A row needs more memory than --memory allows.");
     else if (outcome == SQL_INTERRUPTED)
-        sql_console_say(console, "The statement was interrupted.");
+        sql_console_print_message(console, "The statement was interrupted.");
     else if (is_written && console->shows_totals)
         sql_console_show_totals(console);
     return is_written && outcome == SQL_DONE;

@@ -6,13 +6,13 @@
 
 enum { NETWORK_ARENA_BYTES = 2 * PEER_ANSWER_MAX, NETWORK_FIRST_PATIENCE_MS = 500 };
 
-/* One connection. After its channel is closed it belongs to nobody, and frees itself when the peer is down. */
+/* One connection. After its channel is closed it has no owner, and frees itself when the peer is down. */
 struct network_link {
     struct list link;
     struct network *network;
     bool is_orphan;
     int32_t node;
-    struct list waiting; /* flights that are not sent yet */
+    struct list waiting; /* calls that are not sent yet */
     struct peer peer;
     bool was_up, has_responded;
     enum err err; /* why it last went down */
@@ -24,7 +24,7 @@ struct network_link {
 };
 
 /* A call while it is in flight. It owns what the peer points to, so that the call can be released at any time. */
-struct network_flight {
+struct network_pending {
     struct list link;          /* in network_link.waiting or network._finished; in no list while the peer has it */
     struct network_call *call; /* NULL: released */
     struct network *network;
@@ -107,48 +107,48 @@ static enum err network_learn(struct network *network, int16_t api_key, const vo
 
 /* ---- results ---- */
 
-static void network_flight_free(struct network_flight *flight)
+static void network_pending_free(struct network_pending *pending)
 {
-    list_remove(&flight->link);
-    arena_fini(&flight->arena);
-    MEM_DELETE(flight->network->mem, flight);
+    list_remove(&pending->link);
+    arena_fini(&pending->arena);
+    MEM_DELETE(pending->network->mem, pending);
 }
 
-static void network_flight_deliver(struct network_flight *flight, void *response)
+static void network_pending_deliver(struct network_pending *pending, void *response)
 {
-    struct network_call *call = flight->call;
-    call->err = flight->err;
-    call->why = flight->why;
-    call->was_sent = flight->sent_on != NULL;
+    struct network_call *call = pending->call;
+    call->err = pending->err;
+    call->why = pending->why;
+    call->was_sent = pending->sent_on != NULL;
     call->response = response;
-    call->version = flight->exchange.version;
-    call->bytes = flight->exchange.body.length;
-    call->arena = flight->arena;
-    call->_flight = NULL;
-    list_remove(&flight->link);
-    MEM_DELETE(flight->network->mem, flight);
+    call->version = pending->exchange.version;
+    call->bytes = pending->exchange.body.length;
+    call->arena = pending->arena;
+    call->_pending = NULL;
+    list_remove(&pending->link);
+    MEM_DELETE(pending->network->mem, pending);
     call->done(call);
 }
 
 /* Failures are delivered at the end of the iteration, when no link is in the middle of a change. */
-static void network_flight_fail(struct network_flight *flight, enum err err, const char *why)
+static void network_pending_fail(struct network_pending *pending, enum err err, const char *why)
 {
-    const char *copy = why == NULL ? NULL : arena_printf(&flight->arena, "%s", why);
-    flight->err = err;
-    flight->why = copy == NULL ? "Out of memory." : copy;
-    list_remove(&flight->link);
-    list_push_back(&flight->network->_finished, &flight->link);
-    io_at_turn_end(flight->network->io, &flight->network->_hook);
+    const char *copy = why == NULL ? NULL : arena_printf(&pending->arena, "%s", why);
+    pending->err = err;
+    pending->why = copy == NULL ? "Out of memory." : copy;
+    list_remove(&pending->link);
+    list_push_back(&pending->network->_finished, &pending->link);
+    io_at_turn_end(pending->network->io, &pending->network->_hook);
 }
 
-static void network_turn_end(struct io_hook *hook)
+static void network_iteration_end(struct io_hook *hook)
 {
     struct network *network = CONTAINER_OF(hook, struct network, _hook);
     struct list due;
     list_init(&due);
     list_splice(&due, &network->_finished);
     while (!list_empty(&due))
-        network_flight_deliver(CONTAINER_OF(due.next, struct network_flight, link), NULL);
+        network_pending_deliver(CONTAINER_OF(due.next, struct network_pending, link), NULL);
     if (network->_closed != NULL && network_try_close(network))
         network->_closed(network);
 }
@@ -156,73 +156,74 @@ static void network_turn_end(struct io_hook *hook)
 /* A listener with another security protocol closes the connection without a response. */
 static const char *network_protocol_hint(const struct network_link *link, enum err err)
 {
-    bool is_cut = err == ERR_CLOSED || err == ERR_RESET;
+    bool is_closed = err == ERR_CLOSED || err == ERR_RESET;
     enum stream_security protocol = link->network->_security->protocol;
-    if (!is_cut || link->has_responded || protocol == STREAM_SASL_SSL)
+    if (!is_closed || link->has_responded || protocol == STREAM_SASL_SSL)
         return "";
     return protocol == STREAM_PLAINTEXT ? " If the listener uses TLS or SASL, use --command-config."
                                         : " Check that security.protocol matches the listener.";
 }
 
-static void network_request_failed(struct network_link *link, struct network_flight *flight, enum err err)
+static void network_request_failed(struct network_link *link, struct network_pending *pending, enum err err)
 {
     char why[NETWORK_WHY_SIZE + IO_HOST_SIZE];
-    snprintf(why, sizeof why, "The %s request to %s:%u failed: %s.%s", wire_api_find(flight->api_key)->name,
+    snprintf(why, sizeof why, "The %s request to %s:%u failed: %s.%s", wire_api_find(pending->api_key)->name,
              link->peer.endpoint.host, (unsigned)link->peer.endpoint.port,
              err == ERR_UNSUPPORTED ? "the broker does not support it" : peer_failure_text(&link->peer, err),
              network_protocol_hint(link, err));
-    network_flight_fail(flight, err, why);
+    network_pending_fail(pending, err, why);
 }
 
 static void network_exchange_done(struct peer_call *exchange)
 {
-    struct network_flight *flight = CONTAINER_OF(exchange, struct network_flight, exchange);
-    struct network_link *link = flight->sent_on;
+    struct network_pending *pending = CONTAINER_OF(exchange, struct network_pending, exchange);
+    struct network_link *link = pending->sent_on;
     enum err err = exchange->err;
     void *response = NULL;
     link->has_responded |= err == ERR_OK;
-    if (flight->call == NULL) {
-        network_flight_free(flight);
+    if (pending->call == NULL) {
+        network_pending_free(pending);
         return;
     }
     if (err == ERR_OK && !slice_is_null(exchange->body)) {
-        response = arena_alloc(&flight->arena, wire_api_find(flight->api_key)->response->root->size);
+        response = arena_alloc(&pending->arena, wire_api_find(pending->api_key)->response->root->size);
         err = response == NULL ? ERR_NO_MEMORY : peer_decode(exchange, response);
         if (err == ERR_OK)
-            err = network_learn(flight->network, flight->api_key, response);
+            err = network_learn(pending->network, pending->api_key, response);
     }
     if (err == ERR_OK)
-        network_flight_deliver(flight, response);
+        network_pending_deliver(pending, response);
     else
-        network_request_failed(link, flight, err);
+        network_request_failed(link, pending, err);
 }
 
 /* ---- connections ---- */
 
-static void network_link_send(struct network_link *link, struct network_flight *flight)
+static void network_link_send(struct network_link *link, struct network_pending *pending)
 {
-    const struct network_call *call = flight->call;
-    int version = peer_version(&link->peer, flight->api_key);
+    const struct network_call *call = pending->call;
+    int version = peer_version(&link->peer, pending->api_key);
     int64_t timeout_ms = (int64_t)link->network->timeout_ms + call->wait_ms;
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
-    flight->exchange = (struct peer_call){.done = network_exchange_done,
-                                          .arena = call->response_arena != NULL ? call->response_arena : &flight->arena,
-                                          .timeout_ms = timeout_ms > INT32_MAX ? INT32_MAX : (int32_t)timeout_ms};
-    list_remove(&flight->link);
-    enum err err = version < 0
-                       ? ERR_UNSUPPORTED
-                       : peer_send(&link->peer, &flight->exchange, flight->api_key, (int16_t)version, flight->request);
+    pending->exchange =
+        (struct peer_call){.done = network_exchange_done,
+                           .arena = call->response_arena != NULL ? call->response_arena : &pending->arena,
+                           .timeout_ms = timeout_ms > INT32_MAX ? INT32_MAX : (int32_t)timeout_ms};
+    list_remove(&pending->link);
+    enum err err =
+        version < 0 ? ERR_UNSUPPORTED
+                    : peer_send(&link->peer, &pending->exchange, pending->api_key, (int16_t)version, pending->request);
     if (err == ERR_OK)
-        flight->sent_on = link;
+        pending->sent_on = link;
     else
-        network_request_failed(link, flight, err);
+        network_request_failed(link, pending, err);
 }
 
 static void network_link_fail_waiting(struct network_link *link, enum err err, const char *why)
 {
     while (!list_empty(&link->waiting))
-        network_flight_fail(CONTAINER_OF(link->waiting.next, struct network_flight, link), err, why);
+        network_pending_fail(CONTAINER_OF(link->waiting.next, struct network_pending, link), err, why);
 }
 
 static void network_link_up(struct peer *peer)
@@ -232,7 +233,7 @@ static void network_link_up(struct peer *peer)
     if (link->node == NETWORK_ANY_BROKER)
         link->network->_preferred = link->address;
     while (!list_empty(&link->waiting))
-        network_link_send(link, CONTAINER_OF(link->waiting.next, struct network_flight, link));
+        network_link_send(link, CONTAINER_OF(link->waiting.next, struct network_pending, link));
 }
 
 static void network_link_open(struct network_link *link, const struct network_address *address, int32_t timeout_ms)
@@ -246,7 +247,7 @@ static void network_link_open(struct network_link *link, const struct network_ad
         network_link_fail_waiting(link, link->err, err_text(link->err));
 }
 
-/* A silent address holds up the others only briefly. If all fail, those that were cut short get twice the time. */
+/* A silent address holds up the others only briefly. If all fail, those that timed out early get twice the time. */
 static void network_link_try_address(struct network_link *link)
 {
     const struct network *network = link->network;
@@ -391,35 +392,35 @@ bool network_explain(struct network *network, int32_t first, int count, char *wh
 
 /* ---- calls ---- */
 
-static struct network_flight *network_flight_new(struct network *network, struct network_call *call, int16_t api_key)
+static struct network_pending *network_pending_new(struct network *network, struct network_call *call, int16_t api_key)
 {
-    ASSERT(call->done != NULL && call->_flight == NULL && network->_closed == NULL);
-    struct network_flight *flight = MEM_NEW(network->mem, struct network_flight);
-    if (flight == NULL)
+    ASSERT(call->done != NULL && call->_pending == NULL && network->_closed == NULL);
+    struct network_pending *pending = MEM_NEW(network->mem, struct network_pending);
+    if (pending == NULL)
         return NULL;
-    list_init(&flight->link);
-    flight->call = call;
-    flight->network = network;
-    flight->api_key = api_key;
-    arena_init(&flight->arena, network->mem, NETWORK_ARENA_BYTES);
-    return flight;
+    list_init(&pending->link);
+    pending->call = call;
+    pending->network = network;
+    pending->api_key = api_key;
+    arena_init(&pending->arena, network->mem, NETWORK_ARENA_BYTES);
+    return pending;
 }
 
-/* Frees the flight if it fails. */
-static enum err network_flight_start(struct network_channel *channel, struct network_flight *flight, int32_t node)
+/* Frees `pending` if it fails. */
+static enum err network_pending_start(struct network_channel *channel, struct network_pending *pending, int32_t node)
 {
-    struct network_link *link = flight->arena.failed ? NULL : network_link_of(channel, node);
+    struct network_link *link = pending->arena.failed ? NULL : network_link_of(channel, node);
     if (link == NULL) {
-        network_flight_free(flight);
+        network_pending_free(pending);
         return ERR_NO_MEMORY;
     }
-    network_release(flight->call);
-    flight->call->_flight = flight;
-    list_push_back(&link->waiting, &flight->link);
+    network_release(pending->call);
+    pending->call->_pending = pending;
+    list_push_back(&link->waiting, &pending->link);
     if (link->peer.state == PEER_UP && network_link_has_moved(link))
         peer_close(&link->peer);
     if (link->peer.state == PEER_UP)
-        network_link_send(link, flight);
+        network_link_send(link, pending);
     else if (link->peer.state == PEER_OFF)
         network_link_connect(link);
     return ERR_OK;
@@ -428,21 +429,21 @@ static enum err network_flight_start(struct network_channel *channel, struct net
 enum err network_send(struct network_channel *channel, struct network_call *call, int32_t node, int16_t api_key,
                       const void *request)
 {
-    struct network_flight *flight = network_flight_new(channel->network, call, api_key);
-    if (flight == NULL)
+    struct network_pending *pending = network_pending_new(channel->network, call, api_key);
+    if (pending == NULL)
         return ERR_NO_MEMORY;
-    flight->request = request;
-    return network_flight_start(channel, flight, node);
+    pending->request = request;
+    return network_pending_start(channel, pending, node);
 }
 
 enum err network_send_metadata(struct network *network, struct network_call *call, const struct slice *names, int count,
                                bool may_create)
 {
-    struct network_flight *flight = network_flight_new(network, call, API_METADATA);
-    if (flight == NULL)
+    struct network_pending *pending = network_pending_new(network, call, API_METADATA);
+    if (pending == NULL)
         return ERR_NO_MEMORY;
-    flight->request = network_metadata_request(&flight->arena, names, count, may_create);
-    return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
+    pending->request = network_metadata_request(&pending->arena, names, count, may_create);
+    return network_pending_start(&network->shared, pending, NETWORK_ANY_BROKER);
 }
 
 struct metadata_request *network_metadata_request(struct arena *arena, const struct slice *names, int count,
@@ -467,11 +468,11 @@ struct metadata_request *network_metadata_request(struct arena *arena, const str
 
 enum err network_send_find_coordinator(struct network *network, struct network_call *call, struct slice group)
 {
-    struct network_flight *flight = network_flight_new(network, call, API_FIND_COORDINATOR);
-    if (flight == NULL)
+    struct network_pending *pending = network_pending_new(network, call, API_FIND_COORDINATOR);
+    if (pending == NULL)
         return ERR_NO_MEMORY;
-    flight->request = network_coordinator_request(&flight->arena, 0, group);
-    return network_flight_start(&network->shared, flight, NETWORK_ANY_BROKER);
+    pending->request = network_coordinator_request(&pending->arena, 0, group);
+    return network_pending_start(&network->shared, pending, NETWORK_ANY_BROKER);
 }
 
 struct find_coordinator_request *network_coordinator_request(struct arena *arena, int8_t key_type, struct slice key)
@@ -506,13 +507,13 @@ int16_t network_error_code(enum err err)
 
 void network_release(struct network_call *call)
 {
-    struct network_flight *flight = call->_flight;
-    if (flight != NULL && list_empty(&flight->link))
-        flight->call = NULL; /* the peer has it */
-    else if (flight != NULL)
-        network_flight_free(flight);
+    struct network_pending *pending = call->_pending;
+    if (pending != NULL && list_empty(&pending->link))
+        pending->call = NULL; /* the peer has it */
+    else if (pending != NULL)
+        network_pending_free(pending);
     arena_fini(&call->arena);
-    call->_flight = NULL;
+    call->_pending = NULL;
     call->response = NULL;
     call->why = NULL;
 }
@@ -545,7 +546,7 @@ void network_init(struct network *network, struct io *io, const struct peer_secu
                                 .timeout_ms = timeout_ms,
                                 .client_id = SLICE_LITERAL("ringmain"),
                                 ._security = security,
-                                ._hook.run = network_turn_end};
+                                ._hook.run = network_iteration_end};
     list_init(&network->_finished);
     network_channel_init(&network->shared, network);
 }

@@ -5,8 +5,8 @@
  *   channel     one connection per broker, opened when it is needed
  *   call        one request and its response:  network_send -> [connect, TLS, SASL] -> send -> decode -> done()
  *
- * A broker answers the requests of a connection in order. A request that waits (Fetch, JoinGroup, Produce) therefore
- * needs a channel of its own, and quick ones share network->shared. Nothing is retried here, except that
+ * A broker responds to the requests of a connection in order. A request that waits (Fetch, JoinGroup, Produce)
+ * therefore needs a channel of its own, and quick ones share network->shared. Nothing is retried here, except that
  * NETWORK_ANY_BROKER tries every known address. Calls to one node on one channel are sent in the order of network_send.
  *
  * Thread: the one that runs the io. A blocking command gets its network from client_network and runs the loop with
@@ -24,7 +24,7 @@ enum { NETWORK_ANY_BROKER = -1, NETWORK_BROKERS_MAX = 4096, NETWORK_WHY_SIZE = 7
 enum { NETWORK_FIRST_BOOTSTRAP = INT32_MIN }; /* the node id of the first bootstrap address; the others count up */
 
 struct network;
-struct network_flight;
+struct network_pending;
 
 /* Zero-initialize it and set done. It can be sent again once it is done or released. */
 struct network_call {
@@ -40,7 +40,7 @@ struct network_call {
     int16_t version;    /* that was used */
     size_t bytes;       /* of the response */
     struct arena arena; /* holds the response and the frame that it points into. Do not build the request in it. */
-    struct network_flight *_flight;
+    struct network_pending *_pending;
 };
 
 struct network_channel {
@@ -66,7 +66,7 @@ struct network {
     struct network_address *_addresses;    /* the bootstrap addresses come first */
     int _address_count, _address_capacity, _preferred;
     int _link_count;
-    struct list _finished; /* flights whose done() is due */
+    struct list _finished; /* calls whose done() is due */
     struct io_hook _hook;
     void (*_closed)(struct network *network);
 };
@@ -120,7 +120,7 @@ int16_t network_error_code(enum err err);
 
 static inline bool network_is_in_flight(const struct network_call *call)
 {
-    return call->_flight != NULL;
+    return call->_pending != NULL;
 }
 
 /* Whether the same request may succeed later, as after a lost connection. */

@@ -193,9 +193,9 @@ static void rest_events_lookup_done(struct offsets_query *query)
 static bool rest_events_parse_id(struct rest_events *events, struct slice id)
 {
     while (!slice_is_null(id)) {
-        struct slice pair = http1_cut(&id, ',');
+        struct slice pair = http1_split(&id, ',');
         int64_t partition, offset;
-        if (!http1_parse_number(http1_cut(&pair, ':'), &partition) || !http1_parse_number(pair, &offset) ||
+        if (!http1_parse_number(http1_split(&pair, ':'), &partition) || !http1_parse_number(pair, &offset) ||
             offset == INT64_MAX || partition < events->first || partition - events->first >= events->count)
             return false;
         events->offsets[partition - events->first] = offset;

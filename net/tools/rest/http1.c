@@ -9,7 +9,7 @@ static struct slice http1_after(struct slice text, size_t count)
     return slice_of(text.data + count, text.length - count);
 }
 
-struct slice http1_cut(struct slice *text, char separator)
+struct slice http1_split(struct slice *text, char separator)
 {
     struct slice whole = *text;
     const uint8_t *at = whole.length == 0 ? NULL : memchr(whole.data, separator, whole.length);
@@ -62,7 +62,7 @@ static bool http1_is_token(struct slice text)
 /* The line without its CRLF. Null: it ends otherwise, or has a control character other than a tab. */
 static struct slice http1_next_line(struct slice *text)
 {
-    struct slice line = http1_cut(text, '\n');
+    struct slice line = http1_split(text, '\n');
     if (slice_is_null(*text) || line.length == 0 || line.data[--line.length] != '\r')
         return SLICE_NULL;
     for (size_t i = 0; i < line.length; i++)
@@ -73,8 +73,8 @@ static struct slice http1_next_line(struct slice *text)
 
 static struct http1_problem http1_parse_request_line(struct slice line, struct http1_head *head)
 {
-    head->method = http1_cut(&line, ' ');
-    struct slice target = http1_cut(&line, ' ');
+    head->method = http1_split(&line, ' ');
+    struct slice target = http1_split(&line, ' ');
     if (!http1_is_token(head->method) || target.length == 0 || line.length < 5 || memcmp(line.data, "HTTP/", 5) != 0)
         return (struct http1_problem){400, "The request line is not valid HTTP."};
     head->is_version_1_0 = slice_equal_string(line, "HTTP/1.0");
@@ -88,7 +88,7 @@ static struct http1_problem http1_parse_request_line(struct slice line, struct h
             return (struct http1_problem){400, "The request target has no path."};
         target = slice_of(path, (size_t)(end - path));
     }
-    head->path = http1_cut(&target, '?');
+    head->path = http1_split(&target, '?');
     head->query = target;
     return (struct http1_problem){0};
 }
@@ -96,7 +96,7 @@ static struct http1_problem http1_parse_request_line(struct slice line, struct h
 static void http1_parse_connection(struct slice options, struct http1_head *head)
 {
     while (!slice_is_null(options)) {
-        struct slice option = http1_trim(http1_cut(&options, ','));
+        struct slice option = http1_trim(http1_split(&options, ','));
         if (http1_equal_ignoring_case(option, "close")) {
             head->keeps_alive = false;
             return;
@@ -154,7 +154,7 @@ struct http1_problem http1_parse_head(struct slice text, struct http1_head *head
         struct slice line = http1_next_line(&text);
         if (line.length == 0 && !slice_is_null(line))
             return http1_check_framing(&framing, head);
-        struct slice name = http1_cut(&line, ':'), value = http1_trim(line);
+        struct slice name = http1_split(&line, ':'), value = http1_trim(line);
         struct slice *single = http1_single_header(name, head, &framing);
         if (slice_is_null(line) || !http1_is_token(name))
             problem = (struct http1_problem){400, "A header line is not valid HTTP."};
@@ -176,7 +176,7 @@ struct http1_problem http1_parse_head(struct slice text, struct http1_head *head
 
 static bool http1_parse_chunk_size(struct slice line, uint64_t *size)
 {
-    struct slice digits = http1_cut(&line, ';'); /* extensions are ignored */
+    struct slice digits = http1_split(&line, ';'); /* extensions are ignored */
     *size = 0;
     for (size_t i = 0; i < digits.length; i++) {
         int digit = hex_digit_value(digits.data[i]);
@@ -227,8 +227,8 @@ bool http1_next_chunk(struct http1_chunks *chunks, struct slice *input, size_t m
 
 struct slice http1_next_media_type(struct slice *list)
 {
-    struct slice item = http1_cut(list, ',');
-    return http1_trim(http1_cut(&item, ';'));
+    struct slice item = http1_split(list, ',');
+    return http1_trim(http1_split(&item, ';'));
 }
 
 struct slice http1_unescape(struct slice text, struct arena *arena)
@@ -254,8 +254,8 @@ struct slice http1_unescape(struct slice text, struct arena *arena)
 struct slice http1_parameter(struct slice query, const char *name)
 {
     while (!slice_is_null(query)) {
-        struct slice pair = http1_cut(&query, '&');
-        if (slice_equal_string(http1_cut(&pair, '='), name))
+        struct slice pair = http1_split(&query, '&');
+        if (slice_equal_string(http1_split(&pair, '='), name))
             return slice_is_null(pair) ? SLICE_LITERAL("") : pair;
     }
     return SLICE_NULL;

@@ -40,8 +40,8 @@ struct http1_chunks {
 bool http1_next_chunk(struct http1_chunks *chunks, struct slice *input, size_t max_bytes,
                       struct slice *data) MUST_CHECK;
 
-/* Cuts what precedes the first separator off *text, which is null after its last piece. */
-struct slice http1_cut(struct slice *text, char separator);
+/* Removes and returns what precedes the first separator. *text is null after its last piece. */
+struct slice http1_split(struct slice *text, char separator);
 /* The next media type of a Content-Type or Accept value, without its parameters. */
 struct slice http1_next_media_type(struct slice *list);
 bool http1_equal_ignoring_case(struct slice text, const char *lower);

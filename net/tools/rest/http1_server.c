@@ -17,7 +17,7 @@ enum {
     HTTP1_SEND_BYTES = 256 * 1024,
     HTTP1_KEPT_BYTES = 16 * 1024,
     HTTP1_ESSENTIAL_BODY_BYTES = 128 * 1024,
-    HTTP1_REFUSED_CONNECTIONS = 256, /* so many beyond the limit are still told why */
+    HTTP1_REFUSED_CONNECTIONS = 256, /* so many beyond the limit still get an error response */
     HTTP1_ARENA_BYTES = 1 << 30,
     HTTP1_BACKLOG = 4096,
 };
@@ -57,7 +57,7 @@ static void http1_schedule(struct http1_connection *connection)
 
 /* ---- closing ---- */
 
-/* The exchange is told, and the memory is freed, at the end of an iteration. */
+/* The exchange is notified, and the memory is freed, at the end of an iteration. */
 static void http1_close(struct http1_connection *connection)
 {
     if (!connection->is_closing)
@@ -385,12 +385,12 @@ static struct http1_problem http1_take_body(struct http1_connection *connection,
     size_t limit = exchange->_body_max_bytes + !exchange->_streams_body;
     while (!exchange->is_body_complete) {
         struct slice input = slice_of(connection->input + connection->start, connection->end - connection->start), data;
-        size_t room = limit - exchange->body.length;
+        size_t available_bytes = limit - exchange->body.length;
         if (!exchange->head.is_chunked) {
             size_t left = (size_t)(exchange->head.content_length - exchange->_received_bytes);
-            data = slice_of(input.data, size_min(size_min(input.length, room), left));
+            data = slice_of(input.data, size_min(size_min(input.length, available_bytes), left));
             input.length -= data.length;
-        } else if (!http1_next_chunk(&exchange->_chunks, &input, room, &data)) {
+        } else if (!http1_next_chunk(&exchange->_chunks, &input, available_bytes, &data)) {
             return (struct http1_problem){400, "The chunked encoding of the body is not valid."};
         }
         connection->start = connection->end - input.length;
@@ -401,7 +401,7 @@ static struct http1_problem http1_take_body(struct http1_connection *connection,
         exchange->is_body_complete = exchange->head.is_chunked
                                          ? exchange->_chunks.state == HTTP1_CHUNKS_DONE
                                          : exchange->_received_bytes == exchange->head.content_length;
-        if (data.length == 0 && room > 0 && !exchange->is_body_complete && connection->is_finished)
+        if (data.length == 0 && available_bytes > 0 && !exchange->is_body_complete && connection->is_finished)
             return (struct http1_problem){400, "The connection has ended inside the body."};
         if (data.length == 0)
             break;
@@ -491,7 +491,7 @@ static bool http1_take_head(struct http1_connection *connection)
 
 /* ---- receiving ---- */
 
-/* A receive is outstanding whenever there is room, so that a client that goes away is noticed at once. */
+/* A receive is outstanding whenever the buffer has space, so that a disconnect is noticed at once. */
 static void http1_receive(struct http1_connection *connection)
 {
     if (connection->is_receiving || connection->is_finished)
@@ -540,7 +540,7 @@ static void http1_advance(struct http1_connection *connection)
         http1_receive(connection);
 }
 
-static void http1_turn_end(struct io_hook *hook)
+static void http1_iteration_end(struct io_hook *hook)
 {
     struct http1_connection *connection = CONTAINER_OF(hook, struct http1_connection, hook);
     if (connection->is_closing)
@@ -610,8 +610,9 @@ static void http1_accepted(struct io_listener *listener, io_socket socket, const
 {
     struct http1_server *server = CONTAINER_OF(listener, struct http1_server, listener);
     struct mem *mem = io_mem(server->_io);
-    bool has_room = server->_connection_count - HTTP1_REFUSED_CONNECTIONS < server->max_connections;
-    struct http1_connection *connection = has_room && !server->is_stopping ? mem_alloc(mem, sizeof *connection) : NULL;
+    bool has_capacity = server->_connection_count - HTTP1_REFUSED_CONNECTIONS < server->max_connections;
+    struct http1_connection *connection =
+        has_capacity && !server->is_stopping ? mem_alloc(mem, sizeof *connection) : NULL;
     if (connection == NULL) {
         io_close_socket(server->_io, socket);
         return;
@@ -619,7 +620,7 @@ static void http1_accepted(struct io_listener *listener, io_socket socket, const
     memset(connection, 0, offsetof(struct http1_connection, input));
     connection->server = server;
     connection->is_refused = server->_connection_count++ >= server->max_connections;
-    connection->hook.run = http1_turn_end;
+    connection->hook.run = http1_iteration_end;
     connection->send.done = http1_send_done;
     connection->receive.done = server->tls == NULL ? http1_receive_done : http1_handshake_done;
     connection->receive_deadline_ns = http1_deadline_ns(connection, connection->is_refused ? 1 : HTTP1_BODY_SECONDS);

@@ -79,10 +79,10 @@ bool rest_check_query(struct rest_request *request)
     const char *names = request->route->parameters;
     uint32_t seen = 0;
     for (struct slice query = request->exchange->head.query; names != NULL && !slice_is_null(query);) {
-        struct slice pair = http1_cut(&query, '&');
+        struct slice pair = http1_split(&query, '&');
         if (pair.length == 0)
             continue;
-        struct slice name = http1_cut(&pair, '=');
+        struct slice name = http1_split(&pair, '=');
         if (rest_name_index(REST_IGNORED_PARAMETERS, name) >= 0)
             continue;
         int index = rest_name_index(names, name);

@@ -197,7 +197,7 @@ struct rest_stream {
     size_t record_bytes;
     struct arena scratch, messages;
     bool is_looking_up, has_begun;
-    bool is_cut; /* no further record is taken */
+    bool is_aborted; /* no further record is taken */
     /* How far the first object of the body has been searched for its end: */
     size_t scanned, depth;
     bool is_in_string;
@@ -229,7 +229,7 @@ static struct rest_outcome *rest_stream_add(struct rest_stream *stream, size_t b
 {
     struct rest_stream_record *record = MEM_NEW(stream->production.request->gateway->mem, struct rest_stream_record);
     if (record == NULL) {
-        stream->is_cut = true; /* the client sees that reports are missing */
+        stream->is_aborted = true; /* the client sees that reports are missing */
         return NULL;
     }
     record->bytes = bytes;
@@ -240,12 +240,12 @@ static struct rest_outcome *rest_stream_add(struct rest_stream *stream, size_t b
 }
 
 /* Ends the stream with one last report. */
-static void rest_stream_cut(struct rest_stream *stream, enum rest_error error, const char *message)
+static void rest_stream_abort(struct rest_stream *stream, enum rest_error error, const char *message)
 {
     struct rest_outcome *outcome = rest_stream_add(stream, 0);
     if (outcome != NULL)
         rest_outcome_fail(outcome, (struct rest_problem){error, message});
-    stream->is_cut = true;
+    stream->is_aborted = true;
 }
 
 static void rest_stream_send(struct rest_stream *stream, struct producer_topic *topic, struct slice text)
@@ -280,22 +280,22 @@ static struct slice rest_stream_next(struct rest_stream *stream)
     if (length > 0)
         return slice_of(body.data, length);
     if (body.length > 0 && body.data[0] != '{')
-        rest_stream_cut(stream, REST_MALFORMED, "The body must consist of JSON objects, one after the other.");
+        rest_stream_abort(stream, REST_MALFORMED, "The body must consist of JSON objects, one after the other.");
     else if (body.length >= request->gateway->options.max_body_bytes)
-        rest_stream_cut(stream, REST_TOO_LARGE, "The record is larger than --max-body.");
+        rest_stream_abort(stream, REST_TOO_LARGE, "The record is larger than --max-body.");
     else if (exchange->problem.status != 0)
-        rest_stream_cut(stream, exchange->problem.status == 503 ? REST_OVERLOADED : REST_MALFORMED,
-                        exchange->problem.message);
+        rest_stream_abort(stream, exchange->problem.status == 503 ? REST_OVERLOADED : REST_MALFORMED,
+                          exchange->problem.message);
     else if (exchange->is_body_complete && body.length > 0)
-        rest_stream_cut(stream, REST_MALFORMED, "The body ends inside a record.");
+        rest_stream_abort(stream, REST_MALFORMED, "The body ends inside a record.");
     else if (exchange->is_body_complete && stream->record_count == 0 && !stream->has_begun)
-        rest_stream_cut(stream, REST_MALFORMED, "The body has no record.");
+        rest_stream_abort(stream, REST_MALFORMED, "The body has no record.");
     else if (exchange->is_body_complete)
-        stream->is_cut = true;
+        stream->is_aborted = true;
     return SLICE_NULL;
 }
 
-static bool rest_stream_has_room(const struct rest_stream *stream)
+static bool rest_stream_has_capacity(const struct rest_stream *stream)
 {
     const struct rest_request *request = stream->production.request;
     size_t unsent = http1_unsent_bytes(request->exchange);
@@ -313,12 +313,12 @@ static void rest_stream_on_topic(struct rest_production *production, struct prod
     if (topic == NULL) {
         const struct producer_error *error = &production->lookup.error;
         const char *kept = arena_printf(request->arena, "%s", rest_kafka_message(error->code, error->message, message));
-        rest_stream_cut(stream, rest_error_of_kafka(error->code), kept == NULL ? "Out of memory." : kept);
+        rest_stream_abort(stream, rest_error_of_kafka(error->code), kept == NULL ? "Out of memory." : kept);
     }
-    bool has_changed = stream->is_cut;
-    while (!stream->is_cut && rest_stream_has_room(stream)) {
+    bool has_changed = stream->is_aborted;
+    while (!stream->is_aborted && rest_stream_has_capacity(stream)) {
         struct slice text = rest_stream_next(stream);
-        has_changed |= text.length > 0 || stream->is_cut;
+        has_changed |= text.length > 0 || stream->is_aborted;
         if (text.length == 0)
             break;
         rest_stream_send(stream, topic, text);
@@ -337,7 +337,7 @@ static struct rest_stream_record *rest_stream_oldest(const struct rest_stream *s
 static int rest_stream_status(const struct rest_stream *stream)
 {
     const struct rest_outcome *only =
-        stream->is_cut && stream->record_count == 1 ? &rest_stream_oldest(stream)->outcome : NULL;
+        stream->is_aborted && stream->record_count == 1 ? &rest_stream_oldest(stream)->outcome : NULL;
     int status = only != NULL && only->has_failed ? rest_status_of(stream->production.request, only->error) : 200;
     return status == 400 || status == 413 || (only != NULL && only->error == REST_NO_PARTITION) ? 200 : status;
 }
@@ -359,9 +359,9 @@ static void rest_stream_report(struct rest_stream *stream)
         stream->record_bytes -= record->bytes;
         MEM_DELETE(request->gateway->mem, record);
     }
-    stream->is_cut |= json->failed;
+    stream->is_aborted |= json->failed;
     struct slice reports = json->failed ? SLICE_LITERAL("") : json_writer_text(json);
-    if (!stream->has_begun && stream->is_cut && record == NULL) {
+    if (!stream->has_begun && stream->is_aborted && record == NULL) {
         http1_write_response(request->exchange, json->failed ? 503 : status, REST_JSON_TYPE, reports);
     } else {
         if (!stream->has_begun)
@@ -379,18 +379,18 @@ static void rest_stream_advance(struct io_hook *hook)
 {
     struct rest_stream *stream = CONTAINER_OF(hook, struct rest_stream, hook);
     struct rest_request *request = stream->production.request;
-    stream->is_cut |= request->exchange->is_lost;
-    if (!stream->is_cut && request->denial != NULL)
-        rest_stream_cut(stream, request->denial->error, request->denial->message);
-    if (!stream->is_cut && request->gateway->server.is_stopping && !request->exchange->is_body_complete)
-        rest_stream_cut(stream, REST_UNAVAILABLE,
-                        "The gateway is stopping. Send this record and the later ones again.");
+    stream->is_aborted |= request->exchange->is_lost;
+    if (!stream->is_aborted && request->denial != NULL)
+        rest_stream_abort(stream, request->denial->error, request->denial->message);
+    if (!stream->is_aborted && request->gateway->server.is_stopping && !request->exchange->is_body_complete)
+        rest_stream_abort(stream, REST_UNAVAILABLE,
+                          "The gateway is stopping. Send this record and the later ones again.");
     rest_stream_report(stream);
-    if (!stream->is_cut && !stream->is_looking_up && rest_stream_has_room(stream)) {
+    if (!stream->is_aborted && !stream->is_looking_up && rest_stream_has_capacity(stream)) {
         stream->is_looking_up = true;
         rest_production_find_topic(&stream->production);
     }
-    if (!stream->is_cut || stream->record_count > 0)
+    if (!stream->is_aborted || stream->record_count > 0)
         return;
     producer_cancel_lookup(&stream->production.lookup);
     io_hook_stop(&stream->hook);

@@ -137,7 +137,7 @@ static bool rest_find_route(struct rest_request *request)
 static bool rest_host_is_expected(const struct rest_request *request)
 {
     const struct rest_options *options = &request->gateway->options;
-    struct slice rest = request->exchange->head.host, name = http1_cut(&rest, ':');
+    struct slice rest = request->exchange->head.host, name = http1_split(&rest, ':');
     if (!rest_address_is_loopback(&options->address) || options->advertised_url != NULL || options->tls != NULL)
         return true;
     size_t numeric = 0;

@@ -74,7 +74,7 @@ static void rest_metadata_done(struct network_call *call)
         request->next(request);
 }
 
-static void rest_ask_metadata(struct rest_request *request, int topic_count, rest_handler *next)
+static void rest_request_metadata(struct rest_request *request, int topic_count, rest_handler *next)
 {
     request->next = next;
     request->call.done = rest_metadata_done;
@@ -140,7 +140,7 @@ static void rest_reply_brokers(struct rest_request *request)
 
 void rest_get_brokers(struct rest_request *request)
 {
-    rest_ask_metadata(request, 0, rest_reply_brokers);
+    rest_request_metadata(request, 0, rest_reply_brokers);
 }
 
 static int rest_compare_topics(const void *a, const void *b)
@@ -164,7 +164,7 @@ static void rest_reply_topics(struct rest_request *request)
 
 void rest_get_topics(struct rest_request *request)
 {
-    rest_ask_metadata(request, -1, rest_reply_topics);
+    rest_request_metadata(request, -1, rest_reply_topics);
 }
 
 static void rest_write_cluster(struct json_writer *json, struct slice id)
@@ -201,7 +201,7 @@ static void rest_reply_clusters(struct rest_request *request)
 
 void rest_get_clusters(struct rest_request *request)
 {
-    rest_ask_metadata(request, 0, rest_reply_clusters);
+    rest_request_metadata(request, 0, rest_reply_clusters);
 }
 
 /* ---- partitions ---- */
@@ -294,7 +294,7 @@ static void rest_configs_done(struct network_call *call)
     rest_reply(request, 200);
 }
 
-static void rest_ask_configs(struct rest_request *request)
+static void rest_request_configs(struct rest_request *request)
 {
     struct rest_configs *configs = ARENA_NEW(request->arena, struct rest_configs);
     if (configs != NULL)
@@ -311,7 +311,7 @@ static void rest_ask_configs(struct rest_request *request)
 
 void rest_get_topic(struct rest_request *request)
 {
-    rest_describe_topic(request, rest_ask_configs);
+    rest_describe_topic(request, rest_request_configs);
 }
 
 /* ---- offsets ---- */
@@ -373,7 +373,7 @@ static void rest_bounds_done(struct offsets_query *query)
     rest_reply(request, 200);
 }
 
-static void rest_ask_bounds(struct rest_request *request)
+static void rest_request_bounds(struct rest_request *request)
 {
     struct rest_bounds *bounds = ARENA_NEW(request->arena, struct rest_bounds);
     if (bounds != NULL)
@@ -387,7 +387,7 @@ static void rest_ask_bounds(struct rest_request *request)
 
 void rest_get_offsets(struct rest_request *request)
 {
-    rest_describe_topic(request, rest_ask_bounds);
+    rest_describe_topic(request, rest_request_bounds);
 }
 
 /* ---- creating a topic ---- */

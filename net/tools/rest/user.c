@@ -199,14 +199,14 @@ static void rest_user_recheck(struct rest_user *user)
 /* Basic (RFC 7617) or Bearer (RFC 6750). NULL: the header is neither, or no memory. */
 static const struct login_options *rest_user_login_options(struct rest_user *user)
 {
-    struct slice value = user->credentials, scheme = http1_cut(&value, ' ');
+    struct slice value = user->credentials, scheme = http1_split(&value, ' ');
     if (value.length == 0 || !text_is_utf8(value) || memchr(value.data, ' ', value.length) != NULL)
         return NULL;
     if (http1_equal_ignoring_case(scheme, "bearer"))
         return login_options_of_token(value, &user->_arena);
     uint8_t *buffer = http1_equal_ignoring_case(scheme, "basic") ? arena_reserve(&user->_arena, value.length) : NULL;
     struct slice password = buffer == NULL ? SLICE_NULL : base64_decode(BASE64_STANDARD, value, buffer, value.length);
-    struct slice name = http1_cut(&password, ':');
+    struct slice name = http1_split(&password, ':');
     if (!rest_is_name(name) || password.length == 0 || memchr(password.data, '\0', password.length) != NULL)
         return NULL;
     return login_options_of_password(user->gateway->options.basic_mechanism, name, password, &user->_arena);
@@ -256,7 +256,7 @@ static struct rest_user *rest_user_open(struct rest_gateway *gateway, struct sli
     return NULL;
 }
 
-static bool rest_user_make_room(struct rest_gateway *gateway)
+static bool rest_user_reserve_slot(struct rest_gateway *gateway)
 {
     if (gateway->users_by_credentials.count < (size_t)gateway->options.max_users)
         return true;
@@ -276,7 +276,7 @@ static struct rest_user *rest_user_of(struct rest_request *request, struct slice
                                       rest_user_has_credentials, &credentials);
     if (user != NULL)
         return user;
-    if (!rest_user_make_room(gateway)) {
+    if (!rest_user_reserve_slot(gateway)) {
         rest_fail(request, REST_OVERLOADED, "The gateway has too many active users (--max-users).");
     } else if ((user = rest_user_open(gateway, credentials)) == NULL) {
         rest_fail_memory(request);

@@ -177,7 +177,7 @@ void sql_insert_close(struct sql_insert *insert)
     if (insert == NULL)
         return;
     struct sql_query *query = insert->query;
-    int64_t written = insert->sender == NULL ? 0 : sender_answered(insert->sender);
+    int64_t written = insert->sender == NULL ? 0 : sender_acknowledged(insert->sender);
     if (query->outcome != SQL_DONE && !query->statement.is_continuous && written > 0)
         sql_notice(query, "At least %lld records were written before the INSERT ended.", (long long)written);
     sender_close(insert->sender);

@@ -180,16 +180,16 @@ bool tune_apply(struct tune_host *host, const struct tune_profile *profile, stru
                 struct tune_results *results, char why[TUNE_WHY_SIZE])
 {
     struct tune_plan plan;
-    if (record->damaged_count > 0)
+    if (record->corrupt_count > 0)
         return tune_fail(why, "%s is damaged. Run `ringmain tune undo` first.", TUNE_RECORD_PATH);
-    if (!tune_plan_make(host, profile, &plan, why) || !tune_plan_is_valid(&plan, why))
+    if (!tune_plan_create(host, profile, &plan, why) || !tune_plan_is_valid(&plan, why))
         return false;
     apply_reconcile(record, &plan, results);
     record->profile = profile->name;
     record->is_complete = false;
     if (!tune_record_save(record, why))
         return false;
-    if (results->counts[TUNE_RESTORED] > 0 && !tune_plan_make(host, profile, &plan, why))
+    if (results->counts[TUNE_RESTORED] > 0 && !tune_plan_create(host, profile, &plan, why))
         return false;
     for (int i = 0; i < plan.step_count; i++)
         if (plan.steps[i].state == TUNE_STEP_CHANGE && !tune_apply_step(record, &plan.steps[i], results, why))

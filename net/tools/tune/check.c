@@ -20,8 +20,8 @@ void check_add(struct checker *checker, struct tune_finding finding)
     report->drift_count += finding.is_drift;
 }
 
-void check_say(struct checker *checker, enum tune_level level, const char *setting, const char *fix, const char *format,
-               ...)
+void check_add_message(struct checker *checker, enum tune_level level, const char *setting, const char *fix,
+                       const char *format, ...)
 {
     char message[2 * CPUS_TEXT_SIZE];
     va_list args;
@@ -65,9 +65,9 @@ static void check_steps(struct checker *checker, const struct tune_step *steps, 
     for (int i = 0; i < count; i++) {
         if (steps[i].state == TUNE_STEP_INVALID || steps[i].is_unreadable) {
             const char *name = tune_path_name(sysfs->arena, steps[i].path);
-            check_say(checker, TUNE_CHANGE, name,
-                      steps[i].current[0] == '\0' ? CHECK_UNKNOWN_FIX : "Correct the profile.", "%s: %s", name,
-                      steps[i].why);
+            check_add_message(checker, TUNE_CHANGE, name,
+                              steps[i].current[0] == '\0' ? CHECK_UNKNOWN_FIX : "Correct the profile.", "%s: %s", name,
+                              steps[i].why);
             return;
         }
         if (steps[i].state == TUNE_STEP_ABSENT)
@@ -132,11 +132,11 @@ static void check_drift(struct checker *checker, const struct tune_record *recor
                                                  .fix = "ringmain tune apply"});
     }
     if (record->exists && !record->is_complete)
-        check_say(checker, TUNE_CHANGE, "profile", "Run `ringmain tune apply` or `ringmain tune undo`.",
-                  "The last `ringmain tune` run did not finish.");
-    if (record->damaged_count > 0)
-        check_say(checker, TUNE_CHANGE, "profile", "Run `ringmain tune undo`, and apply the profile again.",
-                  "%d lines of %s cannot be read.", record->damaged_count, TUNE_RECORD_PATH);
+        check_add_message(checker, TUNE_CHANGE, "profile", "Run `ringmain tune apply` or `ringmain tune undo`.",
+                          "The last `ringmain tune` run did not finish.");
+    if (record->corrupt_count > 0)
+        check_add_message(checker, TUNE_CHANGE, "profile", "Run `ringmain tune undo`, and apply the profile again.",
+                          "%d lines of %s cannot be read.", record->corrupt_count, TUNE_RECORD_PATH);
 }
 
 /* The applied profile's file may have been removed since, which must not prevent a check. */
@@ -147,8 +147,8 @@ static bool check_load_profile(struct checker *checker, const char *applied, str
     if (chosen == NULL && applied != NULL) {
         if (tune_profile_load(checker->sysfs->arena, applied, fitting, profile, why))
             return true;
-        check_say(checker, TUNE_CHANGE, "profile", "Restore its file, or apply another profile.",
-                  "The applied profile cannot be used: %s", why);
+        check_add_message(checker, TUNE_CHANGE, "profile", "Restore its file, or apply another profile.",
+                          "The applied profile cannot be used: %s", why);
     }
     return tune_profile_load(checker->sysfs->arena, chosen == NULL ? "auto" : chosen, fitting, profile, why);
 }
@@ -165,14 +165,15 @@ bool tune_check(struct arena *arena, const struct tune_options *options, struct 
     struct tune_plan plan;
     *report = (struct tune_report){.layout = &host->layout};
     if (!tune_record_read(&host->sysfs, &record, why))
-        check_say(&checker, TUNE_CHANGE, "profile", CHECK_UNKNOWN_FIX, "%s", why);
+        check_add_message(&checker, TUNE_CHANGE, "profile", CHECK_UNKNOWN_FIX, "%s", why);
     if (options->config_error != NULL)
-        check_say(&checker, TUNE_CHANGE, "log.dirs", "Its log directories were not checked. Name them with --data.",
-                  "%s", options->config_error);
-    if (!check_load_profile(&checker, record.profile, &profile, why) || !tune_plan_make(host, &profile, &plan, why))
+        check_add_message(&checker, TUNE_CHANGE, "log.dirs",
+                          "Its log directories were not checked. Name them with --data.", "%s", options->config_error);
+    if (!check_load_profile(&checker, record.profile, &profile, why) || !tune_plan_create(host, &profile, &plan, why))
         return false;
     report->profile = tune_printable(arena, profile.name);
-    check_say(&checker, TUNE_NOTE, "profile", NULL, "The settings are compared with the profile %s.", profile.name);
+    check_add_message(&checker, TUNE_NOTE, "profile", NULL, "The settings are compared with the profile %s.",
+                      profile.name);
     check_system(&checker);
     check_topology(&checker);
     check_storage(&checker);

@@ -13,8 +13,8 @@ struct checker {
 
 void check_add(struct checker *checker, struct tune_finding finding); /* NULL strings become empty */
 /* A finding that consists of a message and a fix, which may be NULL. */
-void check_say(struct checker *checker, enum tune_level level, const char *setting, const char *fix, const char *format,
-               ...) PRINTF_LIKE(5, 6);
+void check_add_message(struct checker *checker, enum tune_level level, const char *setting, const char *fix,
+                       const char *format, ...) PRINTF_LIKE(5, 6);
 /* What could not be checked must not pass for being in order. */
 #define CHECK_UNKNOWN_FIX "It was not checked. Run the check as root on the broker's host, with /proc and /sys mounted."
 

@@ -22,14 +22,14 @@ static void check_kernel(struct checker *checker)
     const char *release = sysfs_value(checker->sysfs, "/proc/sys/kernel/osrelease");
     unsigned major, minor;
     if (release == NULL || sscanf(release, "%u.%u", &major, &minor) != 2)
-        check_say(checker, TUNE_CHANGE, "kernel", CHECK_UNKNOWN_FIX, "The kernel version '%s' cannot be parsed.",
-                  release == NULL ? "" : release);
+        check_add_message(checker, TUNE_CHANGE, "kernel", CHECK_UNKNOWN_FIX,
+                          "The kernel version '%s' cannot be parsed.", release == NULL ? "" : release);
     else if (major < 6 || (major == 6 && minor < 1))
-        check_say(checker, check_level_without_io_uring(checker), "kernel",
-                  "io_uring, which the packaged service requires, needs Linux 6.1 or newer.", "The kernel is %s.",
-                  release);
+        check_add_message(checker, check_level_without_io_uring(checker), "kernel",
+                          "io_uring, which the packaged service requires, needs Linux 6.1 or newer.",
+                          "The kernel is %s.", release);
     else
-        check_say(checker, TUNE_OK, "kernel", NULL, "The kernel is %s.", release);
+        check_add_message(checker, TUNE_OK, "kernel", NULL, "The kernel is %s.", release);
 }
 
 static bool check_has_capability(struct checker *checker, int capability)
@@ -81,32 +81,33 @@ static void check_io_uring(struct checker *checker)
     bool is_absent = disabled == NULL && checker->sysfs->error == ENOENT; /* before Linux 6.6 */
     long long group = sysfs_number(checker->sysfs, -1, "/proc/sys/kernel/io_uring_group");
     if (disabled == NULL && !is_absent)
-        check_say(checker, TUNE_CHANGE, key, CHECK_UNKNOWN_FIX, "%s cannot be read.", key);
+        check_add_message(checker, TUNE_CHANGE, key, CHECK_UNKNOWN_FIX, "%s cannot be read.", key);
     else if (is_absent || strcmp(disabled, "0") == 0)
-        check_say(checker, TUNE_OK, key, NULL,
-                  checker->options->lacks_io_uring ? "No sysctl forbids io_uring." : "io_uring is allowed.");
+        check_add_message(checker, TUNE_OK, key, NULL,
+                          checker->options->lacks_io_uring ? "No sysctl forbids io_uring." : "io_uring is allowed.");
     else if (strcmp(disabled, "1") != 0)
-        check_say(checker, check_level_without_io_uring(checker), key, for_group,
-                  "io_uring is forbidden by kernel.io_uring_disabled.");
+        check_add_message(checker, check_level_without_io_uring(checker), key, for_group,
+                          "io_uring is forbidden by kernel.io_uring_disabled.");
     else if (check_is_in_io_uring_group(checker, group))
-        check_say(checker, TUNE_OK, key, NULL, "io_uring is restricted, and allowed for the broker's user.");
+        check_add_message(checker, TUNE_OK, key, NULL, "io_uring is restricted, and allowed for the broker's user.");
     else
-        check_say(
+        check_add_message(
             checker, check_level_without_io_uring(checker), key,
             group < 0 ? for_group : sysfs_format(checker->sysfs, "usermod -a -G %lld " CHECK_SERVICE_USER, group),
             "io_uring is allowed only for the group in kernel.io_uring_group, and the broker's user is not in it.");
     if (checker->options->lacks_io_uring)
-        check_say(checker, TUNE_CHANGE, "ringmain.io.backend",
-                  "Use Linux 6.1 or newer, allow io_uring in kernel.io_uring_disabled and in the seccomp profile "
-                  "(/usr/share/ringmain/seccomp.json), raise ulimit -l, and do not set ringmain.io.backend=epoll.",
-                  checker->options->is_broker
-                      ? "The broker runs on epoll, which needs more CPU time than io_uring."
-                      : "io_uring is not available here. A broker falls back to epoll, which needs more CPU time, or "
-                        "does not start with ringmain.io.backend=io_uring.");
+        check_add_message(
+            checker, TUNE_CHANGE, "ringmain.io.backend",
+            "Use Linux 6.1 or newer, allow io_uring in kernel.io_uring_disabled and in the seccomp profile "
+            "(/usr/share/ringmain/seccomp.json), raise ulimit -l, and do not set ringmain.io.backend=epoll.",
+            checker->options->is_broker
+                ? "The broker runs on epoll, which needs more CPU time than io_uring."
+                : "io_uring is not available here. A broker falls back to epoll, which needs more CPU time, or "
+                  "does not start with ringmain.io.backend=io_uring.");
     else if (sysfs_exists(checker->sysfs, "/.dockerenv") || sysfs_exists(checker->sysfs, "/run/.containerenv"))
-        check_say(checker, TUNE_NOTE, "seccomp", NULL,
-                  "This is a container. Its seccomp profile must allow io_uring_setup, io_uring_enter and "
-                  "io_uring_register, or the broker uses epoll.");
+        check_add_message(checker, TUNE_NOTE, "seccomp", NULL,
+                          "This is a container. Its seccomp profile must allow io_uring_setup, io_uring_enter and "
+                          "io_uring_register, or the broker uses epoll.");
 }
 
 /* The assumed limit, or the hard limit of a line of /proc/self/limits in these units. INT64_MAX: none; -1: unknown. */
@@ -124,16 +125,17 @@ static void check_open_files(struct checker *checker)
 {
     int64_t files = check_read_limit(checker, checker->options->open_files, "Max open files", 1);
     if (files < 0)
-        check_say(checker, TUNE_CHANGE, "nofile", CHECK_UNKNOWN_FIX, "The limit of open files is not visible.");
+        check_add_message(checker, TUNE_CHANGE, "nofile", CHECK_UNKNOWN_FIX, "The limit of open files is not visible.");
     else if (files == INT64_MAX)
-        check_say(checker, TUNE_OK, "nofile", NULL, "The limit of open files is unlimited.");
+        check_add_message(checker, TUNE_OK, "nofile", NULL, "The limit of open files is unlimited.");
     else if (files >= CHECK_OPEN_FILES_MIN)
-        check_say(checker, TUNE_OK, "nofile", NULL, "The limit of open files is %lld.", (long long)files);
+        check_add_message(checker, TUNE_OK, "nofile", NULL, "The limit of open files is %lld.", (long long)files);
     else
-        check_say(checker, TUNE_CHANGE, "nofile",
-                  "Set LimitNOFILE=1048576 in the systemd unit, or copy ringmain.limits to /etc/security/limits.d.",
-                  "The limit of open files is %lld. Each connection and each open log segment needs a file descriptor.",
-                  (long long)files);
+        check_add_message(
+            checker, TUNE_CHANGE, "nofile",
+            "Set LimitNOFILE=1048576 in the systemd unit, or copy ringmain.limits to /etc/security/limits.d.",
+            "The limit of open files is %lld. Each connection and each open log segment needs a file descriptor.",
+            (long long)files);
 }
 
 /* RLIMIT_MEMLOCK is lifted by CAP_IPC_LOCK, not by being root. Root in a container usually lacks the capability. */
@@ -143,16 +145,18 @@ static void check_locked_memory(struct checker *checker)
     bool is_exempt = checker->options->locked_kib == NULL && check_has_capability(checker, CAP_IPC_LOCK);
     int shards = checker->host->layout.data_shards, ring_kib = (int)(machine_ring_locked_bytes() / 1024);
     if (kib < 0)
-        check_say(checker, TUNE_CHANGE, "memlock", CHECK_UNKNOWN_FIX, "The locked memory limit is not visible.");
+        check_add_message(checker, TUNE_CHANGE, "memlock", CHECK_UNKNOWN_FIX,
+                          "The locked memory limit is not visible.");
     else if (is_exempt || kib >= (int64_t)shards * ring_kib)
-        check_say(checker, TUNE_OK, "memlock", NULL, "The locked memory limit is enough for %d io_uring instances.",
-                  shards);
+        check_add_message(checker, TUNE_OK, "memlock", NULL,
+                          "The locked memory limit is enough for %d io_uring instances.", shards);
     else
-        check_say(checker, TUNE_CHANGE, "memlock",
-                  "Set LimitMEMLOCK=infinity in the systemd unit, or copy ringmain.limits to /etc/security/limits.d.",
-                  "%lld KiB of locked memory is too little for %d io_uring instances of %d KiB, so their queues will "
-                  "be smaller.",
-                  (long long)kib, shards, ring_kib);
+        check_add_message(
+            checker, TUNE_CHANGE, "memlock",
+            "Set LimitMEMLOCK=infinity in the systemd unit, or copy ringmain.limits to /etc/security/limits.d.",
+            "%lld KiB of locked memory is too little for %d io_uring instances of %d KiB, so their queues will "
+            "be smaller.",
+            (long long)kib, shards, ring_kib);
 }
 
 static void check_idle_states(struct checker *checker)
@@ -166,11 +170,12 @@ static void check_idle_states(struct checker *checker)
             deepest_us = latency_us;
     }
     if (deepest_us == 0)
-        check_say(checker, TUNE_OK, "cpuidle", NULL, "No CPU idle state has an exit latency above %d us.",
-                  TUNE_DEEP_IDLE_US);
+        check_add_message(checker, TUNE_OK, "cpuidle", NULL, "No CPU idle state has an exit latency above %d us.",
+                          TUNE_DEEP_IDLE_US);
     else
-        check_say(checker, TUNE_CHANGE, "cpuidle", "ringmain tune apply   (or cpupower idle-set -D 101)",
-                  "Cores enter a deep idle state (C-state) from which waking takes %lld us.", (long long)deepest_us);
+        check_add_message(checker, TUNE_CHANGE, "cpuidle", "ringmain tune apply   (or cpupower idle-set -D 101)",
+                          "Cores enter a deep idle state (C-state) from which waking takes %lld us.",
+                          (long long)deepest_us);
 }
 
 void check_system(struct checker *checker)

@@ -45,13 +45,14 @@ static void check_device_irqs(struct checker *checker, const char *device, const
     bool is_nvme = string_starts_with(device, "nvme");
     bool is_intended = !is_nvme && check_is_helper_cpu(checker, cpu); /* as the latency profile places them */
     if (count == 1 || cpus_count(&used) != 1 || is_intended)
-        check_say(checker, TUNE_OK, device, NULL, "The interrupts of %s (%d) do not compete for a shard's core.",
-                  device, count);
+        check_add_message(checker, TUNE_OK, device, NULL,
+                          "The interrupts of %s (%d) do not compete for a shard's core.", device, count);
     else
-        check_say(checker, TUNE_CHANGE, device,
-                  is_nvme ? "The kernel places NVMe interrupts itself. Check its parameters isolcpus and irqaffinity."
-                          : "Run irqbalance, or give each interrupt its own core in /proc/irq/N/smp_affinity_list.",
-                  "All %d interrupts of %s go to core %d.", count, device, cpu);
+        check_add_message(
+            checker, TUNE_CHANGE, device,
+            is_nvme ? "The kernel places NVMe interrupts itself. Check its parameters isolcpus and irqaffinity."
+                    : "Run irqbalance, or give each interrupt its own core in /proc/irq/N/smp_affinity_list.",
+            "All %d interrupts of %s go to core %d.", count, device, cpu);
 }
 
 static void check_irqs(struct checker *checker)
@@ -60,7 +61,7 @@ static void check_irqs(struct checker *checker)
     const char **owners = ARENA_ARRAY(checker->sysfs->arena, const char *, (size_t)host->irq_count + 1);
     struct names devices = {0};
     if (host->irq_count == 0)
-        check_say(checker, TUNE_NOTE, "interrupts", NULL, "/proc/interrupts is not visible.");
+        check_add_message(checker, TUNE_NOTE, "interrupts", NULL, "/proc/interrupts is not visible.");
     for (int i = 0; owners != NULL && i < host->irq_count; i++) {
         owners[i] = check_irq_device(checker, &host->irqs[i]);
         names_add_once(&devices, checker->sysfs->arena, owners[i]);
@@ -75,13 +76,14 @@ static void check_nic_queues(struct checker *checker, const struct tune_nic *nic
     struct cpus local = tune_host_local_cpus(checker->host, nic);
     int cpus = cpus_count(&local);
     if (nic->receive_queues > cpus)
-        check_say(checker, TUNE_NOTE, nic->name, NULL,
-                  "%s has %d receive queues for the %d CPUs of its node. `ethtool -L %s combined %d` removes the rest.",
-                  nic->name, nic->receive_queues, cpus, nic->name, cpus);
+        check_add_message(
+            checker, TUNE_NOTE, nic->name, NULL,
+            "%s has %d receive queues for the %d CPUs of its node. `ethtool -L %s combined %d` removes the rest.",
+            nic->name, nic->receive_queues, cpus, nic->name, cpus);
     else if (tune_host_has_few_queues(checker->host, nic))
-        check_say(checker, TUNE_NOTE, nic->name, NULL,
-                  "%s has %d receive queues for %d CPUs. `ethtool -l %s` shows whether it can have more.", nic->name,
-                  nic->receive_queues, cpus, nic->name);
+        check_add_message(checker, TUNE_NOTE, nic->name, NULL,
+                          "%s has %d receive queues for %d CPUs. `ethtool -l %s` shows whether it can have more.",
+                          nic->name, nic->receive_queues, cpus, nic->name);
 }
 
 struct check_attachments {
@@ -122,27 +124,28 @@ static void check_numa(struct checker *checker)
     const struct topology *topology = &checker->host->topology;
     char text[CPUS_TEXT_SIZE];
     if (topology->node_count == 1) {
-        check_say(checker, TUNE_OK, "numa", NULL, "There is one NUMA node.");
+        check_add_message(checker, TUNE_OK, "numa", NULL, "There is one NUMA node.");
         return;
     }
     struct check_attachments found = check_find_attachments(checker);
     const char *places = names_join(&found.places, checker->sysfs->arena, " ");
     uint64_t nodes = found.drive_nodes | found.nic_nodes;
     if (nodes == 0) {
-        check_say(checker, TUNE_NOTE, "numa", NULL, "There are %d NUMA nodes, but no drive or NIC reports its node.",
-                  topology->node_count);
+        check_add_message(checker, TUNE_NOTE, "numa", NULL,
+                          "There are %d NUMA nodes, but no drive or NIC reports its node.", topology->node_count);
     } else if (found.drive_nodes != 0 && found.nic_nodes != 0 && (found.drive_nodes & found.nic_nodes) == 0) {
-        check_say(checker, TUNE_CHANGE, "numa", "Move a NIC to a slot on the node of the drives.",
-                  "Drives and NICs are attached to different NUMA nodes: %s.", places);
+        check_add_message(checker, TUNE_CHANGE, "numa", "Move a NIC to a slot on the node of the drives.",
+                          "Drives and NICs are attached to different NUMA nodes: %s.", places);
     } else if ((nodes & (nodes - 1)) != 0) {
-        check_say(checker, TUNE_NOTE, "numa", NULL, "Drives and NICs are spread over the NUMA nodes: %s.", places);
+        check_add_message(checker, TUNE_NOTE, "numa", NULL, "Drives and NICs are spread over the NUMA nodes: %s.",
+                          places);
     } else {
         int node = __builtin_ctzll(nodes);
         struct cpus cpus = topology_node_cpus(topology, &topology->online, node);
-        check_say(checker, TUNE_NOTE, "numa", NULL,
-                  "Drives and NICs are on node%d: %s. To keep the broker on that node, set CPUAffinity=%s "
-                  "NUMAPolicy=bind NUMAMask=%d in the systemd unit.",
-                  node, places, cpus_format_list(&cpus, text), node);
+        check_add_message(checker, TUNE_NOTE, "numa", NULL,
+                          "Drives and NICs are on node%d: %s. To keep the broker on that node, set CPUAffinity=%s "
+                          "NUMAPolicy=bind NUMAMask=%d in the systemd unit.",
+                          node, places, cpus_format_list(&cpus, text), node);
     }
 }
 
@@ -152,26 +155,26 @@ static void check_layout(struct checker *checker)
     char shard_text[CPUS_TEXT_SIZE], helper_text[CPUS_TEXT_SIZE];
     struct cpus all_shards = {0};
     if (layout->why_unpinned != NULL) {
-        check_say(checker, TUNE_NOTE, "layout", NULL, "Layout: %d data shards, not pinned because %s.",
-                  layout->data_shards, layout->why_unpinned);
+        check_add_message(checker, TUNE_NOTE, "layout", NULL, "Layout: %d data shards, not pinned because %s.",
+                          layout->data_shards, layout->why_unpinned);
         return;
     }
     for (const struct layout_group *group = layout->groups; group < layout->groups + layout->group_count; group++) {
         const char *node = group->node == NUMA_NODE_NONE ? "" : sysfs_format(checker->sysfs, " of node%d", group->node);
         cpus_unite(&all_shards, &group->shard_cpus);
-        check_say(checker, TUNE_NOTE, "layout", NULL,
-                  "Layout%s: data shards on CPUs %s (%d), helper threads on CPUs %s.", node,
-                  cpus_format_list(&group->shard_cpus, shard_text), group->shard_count,
-                  cpus_format_list(&group->helper_cpus, helper_text));
+        check_add_message(checker, TUNE_NOTE, "layout", NULL,
+                          "Layout%s: data shards on CPUs %s (%d), helper threads on CPUs %s.", node,
+                          cpus_format_list(&group->shard_cpus, shard_text), group->shard_count,
+                          cpus_format_list(&group->helper_cpus, helper_text));
     }
-    check_say(checker, TUNE_NOTE, "layout", NULL, "Layout: the control shard is on CPU %d.",
-              layout->cpu_of[layout->data_shards]);
+    check_add_message(checker, TUNE_NOTE, "layout", NULL, "Layout: the control shard is on CPU %d.",
+                      layout->cpu_of[layout->data_shards]);
     cpus_format_list(&all_shards, shard_text);
     if (strcmp(checker->report->profile, "latency") == 0)
-        check_say(checker, TUNE_NOTE, "kernel parameters", NULL,
-                  "Shards that busy-poll (ringmain.spin.us) also gain from the kernel parameters nohz_full=%s "
-                  "rcu_nocbs=%s, which need a reboot.",
-                  shard_text, shard_text);
+        check_add_message(checker, TUNE_NOTE, "kernel parameters", NULL,
+                          "Shards that busy-poll (ringmain.spin.us) also gain from the kernel parameters nohz_full=%s "
+                          "rcu_nocbs=%s, which need a reboot.",
+                          shard_text, shard_text);
 }
 
 void check_topology(struct checker *checker)

@@ -34,8 +34,8 @@ struct tune_plan {
     int step_count;
 };
 
-bool tune_plan_make(struct tune_host *host, const struct tune_profile *profile, struct tune_plan *plan,
-                    char why[TUNE_WHY_SIZE]) MUST_CHECK;
+bool tune_plan_create(struct tune_host *host, const struct tune_profile *profile, struct tune_plan *plan,
+                      char why[TUNE_WHY_SIZE]) MUST_CHECK;
 /* The number of steps from this one on that belong to the same rule. */
 int tune_plan_rule_length(const struct tune_plan *plan, int first);
 

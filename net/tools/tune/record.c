@@ -70,7 +70,7 @@ static bool record_take_line(struct tune_record *record, const json_t *line)
     else if (entry.path != NULL && entry.before != NULL && entry.wanted != NULL && tune_path_is_allowed(entry.path))
         record_replace(record, &entry);
     else
-        record->damaged_count += !record->is_complete;
+        record->corrupt_count += !record->is_complete;
     return boot_id == NULL || strcmp(boot_id, record_boot_id(record)) == 0;
 }
 

@@ -35,7 +35,7 @@ struct tune_record {
     const char *profile;        /* NULL: none has been applied */
     struct tune_entry *entries; /* in the order of the writes */
     int entry_count;
-    int damaged_count; /* lines that could not be understood */
+    int corrupt_count; /* lines that could not be understood */
     io_file _lock, _file;
     int64_t _pos;
 };

@@ -34,14 +34,15 @@ static void bundle_compress(struct bundle *bundle, const void *bytes, size_t len
     uint8_t out[64 << 10];
     bundle->gzip.next_in = (Bytef *)bytes;
     bundle->gzip.avail_in = (uInt)length;
-    for (size_t made = sizeof out; made == sizeof out && bundle->err == ERR_OK; bundle->file_bytes += (int64_t)made) {
+    for (size_t produced = sizeof out; produced == sizeof out && bundle->err == ERR_OK;
+         bundle->file_bytes += (int64_t)produced) {
         bundle->gzip.next_out = out;
         bundle->gzip.avail_out = sizeof out;
         int result = deflate(&bundle->gzip, flush);
         ASSERT(result != Z_STREAM_ERROR);
-        made = sizeof out - bundle->gzip.avail_out;
-        if (made > 0)
-            bundle->err = fs_write(bundle->fs, bundle->file, out, made, bundle->file_bytes);
+        produced = sizeof out - bundle->gzip.avail_out;
+        if (produced > 0)
+            bundle->err = fs_write(bundle->fs, bundle->file, out, produced, bundle->file_bytes);
     }
 }
 
@@ -102,12 +103,12 @@ void bundle_note(struct bundle *bundle, const char *format, ...)
 
 void bundle_printf(struct bundle *bundle, const char *format, ...)
 {
-    size_t room = BUNDLE_ENTRY_BYTES - bundle->length;
+    size_t available_bytes = BUNDLE_ENTRY_BYTES - bundle->length;
     va_list arguments;
     va_start(arguments, format);
-    int length = vsnprintf(bundle->data + bundle->length, room, format, arguments);
+    int length = vsnprintf(bundle->data + bundle->length, available_bytes, format, arguments);
     va_end(arguments);
-    if (length >= 0 && (size_t)length < room)
+    if (length >= 0 && (size_t)length < available_bytes)
         bundle->length += (size_t)length;
     else
         bundle_note(bundle, "It was truncated at %d MiB.", BUNDLE_ENTRY_BYTES >> 20);

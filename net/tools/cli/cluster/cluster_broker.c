@@ -5,9 +5,9 @@
 #include "net/tools/cli/cluster/cluster_settings.h"
 
 /* NULL: printed why. */
-static const struct cluster_broker *cluster_look_at_broker(struct cluster_view *view, struct cli *cli, int32_t id)
+static const struct cluster_broker *cluster_read_broker(struct cluster_view *view, struct cli *cli, int32_t id)
 {
-    if (!cluster_look(view, cli) || !cluster_require_quorum(view))
+    if (!cluster_view_read(view, cli) || !cluster_require_quorum(view))
         return NULL;
     const struct cluster_broker *broker = cluster_find_broker(view, id);
     if (broker == NULL)
@@ -18,7 +18,7 @@ static const struct cluster_broker *cluster_look_at_broker(struct cluster_view *
 static bool cluster_broker_is_running(struct cli *cli, int32_t id)
 {
     struct cluster_view view;
-    const struct cluster_broker *broker = cluster_look_at_broker(&view, cli, id);
+    const struct cluster_broker *broker = cluster_read_broker(&view, cli, id);
     if (broker != NULL && broker->state != CLUSTER_UP)
         return cli_error("Broker %d is not running, and only a running broker accepts changes to its settings.", id);
     return broker != NULL;
@@ -67,7 +67,7 @@ static bool cluster_unregister(struct cli *cli, const struct cluster_broker *bro
 int cluster_remove(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    const struct cluster_broker *broker = cluster_look_at_broker(&view, cli, options->node);
+    const struct cluster_broker *broker = cluster_read_broker(&view, cli, options->node);
     if (broker == NULL || !cluster_unregister(cli, broker))
         return CLI_FAILED;
     return cluster_print_change(cli, options->node, "removed");

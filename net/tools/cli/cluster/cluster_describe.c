@@ -158,7 +158,7 @@ int cluster_describe(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
     struct cluster_health health;
-    if (!cluster_look(&view, cli) || !cluster_health_check(&health, &view))
+    if (!cluster_view_read(&view, cli) || !cluster_health_check(&health, &view))
         return CLI_FAILED;
     if (cli->json) {
         print_json(&view, &health);

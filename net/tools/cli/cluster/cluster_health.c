@@ -90,7 +90,7 @@ static void health_check_quorum(struct cluster_health *health)
         health_check_no_leader(health);
     if (view->quorum_leader >= 0)
         health_check_voters(health);
-    if (view->quorum_state == CLUSTER_QUORUM_CUT_OFF)
+    if (view->quorum_state == CLUSTER_QUORUM_BROKER_ISOLATED)
         health_add(
             health, HEALTH_ERROR, "bootstrap_isolated",
             "The broker at %.*s:%d cannot reach the active controller, node %d, so what it reports may be out of "
@@ -237,7 +237,7 @@ bool cluster_require_quorum(const struct cluster_view *view)
 }
 
 /* The broker would log each refused request as a denied access. */
-static bool health_may_look_at_quorum(struct cli *cli)
+static bool health_may_read_quorum(struct cli *cli)
 {
     enum { NEEDED = 1 << ACL_DESCRIBE | 1 << ACL_DESCRIBE_CONFIGS };
     struct describe_cluster_request request;
@@ -254,7 +254,7 @@ void cluster_warn_without_quorum(struct cli *cli)
     struct cluster_view view;
     struct cluster_health health;
     fflush(stdout); /* the check takes seconds if it fails */
-    if (!health_may_look_at_quorum(cli) || !cluster_look_at_quorum(&view, cli))
+    if (!health_may_read_quorum(cli) || !cluster_view_read_quorum(&view, cli))
         return;
     health_begin(&health, &view);
     if (health.first_error != NULL)

@@ -232,9 +232,9 @@ static void plan_print_table(const struct plan *plan)
 
 /* ---- executing --------------------------------------------------------------------------------------------------- */
 
-static bool plan_look(struct plan *plan, int32_t node)
+static bool plan_read_cluster(struct plan *plan, int32_t node)
 {
-    if (!cluster_look_patiently(&plan->view, plan->cli) || !cluster_require_whole_view(&plan->view))
+    if (!cluster_view_read_patiently(&plan->view, plan->cli) || !cluster_require_whole_view(&plan->view))
         return false;
     plan->target = cluster_find_broker(&plan->view, node);
     if (plan->goal == PLAN_ADD && (plan->target == NULL || plan->target->state != CLUSTER_UP))
@@ -268,7 +268,7 @@ static bool plan_execute_drain(struct plan *plan)
             return false;
         if (plan->stuck > 0 || plan->target->state == CLUSTER_GONE)
             return true;
-        if (!plan_look(plan, id) || !plan_build(plan))
+        if (!plan_read_cluster(plan, id) || !plan_build(plan))
             return false;
         if (plan->moves.count == 0)
             return true;
@@ -304,7 +304,7 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
         .cli = cli, .goal = goal, .topic = slice_from_string(options->topic), .factor = options->factor};
     plan.moves =
         (struct cluster_moves){.view = &plan.view, .at_once = (int32_t)at_once, .throttle = megabytes * 1000000};
-    if (!plan_look(&plan, options->node) || !plan_build(&plan))
+    if (!plan_read_cluster(&plan, options->node) || !plan_build(&plan))
         return CLI_FAILED;
     if (cli->json)
         plan_print_json(&plan);
@@ -347,7 +347,7 @@ int cluster_replicate(struct cli *cli, const struct cluster_options *options)
 int cluster_cancel(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    if (!cluster_look_patiently(&view, cli) || !cluster_require_quorum(&view))
+    if (!cluster_view_read_patiently(&view, cli) || !cluster_require_quorum(&view))
         return CLI_FAILED;
     if (!view.knows_reassignments) {
         cli_error("The active controller did not list the reassignments in progress.");

@@ -352,7 +352,7 @@ static void survey_take_route(struct survey *survey, struct survey_route *route)
         if (view->quorum_state == CLUSTER_QUORUM_NO_LEADER)
             survey->routes[0].probe = NULL; /* send a new one: this may be waiting for the previous leader */
         if (view->quorum_state != CLUSTER_QUORUM_KNOWN)
-            view->quorum_state = is_bootstrap ? CLUSTER_QUORUM_KNOWN : CLUSTER_QUORUM_CUT_OFF;
+            view->quorum_state = is_bootstrap ? CLUSTER_QUORUM_KNOWN : CLUSTER_QUORUM_BROKER_ISOLATED;
     }
 }
 

@@ -76,7 +76,7 @@ static int by_id(const void *a, const void *b)
     return (left->id > right->id) - (left->id < right->id);
 }
 
-static bool ask_brokers(struct cluster_view *view)
+static bool cluster_request_brokers(struct cluster_view *view)
 {
     enum { FIRST_WITH_FENCED = 2 };
     struct describe_cluster_request request;
@@ -114,7 +114,7 @@ static bool ask_brokers(struct cluster_view *view)
     return true;
 }
 
-/* A replica of a broker that nobody knows: it was unregistered, or is fenced and the answer left it out. */
+/* A replica of an unknown broker, which is unregistered, or fenced and omitted from the response. */
 static bool add_unknown(struct cluster_view *view, int32_t id)
 {
     struct cluster_broker *list = ARENA_ARRAY(&view->cli->arena, struct cluster_broker, (size_t)view->broker_count + 2);
@@ -146,7 +146,7 @@ static bool count_replicas(struct cluster_view *view)
     return true;
 }
 
-static bool ask_partitions(struct cluster_view *view)
+static bool cluster_request_partitions(struct cluster_view *view)
 {
     struct metadata_response response;
     struct cli *cli = view->cli;
@@ -237,22 +237,22 @@ static bool view_build(struct cluster_view *view, struct cli *cli, enum survey_s
     int64_t deadline_ns = io_now_ns(cli->client.io) + limit_ms * NS_PER_MS;
     *view = (struct cluster_view){.cli = cli, .is_whole = true, .quorum_leader = -1, .quorum_epoch = -1};
     cli->client.timeout_ms = limit_ms;
-    bool ok = ask_brokers(view) && (scope == SURVEY_QUORUM || ask_partitions(view));
+    bool ok = cluster_request_brokers(view) && (scope == SURVEY_QUORUM || cluster_request_partitions(view));
     cli->client.timeout_ms = timeout_ms;
     return ok && cluster_survey(view, scope, deadline_ns) && count_replicas(view);
 }
 
-bool cluster_look(struct cluster_view *view, struct cli *cli)
+bool cluster_view_read(struct cluster_view *view, struct cli *cli)
 {
     return view_build(view, cli, SURVEY_ALL);
 }
 
-bool cluster_look_patiently(struct cluster_view *view, struct cli *cli)
+bool cluster_view_read_patiently(struct cluster_view *view, struct cli *cli)
 {
     return view_build(view, cli, SURVEY_ALL_PATIENTLY);
 }
 
-bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli)
+bool cluster_view_read_quorum(struct cluster_view *view, struct cli *cli)
 {
     return view_build(view, cli, SURVEY_QUORUM);
 }

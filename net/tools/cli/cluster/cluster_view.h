@@ -12,7 +12,7 @@
 
 #include "net/tools/cli/cli.h"
 
-enum cluster_state { CLUSTER_UP, CLUSTER_FENCED, CLUSTER_GONE /* replicas name it, and nobody knows it */ };
+enum cluster_state { CLUSTER_UP, CLUSTER_FENCED, CLUSTER_GONE /* it has replicas, but is not registered */ };
 
 struct cluster_broker {
     int32_t id, port;
@@ -42,8 +42,8 @@ struct cluster_controller {
 enum cluster_quorum_state {
     CLUSTER_QUORUM_NO_LEADER, /* no active controller responded */
     CLUSTER_QUORUM_KNOWN,
-    CLUSTER_QUORUM_CUT_OFF, /* known, but the bootstrap broker cannot reach the active controller */
-    CLUSTER_QUORUM_HIDDEN   /* the cluster does not support or permit DescribeQuorum */
+    CLUSTER_QUORUM_BROKER_ISOLATED, /* known, but the bootstrap broker cannot reach the active controller */
+    CLUSTER_QUORUM_HIDDEN           /* the cluster does not support or permit DescribeQuorum */
 };
 
 typedef struct describe_quorum_response_replica_state cluster_member;
@@ -75,18 +75,18 @@ struct cluster_view {
     enum cluster_quorum_state quorum_state;
     struct cluster_controller *controllers; /* only with CLUSTER_QUORUM_NO_LEADER */
     int32_t controller_count;
-    int32_t quorum_leader, quorum_epoch; /* -1: not told */
+    int32_t quorum_leader, quorum_epoch; /* -1: not reported */
     struct cluster_ids voters;
     struct describe_quorum_response quorum; /* of one partition, if there is a leader */
-    bool is_whole;                          /* every broker that is up has told its sizes */
+    bool is_whole;                          /* every broker that is up has reported its sizes */
 };
 
 /* Takes at most cli_status_timeout_ms. */
-bool cluster_look(struct cluster_view *view, struct cli *cli);
+bool cluster_view_read(struct cluster_view *view, struct cli *cli);
 /* The same, but while there is an active controller it waits longer for brokers that are slow. */
-bool cluster_look_patiently(struct cluster_view *view, struct cli *cli);
+bool cluster_view_read_patiently(struct cluster_view *view, struct cli *cli);
 /* Without partitions and sizes. */
-bool cluster_look_at_quorum(struct cluster_view *view, struct cli *cli);
+bool cluster_view_read_quorum(struct cluster_view *view, struct cli *cli);
 void cluster_take_reassignments(struct cluster_view *view,
                                 const struct list_partition_reassignments_response *response);
 struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int32_t id); /* NULL: none */

@@ -26,7 +26,7 @@ static const member *find_voter(const struct cluster_view *view, int32_t id)
     return find(cluster_quorum(view)->current_voters.items, cluster_quorum(view)->current_voters.count, id);
 }
 
-/* NULL: said why. */
+/* NULL: the error has been printed. */
 static const member *find_leader(const struct cluster_view *view)
 {
     const member *leader = view->quorum_leader < 0 ? NULL : find_voter(view, view->quorum_leader);
@@ -128,7 +128,7 @@ static int refuse(int32_t id, const char *why)
     return CLI_FAILED;
 }
 
-static int tell_change(struct cli *cli, int32_t id, const char *done, int16_t error, struct slice message)
+static int voters_print_change(struct cli *cli, int32_t id, const char *done, int16_t error, struct slice message)
 {
     if (error != KAFKA_ERROR_NONE)
         cli_refused("Cannot change voter", slice_from_string(cli->words[1]), error, message);
@@ -168,7 +168,7 @@ static int voters_add(const struct cluster_view *view, int32_t id, const char *a
     struct add_raft_voter_response response;
     if (!cli_call(view->cli, CLIENT_ANY_BROKER, API_ADD_RAFT_VOTER, &request, &response))
         return CLI_FAILED;
-    return tell_change(view->cli, id, "added", response.error_code, response.error_message);
+    return voters_print_change(view->cli, id, "added", response.error_code, response.error_message);
 }
 
 /* The setting of a stopped node or a dedicated controller cannot be read through the brokers. */
@@ -207,25 +207,25 @@ static int voters_remove(const struct cluster_view *view, int32_t id)
         return CLI_FAILED;
     if (response.error_code == KAFKA_ERROR_NONE)
         voters_warn_of_auto_join(view, id);
-    return tell_change(view->cli, id, "removed", response.error_code, response.error_message);
+    return voters_print_change(view->cli, id, "removed", response.error_code, response.error_message);
 }
 
 int cluster_show_voters(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    return cluster_look_at_quorum(&view, cli) ? voters_show(&view) : CLI_FAILED;
+    return cluster_view_read_quorum(&view, cli) ? voters_show(&view) : CLI_FAILED;
 }
 
 int cluster_upgrade_voters(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    return cluster_look_at_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_upgrade(&view) : CLI_FAILED;
+    return cluster_view_read_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_upgrade(&view) : CLI_FAILED;
 }
 
 int cluster_add_voter(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    return cluster_look_at_quorum(&view, cli) && cluster_require_quorum(&view)
+    return cluster_view_read_quorum(&view, cli) && cluster_require_quorum(&view)
                ? voters_add(&view, options->node, cli->words[2])
                : CLI_FAILED;
 }
@@ -233,6 +233,6 @@ int cluster_add_voter(struct cli *cli, const struct cluster_options *options)
 int cluster_remove_voter(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    return cluster_look_at_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_remove(&view, options->node)
-                                                                               : CLI_FAILED;
+    return cluster_view_read_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_remove(&view, options->node)
+                                                                                 : CLI_FAILED;
 }

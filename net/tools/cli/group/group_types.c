@@ -7,7 +7,7 @@ enum { GROUP_TYPES_PAUSE_MS = 200 };
 
 /* ---- describe ---------------------------------------------------------------------------------------------------- */
 
-static bool group_types_ask_consumer(struct group_view *view, struct group_overview *overview)
+static bool group_types_describe_consumer(struct group_view *view, struct group_overview *overview)
 {
     struct consumer_group_describe_request request = {.group_ids = {&view->id, 1}};
     struct consumer_group_describe_response response;
@@ -16,7 +16,7 @@ static bool group_types_ask_consumer(struct group_view *view, struct group_overv
            (group_overview_of_consumer(response.groups.items, &view->cli->arena, overview) || cli_out_of_memory());
 }
 
-static bool group_types_ask_share(struct group_view *view, struct group_overview *overview)
+static bool group_types_describe_share(struct group_view *view, struct group_overview *overview)
 {
     struct share_group_describe_request request = {.group_ids = {&view->id, 1}};
     struct share_group_describe_response response;
@@ -25,7 +25,7 @@ static bool group_types_ask_share(struct group_view *view, struct group_overview
            (group_overview_of_share(response.groups.items, &view->cli->arena, overview) || cli_out_of_memory());
 }
 
-static bool group_types_ask_streams(struct group_view *view, struct group_overview *overview)
+static bool group_types_describe_streams(struct group_view *view, struct group_overview *overview)
 {
     struct streams_group_describe_request request = {.group_ids = {&view->id, 1}};
     struct streams_group_describe_response response;
@@ -38,17 +38,17 @@ bool group_describe_as(struct group_view *view, enum group_type type, struct gro
 {
     static const struct {
         int16_t api_key;
-        bool (*ask)(struct group_view *view, struct group_overview *overview);
-    } types[] = {[GROUP_TYPE_CONSUMER] = {API_CONSUMER_GROUP_DESCRIBE, group_types_ask_consumer},
-                 [GROUP_TYPE_SHARE] = {API_SHARE_GROUP_DESCRIBE, group_types_ask_share},
-                 [GROUP_TYPE_STREAMS] = {API_STREAMS_GROUP_DESCRIBE, group_types_ask_streams}};
+        bool (*describe)(struct group_view *view, struct group_overview *overview);
+    } types[] = {[GROUP_TYPE_CONSUMER] = {API_CONSUMER_GROUP_DESCRIBE, group_types_describe_consumer},
+                 [GROUP_TYPE_SHARE] = {API_SHARE_GROUP_DESCRIBE, group_types_describe_share},
+                 [GROUP_TYPE_STREAMS] = {API_STREAMS_GROUP_DESCRIBE, group_types_describe_streams}};
     struct client *client = &view->cli->client;
     int16_t *error = &overview->described.error_code;
     *overview = (struct group_overview){.described.error_code = KAFKA_ERROR_GROUP_ID_NOT_FOUND};
     if (client_version(client, view->coordinator, types[type].api_key) == -1)
         return true;
     for (int waited_ms = 0;; waited_ms += GROUP_TYPES_PAUSE_MS) {
-        if (!types[type].ask(view, overview))
+        if (!types[type].describe(view, overview))
             return false;
         if (!kafka_error_retriable(*error) || waited_ms > client->timeout_ms)
             break;

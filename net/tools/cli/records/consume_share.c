@@ -29,7 +29,7 @@ static bool share_print_records(struct consumer *consumer, struct share_consumer
            cli_error("Cannot read a batch of partition %d: %s.", (int)record.partition, err_text(err));
 }
 
-/* False: said why. */
+/* False: the error has been printed. */
 static bool share_retry(struct share_consumer *member, int16_t error, int64_t since_ns)
 {
     struct client *client = member->client;

@@ -4,7 +4,7 @@
 
 #include "net/tools/cli/records/consumer.h"
 
-/* Until --count, --exit or a signal ends it. False: said why. */
+/* Until --count, --exit or a signal ends it. False: the error has been printed. */
 bool consume_share(struct consumer *consumer, const char *group);
 
 #endif

@@ -94,7 +94,7 @@ static void show_progress(struct produce *produce)
     produce->shown_ns = now_ns;
     fprintf(stderr, "\r%lld records, %.1f MB read, %lld acknowledged, %.1f MB/s\033[K",
             (long long)produce->record_count, (double)produce->byte_count / 1e6,
-            (long long)sender_answered(produce->sender),
+            (long long)sender_acknowledged(produce->sender),
             (double)produce->byte_count / 1e6 / (seconds > 0 ? seconds : 1));
 }
 

@@ -15,7 +15,7 @@ struct records_deletion {
     int64_t offset, timestamp; /* -1: not given */
 };
 
-static bool records_look(struct records_deletion *deletion, const char *topic, int32_t partition)
+static bool records_read_partitions(struct records_deletion *deletion, const char *topic, int32_t partition)
 {
     struct group_view *view = &deletion->view;
     struct cli *cli = view->cli;
@@ -160,7 +160,7 @@ int topic_delete_records(struct cli *cli, const struct delete_records_options *o
         return CLI_USAGE;
     if (!cli_connect(cli))
         return CLI_FAILED;
-    bool ok = records_look(&deletion, cli->words[1], (int32_t)partition) && records_choose(&deletion) &&
+    bool ok = records_read_partitions(&deletion, cli->words[1], (int32_t)partition) && records_choose(&deletion) &&
               (options->is_dry_run || records_delete(&deletion)) && records_report(&deletion, options->is_dry_run);
     cli_disconnect(cli);
     return ok ? CLI_OK : CLI_FAILED;

@@ -93,19 +93,19 @@ static bool authority_encode(const struct authority_pair *pair, struct arena *ar
     return texts->certificate != NULL;
 }
 
-static bool authority_make(const struct authority_pair *issuer, const struct authority_profile *profile,
-                           struct arena *arena, struct certified_key *texts, char why[AUTHORITY_WHY_SIZE])
+static bool authority_generate(const struct authority_pair *issuer, const struct authority_profile *profile,
+                               struct arena *arena, struct certified_key *texts, char why[AUTHORITY_WHY_SIZE])
 {
     struct authority_pair pair = {0};
-    bool is_made =
+    bool is_generated =
         authority_sign(&pair, issuer != NULL ? issuer : &pair, profile) && authority_encode(&pair, arena, texts);
     const char *reason = ERR_reason_error_string(ERR_peek_error());
-    if (!is_made)
+    if (!is_generated)
         snprintf(why, AUTHORITY_WHY_SIZE, "A certificate cannot be created: %s.",
                  reason != NULL ? reason : "out of memory");
     ERR_clear_error();
     authority_pair_free(&pair);
-    return is_made;
+    return is_generated;
 }
 
 bool authority_create(int64_t now_ms, struct arena *arena, struct certified_key *authority,
@@ -117,7 +117,7 @@ bool authority_create(int64_t now_ms, struct arena *arena, struct certified_key 
     char name[64]; /* a trust store may come to hold the authorities of several clusters */
     snprintf(name, sizeof name, "Ringmain CA %lld", (long long)now_ms);
     struct authority_profile profile = {name, now_ms / 1000, AUTHORITY_DAYS, extensions, COUNT_OF(extensions)};
-    return authority_make(NULL, &profile, arena, authority, why);
+    return authority_generate(NULL, &profile, arena, authority, why);
 }
 
 /* Returns what is wrong with the authority, or NULL. */
@@ -157,7 +157,7 @@ bool authority_issue(const struct certified_key *authority, const struct authori
     const char *problem = authority_decode(authority, profile.now + (time_t)request->days * SECONDS_PER_DAY, &issuer);
     if (problem != NULL)
         snprintf(why, AUTHORITY_WHY_SIZE, "%s", problem);
-    bool is_issued = problem == NULL && authority_make(&issuer, &profile, arena, node, why);
+    bool is_issued = problem == NULL && authority_generate(&issuer, &profile, arena, node, why);
     ERR_clear_error();
     authority_pair_free(&issuer);
     return is_issued;

@@ -23,7 +23,7 @@ struct inspect_group {
     struct inspect *inspect;
     const struct chunks_private_key *keys;
     struct arena manifests, round;
-    struct inspect_segment segments[INSPECT_GROUP], *asking[INSPECT_GROUP];
+    struct inspect_segment segments[INSPECT_GROUP], *requested[INSPECT_GROUP];
     struct tier_transfer transfers[INSPECT_GROUP];
     int count;
 };
@@ -36,9 +36,9 @@ static struct remote_extent inspect_extent(const struct inspect_segment *segment
 
 /* Nothing can be said about the other objects without a manifest. */
 static void inspect_report(struct inspect_group *group, struct inspect_segment *segment, enum object_kind kind,
-                           const char *damage, const char *refusal)
+                           const char *corruption, const char *refusal)
 {
-    const struct inspect_finding finding = {segment->log, segment->listed, segment->entries[kind]->key, damage,
+    const struct inspect_finding finding = {segment->log, segment->listed, segment->entries[kind]->key, corruption,
                                             refusal};
     group->inspect->found(group->inspect, &finding);
     segment->entries[kind] = NULL;
@@ -228,7 +228,7 @@ static int inspect_plan_round(struct inspect_group *group)
         total_bytes += inspect_plan(segment, kind, &group->transfers[count]);
         if (count > 0 && total_bytes > INSPECT_ROUND_BYTES)
             break;
-        group->asking[count++] = segment;
+        group->requested[count++] = segment;
     }
     return count;
 }
@@ -238,7 +238,7 @@ static bool inspect_take(struct inspect_group *group, struct inspect_segment *se
 {
     static const struct {
         enum err (*take)(struct inspect_group *group, struct inspect_segment *segment, struct slice bytes);
-        const char *damage;
+        const char *corruption;
     } kinds[OBJECT_KIND_COUNT] = {[OBJECT_LOG] = {inspect_take_batches, "a record batch is corrupt"},
                                   [OBJECT_INDEXES] = {inspect_take_indexes, "an index is corrupt"},
                                   [OBJECT_MANIFEST] = {inspect_take_manifest, "it cannot be parsed"}};
@@ -248,7 +248,7 @@ static bool inspect_take(struct inspect_group *group, struct inspect_segment *se
         return cli_out_of_memory();
     if (err != ERR_OK)
         inspect_report(group, segment, kind,
-                       transfer->err == ERR_NOT_FOUND || transfer->refusal != NULL ? NULL : kinds[kind].damage,
+                       transfer->err == ERR_NOT_FOUND || transfer->refusal != NULL ? NULL : kinds[kind].corruption,
                        transfer->refusal);
     return true;
 }
@@ -259,7 +259,7 @@ static bool inspect_run_group(struct inspect_group *group)
     for (int count; is_read && (count = inspect_plan_round(group)) > 0;) {
         is_read = tier_store_transfer(group->inspect->store, group->transfers, count, &group->round);
         for (int i = 0; is_read && i < count; i++)
-            is_read = inspect_take(group, group->asking[i], &group->transfers[i]);
+            is_read = inspect_take(group, group->requested[i], &group->transfers[i]);
         arena_reset(&group->round);
     }
     arena_reset(&group->manifests);

@@ -15,8 +15,8 @@ struct inspect_finding {
     const struct catalog_log *log;
     const struct catalog_segment *segment;
     const char *key;
-    const char *damage;  /* constant text */
-    const char *refusal; /* why the store refuses the object; with neither, it has disappeared since the listing */
+    const char *corruption; /* constant text */
+    const char *refusal;    /* why the store refuses the object; with neither, it has disappeared since the listing */
 };
 
 struct inspect {

@@ -12,7 +12,7 @@ struct uuid restore_random_id(const struct restore *restore)
     return uuid_from_random(high, io_random(restore->cli.client.io));
 }
 
-bool restore_damaged(struct restore *restore, const char *key)
+bool restore_corrupt(struct restore *restore, const char *key)
 {
     char text[OBJECT_KEY_SIZE];
     return tier_problem(&restore->store,
@@ -53,7 +53,7 @@ static bool restore_consider_backup(struct restore *restore, struct uuid id)
         restore->backup_ms = written_ms;
         restore->metadata = bytes;
     }
-    return written_ms >= 0 || restore_damaged(restore, key);
+    return written_ms >= 0 || restore_corrupt(restore, key);
 }
 
 /* The owner's backup; otherwise the one that the owner was restored from. Without an owner, the newest. */

@@ -87,8 +87,8 @@ void restore_add_share_groups(const struct restore *restore, int32_t index, stru
 struct restore_partition *restore_partition_of(const struct restore *restore, const struct image_topic *topic,
                                                int32_t partition);
 struct uuid restore_random_id(const struct restore *restore);
-/* Says that this object of the backup is damaged. Always false. */
-bool restore_damaged(struct restore *restore, const char *key);
+/* Reports that this object of the backup is corrupt. Always false. */
+bool restore_corrupt(struct restore *restore, const char *key);
 void restore_remark(struct restore *restore, const char *format, ...) PRINTF_LIKE(2, 3); /* what is not a problem */
 
 #endif

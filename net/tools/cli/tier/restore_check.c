@@ -36,7 +36,7 @@ static bool restore_check_coordinator(struct restore *restore, const char *name,
         if (!tier_store_read(store, entry, &bytes))
             return false;
         if (!restore_offsets_are_valid(bytes, scratch))
-            return restore_damaged(restore, key);
+            return restore_corrupt(restore, key);
     }
     if (missing_count > 0 && kind == BACKUP_SHARES && missing_count == topic->partition_count)
         restore_remark(restore, "The backup has no start offsets of share groups.");

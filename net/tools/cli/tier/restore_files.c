@@ -201,7 +201,7 @@ static void restore_add_offsets(struct restore_files *files, int32_t index, stru
         arena_reset(&files->scratch);
     }
     if (err != ERR_NOT_FOUND)
-        files->has_failed = !restore_damaged(files->restore, key);
+        files->has_failed = !restore_corrupt(files->restore, key);
 }
 
 /* The markers of these transactions were not uploaded, so their outcome is unknown. */

@@ -99,7 +99,7 @@ static bool restore_read_backup(struct restore *restore)
     enum err err = restore_decode_backup(restore->metadata, arena, &records);
     if (err == ERR_OK)
         err = restore_apply(restore, &records, true);
-    return err == ERR_OK || (err == ERR_NO_MEMORY ? cli_out_of_memory() : restore_damaged(restore, key));
+    return err == ERR_OK || (err == ERR_NO_MEMORY ? cli_out_of_memory() : restore_corrupt(restore, key));
 }
 
 /* ---- changes to it; a full arena shows in restore_apply ---- */

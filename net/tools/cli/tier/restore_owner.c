@@ -24,7 +24,7 @@ static bool owner_read_heartbeat(struct restore *restore, struct owner_broker *b
 {
     struct slice text;
     return tier_store_read(&restore->store, broker->entry, &text) &&
-           (backup_heartbeat_parse(text, &broker->heartbeat) || restore_damaged(restore, broker->entry->key));
+           (backup_heartbeat_parse(text, &broker->heartbeat) || restore_corrupt(restore, broker->entry->key));
 }
 
 /* One heartbeat may fail. The first poll counts as the start, because a request of a broker that has just crashed may

@@ -129,7 +129,7 @@ static bool restore_read_bounds(struct restore *restore)
 {
     for (int i = 0; i < restore->bounds_count; i++)
         if (!restore_apply_bounds(restore, restore->bounds[i].bytes))
-            return restore_damaged(restore, restore->bounds[i].key);
+            return restore_corrupt(restore, restore->bounds[i].key);
     return true;
 }
 
@@ -249,7 +249,7 @@ static enum err restore_take_tip(struct restore *restore, const struct restore_t
     err = err != ERR_OK ? err : restore_take_epochs(restore, parts[1], &settled);
     if (err != ERR_OK)
         return err;
-    if (settled.epochs[0].start_offset > settled.start_offset) /* the history is cut at the log start */
+    if (settled.epochs[0].start_offset > settled.start_offset) /* the epochs begin at the log start */
         settled.start_offset = settled.epochs[0].start_offset;
     restore_check_gaps(restore, tip->log, &settled);
     if (settled.start_offset >= settled.end_offset) { /* all that was uploaded had been deleted */
@@ -308,7 +308,7 @@ static bool restore_read_tips(struct restore_reader *reader, struct restore_tip 
     return true;
 }
 
-/* Fills the window with partitions that are not settled, also those whose newest segment has turned out damaged. */
+/* Fills the window with partitions that are not settled, also those whose newest segment has turned out corrupt. */
 static void restore_gather_tips(struct restore_reader *reader, struct restore_tip *tips)
 {
     struct restore *restore = reader->restore;

@@ -54,7 +54,7 @@ bool restore_read_shares(struct restore *restore)
         if (!tier_store_read(store, entry, &bytes))
             return false;
         if (!restore_take_shares(restore, bytes))
-            return restore_damaged(restore, key);
+            return restore_corrupt(restore, key);
     }
     if (restore->share_count > 0)
         qsort(restore->shares, (size_t)restore->share_count, sizeof *restore->shares, restore_shares_compare);

@@ -16,7 +16,7 @@
 
 enum verify_kind {
     VERIFY_MISSING,
-    VERIFY_DAMAGED,
+    VERIFY_CORRUPT,
     VERIFY_ARCHIVED,
     VERIFY_UNREADABLE,
     VERIFY_ORPHANED,
@@ -33,7 +33,7 @@ struct verify_finding {
     struct object_name name;
     int64_t end_offset;           /* not of an orphan */
     const struct s3_entry *entry; /* of an orphan */
-    const char *damage;           /* of a damaged or unreadable one */
+    const char *corruption;       /* of a corrupt or unreadable one */
     bool is_kept;                 /* an orphan that may be the only copy of its records */
 };
 
@@ -252,36 +252,36 @@ static bool verify_is_confirmed(const struct verify_finding *finding, const stru
 /* Requests one byte of the object of each finding. */
 static bool verify_confirm(struct verify *verify)
 {
-    struct tier_transfer questions[512];
+    struct tier_transfer requests[512];
     struct arena scratch;
     arena_init(&scratch, verify->cli.client.mem, SIZE_MAX);
-    bool is_asked = true;
-    for (int first = 0; is_asked && first < verify->finding_count; first += COUNT_OF(questions)) {
+    bool is_transferred = true;
+    for (int first = 0; is_transferred && first < verify->finding_count; first += COUNT_OF(requests)) {
         struct verify_finding *findings = verify->findings + first;
-        int count = (int)size_min(COUNT_OF(questions), (size_t)(verify->finding_count - first));
+        int count = (int)size_min(COUNT_OF(requests), (size_t)(verify->finding_count - first));
         for (int i = 0; i < count; i++)
-            questions[i] = (struct tier_transfer){TIER_GET, findings[i].key, .range = {0, 1}, .may_be_refused = true};
-        is_asked = tier_store_transfer(&verify->store, questions, count, &scratch);
-        for (int i = 0; is_asked && i < count; i++) {
-            if (!verify_is_confirmed(&findings[i], &questions[i]))
+            requests[i] = (struct tier_transfer){TIER_GET, findings[i].key, .range = {0, 1}, .may_be_refused = true};
+        is_transferred = tier_store_transfer(&verify->store, requests, count, &scratch);
+        for (int i = 0; is_transferred && i < count; i++) {
+            if (!verify_is_confirmed(&findings[i], &requests[i]))
                 findings[i].kind = VERIFY_DISMISSED;
             if (findings[i].kind == VERIFY_UNREADABLE)
-                findings[i].damage = questions[i].refusal;
+                findings[i].corruption = requests[i].refusal;
         }
         arena_reset(&scratch);
     }
     arena_fini(&scratch);
-    return is_asked;
+    return is_transferred;
 }
 
 static void verify_take_finding(struct inspect *inspect, const struct inspect_finding *found)
 {
-    const struct verify_finding finding = {.kind = found->refusal != NULL  ? VERIFY_UNREADABLE
-                                                   : found->damage != NULL ? VERIFY_DAMAGED
-                                                                           : VERIFY_MISSING,
+    const struct verify_finding finding = {.kind = found->refusal != NULL      ? VERIFY_UNREADABLE
+                                                   : found->corruption != NULL ? VERIFY_CORRUPT
+                                                                               : VERIFY_MISSING,
                                            .name = catalog_segment_name(found->log, found->segment),
                                            .end_offset = found->segment->end_offset,
-                                           .damage = found->refusal != NULL ? found->refusal : found->damage};
+                                           .corruption = found->refusal != NULL ? found->refusal : found->corruption};
     verify_add(CONTAINER_OF(inspect, struct verify, inspect), finding, found->key);
 }
 
@@ -345,7 +345,7 @@ static void verify_protect(struct verify *verify, const struct backup_owner *own
     }
     for (int i = 0; verify->counts[VERIFY_ORPHANED] > 0 && i < verify->finding_count; i++) {
         const struct verify_finding *lost = &verify->findings[i];
-        if (lost->kind == VERIFY_MISSING || lost->kind == VERIFY_DAMAGED)
+        if (lost->kind == VERIFY_MISSING || lost->kind == VERIFY_CORRUPT)
             verify_keep_orphans(verify, lost->name.topic_id, lost->name.partition, lost->end_offset);
     }
     int64_t kept_for_gaps = verify->kept_count;
@@ -465,7 +465,7 @@ static void verify_print_json(const struct verify *verify, bool is_ok)
         json_t *item = json_pack(
             "{sososisIso*ss*}", "key", cli_json_word(finding->key), "topic", cli_json_text(finding->name.topic),
             "partition", finding->name.partition, "start_offset", (json_int_t)finding->name.start_offset, "end_offset",
-            finding->kind == VERIFY_ORPHANED ? NULL : json_integer(finding->end_offset), "reason", finding->damage);
+            finding->kind == VERIFY_ORPHANED ? NULL : json_integer(finding->end_offset), "reason", finding->corruption);
         if (json_array_append_new(json_object_get(document, verify_kind_names[finding->kind]), item) != 0) {
             json_decref(document);
             document = NULL;
@@ -492,8 +492,8 @@ static void verify_print(const struct verify *verify)
         else if (finding->kind != VERIFY_DISMISSED)
             printf("%-8s  %s (offsets %lld to %lld)%s%s\n", verify_kind_names[finding->kind],
                    tier_printable(finding->key, key), (long long)finding->name.start_offset,
-                   (long long)finding->end_offset, finding->damage != NULL ? ": " : "",
-                   finding->damage != NULL ? finding->damage : "");
+                   (long long)finding->end_offset, finding->corruption != NULL ? ": " : "",
+                   finding->corruption != NULL ? finding->corruption : "");
     }
     for (int i = 0; i < verify->gaps.count; i++) {
         const struct gap *gap = &verify->gaps.items[i];
@@ -502,7 +502,7 @@ static void verify_print(const struct verify *verify)
     }
     printf("Remote segments: %lld. Objects missing: %lld, damaged: %lld, orphaned: %lld.\n",
            (long long)verify->segment_count, (long long)verify->counts[VERIFY_MISSING],
-           (long long)verify->counts[VERIFY_DAMAGED], (long long)verify->counts[VERIFY_ORPHANED]);
+           (long long)verify->counts[VERIFY_CORRUPT], (long long)verify->counts[VERIFY_ORPHANED]);
     if (verify->counts[VERIFY_ARCHIVED] > 0)
         printf("Objects archived: %lld. " TIER_ARCHIVE_NOTE "\n", (long long)verify->counts[VERIFY_ARCHIVED]);
     if (verify->counts[VERIFY_UNREADABLE] > 0)

@@ -47,7 +47,7 @@ static bool slow_read_broker(struct cli *cli, int32_t node, json_t *all)
     return is_read || cli_unfit("DescribeCluster");
 }
 
-/* only: a broker's id, or -1 for all. False: a broker is missing from the result, and that has been said. */
+/* only: a broker's id, or -1 for all. False: a broker is missing from the result, and that has been reported. */
 static bool slow_read(struct cli *cli, int64_t only, json_t *all)
 {
     struct describe_cluster_request request;

@@ -92,7 +92,7 @@ static const char *top_node_endpoint(const struct top_node *node, struct cli *cl
 }
 
 /* ERR_UNSUPPORTED: the node has responded, but without its metrics. */
-static enum err top_node_ask(struct client *client, struct arena *arena, struct slice *text)
+static enum err top_node_request_metrics(struct client *client, struct arena *arena, struct slice *text)
 {
     struct describe_cluster_request request;
     struct describe_cluster_response response;
@@ -110,7 +110,8 @@ static enum err top_node_ask(struct client *client, struct arena *arena, struct 
 enum err top_node_read(const struct top_node *node, struct client *client, const char *place, struct arena *arena,
                        struct slice *text)
 {
-    return node->is_direct ? top_node_ask(client, arena, text) : http_get(client, place, "/metrics", arena, text);
+    return node->is_direct ? top_node_request_metrics(client, arena, text)
+                           : http_get(client, place, "/metrics", arena, text);
 }
 
 const char *top_node_find(struct top_node *node, struct cli *cli, const char *metrics)
@@ -126,7 +127,7 @@ const char *top_node_find(struct top_node *node, struct cli *cli, const char *me
         return metrics;
     }
     struct slice text;
-    enum err err = top_node_ask(&cli->client, &cli->arena, &text);
+    enum err err = top_node_request_metrics(&cli->client, &cli->arena, &text);
     node->is_direct = err == ERR_OK;
     if (node->is_direct)
         return cli->bootstrap;

@@ -59,7 +59,7 @@ int tune_call_plan(struct tune_call *call)
         name = record.profile;
     if (!tune_profile_load(&call->arena, name == NULL ? "auto" : name, call->host->fitting_profile, &call->profile,
                            call->why) ||
-        !tune_plan_make(call->host, &call->profile, &call->plan, call->why))
+        !tune_plan_create(call->host, &call->profile, &call->plan, call->why))
         return tune_call_failed(call, CLI_USAGE);
     return -1;
 }

@@ -138,11 +138,11 @@ int tune_apply_action(struct tune_call *call)
     return code;
 }
 
-static void tune_report_damage(const struct tune_record *record)
+static void tune_report_corruption(const struct tune_record *record)
 {
-    if (record->damaged_count > 0)
+    if (record->corrupt_count > 0)
         cli_error("%d lines of %s cannot be read. The settings that they recorded are reset by a reboot.",
-                  record->damaged_count, TUNE_RECORD_PATH);
+                  record->corrupt_count, TUNE_RECORD_PATH);
 }
 
 int tune_undo_action(struct tune_call *call)
@@ -160,7 +160,7 @@ int tune_undo_action(struct tune_call *call)
         tune_record_close(&record);
     }
     tune_print_results(call, &results);
-    tune_report_damage(&record);
+    tune_report_corruption(&record);
     if (!is_done)
         return tune_call_failed(call, CLI_FAILED);
     if (call->is_json)
@@ -174,7 +174,7 @@ int tune_undo_action(struct tune_call *call)
     if (results.counts[TUNE_REFUSED] > 0)
         cli_error("%d settings stay in the record. Run `ringmain tune undo` again to retry them.",
                   results.counts[TUNE_REFUSED]);
-    return results.counts[TUNE_REFUSED] > 0 || record.damaged_count > 0 ? CLI_FAILED : CLI_OK;
+    return results.counts[TUNE_REFUSED] > 0 || record.corrupt_count > 0 ? CLI_FAILED : CLI_OK;
 }
 
 int tune_drift_action(struct tune_call *call)
@@ -187,7 +187,7 @@ int tune_drift_action(struct tune_call *call)
     bool is_unfinished = record.exists && !record.is_complete;
     tune_find_drift(&record, &results);
     tune_print_results(call, &results);
-    tune_report_damage(&record);
+    tune_report_corruption(&record);
     if (is_unfinished)
         cli_error("The last `ringmain tune` run did not finish. Run `ringmain tune apply` or `ringmain tune undo`.");
     if (call->is_json)
@@ -197,5 +197,5 @@ int tune_drift_action(struct tune_call *call)
         puts("No profile has been applied since this machine booted.");
     else
         printf("%d of %d applied settings have changed.\n", results.counts[TUNE_DRIFTED], record.entry_count);
-    return results.counts[TUNE_DRIFTED] > 0 || is_unfinished || record.damaged_count > 0 ? CLI_FAILED : CLI_OK;
+    return results.counts[TUNE_DRIFTED] > 0 || is_unfinished || record.corrupt_count > 0 ? CLI_FAILED : CLI_OK;
 }

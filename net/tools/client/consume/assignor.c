@@ -185,7 +185,7 @@ static bool assignor_give_ranges(struct assignor_round *round)
 /* ---- writing ---- */
 
 /* A partition that moves is assigned only after its owner has joined again without it. */
-static bool assignor_is_told(const struct assignor_place *place, int32_t member)
+static bool assignor_may_assign(const struct assignor_place *place, int32_t member)
 {
     return place->given == member && (place->owner < 0 || place->owner == member);
 }
@@ -204,7 +204,7 @@ static bool assignor_write_assignment(const struct assignor_round *round, int32_
     for (int32_t t = 0; t < round->topic_count; t++) {
         int32_t count = 0;
         for (int32_t p = 0; p < round->topics[t].partition_count; p++)
-            count += assignor_is_told(&round->places[t][p], member);
+            count += assignor_may_assign(&round->places[t][p], member);
         if (count == 0)
             continue;
         topics++;
@@ -214,7 +214,7 @@ static bool assignor_write_assignment(const struct assignor_round *round, int32_
         put_i32(at, count);
         at += 4;
         for (int32_t p = 0; p < round->topics[t].partition_count; p++)
-            if (assignor_is_told(&round->places[t][p], member)) {
+            if (assignor_may_assign(&round->places[t][p], member)) {
                 put_i32(at, p);
                 at += 4;
             }
@@ -268,24 +268,24 @@ static uint8_t *assignor_put_owned(uint8_t *at, const struct group_position *own
     return at;
 }
 
-struct slice assignor_subscription(const struct assignor_wish *wish, struct arena *arena)
+struct slice assignor_subscription(const struct assignor_subscriber *subscriber, struct arena *arena)
 {
     size_t size = 2 + 4 + 4 + 4 + 4;
-    for (int32_t i = 0; i < wish->topic_count; i++)
-        size += 2 + wish->topics[i].length;
-    for (int32_t i = 0; i < wish->owned_count; i++)
-        size += 2 + wish->owned[i].topic.length + 4 + 4;
+    for (int32_t i = 0; i < subscriber->topic_count; i++)
+        size += 2 + subscriber->topics[i].length;
+    for (int32_t i = 0; i < subscriber->owned_count; i++)
+        size += 2 + subscriber->owned[i].topic.length + 4 + 4;
     uint8_t *bytes = arena_alloc(arena, size), *at = bytes;
     if (bytes == NULL)
         return SLICE_NULL;
     put_i16(at, SUBSCRIPTION_VERSION);
-    put_i32(at + 2, wish->topic_count);
+    put_i32(at + 2, subscriber->topic_count);
     at += 6;
-    for (int32_t i = 0; i < wish->topic_count; i++)
-        at = assignor_put_name(at, wish->topics[i]);
+    for (int32_t i = 0; i < subscriber->topic_count; i++)
+        at = assignor_put_name(at, subscriber->topics[i]);
     put_i32(at, -1); /* no user data */
-    at = assignor_put_owned(at + 4, wish->owned, wish->owned_count);
-    put_i32(at, wish->generation);
+    at = assignor_put_owned(at + 4, subscriber->owned, subscriber->owned_count);
+    put_i32(at, subscriber->generation);
     return slice_of(bytes, (size_t)(at + 4 - bytes));
 }
 

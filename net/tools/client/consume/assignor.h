@@ -26,7 +26,7 @@ struct assignor_member {
     struct slice assignment; /* the result */
 };
 
-struct assignor_wish {
+struct assignor_subscriber {
     const struct slice *topics;
     int32_t topic_count;
     const struct group_position *owned; /* sorted */
@@ -35,7 +35,7 @@ struct assignor_wish {
 };
 
 /* What a member tells the leader. Null: no memory. */
-struct slice assignor_subscription(const struct assignor_wish *wish, struct arena *arena);
+struct slice assignor_subscription(const struct assignor_subscriber *subscriber, struct arena *arena);
 /* The names that the members subscribe to, each once; -1: no memory. */
 int32_t assignor_topics(const struct assignor_member *members, int32_t count, struct slice **names,
                         struct arena *arena);

@@ -42,13 +42,13 @@ static int16_t group_client_take_offsets(struct group_client_call *call, const s
     for (int32_t t = 0; t < response->topics.count; t++) {
         const struct offset_fetch_response_offset_fetch_response_topic *topic = &response->topics.items[t];
         for (int32_t p = 0; p < topic->partitions.count; p++) {
-            const struct offset_fetch_response_offset_fetch_response_partition *answer = &topic->partitions.items[p];
+            const struct offset_fetch_response_offset_fetch_response_partition *result = &topic->partitions.items[p];
             struct group_position found = {
-                .topic = topic->name, .partition = answer->partition_index, .metadata = answer->metadata};
-            group_position_move(&found, answer->committed_offset, answer->committed_leader_epoch);
+                .topic = topic->name, .partition = result->partition_index, .metadata = result->metadata};
+            group_position_move(&found, result->committed_offset, result->committed_leader_epoch);
             group_client_take_offset(call, &found, &next);
             if (error == KAFKA_ERROR_NONE)
-                error = answer->error_code;
+                error = result->error_code;
         }
     }
     return error;

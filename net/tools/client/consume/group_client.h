@@ -50,7 +50,7 @@ struct group_committer {
 struct group_client_call {
     void (*done)(struct group_client_call *call); /* never inside the call that has started it */
     int16_t error;                                /* of the response, or of its first partition that has one */
-    const char *why;                              /* NULL if the coordinator has answered */
+    const char *why;                              /* NULL if the coordinator has responded */
     struct network_call exchange;                 /* has the response; set its wait_ms for a request that waits */
     struct arena arena;                           /* for the request: group_client_prepare empties it */
     struct group_client *_client;                 /* NULL: it is not in flight */

@@ -165,8 +165,8 @@ static void member_metadata_failed(struct member *member)
         member_fail(member, "Cannot join group", network_error_code(call->err), call->why);
 }
 
-static void member_ask_metadata(struct member *member, const struct slice *names, int32_t count,
-                                void (*done)(struct network_call *call))
+static void member_request_metadata(struct member *member, const struct slice *names, int32_t count,
+                                    void (*done)(struct network_call *call))
 {
     member->_metadata.done = done;
     member->_metadata_ns = member_now_ns(member);
@@ -206,7 +206,7 @@ static void member_begin_join(struct member *member)
     member_stop_requests(member);
     member->state = MEMBER_JOINING;
     member->needs_join = false;
-    member_ask_metadata(member, member->topics, member_metadata_count(member), member_topics_done);
+    member_request_metadata(member, member->topics, member_metadata_count(member), member_topics_done);
 }
 
 static void member_assignment_done(struct group_client_call *call)
@@ -339,7 +339,7 @@ static void member_lead(struct member *member, const struct join_group_response 
     if (count < 0)
         member_fail_for_memory(member);
     else
-        member_ask_metadata(member, names, count, member_group_topics_done);
+        member_request_metadata(member, names, count, member_group_topics_done);
 }
 
 static void member_join_done(struct group_client_call *call)
@@ -377,12 +377,12 @@ static void member_join(struct member *member)
     struct join_group_request *request = ARENA_NEW(arena, struct join_group_request);
     struct join_group_request_join_group_request_protocol *protocols =
         ARENA_ARRAY(arena, struct join_group_request_join_group_request_protocol, 2);
-    struct assignor_wish wish = {.topics = member->topics,
-                                 .topic_count = member->topic_count,
-                                 .owned = member->partitions,
-                                 .owned_count = member->_was_evicted ? 0 : member->partition_count,
-                                 .generation = member->generation};
-    struct slice subscription = assignor_subscription(&wish, arena);
+    struct assignor_subscriber subscriber = {.topics = member->topics,
+                                             .topic_count = member->topic_count,
+                                             .owned = member->partitions,
+                                             .owned_count = member->_was_evicted ? 0 : member->partition_count,
+                                             .generation = member->generation};
+    struct slice subscription = assignor_subscription(&subscriber, arena);
     if (request == NULL || protocols == NULL || slice_is_null(subscription)) {
         member_fail_for_memory(member);
         return;
@@ -525,7 +525,7 @@ static void member_keep_alive(struct member *member)
         member_commit(member, member_periodic_commit_done);
     } else if (now_ns >= metadata_ns) {
         member_wake_at(member, 0);
-        member_ask_metadata(member, member->topics, member_metadata_count(member), member_check_topics_done);
+        member_request_metadata(member, member->topics, member_metadata_count(member), member_check_topics_done);
     } else {
         member_wake_at(member,
                        member_earlier(member_earlier(join_ns, commit_ns), member_earlier(heartbeat_ns, metadata_ns)));

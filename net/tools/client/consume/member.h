@@ -53,7 +53,7 @@ struct member {
     /* In FAILED, and in IDLE if the last commit has failed: */
     int16_t error;
     const char *failed_step;    /* such as "Cannot join group" */
-    char why[NETWORK_WHY_SIZE]; /* empty if the coordinator has answered with `error` */
+    char why[NETWORK_WHY_SIZE]; /* empty if the coordinator has responded with `error` */
     /* The subscription; with a pattern, the topics that match it now: */
     struct slice *topics;
     int32_t topic_count;

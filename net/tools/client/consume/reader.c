@@ -7,9 +7,9 @@
 
 enum { READER_GROWTH = 4 };
 
-static size_t reader_size_or(size_t size, size_t usual)
+static size_t reader_size_or(size_t size, size_t fallback)
 {
-    return size == 0 ? usual : size;
+    return size == 0 ? fallback : size;
 }
 
 void reader_init(struct reader *reader, struct network *network, const struct reader_options *options)
@@ -184,7 +184,7 @@ static enum reader_result reader_fail_batch(struct reader *reader, struct reader
     return reader_fail(reader, (struct reader_failure){.range = range, .err = err, .resume_offset = resume_offset});
 }
 
-/* True: the position is reset, and the caller is not told. */
+/* True: the position is reset, and the caller gets no error. */
 static bool reader_try_reset(struct reader *reader, const struct reader_chunk *chunk)
 {
     struct reader_range *range = chunk->range;
@@ -206,7 +206,7 @@ static int64_t reader_truncation_offset(const struct reader_chunk *chunk)
     return chunk->diverging.end_offset < common ? chunk->diverging.end_offset : common;
 }
 
-/* True: the range continues, and the caller is not told. An epoch in which nothing was read may be
+/* True: the range continues, and the caller gets no error. An epoch in which nothing was read may be
  * missing without any loss. */
 static bool reader_try_rewind(struct reader *reader, const struct reader_chunk *chunk)
 {

@@ -137,7 +137,7 @@ void reader_delay(struct reader *reader, struct reader_range *range)
     range->_retry_ns = reader_now_ns(reader) + READER_RETRY_MS * NS_PER_MS;
 }
 
-/* The range is tried again after a pause and new metadata. The caller is told if the error is not retriable, or has
+/* The range is tried again after a pause and new metadata. The caller is notified if the error is not retriable, or has
  * lasted for the network's timeout. */
 static void reader_note_error(struct reader *reader, struct reader_range *range, int16_t error, enum err err)
 {

@@ -128,16 +128,17 @@ static bool producer_topic_grow(struct producer_topic *topic, int32_t count)
     struct mem *mem = topic->producer->mem;
     size_t item = sizeof(struct producer_partition *);
     struct producer_partition **partitions = mem_alloc_zero(mem, (size_t)count * item);
-    int32_t made = topic->partition_count;
-    while (partitions != NULL && made < count && (partitions[made] = MEM_NEW(mem, struct producer_partition)) != NULL) {
-        struct producer_partition *partition = partitions[made];
+    int32_t created = topic->partition_count;
+    while (partitions != NULL && created < count &&
+           (partitions[created] = MEM_NEW(mem, struct producer_partition)) != NULL) {
+        struct producer_partition *partition = partitions[created];
         *partition = (struct producer_partition){
-            .topic = topic, .index = made++, .producer_id = BATCH_NO_PRODUCER_ID, .producer_epoch = -1};
+            .topic = topic, .index = created++, .producer_id = BATCH_NO_PRODUCER_ID, .producer_epoch = -1};
         list_init(&partition->active_link);
         list_init(&partition->batches);
     }
-    if (made < count) {
-        for (int32_t i = topic->partition_count; i < made; i++)
+    if (created < count) {
+        for (int32_t i = topic->partition_count; i < created; i++)
             MEM_DELETE(mem, partitions[i]);
         mem_free(mem, partitions, (size_t)count * item);
         return false;
@@ -162,15 +163,15 @@ void producer_topic_rotate(struct producer_topic *topic)
 /* Returns Kafka's error code. A topic without any leader is not usable yet, as just after its creation. */
 static int16_t producer_topic_learn(struct producer_topic *topic, const struct metadata_response *response)
 {
-    const struct metadata_response_metadata_response_topic *answer = response->topics.items;
-    int32_t count = response->topics.count == 1 ? answer->partitions.count : 0;
+    const struct metadata_response_metadata_response_topic *result = response->topics.items;
+    int32_t count = response->topics.count == 1 ? result->partitions.count : 0;
     bool has_leader = false;
     if (count > topic->partition_count && (count > PRODUCER_PARTITIONS_MAX || !producer_topic_grow(topic, count)))
         return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     for (int32_t i = 0; i < topic->partition_count; i++)
         topic->partitions[i]->leader = -1;
     for (int32_t i = 0; i < count; i++) {
-        const struct metadata_response_metadata_response_partition *partition = &answer->partitions.items[i];
+        const struct metadata_response_metadata_response_partition *partition = &result->partitions.items[i];
         if (partition->partition_index < 0 || partition->partition_index >= count)
             continue;
         topic->partitions[partition->partition_index]->leader = partition->leader_id;
@@ -183,11 +184,11 @@ static int16_t producer_topic_learn(struct producer_topic *topic, const struct m
     }
     if (response->topics.count != 1)
         return KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    return answer->error_code == KAFKA_ERROR_NONE && !has_leader ? KAFKA_ERROR_LEADER_NOT_AVAILABLE
-                                                                 : answer->error_code;
+    return result->error_code == KAFKA_ERROR_NONE && !has_leader ? KAFKA_ERROR_LEADER_NOT_AVAILABLE
+                                                                 : result->error_code;
 }
 
-static void producer_topic_answer_lookups(struct producer_topic *topic)
+static void producer_topic_complete_lookups(struct producer_topic *topic)
 {
     int16_t code = topic->failure.code;
     struct list due;
@@ -221,7 +222,7 @@ static void producer_metadata_done(struct network_call *call)
     if (kafka_error_retriable(topic->failure.code))
         producer_report_retry(producer, &topic->failure);
     io_at_turn_end(producer->io, &producer->hook);
-    producer_topic_answer_lookups(topic);
+    producer_topic_complete_lookups(topic);
     if (!list_empty(&topic->lookups))
         producer_topic_refresh(topic);
     else if (topic->partition_count == 0)

@@ -38,7 +38,7 @@ struct producer_record {
 
 struct producer_error {
     int16_t code;        /* Kafka's; with `err`, the closest one, such as NETWORK_EXCEPTION */
-    enum err err;        /* not ERR_OK: no broker has answered */
+    enum err err;        /* not ERR_OK: no broker has responded */
     const char *message; /* empty if there is none; valid during the callback */
 };
 

@@ -22,7 +22,7 @@ static struct producer_batch *producer_batch_new(struct producer_partition *part
     batch->partition = partition;
     batch->queued_ns = io_now_ns(producer->io);
     batch_builder_init(&batch->builder, buffer, bytes);
-    compress_buffer_init(&batch->packed, producer->mem);
+    compress_buffer_init(&batch->compressed, producer->mem);
     list_init(&batch->request_link);
     list_insert(after, &batch->link);
     return batch;
@@ -35,13 +35,13 @@ void producer_batch_free(struct producer_batch *batch)
     list_remove(&batch->link);
     list_remove(&batch->request_link);
     producer_failure_clear(producer, &batch->failure);
-    compress_buffer_fini(&batch->packed);
+    compress_buffer_fini(&batch->compressed);
     mem_free(producer->mem, batch->builder.data, batch->builder.capacity);
     mem_free(producer->mem, batch->entries, batch->entry_capacity * sizeof *batch->entries);
     MEM_DELETE(producer->mem, batch);
 }
 
-static size_t producer_record_room(const struct producer_record *record)
+static size_t producer_record_max_bytes(const struct producer_record *record)
 {
     return record->key.length + record->value.length + record->headers.length + BATCH_RECORD_OVERHEAD;
 }
@@ -50,7 +50,7 @@ static bool producer_batch_add(struct producer_batch *batch, const struct produc
 {
     struct mem *mem = producer_of_batch(batch)->mem;
     struct batch_builder *builder = &batch->builder;
-    size_t count = (size_t)builder->count, needed = builder->length + producer_record_room(record);
+    size_t count = (size_t)builder->count, needed = builder->length + producer_record_max_bytes(record);
     if (count == batch->entry_capacity) {
         size_t capacity = size_max(4 * count, PRODUCER_FIRST_ENTRIES);
         struct producer_entry *entries =
@@ -90,15 +90,16 @@ enum err producer_batch_append(struct producer_partition *partition, const struc
 {
     struct producer_topic *topic = partition->topic;
     struct producer_batch *batch = list_empty(&partition->batches) ? NULL : producer_batch_of(partition->batches.prev);
-    size_t room = producer_record_room(record);
-    if (batch != NULL && !batch->is_closed && batch->builder.length + room > topic->batch_max_bytes) {
+    size_t max_bytes = producer_record_max_bytes(record);
+    if (batch != NULL && !batch->is_closed && batch->builder.length + max_bytes > topic->batch_max_bytes) {
         producer_batch_close(batch);
         if (topic->sticky == partition->index)
             producer_topic_rotate(topic);
     }
     if (batch == NULL || batch->is_closed) {
         size_t expected = size_min(partition->last_batch_bytes + PRODUCER_FIRST_BUFFER_BYTES, PRODUCER_BATCH_BYTES);
-        batch = producer_batch_new(partition, partition->batches.prev, size_max(expected, BATCH_HEADER_BYTES + room));
+        batch =
+            producer_batch_new(partition, partition->batches.prev, size_max(expected, BATCH_HEADER_BYTES + max_bytes));
     }
     if (batch == NULL)
         return ERR_NO_MEMORY;
@@ -119,21 +120,21 @@ enum err producer_batch_append(struct producer_partition *partition, const struc
 
 static enum err producer_batch_compress(struct producer_batch *batch, enum compress_codec codec, struct slice *bytes)
 {
-    struct compress_buffer *packed = &batch->packed;
+    struct compress_buffer *compressed = &batch->compressed;
     size_t limit = batch->partition->topic->limit_bytes;
-    packed->length = 0;
-    enum err err = compress_buffer_reserve(packed, BATCH_HEADER_BYTES);
+    compressed->length = 0;
+    enum err err = compress_buffer_reserve(compressed, BATCH_HEADER_BYTES);
     if (err != ERR_OK)
         return err;
-    memcpy(packed->data, bytes->data, BATCH_HEADER_BYTES);
-    packed->length = BATCH_HEADER_BYTES;
+    memcpy(compressed->data, bytes->data, BATCH_HEADER_BYTES);
+    compressed->length = BATCH_HEADER_BYTES;
     err = compress_pack(codec, INT32_MIN,
-                        slice_of(bytes->data + BATCH_HEADER_BYTES, bytes->length - BATCH_HEADER_BYTES), packed);
-    if (err != ERR_OK || (packed->length > limit && bytes->length <= limit))
+                        slice_of(bytes->data + BATCH_HEADER_BYTES, bytes->length - BATCH_HEADER_BYTES), compressed);
+    if (err != ERR_OK || (compressed->length > limit && bytes->length <= limit))
         return err; /* it has grown, and would be rejected */
-    batch_set_codec(packed->data, packed->length, (int)codec);
-    batch_set_max_timestamp(packed->data, packed->length, batch->builder.max_timestamp); /* and the checksum */
-    *bytes = slice_of(packed->data, packed->length);
+    batch_set_codec(compressed->data, compressed->length, (int)codec);
+    batch_set_max_timestamp(compressed->data, compressed->length, batch->builder.max_timestamp); /* and the checksum */
+    *bytes = slice_of(compressed->data, compressed->length);
     return ERR_OK;
 }
 

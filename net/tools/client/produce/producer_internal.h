@@ -38,7 +38,7 @@ struct producer_batch {
     struct batch_builder builder;
     struct producer_entry *entries;
     size_t entry_capacity;
-    struct compress_buffer packed;
+    struct compress_buffer compressed;
     struct slice encoded; /* null until it has its sequence */
     int32_t sequence;
     bool is_closed; /* it takes no more records */

@@ -405,29 +405,29 @@ static void producer_batch_acknowledge(struct producer_batch *batch, int64_t bas
 }
 
 static void producer_batch_note_rejections(struct producer_batch *batch,
-                                           const struct produce_response_partition_produce_response *answer)
+                                           const struct produce_response_partition_produce_response *result)
 {
     struct producer *producer = batch->partition->topic->producer;
-    if (!producer_error_is_about_records(answer->error_code) || producer->options.stops_at_failure)
+    if (!producer_error_is_about_records(result->error_code) || producer->options.stops_at_failure)
         return;
-    for (int32_t i = 0; i < answer->record_errors.count; i++) {
-        const struct produce_response_batch_index_and_error_message *error = &answer->record_errors.items[i];
+    for (int32_t i = 0; i < result->record_errors.count; i++) {
+        const struct produce_response_batch_index_and_error_message *error = &result->record_errors.items[i];
         if (error->batch_index < 0 || error->batch_index >= batch->builder.count)
             continue;
         if (!batch->has_rejected_entries && error->batch_index_error_message.length > 0)
-            producer_failure_set(producer, &batch->failure, answer->error_code, error->batch_index_error_message);
+            producer_failure_set(producer, &batch->failure, result->error_code, error->batch_index_error_message);
         batch->entries[error->batch_index].is_rejected = true;
         batch->has_rejected_entries = true;
     }
 }
 
-static void producer_batch_answered(struct producer_batch *batch,
-                                    const struct produce_response_partition_produce_response *answer)
+static void producer_batch_handle_response(struct producer_batch *batch,
+                                           const struct produce_response_partition_produce_response *result)
 {
-    int16_t code = answer->error_code;
+    int16_t code = result->error_code;
     if (code == KAFKA_ERROR_NONE || code == KAFKA_ERROR_DUPLICATE_SEQUENCE_NUMBER) {
-        producer_batch_acknowledge(batch, code == KAFKA_ERROR_NONE ? answer->base_offset : -1,
-                                   answer->log_append_time_ms);
+        producer_batch_acknowledge(batch, code == KAFKA_ERROR_NONE ? result->base_offset : -1,
+                                   result->log_append_time_ms);
         return;
     }
     producer_batch_return(batch);
@@ -438,23 +438,23 @@ static void producer_batch_answered(struct producer_batch *batch,
                             code == KAFKA_ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND ||
                             code == KAFKA_ERROR_KAFKA_STORAGE_ERROR || code == KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     batch->may_be_stored &= !producer_error_is_about_records(code);
-    producer_failure_set(batch->partition->topic->producer, &batch->failure, code, answer->error_message);
-    producer_batch_note_rejections(batch, answer);
+    producer_failure_set(batch->partition->topic->producer, &batch->failure, code, result->error_message);
+    producer_batch_note_rejections(batch, result);
 }
 
 static void producer_request_take_topic(struct producer_request *request,
-                                        const struct produce_response_topic_produce_response *answers)
+                                        const struct produce_response_topic_produce_response *results)
 {
-    const struct producer_topic *topic = producer_topic_named(request->producer, answers->name);
-    for (int32_t i = 0; topic != NULL && i < answers->partition_responses.count; i++) {
-        const struct produce_response_partition_produce_response *answer = &answers->partition_responses.items[i];
-        if (answer->index < 0 || answer->index >= topic->partition_count)
+    const struct producer_topic *topic = producer_topic_named(request->producer, results->name);
+    for (int32_t i = 0; topic != NULL && i < results->partition_responses.count; i++) {
+        const struct produce_response_partition_produce_response *result = &results->partition_responses.items[i];
+        if (result->index < 0 || result->index >= topic->partition_count)
             continue;
-        struct list *batches = &topic->partitions[answer->index]->batches, *it = batches->next;
+        struct list *batches = &topic->partitions[result->index]->batches, *it = batches->next;
         while (it != batches && producer_batch_of(it)->request != request)
             it = it->next;
         if (it != batches)
-            producer_batch_answered(producer_batch_of(it), answer);
+            producer_batch_handle_response(producer_batch_of(it), result);
     }
 }
 

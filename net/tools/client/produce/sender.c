@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 enum { SENDER_QUEUED_MAX_BYTES = 4 << 20, SENDER_PAUSE_MS = 200, SENDER_ARENA_BYTES = 64 << 20 };
-enum { SENDER_USUAL_MAX_BYTES = 1048588, SENDER_RESOURCE_TOPIC = 2 }; /* the default of max.message.bytes */
+enum { SENDER_DEFAULT_MAX_BYTES = 1048588, SENDER_RESOURCE_TOPIC = 2 }; /* the default of max.message.bytes */
 
 _Static_assert((int)SENDER_RECORD_MAX_BYTES == (int)PRODUCER_RECORD_MAX_BYTES, "the producer sets the limit");
 
@@ -20,7 +20,7 @@ struct sender {
     struct producer_listener listener;
     struct producer_lookup lookup;
     size_t max_bytes; /* the topic's max.message.bytes */
-    int64_t answered;
+    int64_t acknowledged;
     int64_t retrying_since_ns; /* 0: the last attempt has succeeded */
     enum err err;              /* the first failure */
     int64_t lowest_lost;       /* the lowest number of a record that has failed without being rejected */
@@ -45,7 +45,7 @@ static void sender_on_result(struct producer_listener *listener, union producer_
     struct sender *sender = CONTAINER_OF(listener, struct sender, listener);
     struct sender_refusal *refusal = &sender->refusal;
     if (result->error.code == KAFKA_ERROR_NONE) {
-        sender->answered++;
+        sender->acknowledged++;
         sender->retrying_since_ns = 0;
         return;
     }
@@ -102,13 +102,13 @@ static enum err sender_await_topic(struct sender *sender, struct slice name, str
 }
 
 /* Without the right to describe the topic's configuration, rejected batches show the limit. */
-static enum err sender_ask_max_bytes(struct sender *sender, struct slice topic, struct arena *arena)
+static enum err sender_request_max_bytes(struct sender *sender, struct slice topic, struct arena *arena)
 {
     struct slice key = SLICE_LITERAL("max.message.bytes");
     struct describe_configs_request_describe_configs_resource resource;
     struct describe_configs_request request;
     struct describe_configs_response response;
-    sender->max_bytes = SENDER_USUAL_MAX_BYTES;
+    sender->max_bytes = SENDER_DEFAULT_MAX_BYTES;
     if (client_version(sender->client, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS) < 0)
         return ERR_OK;
     wire_set_defaults(&describe_configs_request_describe_configs_resource_struct, &resource);
@@ -175,7 +175,7 @@ enum err sender_open(struct client *client, const struct sender_options *options
     arena_init(&arena, client->mem, SENDER_ARENA_BYTES);
     enum err err = sender_await_topic(sender, options->topic, &arena);
     if (err == ERR_OK)
-        err = sender_ask_max_bytes(sender, options->topic, &arena);
+        err = sender_request_max_bytes(sender, options->topic, &arena);
     arena_fini(&arena);
     return err == ERR_OK ? sender_open_producer(sender, options) : err;
 }
@@ -254,9 +254,9 @@ const struct sender_refusal *sender_refusal(const struct sender *sender)
     return &sender->refusal;
 }
 
-int64_t sender_answered(const struct sender *sender)
+int64_t sender_acknowledged(const struct sender *sender)
 {
-    return sender->answered;
+    return sender->acknowledged;
 }
 
 bool sender_is_idempotent(const struct sender *sender)

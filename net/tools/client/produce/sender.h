@@ -55,7 +55,7 @@ enum err sender_flush(struct sender *sender) MUST_CHECK;
 /* Waits for the full batches only. Before an abort, this keeps their requests from racing with it. */
 void sender_settle(struct sender *sender);
 const struct sender_refusal *sender_refusal(const struct sender *sender);
-int64_t sender_answered(const struct sender *sender); /* records that were acknowledged */
+int64_t sender_acknowledged(const struct sender *sender); /* records that were acknowledged */
 bool sender_is_idempotent(const struct sender *sender);
 
 #endif

@@ -48,15 +48,15 @@ struct sql_key_match *sql_key_match_new(struct sql_query *query, const struct sq
     return match;
 }
 
-static enum sql_encoding sql_encodings_usual(const struct sql_encodings *encodings, int64_t *total)
+static enum sql_encoding sql_encodings_most_common(const struct sql_encodings *encodings, int64_t *total)
 {
-    int usual = 0;
+    int most_common = 0;
     *total = 0;
     for (int i = 0; i < SQL_ENCODING_COUNT; i++) {
         *total += encodings->counts[i];
-        usual = encodings->counts[i] > encodings->counts[usual] ? i : usual;
+        most_common = encodings->counts[i] > encodings->counts[most_common] ? i : most_common;
     }
-    return (enum sql_encoding)usual;
+    return (enum sql_encoding)most_common;
 }
 
 static bool sql_keys_fail(struct sql_query *query, const char *column, enum sql_encoding encoding)
@@ -87,12 +87,12 @@ bool sql_keys_check(struct sql_query *query)
     for (const struct sql_key_match *match = query->key_matches; match != NULL; match = match->next) {
         const struct sql_encodings *keys = match->keys;
         int64_t key_count, other_count;
-        enum sql_encoding key = sql_encodings_usual(keys, &key_count);
+        enum sql_encoding key = sql_encodings_most_common(keys, &key_count);
         if (key_count == 0 && match->is_outer) {
             keys = query->scanned_keys;
-            key = sql_encodings_usual(keys, &key_count);
+            key = sql_encodings_most_common(keys, &key_count);
         }
-        enum sql_encoding other = sql_encodings_usual(&match->others, &other_count);
+        enum sql_encoding other = sql_encodings_most_common(&match->others, &other_count);
         int one_in =
             key == SQL_ENCODING_2_BYTES || other == SQL_ENCODING_2_BYTES ? SQL_RARE_SHORT_ONE_IN : SQL_RARE_ONE_IN;
         if (keys->counts[other] * one_in >= key_count || match->others.counts[key] * one_in >= other_count)

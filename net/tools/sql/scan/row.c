@@ -46,7 +46,7 @@ static bool sql_row_count_bad(struct sql_row *row, const struct sql_part *part)
                          row->record.partition, row->topic, part->error);
 }
 
-static bool sql_part_ask_registry(struct sql_row *row, struct sql_part *part)
+static bool sql_part_query_registry(struct sql_row *row, struct sql_part *part)
 {
     struct registry_value decoded;
     enum registry_result result =
@@ -89,7 +89,7 @@ static bool sql_part_decode(struct sql_row *row, struct sql_part *part)
         row->record.data.header_count == 0)
         return true;
     if (row->query->options->registry != NULL)
-        return sql_part_ask_registry(row, part);
+        return sql_part_query_registry(row, part);
     if (part->bytes.length >= SQL_FRAME_BYTES && part->bytes.data[0] == 0)
         part->schema_id = get_u32(part->bytes.data + 1);
     return true;

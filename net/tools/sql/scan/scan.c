@@ -30,7 +30,7 @@ static struct sql_scan *sql_scan_new(struct sql_plan *plan)
     sql_row_init(&scan->row, query);
     sql_source_init(&scan->source, query);
     scan->source.keeps_partition_order = plan->access == SQL_ACCESS_BY_PARTITION;
-    scan->source.tells_aborted = query->options->reads_uncommitted && sql_plan_uses(plan, SQL_COLUMN_ABORTED);
+    scan->source.marks_aborted = query->options->reads_uncommitted && sql_plan_uses(plan, SQL_COLUMN_ABORTED);
     if (sql_plan_uses(plan, SQL_COLUMN_KEY))
         sql_scan_count_keys_in(scan, query->scanned_keys);
     list_push_back(&query->scans, &scan->link);
@@ -257,7 +257,7 @@ static bool sql_scan_index_copy(struct sql_scan *scan)
     return scan->lookup != NULL;
 }
 
-static bool sql_scan_make_copy(struct sql_scan *scan)
+static bool sql_scan_create_copy(struct sql_scan *scan)
 {
     const struct sql_bounds *bounds = &scan->plan->literal;
     if (!sql_store_open(&scan->copy, scan->query) || !sql_scan_fetch(scan, bounds, SQL_ACCESS_STREAM))
@@ -276,7 +276,7 @@ static bool sql_scan_make_copy(struct sql_scan *scan)
 static bool sql_scan_look_up(struct sql_scan *scan, sqlite3_value **arguments)
 {
     const struct sql_plan *plan = scan->plan;
-    if (scan->lookup == NULL && !sql_scan_make_copy(scan))
+    if (scan->lookup == NULL && !sql_scan_create_copy(scan))
         return false;
     if (!scan->has_warned && scan->start_count * scan->copy_count > SQL_SLOW_JOIN_ROWS && scan->start_count > 100) {
         sql_notice(scan->query,

@@ -44,7 +44,7 @@ void sql_source_begin(struct sql_source *source, struct sql_topic *topic, struct
         source->query->session->totals.planned_offsets += ranges.items[i].end_offset - ranges.items[i].start_offset;
 }
 
-/* A pass has at most one range of each partition. With tells_aborted, the same ranges take two passes: below and above
+/* A pass has at most one range of each partition. With marks_aborted, the same ranges take two passes: below and above
  * the last stable offset. */
 static enum sql_step sql_source_next_pass(struct sql_source *source)
 {
@@ -59,14 +59,14 @@ static enum sql_step sql_source_next_pass(struct sql_source *source)
                ranges[source->_end].partition > ranges[source->_end - 1].partition)
             source->_end++;
     }
-    source->_is_stable_pass = source->tells_aborted && !source->_is_stable_pass;
+    source->_is_stable_pass = source->marks_aborted && !source->_is_stable_pass;
     reader_clear(&source->reader);
     source->reader.options.reads_committed = !source->query->options->reads_uncommitted || source->_is_stable_pass;
     for (int i = source->_first; i < source->_end; i++) {
         int64_t start = ranges[i].start_offset, end = ranges[i].end_offset;
         int64_t stable = source->topic->partitions[ranges[i].partition].stable_offset;
         end = source->_is_stable_pass && stable < end ? stable : end;
-        start = source->tells_aborted && !source->_is_stable_pass && stable > start ? stable : start;
+        start = source->marks_aborted && !source->_is_stable_pass && stable > start ? stable : start;
         if (start >= end)
             continue;
         source->_pass_offsets += end - start;

@@ -13,7 +13,7 @@ struct sql_source {
     struct sql_query *query;
     struct sql_topic *topic;
     bool keeps_partition_order; /* one range after the other, instead of all partitions at once */
-    bool tells_aborted;         /* read_uncommitted: read up to the last stable offset with the list of aborts */
+    bool marks_aborted;         /* read_uncommitted: read up to the last stable offset with the list of aborts */
     bool skips_bad_batches;     /* they are neither counted nor a failure */
     bool is_live;               /* its user adds the ranges to the reader, and gets SQL_STEP_PAUSE regularly */
     struct sql_encodings *keys; /* NULL, or where the encodings of the keys are counted */

@@ -132,7 +132,7 @@ bool sql_topic_find_ends(struct sql_query *query, struct sql_topic *topic, struc
 /* A user who may not describe the configuration gets the safe answer, which is to read on. */
 bool sql_topic_find_time_type(struct sql_query *query, struct sql_topic *topic)
 {
-    if (topic->time_type != SQL_TIME_NOT_ASKED)
+    if (topic->time_type != SQL_TIME_NOT_REQUESTED)
         return true;
     struct slice key = SLICE_LITERAL("message.timestamp.type");
     struct describe_configs_request_describe_configs_resource resource = {

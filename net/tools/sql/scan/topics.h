@@ -19,7 +19,7 @@ struct sql_topic {
     const char *name;
     int32_t partition_count;
     struct sql_partition *partitions;
-    enum { SQL_TIME_NOT_ASKED, SQL_TIME_CREATE, SQL_TIME_LOG_APPEND } time_type;
+    enum { SQL_TIME_NOT_REQUESTED, SQL_TIME_CREATE, SQL_TIME_LOG_APPEND } time_type;
 };
 
 /* The response stays in `call` until the caller releases it. name NULL: all topics. It is sorted. */

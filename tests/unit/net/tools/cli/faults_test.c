@@ -232,22 +232,22 @@ static int call_command(const char *line)
 static void run_here(const char *line, const char *text)
 {
     const struct cli_ground ground = {.io = sim_broker_other_io(&host), .turn = turn};
-    char *said = NULL;
+    char *printed = NULL;
     size_t length = 0;
     FILE *real = stderr;
     memset(got, 0, offsetof(struct result, out));
     input = text;
     input_at = 0;
-    stderr = open_memstream(&said, &length);
+    stderr = open_memstream(&printed, &length);
     cli_begin(&calls, &ground);
     got->code = call_command(line);
     console_end();
     fclose(stderr);
     stderr = real;
     got->err_length = size_min(length, ERR_MAX - 1);
-    memcpy(got->err, said, got->err_length);
+    memcpy(got->err, printed, got->err_length);
     got->err[got->err_length] = '\0';
-    free(said);
+    free(printed);
     ASSERT(got->out_length < OUT_MAX);
     got->out[got->out_length] = '\0';
 }
@@ -306,7 +306,7 @@ static bool is_same_output(void)
 }
 
 /* "ringmain: ", or what a start says of a configuration, and then at least a few words. */
-static bool says_why(void)
+static bool prints_reason(void)
 {
     static const char *const starts[] = {"ringmain: ", "level=error msg=\""};
     for (size_t i = 0; i < COUNT_OF(starts); i++)
@@ -328,7 +328,7 @@ static void expect_honesty(const struct command *command)
         wrong = "gives up where it could go on";
     else if (got->code != CLI_OK && is_quiet && got->err_length > 0)
         wrong = "complains to a reader who has gone";
-    else if (got->code != CLI_OK && !is_quiet && !says_why())
+    else if (got->code != CLI_OK && !is_quiet && !prints_reason())
         wrong = "does not say why it failed";
     else if (must_fail && !is_quiet && strstr(got->err, strerror(fault.number)) == NULL)
         wrong = "gives another reason";

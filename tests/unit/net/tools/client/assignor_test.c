@@ -41,7 +41,7 @@ static int32_t rebalance(struct group *group)
     bool taken[PARTITIONS_MAX] = {false};
     int32_t given_up = 0;
     for (int32_t m = 0; m < group->count; m++) {
-        struct assignor_wish owned = {&topic, 1, group->owned[m], group->owned_count[m], 1};
+        struct assignor_subscriber owned = {&topic, 1, group->owned[m], group->owned_count[m], 1};
         group->members[m].subscription = assignor_subscription(&owned, &group->arena);
     }
     assert_true(assignor_assign(sticky, group->members, group->count, &with, 1, &group->arena));
@@ -144,10 +144,10 @@ static void what_cannot_be_read_wants_nothing(void **state)
     struct group *group = *state;
     struct slice *names;
     struct assignor_topic with = {.name = topic, .partition_count = 4};
-    struct assignor_wish owned = {.topics = &topic, .topic_count = 1, .generation = -1};
+    struct assignor_subscriber owned = {.topics = &topic, .topic_count = 1, .generation = -1};
     struct slice good = assignor_subscription(&owned, &group->arena);
-    for (size_t cut = 0; cut < 14; cut++) { /* up to the end of the name */
-        group->members[0].subscription = slice_of(good.data, cut);
+    for (size_t truncated = 0; truncated < 14; truncated++) { /* up to the end of the name */
+        group->members[0].subscription = slice_of(good.data, truncated);
         group->members[1].subscription = good;
         assert_true(assignor_assign(sticky, group->members, 2, &with, 1, &group->arena));
         struct group_position *partitions;
@@ -173,9 +173,9 @@ static void ranges_follow_the_member_ids_and_their_subscriptions(void **state)
     const char *const ids[] = {"c", "a", "b"};
     const int32_t first[] = {5, 0, 3}, counts[] = {4, 3, 2};
     for (int m = 0; m < 3; m++) {
-        struct assignor_wish wish = {.topics = names, .topic_count = m == 0 ? 2 : 1};
+        struct assignor_subscriber subscriber = {.topics = names, .topic_count = m == 0 ? 2 : 1};
         group->members[m].id = slice_from_string(ids[m]);
-        group->members[m].subscription = assignor_subscription(&wish, &group->arena);
+        group->members[m].subscription = assignor_subscription(&subscriber, &group->arena);
     }
     assert_true(assignor_assign(SLICE_LITERAL(ASSIGNOR_RANGE), group->members, 3, topics, 2, &group->arena));
     for (int m = 0; m < 3; m++) {

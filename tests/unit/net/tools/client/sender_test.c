@@ -116,7 +116,7 @@ static void an_idempotent_sender_stores_everything_once_and_in_order_over_a_brea
             add_number(sender, i);
         assert_int_equal(sender_flush(sender), ERR_OK);
         breaks += client.why[0] != '\0';
-        assert_int_equal(sender_answered(sender), 400);
+        assert_int_equal(sender_acknowledged(sender), 400);
         sender_close(sender);
         sim_network(host.sim)->break_ppm = 0;
         assert_int_equal(read_all(numbers), 400);
@@ -257,7 +257,7 @@ static void records_go_to_partitions_that_have_a_leader_and_wait_for_one_that_ha
         assert_int_equal(sender_add(sender, gone, &record), ERR_OK);
         assert_int_equal(sender_flush(sender), ERR_INVALID);
         assert_int_equal(sender_refusal(sender)->error, KAFKA_ERROR_LEADER_NOT_AVAILABLE);
-        assert_int_equal(sender_answered(sender), 1);
+        assert_int_equal(sender_acknowledged(sender), 1);
         sender_close(sender);
         sim_broker_stop(&host);
         assert_int_equal(fs_rename(fs, "/away", path), ERR_OK);
