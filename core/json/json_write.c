@@ -2,6 +2,8 @@
 
 #include "core/json/json_plain.h"
 #include "io/base/utf8.h"
+#include "io/base/base64.h"
+#include "io/base/duration.h"
 
 #include <float.h>
 #include <math.h>
@@ -227,7 +229,7 @@ static void json_append_escape(struct json_writer *writer, uint8_t code)
 {
     static const char meanings[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt", hex[] = "0123456789abcdef";
     const char *known = memchr(meanings, code, sizeof meanings - 1);
-    if (known != NULL)
+    if (known != NULL && !writer->is_for_browser)
         json_append(writer, (char[]){'\\', letters[known - meanings]}, 2);
     else
         json_append(writer, (char[]){'\\', 'u', '0', '0', hex[code >> 4], hex[code & 15]}, 6);
@@ -247,15 +249,9 @@ static const uint8_t *json_append_character(struct json_writer *writer, const ui
     return at + size_max(length, 1);
 }
 
-void json_write_string(struct json_writer *writer, struct slice text)
+static void json_append_for_terminal(struct json_writer *writer, const uint8_t *at, const uint8_t *end)
 {
-    if (slice_is_null(text)) {
-        json_write_null(writer);
-        return;
-    }
-    json_start_value(writer);
-    json_append(writer, "\"", 1);
-    for (const uint8_t *at = text.data, *end = at + text.length; at < end;) {
+    while (at < end) {
         const uint8_t *stop = json_skip_plain(at, end);
         json_append(writer, at, (size_t)(stop - at));
         if (stop < end && *stop == '"') { /* frequent, because a string often holds JSON */
@@ -265,12 +261,55 @@ void json_write_string(struct json_writer *writer, struct slice text)
             at = stop < end ? json_append_character(writer, stop, end) : end;
         }
     }
+}
+
+static void json_append_for_browser(struct json_writer *writer, const uint8_t *at, const uint8_t *end)
+{
+    while (at < end) {
+        uint32_t code;
+        size_t length = utf8_decode(at, end, &code);
+        if (length == 0)
+            json_append(writer, "\xef\xbf\xbd", 3);
+        else if (code < ' ' || code == '"' || code == '\\' || code == '<' || code == 0x7f)
+            json_append_escape(writer, (uint8_t)code);
+        else
+            json_append(writer, at, length);
+        at += length > 0 ? length : utf8_invalid_length(at, end);
+    }
+}
+
+void json_write_string(struct json_writer *writer, struct slice text)
+{
+    if (slice_is_null(text)) {
+        json_write_null(writer);
+        return;
+    }
+    json_start_value(writer);
+    json_append(writer, "\"", 1);
+    if (writer->is_for_browser)
+        json_append_for_browser(writer, text.data, text.data + text.length);
+    else
+        json_append_for_terminal(writer, text.data, text.data + text.length);
     json_append(writer, "\"", 1);
 }
 
 void json_write_text(struct json_writer *writer, const char *text)
 {
     json_write_string(writer, slice_from_string(text));
+}
+
+void json_write_base64(struct json_writer *writer, struct slice bytes)
+{
+    if (slice_is_null(bytes)) {
+        json_write_null(writer);
+        return;
+    }
+    size_t length = base64_padded_length(bytes.length);
+    char *text = (char *)json_write_reserve(writer, length + 2);
+    if (text == NULL)
+        return;
+    text[0] = text[length + 1] = '"';
+    base64_encode_padded(BASE64_STANDARD, bytes, text + 1);
 }
 
 void json_write_json(struct json_writer *writer, struct slice value)
@@ -292,4 +331,73 @@ void json_write_json(struct json_writer *writer, struct slice value)
         unwritten = at;
     }
     json_append(writer, unwritten, (size_t)(end - unwritten));
+}
+
+/* ---- named values ------------------------------------------------------------------------------------------------ */
+
+static struct json_writer *json_named(struct json_writer *writer, const char *name)
+{
+    if (name != NULL)
+        json_write_name(writer, name);
+    return writer;
+}
+
+void json_put_open(struct json_writer *writer, const char *name, char bracket)
+{
+    json_write_open(json_named(writer, name), bracket);
+}
+
+void json_put_bool(struct json_writer *writer, const char *name, bool value)
+{
+    json_write_bool(json_named(writer, name), value);
+}
+
+void json_put_int(struct json_writer *writer, const char *name, int64_t value)
+{
+    json_write_int(json_named(writer, name), value);
+}
+
+void json_put_ints(struct json_writer *writer, const char *name, const int32_t *values, int32_t count)
+{
+    json_put_open(writer, name, '[');
+    for (int32_t i = 0; i < count; i++)
+        json_write_int(writer, values[i]);
+    json_write_close(writer, ']');
+}
+
+void json_put_optional(struct json_writer *writer, const char *name, int64_t value)
+{
+    if (value < 0)
+        json_write_null(json_named(writer, name));
+    else
+        json_put_int(writer, name, value);
+}
+
+void json_put_rounded(struct json_writer *writer, const char *name, double value)
+{
+    char text[JSON_NUMBER_SIZE];
+    json_write_token(json_named(writer, name), text, (size_t)snprintf(text, sizeof text, "%.6g", value));
+}
+
+void json_put_ms(struct json_writer *writer, const char *name, int64_t ns)
+{
+    if (ns < 0)
+        json_write_null(json_named(writer, name));
+    else
+        json_put_rounded(writer, name, (double)ns / NS_PER_MS);
+}
+
+void json_put_string(struct json_writer *writer, const char *name, struct slice text)
+{
+    json_write_string(json_named(writer, name), text);
+}
+
+void json_put_text(struct json_writer *writer, const char *name, const char *text)
+{
+    json_write_text(json_named(writer, name), text);
+}
+
+void json_put_base64(struct json_writer *writer, const char *name, struct slice bytes)
+{
+    json_write_base64(json_named(writer, name), bytes);
 }

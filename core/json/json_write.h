@@ -3,7 +3,7 @@
  *   json_write_open(w, '{'); json_write_name(w, "offset"); json_write_int(w, 7); json_write_close(w, '}');
  *
  * Invariants: the output is valid UTF-8, and it contains no control character (C0, DEL or C1) except those given to
- * json_write_bytes, so it is safe on a terminal. The caller balances the brackets.
+ * json_write_bytes, so it is safe on a terminal (but see is_for_browser). The caller balances the brackets.
  * Core: pure, any. Memory: one buffer of `mem`, at most `limit` bytes. Errors: when the buffer cannot grow, `failed` is
  * set and the content is unusable until json_writer_reset, so the caller checks once at the end. Source: RFC 8259.
  */
@@ -18,6 +18,9 @@ struct json_writer {
     uint8_t *data; /* not NUL-terminated */
     size_t length, capacity, limit;
     bool failed;
+    /* Strings are written for a browser instead of a terminal: '<' is escaped, C1 is not, every escape has the form
+     * \u00XX, and invalid UTF-8 is replaced as Java does it. May be set after json_writer_init. */
+    bool is_for_browser;
     bool needs_comma; /* a value was written last; save and restore it with `length` to undo writes */
 };
 
@@ -42,12 +45,25 @@ void json_write_float(struct json_writer *writer, float value);
 /* A null slice becomes null. Each byte that is not part of valid UTF-8 becomes U+FFFD. */
 void json_write_string(struct json_writer *writer, struct slice text);
 void json_write_text(struct json_writer *writer, const char *text);
+void json_write_base64(struct json_writer *writer, struct slice bytes); /* a null slice becomes null */
 /* A value that json_scan has accepted. White space is removed; numbers and escapes stay as they are written. */
 void json_write_json(struct json_writer *writer, struct slice value);
 /* Starts a value of exactly `length` bytes that the caller fills in, such as quoted base64. NULL: it failed. */
 uint8_t *json_write_reserve(struct json_writer *writer, size_t length);
 /* Bytes between documents, such as a line break. No comma is written before or after them. */
 void json_write_bytes(struct json_writer *writer, struct slice bytes);
+
+/* A name and its value in one call. The name is NULL inside an array and for the document itself. */
+void json_put_open(struct json_writer *writer, const char *name, char bracket);
+void json_put_bool(struct json_writer *writer, const char *name, bool value);
+void json_put_int(struct json_writer *writer, const char *name, int64_t value);
+void json_put_ints(struct json_writer *writer, const char *name, const int32_t *values, int32_t count);
+void json_put_optional(struct json_writer *writer, const char *name, int64_t value); /* null if it is negative */
+void json_put_rounded(struct json_writer *writer, const char *name, double value); /* finite; six significant digits */
+void json_put_ms(struct json_writer *writer, const char *name, int64_t ns);        /* rounded; null if it is negative */
+void json_put_string(struct json_writer *writer, const char *name, struct slice text);
+void json_put_text(struct json_writer *writer, const char *name, const char *text);
+void json_put_base64(struct json_writer *writer, const char *name, struct slice bytes);
 
 /* The text of json_write_double and json_write_int, without quotes. They return its length; no NUL is promised. */
 enum { JSON_NUMBER_SIZE = 32 };

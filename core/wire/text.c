@@ -1,5 +1,7 @@
 #include "core/wire/text.h"
 
+#include "io/base/utf8.h"
+
 bool text_is_ascii(struct slice text)
 {
     size_t at = 0;
@@ -12,22 +14,13 @@ bool text_is_ascii(struct slice text)
     return true;
 }
 
-/* How many bytes from `at` on are one character, or stand for one that is broken. */
-static size_t next_character(struct slice text, size_t at, bool *is_good)
+/* The length of the character or of the invalid sequence at `at`. */
+static size_t text_next_character(struct slice text, size_t at, bool *is_good)
 {
-    const uint8_t *p = text.data + at;
-    size_t left = text.length - at, length = p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
-    *is_good = p[0] < 0x80;
-    if (*is_good || p[0] < 0xc2 || p[0] > 0xf4)
-        return 1;
-    uint8_t least = p[0] == 0xe0 ? 0xa0 : p[0] == 0xf0 ? 0x90 : 0x80, most = p[0] == 0xf4 ? 0x8f : 0xbf;
-    if (left < 2 || p[1] < least || p[1] > most)
-        return 1;
-    for (size_t i = 2; i < length; i++)
-        if (i >= left || (p[i] & 0xc0) != 0x80)
-            return i;
-    *is_good = !(p[0] == 0xed && p[1] >= 0xa0); /* half of a UTF-16 pair */
-    return length;
+    uint32_t code;
+    size_t length = utf8_decode(text.data + at, text.data + text.length, &code);
+    *is_good = length > 0;
+    return length > 0 ? length : utf8_invalid_length(text.data + at, text.data + text.length);
 }
 
 bool text_is_utf8(struct slice text)
@@ -36,7 +29,7 @@ bool text_is_utf8(struct slice text)
     if (text_is_ascii(text))
         return true;
     for (size_t at = 0; at < text.length && is_good;)
-        at += next_character(text, at, &is_good);
+        at += text_next_character(text, at, &is_good);
     return is_good;
 }
 
@@ -49,7 +42,7 @@ struct slice text_repair(struct slice text, struct arena *arena)
     size_t length = 0;
     for (size_t at = 0; out != NULL && at < text.length;) {
         bool is_good;
-        size_t taken = next_character(text, at, &is_good), put = is_good ? taken : sizeof replacement;
+        size_t taken = text_next_character(text, at, &is_good), put = is_good ? taken : sizeof replacement;
         memcpy(out + length, is_good ? text.data + at : replacement, put);
         length += put;
         at += taken;
@@ -63,7 +56,7 @@ const char *text_quotable(struct slice text, char *out, size_t room)
     for (size_t at = 0; at < text.length;) {
         bool is_good;
         uint8_t first = text.data[at];
-        size_t taken = next_character(text, at, &is_good), put = is_good ? taken : 1;
+        size_t taken = text_next_character(text, at, &is_good), put = is_good ? taken : 1;
         if (length + put >= room)
             break;
         memcpy(out + length, text.data + at, put);

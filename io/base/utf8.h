@@ -28,6 +28,18 @@ static inline size_t utf8_decode(const uint8_t *at, const uint8_t *end, uint32_t
     return value < least[length] || value > 0x10ffff || (value >= 0xd800 && value <= 0xdfff) ? 0 : length;
 }
 
+/* Where utf8_decode has failed: the number of bytes that Java's decoder replaces with one U+FFFD. */
+static inline size_t utf8_invalid_length(const uint8_t *at, const uint8_t *end)
+{
+    size_t left = (size_t)(end - at), expected = at[0] < 0xf0 ? 3 : 4, length = 2;
+    uint8_t min = at[0] == 0xe0 ? 0xa0 : at[0] == 0xf0 ? 0x90 : 0x80, max = at[0] == 0xf4 ? 0x8f : 0xbf;
+    if (at[0] < 0xe0 || at[0] > 0xf4 || left < 2 || at[1] < min || at[1] > max)
+        return 1;
+    while (length < expected && length < left && (at[length] & 0xc0) == 0x80)
+        length++;
+    return length;
+}
+
 static inline size_t utf8_encode(uint32_t code, uint8_t to[UTF8_CHARACTER_MAX_BYTES])
 {
     static const uint8_t marks[] = {0, 0, 0xc0, 0xe0, 0xf0};

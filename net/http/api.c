@@ -13,8 +13,8 @@ enum { ARENA_BYTES = 128 << 20, DESCRIBE_CLUSTER_VERSION = 1 };
 static bool api_succeed(struct api_query *query)
 {
     query->status = MHD_HTTP_OK;
-    query->body = slice_of(query->_emit.out.data, query->_emit.out.length);
-    if (query->_emit.out.failed) {
+    query->body = slice_of(query->_json.data, query->_json.length);
+    if (query->_json.failed) {
         query->status = MHD_HTTP_SERVICE_UNAVAILABLE;
         query->body = SLICE_LITERAL("{\"error\":\"The node is out of memory.\"}");
     }
@@ -23,9 +23,9 @@ static bool api_succeed(struct api_query *query)
 
 static bool api_fail(struct api_query *query, unsigned status, const char *sentence)
 {
-    emit_object(&query->_emit, NULL);
-    emit_string(&query->_emit, "error", sentence);
-    emit_object_end(&query->_emit);
+    json_write_open(&query->_json, '{');
+    json_put_text(&query->_json, "error", sentence);
+    json_write_close(&query->_json, '}');
     api_succeed(query);
     query->status = status;
     return true;
@@ -70,7 +70,7 @@ static bool api_number(const char *text, int64_t least, int64_t most, int64_t *n
 
 static bool api_cluster(struct api_query *query, const char *view)
 {
-    cluster_view_emit(query->monitor->control, query->viewer, &query->_emit);
+    cluster_view_write(query->monitor->control, query->viewer, &query->_json);
     return api_succeed(query);
 }
 
@@ -92,7 +92,7 @@ static bool api_topic(struct api_query *query, const char *view)
     int16_t error = api_find_topic(query, ACL_DESCRIBE, &topic);
     if (error != KAFKA_ERROR_NONE)
         return api_fail_with_code(query, error);
-    cluster_view_emit_topic(query->monitor->control, query->viewer, topic, &query->_emit);
+    cluster_view_write_topic(query->monitor->control, query->viewer, topic, &query->_json);
     return api_succeed(query);
 }
 
@@ -178,7 +178,7 @@ static void api_records_done(struct records_read *read)
     if (read->error != KAFKA_ERROR_NONE) {
         api_fail_with_code(query, read->error);
     } else {
-        records_emit(read, &query->_emit);
+        records_write(read, &query->_json);
         api_succeed(query);
     }
     query->done(query);
@@ -245,7 +245,8 @@ bool api_start(struct api_query *query)
     const struct api_route *route = api_find_route(query->path);
     ASSERT(route != NULL);
     arena_init(&query->_arena, mem, ARENA_BYTES);
-    emit_init(&query->_emit, mem);
+    json_writer_init(&query->_json, mem, SIZE_MAX);
+    query->_json.is_for_browser = true;
     return route->start(query, route->view);
 }
 
@@ -253,6 +254,6 @@ void api_fini(struct api_query *query)
 {
     if (query->_has_report)
         report_fini(&query->_report);
-    emit_fini(&query->_emit);
+    json_writer_fini(&query->_json);
     arena_fini(&query->_arena);
 }

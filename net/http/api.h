@@ -30,7 +30,7 @@ struct api_query {
     struct slice body;
 
     struct arena _arena;
-    struct emit _emit;
+    struct json_writer _json;
     bool _has_report;
     struct report _report;
     struct node_ask _ask;

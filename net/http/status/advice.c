@@ -81,23 +81,23 @@ void advice_refresh(struct advice *advice)
     io_job_start(io, &advice->_job);
 }
 
-void advice_emit(const struct advice *advice, struct emit *emit)
+void advice_write(const struct advice *advice, struct json_writer *json)
 {
     const struct advice_result *result = advice->_shown;
     if (result == NULL)
         return;
-    emit_string(emit, "advice_error", result->error[0] == '\0' ? NULL : result->error);
-    emit_int(emit, "advice_omitted", result->omitted_count);
-    emit_array(emit, "advice");
+    json_put_text(json, "advice_error", result->error[0] == '\0' ? NULL : result->error);
+    json_put_int(json, "advice_omitted", result->omitted_count);
+    json_put_open(json, "advice", '[');
     for (int i = 0; i < result->count; i++) {
-        emit_object(emit, NULL);
-        emit_string(emit, "level", result->findings[i].level);
-        emit_string(emit, "message", result->findings[i].message);
-        emit_string(emit, "fix", result->findings[i].fix);
-        emit_string(emit, "reason", result->findings[i].reason);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_text(json, "level", result->findings[i].level);
+        json_put_text(json, "message", result->findings[i].message);
+        json_put_text(json, "fix", result->findings[i].fix);
+        json_put_text(json, "reason", result->findings[i].reason);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
 }
 
 void advice_init(struct advice *advice, struct shard *control)

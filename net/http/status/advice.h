@@ -10,7 +10,7 @@
 #define RINGMAIN_NET_HTTP_STATUS_ADVICE_H
 
 #include "net/broker/shard.h"
-#include "net/http/emit.h"
+#include "core/json/json_write.h"
 
 enum { ADVICE_FINDINGS_MAX = 100 };
 
@@ -27,8 +27,8 @@ struct advice {
 
 void advice_init(struct advice *advice, struct shard *control);
 void advice_refresh(struct advice *advice);
-void advice_emit(const struct advice *advice,
-                 struct emit *emit); /* adds keys to an object; none before the first check */
+void advice_write(const struct advice *advice,
+                  struct json_writer *json); /* adds keys to an object; none before the first check */
 void advice_stop(struct advice *advice);
 bool advice_is_idle(const struct advice *advice);
 void advice_fini(struct advice *advice); /* when it is idle */

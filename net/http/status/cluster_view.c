@@ -1,58 +1,58 @@
 #include "net/http/status/cluster_view.h"
 
-static void cluster_view_endpoints(const struct image_broker *node, struct emit *emit)
+static void cluster_view_endpoints(const struct image_broker *node, struct json_writer *json)
 {
-    emit_array(emit, "listeners");
+    json_put_open(json, "listeners", '[');
     for (int32_t i = 0; i < node->endpoint_count; i++) {
-        emit_object(emit, NULL);
-        emit_string(emit, "name", node->endpoints[i].name);
-        emit_string(emit, "host", node->endpoints[i].host);
-        emit_int(emit, "port", node->endpoints[i].port);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_text(json, "name", node->endpoints[i].name);
+        json_put_text(json, "host", node->endpoints[i].host);
+        json_put_int(json, "port", node->endpoints[i].port);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
 }
 
-static void cluster_view_brokers(const struct image *image, struct emit *emit)
+static void cluster_view_brokers(const struct image *image, struct json_writer *json)
 {
-    emit_array(emit, "brokers");
+    json_put_open(json, "brokers", '[');
     for (int32_t i = 0; i < image->broker_count; i++) {
         const struct image_broker *broker = &image->brokers[i];
-        emit_object(emit, NULL);
-        emit_int(emit, "id", broker->id);
-        emit_string(emit, "rack", broker->rack);
-        emit_bool(emit, "fenced", broker->fenced);
-        emit_bool(emit, "stopping", broker->in_controlled_shutdown);
-        emit_bool(emit, "cordoned", image_broker_is_cordoned(broker));
-        cluster_view_endpoints(broker, emit);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_int(json, "id", broker->id);
+        json_put_text(json, "rack", broker->rack);
+        json_put_bool(json, "fenced", broker->fenced);
+        json_put_bool(json, "stopping", broker->in_controlled_shutdown);
+        json_put_bool(json, "cordoned", image_broker_is_cordoned(broker));
+        cluster_view_endpoints(broker, json);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
 }
 
-static void cluster_view_quorum(const struct quorum *quorum, const struct image *image, struct emit *emit)
+static void cluster_view_quorum(const struct quorum *quorum, const struct image *image, struct json_writer *json)
 {
     struct quorum_replica replicas[RAFT_VOTERS_MAX];
     int count = quorum_replicas(quorum, replicas, RAFT_VOTERS_MAX);
-    emit_object(emit, "quorum");
-    emit_optional(emit, "leader", quorum_leader(quorum));
-    emit_int(emit, "epoch", quorum_epoch(quorum));
-    emit_array(emit, "voters");
+    json_put_open(json, "quorum", '{');
+    json_put_optional(json, "leader", quorum_leader(quorum));
+    json_put_int(json, "epoch", quorum_epoch(quorum));
+    json_put_open(json, "voters", '[');
     for (int i = 0; i < count && replicas[i].is_voter; i++) {
-        emit_object(emit, NULL);
-        emit_int(emit, "id", replicas[i].key.id);
+        json_write_open(json, '{');
+        json_put_int(json, "id", replicas[i].key.id);
         for (int32_t k = 0; k < image->controller_count; k++)
             if (image->controllers[k].id == replicas[i].key.id)
-                cluster_view_endpoints(&image->controllers[k], emit);
-        emit_object_end(emit);
+                cluster_view_endpoints(&image->controllers[k], json);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_close(json, ']');
+    json_write_close(json, '}');
 }
 
 /* A row: name, partitions, replication factor, and how many partitions are offline, below min.insync.replicas and
  * under-replicated. */
-static void cluster_view_topic_row(const struct image_topic *topic, struct emit *emit)
+static void cluster_view_topic_row(const struct image_topic *topic, struct json_writer *json)
 {
     int32_t offline = 0, under_min_isr = 0, under_replicated = 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
@@ -64,73 +64,73 @@ static void cluster_view_topic_row(const struct image_topic *topic, struct emit 
         else if (partition->isr_count < partition->replica_count - partition->adding_count)
             under_replicated++;
     }
-    emit_array(emit, NULL);
-    emit_string(emit, NULL, topic->name);
-    emit_int(emit, NULL, topic->partition_count);
-    emit_int(emit, NULL,
-             topic->partition_count == 0 ? 0 : topic->partitions[0].replica_count - topic->partitions[0].adding_count);
-    emit_int(emit, NULL, offline);
-    emit_int(emit, NULL, under_min_isr);
-    emit_int(emit, NULL, under_replicated);
-    emit_array_end(emit);
+    json_write_open(json, '[');
+    json_write_text(json, topic->name);
+    json_write_int(json, topic->partition_count);
+    json_write_int(
+        json, topic->partition_count == 0 ? 0 : topic->partitions[0].replica_count - topic->partitions[0].adding_count);
+    json_write_int(json, offline);
+    json_write_int(json, under_min_isr);
+    json_write_int(json, under_replicated);
+    json_write_close(json, ']');
 }
 
-void cluster_view_emit(struct control *control, const struct viewer *viewer, struct emit *emit)
+void cluster_view_write(struct control *control, const struct viewer *viewer, struct json_writer *json)
 {
     const struct image *image = metadata_current(control->metadata);
-    emit_object(emit, NULL);
-    emit_string(emit, "cluster_id", image->cluster_id);
-    emit_int(emit, "node", image->node_id);
-    emit_string(emit, "version", RINGMAIN_VERSION);
-    emit_text(emit, "user", viewer->has_logged_in ? viewer->session.principal.name : SLICE_NULL);
-    cluster_view_brokers(image, emit);
+    json_write_open(json, '{');
+    json_put_text(json, "cluster_id", image->cluster_id);
+    json_put_int(json, "node", image->node_id);
+    json_put_text(json, "version", RINGMAIN_VERSION);
+    json_put_string(json, "user", viewer->has_logged_in ? viewer->session.principal.name : SLICE_NULL);
+    cluster_view_brokers(image, json);
     if (viewer_may_describe_cluster(control->shard, viewer))
-        cluster_view_quorum(metadata_quorum(control->metadata), image, emit);
-    emit_array(emit, "topics");
+        cluster_view_quorum(metadata_quorum(control->metadata), image, json);
+    json_put_open(json, "topics", '[');
     for (int32_t i = 0; i < image->topic_count; i++)
         if (viewer_may(control->shard, viewer, ACL_TOPIC, ACL_DESCRIBE, slice_from_string(image->topics[i]->name)))
-            cluster_view_topic_row(image->topics[i], emit);
-    emit_array_end(emit);
-    emit_object_end(emit);
+            cluster_view_topic_row(image->topics[i], json);
+    json_write_close(json, ']');
+    json_write_close(json, '}');
 }
 
-static void cluster_view_settings(const struct image_topic *topic, struct emit *emit)
+static void cluster_view_settings(const struct image_topic *topic, struct json_writer *json)
 {
     static const char *const policies[] = {"none", "delete", "compact", "compact, delete"};
-    emit_object(emit, "settings");
-    emit_string(emit, "cleanup_policy", policies[topic->config.cleanup_policy % COUNT_OF(policies)]);
-    emit_optional(emit, "retention_ms", topic->config.retention_ms);
-    emit_optional(emit, "retention_bytes", topic->config.retention_bytes);
-    emit_int(emit, "min_insync_replicas", topic->config.min_insync_replicas);
-    emit_array(emit, "overrides");
+    json_put_open(json, "settings", '{');
+    json_put_text(json, "cleanup_policy", policies[topic->config.cleanup_policy % COUNT_OF(policies)]);
+    json_put_optional(json, "retention_ms", topic->config.retention_ms);
+    json_put_optional(json, "retention_bytes", topic->config.retention_bytes);
+    json_put_int(json, "min_insync_replicas", topic->config.min_insync_replicas);
+    json_put_open(json, "overrides", '[');
     for (int32_t i = 0; i < topic->override_count; i++) {
-        emit_object(emit, NULL);
-        emit_string(emit, "key", topic->overrides[i].name);
-        emit_string(emit, "value", topic->overrides[i].value);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_text(json, "key", topic->overrides[i].name);
+        json_put_text(json, "value", topic->overrides[i].value);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_close(json, ']');
+    json_write_close(json, '}');
 }
 
-void cluster_view_emit_topic(struct control *control, const struct viewer *viewer, const struct image_topic *topic,
-                             struct emit *emit)
+void cluster_view_write_topic(struct control *control, const struct viewer *viewer, const struct image_topic *topic,
+                              struct json_writer *json)
 {
     char id[UUID_TEXT_SIZE];
     uuid_format(topic->id, id);
-    emit_object(emit, NULL);
-    emit_string(emit, "id", id);
+    json_write_open(json, '{');
+    json_put_text(json, "id", id);
     if (viewer_may(control->shard, viewer, ACL_TOPIC, ACL_DESCRIBE_CONFIGS, slice_from_string(topic->name)))
-        cluster_view_settings(topic, emit);
-    emit_array(emit, "partitions");
+        cluster_view_settings(topic, json);
+    json_put_open(json, "partitions", '[');
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *partition = &topic->partitions[i];
-        emit_object(emit, NULL);
-        emit_optional(emit, "leader", partition->leader);
-        emit_ints(emit, "replicas", partition->replicas, partition->replica_count);
-        emit_ints(emit, "isr", partition->isr, partition->isr_count);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_optional(json, "leader", partition->leader);
+        json_put_ints(json, "replicas", partition->replicas, partition->replica_count);
+        json_put_ints(json, "isr", partition->isr, partition->isr_count);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_close(json, ']');
+    json_write_close(json, '}');
 }

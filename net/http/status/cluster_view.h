@@ -1,18 +1,18 @@
 /* net/http/status/cluster_view.h -- the cluster and its topics as JSON, from this node's metadata. No other node is
  * asked.
  *
- * Threads: control shard. Memory: the emit's.
+ * Threads: control shard. Memory: the json's.
  */
 #ifndef RINGMAIN_NET_HTTP_STATUS_CLUSTER_VIEW_H
 #define RINGMAIN_NET_HTTP_STATUS_CLUSTER_VIEW_H
 
 #include "net/broker/control.h"
-#include "net/http/emit.h"
+#include "core/json/json_write.h"
 #include "net/http/viewer.h"
 
-void cluster_view_emit(struct control *control, const struct viewer *viewer, struct emit *emit);
+void cluster_view_write(struct control *control, const struct viewer *viewer, struct json_writer *json);
 /* The viewer may describe the topic. */
-void cluster_view_emit_topic(struct control *control, const struct viewer *viewer, const struct image_topic *topic,
-                             struct emit *emit);
+void cluster_view_write_topic(struct control *control, const struct viewer *viewer, const struct image_topic *topic,
+                              struct json_writer *json);
 
 #endif

@@ -170,41 +170,42 @@ static struct slice records_copied(const uint8_t *bytes, size_t capacity, int64_
     return length < 0 ? SLICE_NULL : slice_of(bytes, size_min(capacity, (size_t)length));
 }
 
-static void records_emit_one(const struct record_copy *copy, struct emit *emit)
+static void records_write_one(const struct record_copy *copy, struct json_writer *json)
 {
     struct slice headers = slice_of(copy->headers, copy->header_length), key, value;
-    emit_object(emit, NULL);
-    emit_int(emit, "offset", copy->offset);
-    emit_optional(emit, "timestamp_ms", copy->timestamp_ms);
-    emit_bool(emit, "transactional", copy->is_transactional);
-    emit_base64(emit, "key", records_copied(copy->key, KEY_BYTES, copy->key_length));
-    emit_optional(emit, "key_bytes", copy->key_length);
-    emit_base64(emit, "value", records_copied(copy->value, VALUE_BYTES, copy->value_length));
-    emit_optional(emit, "value_bytes", copy->value_length);
-    emit_int(emit, "header_count", copy->header_count);
-    emit_array(emit, "headers");
+    json_write_open(json, '{');
+    json_put_int(json, "offset", copy->offset);
+    json_put_optional(json, "timestamp_ms", copy->timestamp_ms);
+    json_put_bool(json, "transactional", copy->is_transactional);
+    json_put_base64(json, "key", records_copied(copy->key, KEY_BYTES, copy->key_length));
+    json_put_optional(json, "key_bytes", copy->key_length);
+    json_put_base64(json, "value", records_copied(copy->value, VALUE_BYTES, copy->value_length));
+    json_put_optional(json, "value_bytes", copy->value_length);
+    json_put_int(json, "header_count", copy->header_count);
+    json_put_open(json, "headers", '[');
     while (headers.length > 0 && batch_next_header(&headers, &key, &value)) {
-        emit_object(emit, NULL);
-        emit_text(emit, "key", key);
-        emit_base64(emit, "value", value);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_string(json, "key", key);
+        json_put_base64(json, "value", value);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_close(json, ']');
+    json_write_close(json, '}');
 }
 
-void records_emit(const struct records_read *read, struct emit *emit)
+void records_write(const struct records_read *read, struct json_writer *json)
 {
-    emit_object(emit, NULL);
-    emit_int(emit, "partition", read->partition.index);
-    emit_int(emit, "start_offset", read->_start_offset);
-    emit_int(emit, "end_offset", read->_end_offset);
-    emit_int(emit, "first_offset", read->_first_offset);
-    emit_int(emit, "next_offset", read->_next_offset < read->before_offset ? read->_next_offset : read->before_offset);
-    emit_int(emit, "unreadable_batches", read->_unreadable_count);
-    emit_array(emit, "records");
+    json_write_open(json, '{');
+    json_put_int(json, "partition", read->partition.index);
+    json_put_int(json, "start_offset", read->_start_offset);
+    json_put_int(json, "end_offset", read->_end_offset);
+    json_put_int(json, "first_offset", read->_first_offset);
+    json_put_int(json, "next_offset",
+                 read->_next_offset < read->before_offset ? read->_next_offset : read->before_offset);
+    json_put_int(json, "unreadable_batches", read->_unreadable_count);
+    json_put_open(json, "records", '[');
     for (int32_t i = 0; i < read->_copy_count; i++)
-        records_emit_one(&read->_copies[i], emit);
-    emit_array_end(emit);
-    emit_object_end(emit);
+        records_write_one(&read->_copies[i], json);
+    json_write_close(json, ']');
+    json_write_close(json, '}');
 }

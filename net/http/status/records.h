@@ -11,7 +11,7 @@
 #ifndef RINGMAIN_NET_HTTP_STATUS_RECORDS_H
 #define RINGMAIN_NET_HTTP_STATUS_RECORDS_H
 
-#include "net/http/emit.h"
+#include "core/json/json_write.h"
 #include "net/http/status/partition_ask.h"
 
 enum { RECORDS_MAX = 50 };
@@ -33,6 +33,6 @@ struct records_read {
 };
 
 enum err records_start(struct node_asker *asker, struct records_read *read) MUST_CHECK; /* no done() after an error */
-void records_emit(const struct records_read *read, struct emit *emit); /* in done(), without an error */
+void records_write(const struct records_read *read, struct json_writer *json); /* in done(), without an error */
 
 #endif

@@ -43,14 +43,14 @@ static int16_t report_authorize(const struct report *report, enum acl_resource r
 static void report_look(struct scrape_request *scrape, const struct scrape_facts *facts)
 {
     struct report *report = CONTAINER_OF(scrape, struct report, _scrape);
-    emit_object(&report->emit, NULL);
-    emit_int(&report->emit, "node", facts->image->node_id);
-    emit_int(&report->emit, "time_ms", io_wall_ms(report->monitor->control->shard->io));
+    json_write_open(&report->json, '{');
+    json_put_int(&report->json, "node", facts->image->node_id);
+    json_put_int(&report->json, "time_ms", io_wall_ms(report->monitor->control->shard->io));
     report_find_view(report->view)->write(report, facts);
-    emit_object_end(&report->emit);
-    if (report->emit.out.failed)
+    json_write_close(&report->json, '}');
+    if (report->json.failed)
         report->error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
-    report->body = slice_of(report->emit.out.data, report->emit.out.length);
+    report->body = slice_of(report->json.data, report->json.length);
     report->done(report);
 }
 
@@ -72,7 +72,8 @@ int16_t report_start(struct report *report)
     int16_t error = report_authorize(report, view->resource);
     if (error != KAFKA_ERROR_NONE)
         return error;
-    emit_init(&report->emit, io_mem(report->monitor->control->shard->io));
+    json_writer_init(&report->json, io_mem(report->monitor->control->shard->io), SIZE_MAX);
+    report->json.is_for_browser = true;
     report->_scrape = (struct scrape_request){.done = report_scrape_done};
     if (view->write != NULL)
         report->_scrape.look = report_look;
@@ -82,7 +83,7 @@ int16_t report_start(struct report *report)
 
 void report_fini(struct report *report)
 {
-    emit_fini(&report->emit);
+    json_writer_fini(&report->json);
     scrape_text_release(report->_scrape.text);
 }
 

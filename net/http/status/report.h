@@ -22,7 +22,7 @@
 #ifndef RINGMAIN_NET_HTTP_STATUS_REPORT_H
 #define RINGMAIN_NET_HTTP_STATUS_REPORT_H
 
-#include "net/http/emit.h"
+#include "core/json/json_write.h"
 #include "net/http/status/monitor.h"
 #include "net/http/viewer.h"
 
@@ -36,7 +36,7 @@ struct report {
     int16_t error;     /* in done() */
     struct slice body; /* in done(), without an error */
 
-    struct emit emit;
+    struct json_writer json;
     struct scrape_request _scrape;
 };
 

@@ -39,66 +39,66 @@ static void report_add_partition(struct topic_sum *sum, const struct metrics_par
  * partitions in remote storage follows if it is not 0. */
 void report_topic_sums(struct report *report, const struct scrape_facts *facts)
 {
-    struct emit *emit = &report->emit;
+    struct json_writer *json = &report->json;
     size_t size = ((size_t)facts->image->topic_count + 1) * sizeof(struct topic_sum);
-    struct topic_sum *sums = mem_alloc_zero(emit->out.mem, size);
+    struct topic_sum *sums = mem_alloc_zero(json->mem, size);
     if (sums == NULL) {
-        emit->out.failed = true;
+        json->failed = true;
         return;
     }
     for (int32_t i = 0; i < facts->reading->partition_count; i++)
         if (facts->reading->partitions[i].topic >= 0)
             report_add_partition(&sums[facts->reading->partitions[i].topic], &facts->reading->partitions[i]);
-    emit_array(emit, "topics");
+    json_put_open(json, "topics", '[');
     for (int32_t i = 0; i < facts->image->topic_count; i++) {
         struct slice name = slice_from_string(facts->image->topics[i]->name);
         if (sums[i].replica_count == 0 || !report_shows(report, ACL_TOPIC, name))
             continue;
-        emit_array(emit, NULL);
-        emit_text(emit, NULL, name);
-        emit_int(emit, NULL, sums[i].led_bytes);
-        emit_int(emit, NULL, sums[i].led_offsets);
-        emit_int(emit, NULL, sums[i].bytes_in);
-        emit_int(emit, NULL, sums[i].records_in);
-        emit_int(emit, NULL, sums[i].bytes_out);
+        json_write_open(json, '[');
+        json_write_string(json, name);
+        json_write_int(json, sums[i].led_bytes);
+        json_write_int(json, sums[i].led_offsets);
+        json_write_int(json, sums[i].bytes_in);
+        json_write_int(json, sums[i].records_in);
+        json_write_int(json, sums[i].bytes_out);
         if (sums[i].led_remote_bytes > 0)
-            emit_int(emit, NULL, sums[i].led_remote_bytes);
-        emit_array_end(emit);
+            json_write_int(json, sums[i].led_remote_bytes);
+        json_write_close(json, ']');
     }
-    emit_array_end(emit);
-    mem_free(emit->out.mem, sums, size);
+    json_write_close(json, ']');
+    mem_free(json->mem, sums, size);
 }
 
-static void report_tiered_partition(struct emit *emit, const struct metrics_partition *partition)
+static void report_tiered_partition(struct json_writer *json, const struct metrics_partition *partition)
 {
-    emit_int(emit, "local_start_offset", partition->local_start_offset);
-    emit_int(emit, "pending_upload_offset", partition->pending_upload_offset);
-    emit_int(emit, "remote_bytes", partition->remote_bytes);
-    emit_int(emit, "remote_segments", partition->remote_segments);
-    emit_int(emit, "copy_lag_bytes", partition->copy_lag_bytes);
-    emit_int(emit, "copy_lag_segments", partition->copy_lag_segments);
-    emit_text(emit, "copy_state", slice_from_string(partition->copy_state));
+    json_put_int(json, "local_start_offset", partition->local_start_offset);
+    json_put_int(json, "pending_upload_offset", partition->pending_upload_offset);
+    json_put_int(json, "remote_bytes", partition->remote_bytes);
+    json_put_int(json, "remote_segments", partition->remote_segments);
+    json_put_int(json, "copy_lag_bytes", partition->copy_lag_bytes);
+    json_put_int(json, "copy_lag_segments", partition->copy_lag_segments);
+    json_put_string(json, "copy_state", slice_from_string(partition->copy_state));
 }
 
 void report_topic(struct report *report, const struct scrape_facts *facts)
 {
-    struct emit *emit = &report->emit;
+    struct json_writer *json = &report->json;
     const struct image_topic *topic = image_topic_by_name(facts->image, report->subject);
-    emit_array(emit, "partitions");
+    json_put_open(json, "partitions", '[');
     for (int32_t i = 0; topic != NULL && i < facts->reading->partition_count; i++) {
         const struct metrics_partition *partition = &facts->reading->partitions[i];
         if (!partition->leads || !uuid_equal(partition->topic_id, topic->id))
             continue;
-        emit_object(emit, NULL);
-        emit_int(emit, "partition", partition->index);
-        emit_int(emit, "start_offset", partition->start_offset);
-        emit_int(emit, "end_offset", partition->high_watermark);
-        emit_int(emit, "size_bytes", partition->size_bytes);
+        json_write_open(json, '{');
+        json_put_int(json, "partition", partition->index);
+        json_put_int(json, "start_offset", partition->start_offset);
+        json_put_int(json, "end_offset", partition->high_watermark);
+        json_put_int(json, "size_bytes", partition->size_bytes);
         if (partition->is_tiered)
-            report_tiered_partition(emit, partition);
-        emit_object_end(emit);
+            report_tiered_partition(json, partition);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
 }
 
 /* ---- groups ------------------------------------------------------------------------------------------------------ */
@@ -114,18 +114,18 @@ static void report_lag_sum(struct report *report, const struct lag_sum *sum)
 {
     if (sum->topic == NULL || !report_shows(report, ACL_TOPIC, slice_from_string(sum->topic->name)))
         return;
-    emit_object(&report->emit, NULL);
-    emit_string(&report->emit, "topic", sum->topic->name);
-    emit_int(&report->emit, "lag", sum->records);
-    emit_optional(&report->emit, "lag_ms", sum->records > 0 && sum->ms == 0 ? -1 : sum->ms);
-    emit_int(&report->emit, "unknown_partitions", sum->unknown_count);
-    emit_object_end(&report->emit);
+    json_write_open(&report->json, '{');
+    json_put_text(&report->json, "topic", sum->topic->name);
+    json_put_int(&report->json, "lag", sum->records);
+    json_put_optional(&report->json, "lag_ms", sum->records > 0 && sum->ms == 0 ? -1 : sum->ms);
+    json_put_int(&report->json, "unknown_partitions", sum->unknown_count);
+    json_write_close(&report->json, '}');
 }
 
 static void report_group_topics(struct report *report, struct lag_cursor cursor)
 {
     struct lag_sum sum = {0};
-    emit_array(&report->emit, "topics");
+    json_put_open(&report->json, "topics", '[');
     for (struct lag lag; lag_next(&cursor, &lag);) {
         if (lag.topic != sum.topic) {
             report_lag_sum(report, &sum);
@@ -136,14 +136,14 @@ static void report_group_topics(struct report *report, struct lag_cursor cursor)
         sum.ms = lag.ms > sum.ms ? lag.ms : sum.ms;
     }
     report_lag_sum(report, &sum);
-    emit_array_end(&report->emit);
+    json_write_close(&report->json, ']');
 }
 
 void report_group_sums(struct report *report, const struct scrape_facts *facts)
 {
     struct groups *groups = report->monitor->control->groups;
-    struct emit *emit = &report->emit;
-    emit_array(emit, "groups");
+    struct json_writer *json = &report->json;
+    json_put_open(json, "groups", '[');
     for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
         struct group_machine *machine;
         struct group_listing listing;
@@ -152,17 +152,17 @@ void report_group_sums(struct report *report, const struct scrape_facts *facts)
         for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;) {
             if (!report_shows(report, ACL_GROUP, listing.id))
                 continue;
-            emit_object(emit, NULL);
-            emit_text(emit, "id", listing.id);
-            emit_string(emit, "type", group_type_name(listing.type));
-            emit_string(emit, "state", listing.state);
-            emit_int(emit, "members", group_member_count(group));
+            json_write_open(json, '{');
+            json_put_string(json, "id", listing.id);
+            json_put_text(json, "type", group_type_name(listing.type));
+            json_put_text(json, "state", listing.state);
+            json_put_int(json, "members", group_member_count(group));
             report_group_topics(report, lag_begin(&report->monitor->lags, facts->image, group, listing.id));
-            emit_object_end(emit);
+            json_write_close(json, '}');
         }
         groups_leave(machine);
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
 }
 
 /* False: no memory. */
@@ -185,80 +185,80 @@ static bool report_describe(const struct group_machine *machine, const struct gr
     }
 }
 
-static void report_names(struct emit *emit, const char *key, const struct names *names)
+static void report_names(struct json_writer *json, const char *key, const struct names *names)
 {
-    emit_array(emit, key);
+    json_put_open(json, key, '[');
     for (int i = 0; i < names->count; i++)
-        emit_string(emit, NULL, names->items[i]);
-    emit_array_end(emit);
+        json_write_text(json, names->items[i]);
+    json_write_close(json, ']');
 }
 
 static void report_assignment(struct report *report, const struct group_overview_member *member)
 {
-    struct emit *emit = &report->emit;
-    emit_int(emit, "epoch", member->epoch);
-    emit_array(emit, "topics");
+    struct json_writer *json = &report->json;
+    json_put_int(json, "epoch", member->epoch);
+    json_put_open(json, "topics", '[');
     for (int32_t i = 0; i < member->topic_count; i++) {
         const struct group_named_partitions *topic = &member->topics[i];
         if (!report_shows(report, ACL_TOPIC, topic->topic_name))
             continue;
-        emit_object(emit, NULL);
-        emit_text(emit, "topic", topic->topic_name);
-        emit_ints(emit, "partitions", topic->partitions.items, topic->partitions.count);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_string(json, "topic", topic->topic_name);
+        json_put_ints(json, "partitions", topic->partitions.items, topic->partitions.count);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
-    report_names(emit, "active_tasks", &member->active_tasks);
-    report_names(emit, "standby_tasks", &member->standby_tasks);
+    json_write_close(json, ']');
+    report_names(json, "active_tasks", &member->active_tasks);
+    report_names(json, "standby_tasks", &member->standby_tasks);
 }
 
 static void report_members(struct report *report, const struct group_machine *machine,
                            const struct group_listing *listing)
 {
-    struct emit *emit = &report->emit;
+    struct json_writer *json = &report->json;
     struct group_overview overview = {0};
     struct arena arena;
-    arena_init(&arena, emit->out.mem, DESCRIPTION_BYTES);
+    arena_init(&arena, json->mem, DESCRIPTION_BYTES);
     if (!report_describe(machine, listing, &arena, &overview))
-        emit->out.failed = true;
-    emit_string(emit, "type", group_type_name(listing->type));
-    emit_optional(emit, "epoch", overview.members != NULL ? overview.epoch : -1);
-    emit_text(emit, "protocol_type", overview.described.protocol_type);
-    emit_text(emit, "assignor", overview.described.protocol_data);
-    emit_array(emit, "members");
-    for (int32_t i = 0; !emit->out.failed && i < overview.described.members.count; i++) {
+        json->failed = true;
+    json_put_text(json, "type", group_type_name(listing->type));
+    json_put_optional(json, "epoch", overview.members != NULL ? overview.epoch : -1);
+    json_put_string(json, "protocol_type", overview.described.protocol_type);
+    json_put_string(json, "assignor", overview.described.protocol_data);
+    json_put_open(json, "members", '[');
+    for (int32_t i = 0; !json->failed && i < overview.described.members.count; i++) {
         const struct describe_groups_response_described_group_member *member = &overview.described.members.items[i];
-        emit_object(emit, NULL);
-        emit_text(emit, "id", member->member_id);
-        emit_text(emit, "instance_id", member->group_instance_id);
-        emit_text(emit, "client_id", member->client_id);
-        emit_text(emit, "host", member->client_host);
-        emit_base64(emit, "assignment", member->member_assignment);
+        json_write_open(json, '{');
+        json_put_string(json, "id", member->member_id);
+        json_put_string(json, "instance_id", member->group_instance_id);
+        json_put_string(json, "client_id", member->client_id);
+        json_put_string(json, "host", member->client_host);
+        json_put_base64(json, "assignment", member->member_assignment);
         if (overview.members != NULL)
             report_assignment(report, &overview.members[i]);
-        emit_object_end(emit);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
     arena_fini(&arena);
 }
 
 static void report_offsets(struct report *report, struct lag_cursor cursor)
 {
-    struct emit *emit = &report->emit;
-    emit_array(emit, "offsets");
+    struct json_writer *json = &report->json;
+    json_put_open(json, "offsets", '[');
     for (struct lag lag; lag_next(&cursor, &lag);) {
         if (!report_shows(report, ACL_TOPIC, slice_from_string(lag.topic->name)))
             continue;
-        emit_object(emit, NULL);
-        emit_string(emit, "topic", lag.topic->name);
-        emit_int(emit, "partition", lag.partition);
-        emit_optional(emit, "committed_offset", lag.offset);
-        emit_optional(emit, "end_offset", lag.end_offset);
-        emit_optional(emit, "lag", lag.records);
-        emit_optional(emit, "lag_ms", lag.ms);
-        emit_object_end(emit);
+        json_write_open(json, '{');
+        json_put_text(json, "topic", lag.topic->name);
+        json_put_int(json, "partition", lag.partition);
+        json_put_optional(json, "committed_offset", lag.offset);
+        json_put_optional(json, "end_offset", lag.end_offset);
+        json_put_optional(json, "lag", lag.records);
+        json_put_optional(json, "lag_ms", lag.ms);
+        json_write_close(json, '}');
     }
-    emit_array_end(emit);
+    json_write_close(json, ']');
 }
 
 void report_group(struct report *report, const struct scrape_facts *facts)
@@ -274,7 +274,7 @@ void report_group(struct report *report, const struct scrape_facts *facts)
     if (group == NULL) {
         report->error = KAFKA_ERROR_GROUP_ID_NOT_FOUND;
     } else {
-        emit_string(&report->emit, "state", listing.state);
+        json_put_text(&report->json, "state", listing.state);
         report_members(report, machine, &listing);
         report_offsets(report, lag_begin(&report->monitor->lags, facts->image, group, listing.id));
     }

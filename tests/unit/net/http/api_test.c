@@ -193,14 +193,15 @@ static void records_need_loopback_or_a_login_and_long_ones_are_cut(void **state)
 static void any_bytes_make_a_valid_json_string(void **state)
 {
     static const char text[] = "\"\\\0\n</script>\xff\xc3\xa9", expected[] = "\"\\\0\n</script>\xef\xbf\xbd\xc3\xa9";
-    struct emit emit;
-    emit_init(&emit, host.mem);
-    emit_text(&emit, NULL, SLICE_LITERAL(text));
-    assert_null(memchr(emit.out.data, '<', emit.out.length));
-    document = json_loadb((const char *)emit.out.data, emit.out.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    struct json_writer json;
+    json_writer_init(&json, host.mem, SIZE_MAX);
+    json.is_for_browser = true;
+    json_write_string(&json, SLICE_LITERAL(text));
+    assert_null(memchr(json.data, '<', json.length));
+    document = json_loadb((const char *)json.data, json.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
     assert_int_equal(json_string_length(document), sizeof expected - 1);
     assert_memory_equal(json_string_value(document), expected, sizeof expected);
-    emit_fini(&emit);
+    json_writer_fini(&json);
 }
 
 static void a_failed_allocation_fails_one_query_and_leaks_nothing(void **state)
