@@ -46,17 +46,17 @@ static enum err key_source_transfer(struct key_source *source)
 {
     struct slice body;
     if (source->_transfer == NULL)
-        source->_transfer = url_transfer_start(&source->_endpoint.request);
+        source->_transfer = http_direct_start(&source->_endpoint.request);
     if (source->_transfer == NULL) {
         snprintf(source->_why, sizeof source->_why, "%s", err_text(ERR_NO_MEMORY));
         return ERR_NO_MEMORY;
     }
-    enum err err = url_transfer_advance(source->_transfer, 0, &body, source->_why);
+    enum err err = http_direct_advance(source->_transfer, 0, &body, source->_why);
     if (err == ERR_AGAIN)
         return err;
     if (err == ERR_OK)
         err = key_source_replace(source, body);
-    url_transfer_end(source->_transfer);
+    http_direct_end(source->_transfer);
     source->_transfer = NULL;
     return err;
 }
@@ -217,7 +217,7 @@ bool key_source_is_idle(const struct key_source *source)
 
 void key_source_fini(struct key_source *source)
 {
-    url_transfer_end(source->_transfer);
+    http_direct_end(source->_transfer);
     jwks_clear(&source->_sets[0]);
     jwks_clear(&source->_sets[1]);
 }

@@ -31,9 +31,9 @@ struct key_source {
     bool _is_fetching, _is_in_task, _has_failed;
     int64_t _began_ns; /* of the newest fetch */
     /* The task's: */
-    struct url_transfer *_transfer;
+    struct http_transfer *_transfer;
     enum err _err;
-    char _why[URL_TRANSFER_WHY_SIZE];
+    char _why[HTTP_DIRECT_WHY_SIZE];
     struct jwks _sets[2];
 };
 

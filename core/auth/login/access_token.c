@@ -37,7 +37,7 @@ static const char *access_token_setting(struct sasl_settings *settings, const st
 static bool access_token_configure_grant(struct sasl_settings *settings, struct login_options *options)
 {
     static const char id_key[] = "sasl.oauthbearer.client.credentials.client.id";
-    struct url_request *request = &options->token_endpoint.request;
+    struct http_direct_request *request = &options->token_endpoint.request;
     const struct jaas_module *module = options->module;
     request->user = access_token_setting(settings, module, id_key, "clientId");
     request->password =
@@ -94,17 +94,17 @@ static bool access_token_read(const char *path, struct fs *fs, struct mem *mem, 
     return is_kept;
 }
 
-static bool access_token_request(const struct url_request *request, char token[ACCESS_TOKEN_SIZE],
+static bool access_token_request(const struct http_direct_request *request, char token[ACCESS_TOKEN_SIZE],
                                  char why[SASL_WHY_SIZE])
 {
-    char cause[URL_TRANSFER_WHY_SIZE] = "out of memory";
-    struct url_transfer *transfer = url_transfer_start(request);
+    char cause[HTTP_DIRECT_WHY_SIZE] = "out of memory";
+    struct http_transfer *transfer = http_direct_start(request);
     struct slice body = SLICE_NULL;
     enum err err = transfer == NULL ? ERR_NO_MEMORY : ERR_AGAIN;
     while (err == ERR_AGAIN)
-        err = url_transfer_advance(transfer, ACCESS_TOKEN_POLL_MS, &body, cause);
+        err = http_direct_advance(transfer, ACCESS_TOKEN_POLL_MS, &body, cause);
     json_t *response = err == ERR_OK ? json_loadb((const char *)body.data, body.length, 0, NULL) : NULL;
-    url_transfer_end(transfer);
+    http_direct_end(transfer);
     struct slice text = slice_from_string(json_string_value(json_object_get(response, "access_token")));
     bool is_kept = err == ERR_OK ? access_token_keep(text, token, why) : access_token_fail(why, cause);
     json_decref(response);

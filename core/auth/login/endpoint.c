@@ -9,7 +9,7 @@
 enum { ENDPOINT_TIMEOUT_MS = 10000, ENDPOINT_TIMEOUT_MAX_MS = 600000 };
 
 static bool endpoint_load_trust(struct sasl_settings *settings, const struct jaas_module *module,
-                                struct url_request *request)
+                                struct http_direct_request *request)
 {
     static const char key[] = "sasl.jaas.config";
     struct config_settings options = {0};
@@ -43,7 +43,7 @@ bool sasl_settings_endpoint(struct sasl_settings *settings, const char *key, con
                             struct sasl_endpoint *endpoint)
 {
     const char *url = sasl_settings_text(settings, key);
-    char why[URL_TRANSFER_WHY_SIZE];
+    char why[HTTP_DIRECT_WHY_SIZE];
     *endpoint = (struct sasl_endpoint){.request.url = url};
     if (url == NULL)
         return sasl_settings_fail(settings, key, "the key is not set");
@@ -55,7 +55,7 @@ bool sasl_settings_endpoint(struct sasl_settings *settings, const char *key, con
     bool is_https = strncasecmp(url, "https://", strlen("https://")) == 0;
     if (!is_https && strncasecmp(url, "http://", strlen("http://")) != 0)
         return sasl_settings_fail(settings, key, "the URL must begin with https://, http:// or file:");
-    if (!url_transfer_load(why))
+    if (!http_direct_load(why))
         return sasl_settings_fail(settings, key, "this URL needs libcurl (package libcurl4): %s", why);
     endpoint->request.connect_timeout_ms = endpoint_timeout_ms(settings, "sasl.login.connect.timeout.ms");
     endpoint->request.timeout_ms = endpoint_timeout_ms(settings, "sasl.login.read.timeout.ms");

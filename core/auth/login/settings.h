@@ -16,7 +16,7 @@
 #include "core/auth/sasl/sasl.h"
 #include "io/reactor/fs.h"
 #include "io/real/kerberos.h"
-#include "io/real/http/url_transfer.h"
+#include "io/real/http/http_direct.h"
 
 struct sasl_settings {
     const struct config_layers *layers;
@@ -48,7 +48,7 @@ struct kerberos_identity sasl_settings_kerberos(const struct jaas_module *module
 /* Where a document comes from: a file, or an HTTP server. */
 struct sasl_endpoint {
     const char *path; /* NULL: see `request` */
-    struct url_request request;
+    struct http_direct_request request;
 };
 /* The key is set to a file:, http: or https: URL. The module's ssl.* options say whom to trust. */
 bool sasl_settings_endpoint(struct sasl_settings *settings, const char *key, const struct jaas_module *module,

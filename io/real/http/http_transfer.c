@@ -1,5 +1,7 @@
 #include "io/real/http/http_transfer.h"
 
+#include "io/real/http/http_direct.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -14,6 +16,7 @@ enum {
     HTTP_HEADER_SIZE = 160,        /* the headers of interest are shorter */
     HTTP_GRANTS_PER_SECOND = 50,
     HTTP_GRANT_MIN_BYTES = 512,
+    HTTP_REDIRECTS_MAX = 3,
     HTTP_CONNECT_MS = 8000, /* includes the name's look-up, which takes 5 s if the first name server is down */
 };
 
@@ -170,7 +173,7 @@ static size_t http_transfer_on_receive(char *data, size_t size, size_t count, vo
     struct http_transfer *transfer = context;
     struct io_http_response *response = &transfer->response;
     transfer->progress_ns = http_now_ns();
-    if (response->status / 100 != 2) {
+    if (response->status / 100 != 2 && transfer->direct_multi == NULL) {
         size_t length = size_min(count, sizeof response->error_body - response->length);
         memcpy(response->error_body + response->length, data, length);
         response->length += length;
@@ -235,6 +238,22 @@ static size_t http_transfer_on_header(char *data, size_t size, size_t count, voi
 
 #define HTTP_SET(option, value) (libcurl.easy_setopt(transfer->easy, CURLOPT_##option, value) == CURLE_OK)
 
+static bool http_transfer_open(struct http_transfer *transfer)
+{
+    transfer->easy = libcurl.easy_init();
+    if (transfer->easy == NULL)
+        return false;
+#if LIBCURL_VERSION_NUM >= 0x075700
+    libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
+    libcurl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS_STR, "https");
+#else
+    libcurl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS, (long)CURLPROTO_HTTPS);
+#endif
+    return HTTP_SET(URL, transfer->request.url) && HTTP_SET(NOSIGNAL, 1L) && HTTP_SET(PRIVATE, transfer) &&
+           HTTP_SET(USERAGENT, "ringmain/" RINGMAIN_VERSION) && HTTP_SET(ERRORBUFFER, transfer->error) &&
+           HTTP_SET(WRITEFUNCTION, http_transfer_on_receive) && HTTP_SET(WRITEDATA, transfer);
+}
+
 static bool http_transfer_add_header(struct http_transfer *transfer, const char *header)
 {
     struct curl_slist *headers = libcurl.slist_append(transfer->headers, header);
@@ -273,13 +292,9 @@ static bool http_transfer_set_method(struct http_transfer *transfer)
 static bool http_transfer_set_route(struct http_transfer *transfer)
 {
     const struct io_http_request *request = &transfer->request;
-#if LIBCURL_VERSION_NUM >= 0x075700
-    libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
-#endif
     /* libcurl tries the next address of a host when half of the remaining time to connect has passed. */
     long connect_ms = request->stall_ms < HTTP_CONNECT_MS ? (long)request->stall_ms : HTTP_CONNECT_MS;
-    return HTTP_SET(URL, request->url) && HTTP_SET(CONNECTTIMEOUT_MS, connect_ms) && HTTP_SET(PATH_AS_IS, 1L) &&
-           HTTP_SET(TCP_KEEPALIVE, 1L) &&
+    return HTTP_SET(CONNECTTIMEOUT_MS, connect_ms) && HTTP_SET(PATH_AS_IS, 1L) && HTTP_SET(TCP_KEEPALIVE, 1L) &&
            HTTP_SET(SUPPRESS_CONNECT_HEADERS, 1L) && /* or a proxy's refusal would be taken for the store's */
            HTTP_SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && (!request->skips_proxy || HTTP_SET(PROXY, "")) &&
            (request->ca_file == NULL || (HTTP_SET(CAINFO, request->ca_file) && HTTP_SET(CAPATH, (char *)NULL))) &&
@@ -289,15 +304,11 @@ static bool http_transfer_set_route(struct http_transfer *transfer)
 bool http_transfer_begin(struct http_transfer *transfer, CURLM *multi)
 {
     transfer->progress_ns = http_now_ns();
-    transfer->easy = libcurl.easy_init();
-    return transfer->easy != NULL && http_transfer_set_route(transfer) && http_transfer_set_method(transfer) &&
-           http_transfer_set_headers(transfer) && HTTP_SET(NOSIGNAL, 1L) && HTTP_SET(PRIVATE, transfer) &&
-           HTTP_SET(USERAGENT, "ringmain/" RINGMAIN_VERSION) && HTTP_SET(ERRORBUFFER, transfer->error) &&
-           HTTP_SET(READFUNCTION, http_transfer_on_send) && HTTP_SET(READDATA, transfer) &&
-           HTTP_SET(SEEKFUNCTION, http_transfer_on_seek) && HTTP_SET(SEEKDATA, transfer) &&
-           HTTP_SET(WRITEFUNCTION, http_transfer_on_receive) && HTTP_SET(WRITEDATA, transfer) &&
-           HTTP_SET(HEADERFUNCTION, http_transfer_on_header) && HTTP_SET(HEADERDATA, transfer) &&
-           libcurl.multi_add_handle(multi, transfer->easy) == CURLM_OK;
+    return http_transfer_open(transfer) && http_transfer_set_route(transfer) && http_transfer_set_method(transfer) &&
+           http_transfer_set_headers(transfer) && HTTP_SET(READFUNCTION, http_transfer_on_send) &&
+           HTTP_SET(READDATA, transfer) && HTTP_SET(SEEKFUNCTION, http_transfer_on_seek) &&
+           HTTP_SET(SEEKDATA, transfer) && HTTP_SET(HEADERFUNCTION, http_transfer_on_header) &&
+           HTTP_SET(HEADERDATA, transfer) && libcurl.multi_add_handle(multi, transfer->easy) == CURLM_OK;
 }
 
 int64_t http_transfer_poll(struct http_transfer *transfer, int64_t now_ns)
@@ -352,12 +363,16 @@ static enum err http_err_of(CURLcode code)
     }
 }
 
+static const char *http_transfer_error_text(const struct http_transfer *transfer, CURLcode code)
+{
+    return transfer->error[0] != '\0' ? transfer->error : libcurl.easy_strerror(code);
+}
+
 void http_transfer_end(struct http_transfer *transfer, CURLM *multi, CURLcode code)
 {
     /* The status of a refusal counts even if the server then closes the connection or its explanation is too long. */
     if (code != CURLE_OK && transfer->response.status < 300)
-        http_transfer_fail(transfer, http_err_of(code),
-                           transfer->error[0] != '\0' ? transfer->error : libcurl.easy_strerror(code));
+        http_transfer_fail(transfer, http_err_of(code), http_transfer_error_text(transfer, code));
     if (transfer->easy != NULL) {
         libcurl.multi_remove_handle(multi, transfer->easy);
         libcurl.easy_cleanup(transfer->easy);
@@ -366,4 +381,91 @@ void http_transfer_end(struct http_transfer *transfer, CURLM *multi, CURLcode co
     if (transfer->request.file >= 0)
         close(transfer->request.file); /* here, because it may be the last reference to a deleted segment */
     transfer->request.file = IO_NONE;
+}
+
+/* ---- transfers that their caller advances (http_direct.h) ---- */
+
+bool http_direct_load(char why[HTTP_DIRECT_WHY_SIZE])
+{
+    return libcurl_load(why);
+}
+
+/* The given certificates replace the system's. */
+static bool http_direct_trust(struct http_transfer *transfer, const char *pem)
+{
+    struct curl_blob blob = {.data = (void *)pem, .len = strlen(pem), .flags = CURL_BLOB_COPY};
+    return HTTP_SET(CAINFO_BLOB, &blob) && HTTP_SET(CAINFO, (char *)NULL) && HTTP_SET(CAPATH, (char *)NULL);
+}
+
+static bool http_direct_configure(struct http_transfer *transfer, const struct http_direct_request *request)
+{
+    return HTTP_SET(FOLLOWLOCATION, (long)(request->form == NULL)) && HTTP_SET(MAXREDIRS, (long)HTTP_REDIRECTS_MAX) &&
+           HTTP_SET(CONNECTTIMEOUT_MS, (long)request->connect_timeout_ms) &&
+           HTTP_SET(TIMEOUT_MS, (long)request->timeout_ms) &&
+           HTTP_SET(SSL_VERIFYHOST, request->skips_host_check ? 0L : 2L) &&
+           (request->trusted_pem == NULL || http_direct_trust(transfer, request->trusted_pem)) &&
+           (request->user == NULL || (HTTP_SET(USERNAME, request->user) && HTTP_SET(PASSWORD, request->password))) &&
+           (request->form == NULL || HTTP_SET(COPYPOSTFIELDS, request->form));
+}
+
+struct http_transfer *http_direct_start(const struct http_direct_request *request)
+{
+    ASSERT(libcurl.easy_init != NULL);
+    struct http_transfer *transfer;
+    if (http_transfer_new(&(struct io_http_request){.url = request->url, .capacity = request->max_bytes}, &transfer) !=
+        ERR_OK)
+        return NULL;
+    transfer->request.buffer = malloc(request->max_bytes);
+    transfer->direct_multi = libcurl.multi_init();
+    if (transfer->request.buffer != NULL && transfer->direct_multi != NULL && http_transfer_open(transfer) &&
+        http_direct_configure(transfer, request) &&
+        libcurl.multi_add_handle(transfer->direct_multi, transfer->easy) == CURLM_OK)
+        return transfer;
+    http_direct_end(transfer);
+    return NULL;
+}
+
+int http_direct_status(const struct http_transfer *transfer)
+{
+    long status = 0;
+    libcurl.easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+    return (int)status;
+}
+
+static enum err http_direct_result(struct http_transfer *transfer, CURLcode code, char why[HTTP_DIRECT_WHY_SIZE])
+{
+    int status = http_direct_status(transfer);
+    if (transfer->response.err == ERR_LIMIT)
+        snprintf(why, HTTP_DIRECT_WHY_SIZE, "the response is longer than %zu bytes", transfer->request.capacity);
+    else if (code != CURLE_OK)
+        snprintf(why, HTTP_DIRECT_WHY_SIZE, "%s", http_transfer_error_text(transfer, code));
+    else if (status != 200 && status != 201)
+        snprintf(why, HTTP_DIRECT_WHY_SIZE, "the server responded with HTTP status %d", status);
+    else
+        return ERR_OK;
+    return status / 100 == 4 && status != 408 && status != 429 ? ERR_ACCESS : ERR_IO;
+}
+
+enum err http_direct_advance(struct http_transfer *transfer, int wait_ms, struct slice *body,
+                             char why[HTTP_DIRECT_WHY_SIZE])
+{
+    int count;
+    if (libcurl.multi_poll(transfer->direct_multi, NULL, 0, wait_ms, NULL) != CURLM_OK ||
+        libcurl.multi_perform(transfer->direct_multi, &count) != CURLM_OK)
+        return http_direct_result(transfer, CURLE_OUT_OF_MEMORY, why);
+    const CURLMsg *message = libcurl.multi_info_read(transfer->direct_multi, &count);
+    if (message == NULL)
+        return ERR_AGAIN;
+    *body = slice_of(transfer->request.buffer, transfer->response.length);
+    return http_direct_result(transfer, message->data.result, why);
+}
+
+void http_direct_end(struct http_transfer *transfer)
+{
+    if (transfer == NULL)
+        return;
+    http_transfer_end(transfer, transfer->direct_multi, CURLE_OK);
+    libcurl.multi_cleanup(transfer->direct_multi);
+    free(transfer->request.buffer);
+    http_transfer_free(transfer);
 }

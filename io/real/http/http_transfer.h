@@ -1,6 +1,6 @@
-/* io/real/http/http_transfer.h -- one exchange of io/reactor/http.h as an easy handle of libcurl.
+/* io/real/http/http_transfer.h -- one exchange of io/reactor/http.h or http_direct.h as an easy handle of libcurl.
  *
- * A transfer is created and freed by its shard, and belongs to a thread of io/real/http/http_lane.c in between. That
+ * A shard creates and frees its transfers, which belong to a thread of io/real/http/http_lane.c in between. That
  * thread touches the caller's memory only under the transfer's mutex, and reads the file through a descriptor of its
  * own. So canceling waits for one memcpy at most, and never for the disk or the network.
  *
@@ -24,6 +24,7 @@ struct http_transfer {
     struct io_http_response response;
 
     CURL *easy;
+    CURLM *direct_multi; /* only for http_direct.h; the transfer then owns request.buffer, which takes any body */
     struct curl_slist *headers;
     int64_t sent_bytes;
     int64_t progress_ns;

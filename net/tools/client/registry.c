@@ -8,7 +8,7 @@
 #include "core/wire/batch.h"
 #include "io/base/array.h"
 #include "io/base/hash.h"
-#include "io/real/http/url_transfer.h"
+#include "io/real/http/http_direct.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -63,12 +63,12 @@ static PRINTF_LIKE(2, 3) const char *registry_say(struct registry *registry, con
 
 struct registry *registry_open(struct mem *mem, const struct registry_options *options, const char **why)
 {
-    char detail[URL_TRANSFER_WHY_SIZE];
+    char detail[HTTP_DIRECT_WHY_SIZE];
     *why = "the URL of the schema registry must start with http:// or https://";
     if (strncmp(options->url, "http://", 7) != 0 && strncmp(options->url, "https://", 8) != 0)
         return NULL;
     *why = "a schema registry needs libcurl, which is not installed (Debian: apt-get install libcurl4)";
-    if (!url_transfer_load(detail))
+    if (!http_direct_load(detail))
         return NULL;
     *why = "out of memory";
     struct registry *registry = MEM_NEW(mem, struct registry);
@@ -173,27 +173,28 @@ static void registry_fail(struct registry_load *load, const char *path, const ch
 
 /* The body is copied to registry->responses, also that of an error. */
 static enum err registry_transfer(struct registry *registry, const char *url, struct slice *body, int *status,
-                                  char why[URL_TRANSFER_WHY_SIZE])
+                                  char why[HTTP_DIRECT_WHY_SIZE])
 {
     const struct registry_options *options = &registry->options;
-    struct url_transfer *transfer = url_transfer_start(&(struct url_request){.url = url,
-                                                                             .trusted_pem = options->trusted_pem,
-                                                                             .connect_timeout_ms = options->timeout_ms,
-                                                                             .timeout_ms = options->timeout_ms,
-                                                                             .max_bytes = REGISTRY_RESPONSE_BYTES});
+    struct http_transfer *transfer =
+        http_direct_start(&(struct http_direct_request){.url = url,
+                                                        .trusted_pem = options->trusted_pem,
+                                                        .connect_timeout_ms = options->timeout_ms,
+                                                        .timeout_ms = options->timeout_ms,
+                                                        .max_bytes = REGISTRY_RESPONSE_BYTES});
     enum err err = transfer == NULL ? ERR_NO_MEMORY : ERR_AGAIN;
     *body = SLICE_NULL;
     while (err == ERR_AGAIN) {
         bool is_canceled = options->is_canceled != NULL && options->is_canceled(options->context);
-        err = is_canceled ? ERR_CANCELED : url_transfer_advance(transfer, REGISTRY_POLL_MS, body, why);
+        err = is_canceled ? ERR_CANCELED : http_direct_advance(transfer, REGISTRY_POLL_MS, body, why);
     }
-    *status = transfer == NULL ? 0 : url_transfer_status(transfer);
+    *status = transfer == NULL ? 0 : http_direct_status(transfer);
     body->data = arena_copy(&registry->responses, body->data, body->length);
-    url_transfer_end(transfer);
+    http_direct_end(transfer);
     if (body->data == NULL)
         err = ERR_NO_MEMORY;
     if (err == ERR_NO_MEMORY || err == ERR_CANCELED)
-        snprintf(why, URL_TRANSFER_WHY_SIZE, "%s", err_text(err));
+        snprintf(why, HTTP_DIRECT_WHY_SIZE, "%s", err_text(err));
     return err;
 }
 
@@ -209,7 +210,7 @@ static bool registry_get(struct registry_load *load, const char *path, struct js
     const char *base = registry->options.url;
     int base_length = (int)strlen(base) - (base[strlen(base) - 1] == '/');
     const char *url = arena_printf(&registry->responses, "%.*s%s", base_length, base, path);
-    char why[URL_TRANSFER_WHY_SIZE] = "out of memory";
+    char why[HTTP_DIRECT_WHY_SIZE] = "out of memory";
     struct slice body = SLICE_NULL;
     int status = 0;
     enum err err = url == NULL ? ERR_NO_MEMORY : ERR_IO;
