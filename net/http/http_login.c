@@ -5,9 +5,9 @@
 #include "net/broker/node_tls.h"
 #include "net/http/https.h"
 #include "net/http/response.h"
+#include "io/base/base64.h"
 
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
 #include <strings.h>
 
 int http_login_listener(const struct broker_config *config)
@@ -80,14 +80,11 @@ static const char *http_login_credentials(const char *header, const char *scheme
 
 static bool http_login_check_basic(struct http_login *login, const char *text)
 {
-    size_t length = strlen(text);
-    if (length == 0 || length % 4 != 0 || length / 4 * 3 > sizeof login->_basic)
+    struct slice password =
+        base64_decode(BASE64_STANDARD, slice_from_string(text), login->_basic, sizeof login->_basic);
+    if (password.length == 0 || strlen(text) % 4 != 0) /* the padding is required */
         return false;
-    int padding = (text[length - 1] == '=') + (text[length - 2] == '=');
-    int decoded = EVP_DecodeBlock(login->_basic, (const unsigned char *)text, (int)length) - padding;
-    if (decoded <= 0)
-        return false;
-    struct slice password = slice_of(login->_basic, (size_t)decoded), user = sasl_take_field(&password, ':');
+    struct slice user = sasl_take_field(&password, ':');
     if (slice_is_null(password))
         return false;
     credential_check_password(&login->_check, login->shard->image, user, password);

@@ -160,6 +160,7 @@ def check_http(manual: Manual, password: str) -> list[str]:
         basic("nobody", password),
         "Basic",
         "Basic ====",
+        admin + "====",
         "Basic YWRtaW4=",
         "Basic " + "QUFB" * 2000,
         "Bearer x",
