@@ -3,6 +3,7 @@
  * The active controller may be Apache Kafka's or another release's, whose rules differ from ours, and a committed
  * setting reaches every node. It must therefore never stop one: what does not pass is skipped and reported. */
 #include "core/config/internal.h"
+#include "io/base/prefix.h"
 
 /* The committed settings of the cluster and of this broker, and those that were accepted so far. */
 struct dynamic_search {
@@ -41,7 +42,7 @@ static enum err dynamic_pass(struct dynamic_search *search, int layer, struct ar
         enum err err = dynamic_try(search, &why);
         if (err == ERR_INVALID) {
             accepted->count--;
-            bool names_key = strncmp(why, setting->name, strlen(setting->name)) == 0;
+            bool names_key = string_starts_with(why, setting->name);
             err = skipped == NULL ? ERR_OK
                                   : config_problem_add(skipped, arena, false, CONFIG_LINE_DYNAMIC, "%s%s%s",
                                                        names_key ? "" : setting->name, names_key ? "" : ": ", why);

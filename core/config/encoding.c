@@ -1,4 +1,5 @@
 #include "core/config/internal.h"
+#include "io/base/utf8.h"
 
 /* Bytes that follow the first one of a character; -1: it cannot be a first one. */
 static int more_bytes(uint8_t first)
@@ -45,7 +46,7 @@ char *config_latin_to_utf8(struct slice text, struct arena *arena)
     char *out = arena_alloc(arena, 2 * text.length + 1);
     size_t length = 0;
     for (size_t i = 0; out != NULL && i < text.length; i++)
-        length += config_put_utf8(out + length, text.data[i]);
+        length += utf8_encode(text.data[i], (uint8_t *)out + length);
     if (out != NULL)
         out[length] = '\0';
     return out;
@@ -67,21 +68,4 @@ char *config_utf8_to_latin(struct slice text, struct arena *arena)
     if (out != NULL)
         out[length] = '\0';
     return out;
-}
-
-size_t config_put_utf8(char *out, uint32_t c)
-{
-    if (c < 0x80) {
-        out[0] = (char)c;
-        return 1;
-    }
-    if (c < 0x800) {
-        out[0] = (char)(0xc0 | c >> 6);
-        out[1] = (char)(0x80 | (c & 0x3f));
-        return 2;
-    }
-    out[0] = (char)(0xe0 | c >> 12);
-    out[1] = (char)(0x80 | (c >> 6 & 0x3f));
-    out[2] = (char)(0x80 | (c & 0x3f));
-    return 3;
 }

@@ -43,7 +43,6 @@ bool config_are_ip_limits(const char *text);
 bool config_is_utf8(struct slice text);
 size_t config_mark_length(struct slice text);        /* of the byte-order mark that `text` begins with */
 const char *config_wide_encoding(struct slice text); /* UTF-16 or UTF-32, when the text is in one; else NULL */
-size_t config_put_utf8(char *out, uint32_t c);       /* returns 1 to 3 bytes */
 
 
 /* Roles, voters and bootstrap servers of a configuration whose plain fields are filled in; then, with its listeners,

@@ -2,6 +2,7 @@
 
 #include "core/config/internal.h"
 #include "io/base/hash.h"
+#include "io/base/prefix.h"
 
 #include <strings.h>
 
@@ -201,7 +202,7 @@ bool config_is_listener_key(const struct config_key *key)
 bool config_key_begins(const char *name, const char *start)
 {
     const struct config_key *key = config_broker_key(slice_from_string(name));
-    return key != NULL && strncmp(key->name, start, strlen(start)) == 0;
+    return key != NULL && string_starts_with(key->name, start);
 }
 
 static bool listener_key_concerns(const char *name, const char *listener)
@@ -242,7 +243,7 @@ static bool listener_key_is_read(const struct broker_config *config, const struc
     rest = strchr(rest, '.') + 1;
     for (size_t i = 0; i < COUNT_OF(mechanisms); i++)
         if (listener_key_after(rest, mechanisms[i]) != NULL)
-            return strncmp(key->name, "sasl.", strlen("sasl.")) == 0;
+            return string_starts_with(key->name, "sasl.");
     return !is_jaas;
 }
 

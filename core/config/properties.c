@@ -1,4 +1,5 @@
 #include "core/config/internal.h"
+#include "io/base/utf8.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -180,7 +181,7 @@ static bool read_escape(struct reader *reader, char *out, size_t *length)
             return true;
         }
     }
-    *length += config_put_utf8(out + *length, c);
+    *length += utf8_encode(c, (uint8_t *)out + *length);
     return true;
 }
 
@@ -206,7 +207,7 @@ static bool read_word(struct reader *reader, bool is_key, char *out, size_t *len
         } else {
             good = good && c != 0;
             if (reader->is_latin)
-                *length += config_put_utf8(out + *length, c);
+                *length += utf8_encode(c, (uint8_t *)out + *length);
             else
                 out[(*length)++] = (char)c;
         }

@@ -1,6 +1,7 @@
 #include "core/config/slips.h"
 
 #include "core/config/internal.h"
+#include "io/base/prefix.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -111,7 +112,7 @@ const char *config_meant_key(const char *name)
         return NULL;
     const char *found = nearest_key(config_broker_keys, config_broker_key_count, letters);
     for (size_t i = 0; i < COUNT_OF(prefixes) && found == NULL; i++)
-        if (strncmp(letters, prefixes[i], strlen(prefixes[i])) == 0)
+        if (string_starts_with(letters, prefixes[i]))
             found = nearest_key(config_broker_keys, config_broker_key_count, letters + strlen(prefixes[i]));
     return found;
 }
@@ -119,7 +120,7 @@ const char *config_meant_key(const char *name)
 const char *config_meant_listener_key(const char *name, struct arena *arena)
 {
     static const char prefix[] = "listener.name.";
-    const char *dot = strncmp(name, prefix, sizeof prefix - 1) == 0 ? strchr(name + sizeof prefix - 1, '.') : NULL;
+    const char *dot = string_starts_with(name, prefix) ? strchr(name + sizeof prefix - 1, '.') : NULL;
     const char *meant = dot == NULL ? NULL : config_meant_key(dot + 1);
     if (meant == NULL && dot != NULL && (dot = strchr(dot + 1, '.')) != NULL && strncasecmp(dot, ".sasl", 5) == 0)
         meant = config_meant_key(dot + 1); /* after a mechanism */

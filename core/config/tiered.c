@@ -3,6 +3,7 @@
 #include "core/config/tiered.h"
 
 #include "core/config/internal.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 
@@ -11,7 +12,7 @@
 
 static const char *tiered_after(const char *text, const char *prefix)
 {
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+    return string_starts_with(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
 enum err config_rename_plugin_keys(const struct broker_config *config, const struct config_settings *node,

@@ -2,6 +2,7 @@
 
 #include "core/json/json_plain.h"
 #include "io/base/utf8.h"
+#include "io/base/hex.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,14 +35,6 @@ JSON_INLINE const uint8_t *json_skip_space(const uint8_t *at, const uint8_t *end
     return at;
 }
 
-static int json_hex_digit(uint8_t byte)
-{
-    if (byte >= '0' && byte <= '9')
-        return byte - '0';
-    byte |= 0x20;
-    return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
 /* at: behind the backslash. */
 static const uint8_t *json_scan_escape(struct json_scanner *scanner, const uint8_t *at)
 {
@@ -50,7 +43,7 @@ static const uint8_t *json_scan_escape(struct json_scanner *scanner, const uint8
     if (at == scanner->end || *at != 'u')
         return json_scan_fail(scanner, at, "a string has an unknown escape");
     for (int i = 1; i <= 4; i++)
-        if (at + i == scanner->end || json_hex_digit(at[i]) < 0)
+        if (at + i == scanner->end || hex_digit_value(at[i]) < 0)
             return json_scan_fail(scanner, at + i, "\\u needs four hexadecimal digits");
     return at + 5;
 }
@@ -333,7 +326,7 @@ static uint32_t json_hex_unit(const uint8_t *at)
 {
     uint32_t unit = 0;
     for (int i = 0; i < 4; i++)
-        unit = unit << 4 | (uint32_t)json_hex_digit(at[i]);
+        unit = unit << 4 | (uint32_t)hex_digit_value(at[i]);
     return unit;
 }
 

@@ -1,6 +1,7 @@
 #include "core/meta/acl_index.h"
 
 #include "core/meta/internal.h"
+#include "io/base/prefix.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -71,11 +72,6 @@ static int acl_compare(const void *first, const void *second)
     if (order == 0)
         order = (a->_principal_hash > b->_principal_hash) - (a->_principal_hash < b->_principal_hash);
     return order != 0 ? order : acl_binding_compare(&a->binding, &b->binding);
-}
-
-static bool acl_starts_with(struct slice name, struct slice prefix)
-{
-    return prefix.length <= name.length && memcmp(name.data, prefix.data, prefix.length) == 0;
 }
 
 static uint64_t acl_principal_hash(struct slice name)
@@ -151,7 +147,7 @@ static bool acl_fits(const struct image_acl *acl, const struct acl_caller *calle
     size_t colon = caller->type.length;
     return acl->_principal_hash == 0 ||
            (principal.length == colon + 1 + caller->name.length && principal.data[colon] == ':' &&
-            acl_starts_with(principal, caller->type) &&
+            slice_starts_with(principal, caller->type) &&
             slice_compare(slice_of(principal.data + colon + 1, caller->name.length), caller->name) == 0);
 }
 
@@ -229,7 +225,7 @@ static void acl_index_merge(struct acl_index *index, const struct image_builder 
 /* `place` is the last prefix that sorts before the name. Every prefix of the name is that one or covers it. */
 static uint32_t acl_index_longest_prefix(const struct acl_index *index, uint32_t place, struct slice name)
 {
-    while (place != NONE && !acl_starts_with(name, index->patterns[place].name))
+    while (place != NONE && !slice_starts_with(name, index->patterns[place].name))
         place = index->patterns[place].parent;
     return place;
 }

@@ -2,10 +2,9 @@
 
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
-
-#define SECOND_NS ((int64_t)1000000000)
 
 enum {
     LINK_LOG_INFO_SECONDS = 1,
@@ -47,17 +46,17 @@ static void link_log_print(const struct link_log *log, const struct peer *peer, 
     link_log_describe(peer, purpose, link);
     diag_say_of(peer->_io, site, link_log_subject(peer), "%s reason=\"%s%s%s\" failing_ms=%lld", link, reason,
                 is_stale ? "; this is the last known address, since " : "", is_stale ? err_text(lookup_err) : "",
-                (long long)((log->last_failure_ns - log->first_failure_ns) / 1000000));
+                (long long)((log->last_failure_ns - log->first_failure_ns) / NS_PER_MS));
 }
 
 /* Whether a node that is starting, or has been stopped cleanly, could have caused it. */
 static bool link_log_is_routine(const struct link_log *log, enum err why)
 {
     int64_t failing_ns = log->last_failure_ns - log->first_failure_ns;
-    if (failing_ns >= LINK_LOG_WARN_SECONDS * SECOND_NS || why == ERR_STALLED || why == ERR_WRONG_NODE ||
+    if (failing_ns >= LINK_LOG_WARN_SECONDS * NS_PER_SECOND || why == ERR_STALLED || why == ERR_WRONG_NODE ||
         why == ERR_TLS || why == ERR_AUTHENTICATION)
         return false;
-    bool has_waited = log->last_failure_ns - log->attempt_ns >= SECOND_NS;
+    bool has_waited = log->last_failure_ns - log->attempt_ns >= NS_PER_SECOND;
     return !(why == ERR_TIMEOUT && has_waited && log->has_worked && !log->is_reported);
 }
 
@@ -66,17 +65,17 @@ void link_log_failure(struct link_log *log, const struct peer *peer, const char 
     static const struct diag_site routine = {.message = "a node is not reachable yet; retrying", .level = DIAG_INFO};
     static const struct diag_site failing = {.message = "the connection to a node is failing", .level = DIAG_WARN};
     int64_t now_ns = io_now_ns(peer->_io);
-    bool was_unused = log->attempt_ns - log->last_failure_ns > LINK_LOG_UNUSED_SECONDS * SECOND_NS;
+    bool was_unused = log->attempt_ns - log->last_failure_ns > LINK_LOG_UNUSED_SECONDS * NS_PER_SECOND;
     if (log->first_failure_ns == 0 || (was_unused && log->warned_ns == 0))
         log->first_failure_ns = why == ERR_CLOSED || why == ERR_RESET ? now_ns : log->attempt_ns;
     log->last_failure_ns = now_ns;
-    if (log->warned_ns != 0 && now_ns - log->warned_ns < LINK_LOG_REPEAT_SECONDS * SECOND_NS)
+    if (log->warned_ns != 0 && now_ns - log->warned_ns < LINK_LOG_REPEAT_SECONDS * NS_PER_SECOND)
         return;
     if (!link_log_is_routine(log, why)) {
         link_log_print(log, peer, purpose, why, &failing);
         log->warned_ns = now_ns;
         log->is_reported = true;
-    } else if (!log->is_reported && now_ns - log->first_failure_ns >= LINK_LOG_INFO_SECONDS * SECOND_NS) {
+    } else if (!log->is_reported && now_ns - log->first_failure_ns >= LINK_LOG_INFO_SECONDS * NS_PER_SECOND) {
         link_log_print(log, peer, purpose, why, &routine);
         log->is_reported = true;
     }
@@ -90,7 +89,7 @@ void link_log_success(struct link_log *log, const struct peer *peer, const char 
         char link[LINK_LOG_TEXT_SIZE];
         link_log_describe(peer, purpose, link);
         diag_say_of(peer->_io, &site, link_log_subject(peer), "%s failing_ms=%lld", link,
-                    (long long)((now_ns - log->first_failure_ns) / 1000000));
+                    (long long)((now_ns - log->first_failure_ns) / NS_PER_MS));
     }
     *log = (struct link_log){.attempt_ns = now_ns, .has_worked = true};
 }

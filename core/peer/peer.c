@@ -3,6 +3,7 @@
 #include "core/peer/peer_login.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "io/base/duration.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -142,7 +143,7 @@ static int64_t peer_patience_ends_ns(const struct peer *peer, const struct list 
         return INT64_MAX;
     const struct peer_call *oldest = CONTAINER_OF(calls->next, struct peer_call, _link);
     int64_t since_ns = oldest->_sent_ns > peer->_heard_ns ? oldest->_sent_ns : peer->_heard_ns;
-    return oldest->timeout_ms == 0 ? INT64_MAX : since_ns + (int64_t)oldest->timeout_ms * 1000000;
+    return oldest->timeout_ms == 0 ? INT64_MAX : since_ns + oldest->timeout_ms * NS_PER_MS;
 }
 
 static int64_t peer_deadline_ns(const struct peer *peer)
@@ -601,7 +602,7 @@ static void peer_try_again(struct peer *peer)
 enum err peer_open(struct peer *peer)
 {
     ASSERT(peer->state == PEER_OFF && peer->up != NULL && peer->down != NULL);
-    int64_t until_ns = io_now_ns(peer->_io) + (int64_t)peer->connect_timeout_ms * 1000000;
+    int64_t until_ns = io_now_ns(peer->_io) + peer->connect_timeout_ms * NS_PER_MS;
     enum err err = io_timer_start(peer->_io, &peer->_timer, until_ns);
     if (err != ERR_OK)
         return err;

@@ -3,10 +3,12 @@
 #include "core/auth/login/login.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "io/base/duration.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 
-enum { PEER_LOGIN_RESPONSE_BYTES = 1 << 20, NS_PER_MS = 1000000 };
+enum { PEER_LOGIN_RESPONSE_BYTES = 1 << 20 };
 
 struct peer_login {
     struct peer *peer;
@@ -119,7 +121,7 @@ static void peer_login_continue(struct peer_login *login, enum sasl_status statu
     } else if (status == SASL_WORK) {
         login->is_working = true;
         login->job = (struct io_job){.work = peer_login_work, .done = peer_login_work_done};
-        if (strncmp(peer_login_mechanism(login), "SCRAM", strlen("SCRAM")) == 0) /* the others wait for a server */
+        if (string_starts_with(peer_login_mechanism(login), "SCRAM")) /* the others wait for a server */
             login->job.kind = IO_JOB_AUTHENTICATION;
         io_job_start(peer->_io, &login->job);
     } else if (status == SASL_CONTINUE) {

@@ -1,7 +1,7 @@
 #include "core/registry/values.h"
 
-#include "io/base/base64.h"
 #include "core/wire/text.h"
+#include "io/base/page.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,13 +61,7 @@ const char *schema_write_decimal(struct json_writer *out, struct slice unscaled,
 
 void schema_write_bytes(struct json_writer *out, struct slice bytes)
 {
-    size_t length = (bytes.length + 2) / 3 * 4;
-    char *text = (char *)json_write_reserve(out, length + 2);
-    if (text == NULL)
-        return;
-    struct page page = {.text = text + 1, .capacity = length + 1};
-    base64_encode(BASE64_STANDARD, bytes, &page);
-    text[0] = text[length + 1] = '"';
+    json_write_base64(out, slice_is_null(bytes) ? SLICE_LITERAL("") : bytes);
 }
 
 void schema_write_float(struct json_writer *out, uint32_t bits)

@@ -1,6 +1,7 @@
 #include "io/base/cpus.h"
 
 #include "io/base/check.h"
+#include "io/base/hex.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -90,7 +91,7 @@ bool cpus_parse_mask(const char *text, struct cpus *cpus)
         }
         if (!isxdigit((unsigned char)text[i]) || digit == CPUS_GROUP_BITS / 4)
             return false;
-        uint64_t bits = (uint64_t)(isdigit((unsigned char)text[i]) ? text[i] - '0' : tolower(text[i]) - 'a' + 10);
+        uint64_t bits = (uint64_t)hex_digit_value((uint8_t)text[i]);
         size_t first = group * CPUS_GROUP_BITS + 4 * digit++;
         if (bits != 0 && first >= CPUS_MAX)
             return false;

@@ -1,6 +1,7 @@
 #include "io/certs/principal_rules.h"
 
 #include "io/base/bytes.h"
+#include "io/base/prefix.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>
@@ -113,11 +114,11 @@ static const char *rule_compile(struct principal_rule *rule, struct slice patter
 static const char *rule_parse(struct principal_rule *rule, const char **rest, char message[RULE_SHOWN_BYTES])
 {
     static const char *const expected = "expected DEFAULT or RULE:pattern/replacement/ with an optional L or U";
-    if (strncmp(*rest, "DEFAULT", 7) == 0) {
+    if (string_starts_with(*rest, "DEFAULT")) {
         *rest = rule_skip_blanks(*rest + 7);
         return **rest == ',' || **rest == '\0' ? NULL : expected;
     }
-    if (strncmp(*rest, "RULE:", 5) != 0)
+    if (!string_starts_with(*rest, "RULE:"))
         return expected;
     *rest += 5;
     struct slice pattern = rule_take_part(rest);

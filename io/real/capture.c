@@ -1,5 +1,7 @@
 #include "io/real/capture.h"
 
+#include "io/base/duration.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -14,7 +16,7 @@ static int64_t capture_now_ms(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * (int64_t)1000 + now.tv_nsec / 1000000;
+    return now.tv_sec * (int64_t)1000 + now.tv_nsec / NS_PER_MS;
 }
 
 static int capture_spawn(const char *const *words, int output, pid_t *process)

@@ -1,5 +1,7 @@
 #include "io/real/children.h"
 
+#include "io/base/duration.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -60,7 +62,7 @@ void child_stop(int process)
 
 bool child_end(int process, int patience_ms)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    const struct timespec pause = {.tv_nsec = LOOK_MS * NS_PER_MS};
     for (; patience_ms > 0; patience_ms -= LOOK_MS) {
         if (!child_is_running(process))
             return true;

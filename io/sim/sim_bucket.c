@@ -2,6 +2,8 @@
 
 #include "io/base/page.h"
 #include "io/sim/sim_inner.h"
+#include "io/base/duration.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +13,7 @@ enum { SIM_BUCKET_KEY_SIZE = 1025, SIM_BUCKET_PAGE_KEYS = 1000, SIM_BUCKET_SKEW_
 
 static int64_t sim_bucket_wall_ms(const struct sim_store *store)
 {
-    return store->sim->wall_ms + store->sim->now_ns / 1000000;
+    return store->sim->wall_ms + store->sim->now_ns / NS_PER_MS;
 }
 
 /* ---- objects ---- */
@@ -201,7 +203,7 @@ static void sim_bucket_add_page(const struct sim_store *store, const char *url, 
     int left = store->faults.page_keys > 0 ? store->faults.page_keys : SIM_BUCKET_PAGE_KEYS;
     page_add(page, "<ListBucketResult>");
     for (int i = sim_bucket_search(store, token[0] != '\0' ? token : prefix);
-         i < store->count && strncmp(store->objects[i].key, prefix, strlen(prefix)) == 0; i++) {
+         i < store->count && string_starts_with(store->objects[i].key, prefix); i++) {
         const struct sim_object *object = &store->objects[i];
         if (left-- == 0) {
             page_add(page, "<IsTruncated>true</IsTruncated><NextContinuationToken>");

@@ -1,6 +1,7 @@
 #include "io/sim/sim_routes.h"
 
 #include "io/sim/sim_net.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,7 +94,7 @@ void sim_lookup(struct io *io, const char *host, bool refreshes, struct io_looku
     if (refreshes && io_lookup_begin(&entry->lookup, io_now_ns(io))) {
         sim->routes.lookup_count++;
         entry->err = sim_names_query(node, host, &entry->found);
-        entry->due_ns = entry->err == ERR_DNS_FAILED ? sim->now_ns + SIM_DNS_TIMEOUT_MS * (int64_t)1000000
+        entry->due_ns = entry->err == ERR_DNS_FAILED ? sim->now_ns + SIM_DNS_TIMEOUT_MS * NS_PER_MS
                                                      : sim_delay(sim, LOOKUP_MIN_NS, LOOKUP_MAX_NS);
     }
     *lookup = entry->lookup;

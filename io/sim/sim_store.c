@@ -7,6 +7,7 @@
 
 #include "io/sim/sim_bucket.h"
 #include "io/sim/sim_inner.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -202,7 +203,7 @@ static int64_t sim_store_pace(struct sim_store *store, const struct sim_node *no
         return 0;
     int64_t now_ns = store->sim->now_ns;
     pacing->free_ns =
-        (pacing->free_ns > now_ns ? pacing->free_ns : now_ns) + bytes * 1000000000 / pacing->bytes_per_second;
+        (pacing->free_ns > now_ns ? pacing->free_ns : now_ns) + bytes * NS_PER_SECOND / pacing->bytes_per_second;
     return pacing->free_ns - now_ns;
 }
 
@@ -218,7 +219,7 @@ enum err sim_http_start(struct io *io, struct io_http *http, const struct io_htt
         .arrival.run = sim_exchange_arrive,
         .reply.run = sim_exchange_reply,
         .op.done = sim_exchange_deliver,
-        .stall_ns = request->stall_ms * 1000000,
+        .stall_ns = request->stall_ms * NS_PER_MS,
         .http = http,
         .shard = shard,
         .buffer = request->buffer,

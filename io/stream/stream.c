@@ -2,8 +2,9 @@
 
 #include "io/reactor/socket_health.h"
 #include "io/stream/tls_stream.h"
+#include "io/base/duration.h"
 
-enum { STREAM_STALL_MS = 1000, NS_PER_MS = 1000000 };
+enum { STREAM_STALL_MS = 1000 };
 
 void stream_open(struct stream *stream, struct io *io, io_socket socket)
 {

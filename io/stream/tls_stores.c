@@ -1,5 +1,7 @@
 #include "io/stream/tls_stores.h"
 
+#include "io/base/utf8.h"
+
 #include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -54,11 +56,8 @@ static bool tls_stores_reread_password(struct tls_setting *password, char text[T
     size_t length = 0;
     if (password->value == NULL || strlen(password->value) >= TLS_PASSWORD_SIZE / 2)
         return false;
-    for (const uint8_t *c = (const uint8_t *)password->value; *c != 0; c++) {
-        if (*c >= 0x80)
-            text[length++] = (char)(0xc0 | *c >> 6);
-        text[length++] = (char)(*c >= 0x80 ? *c & 0xbf : *c);
-    }
+    for (const uint8_t *c = (const uint8_t *)password->value; *c != 0; c++)
+        length += utf8_encode(*c, (uint8_t *)text + length);
     text[length] = '\0';
     bool differs = strcmp(text, password->value) != 0;
     password->value = text;

@@ -5,10 +5,11 @@
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 #include "net/conn/conn.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
 
-enum { AUTHENTICATION_RENEW_MIN_MS = 1000, AUTHENTICATION_SHOWN_BYTES = 300, NS_PER_MS = 1000000 };
+enum { AUTHENTICATION_RENEW_MIN_MS = 1000, AUTHENTICATION_SHOWN_BYTES = 300 };
 
 static void authentication_fire(struct io_timer *timer);
 
@@ -122,7 +123,7 @@ bool authentication_may_renew(const struct authentication *authentication)
 {
     int64_t since_ns = io_now_ns(authentication_io(authentication)) - authentication->_reauthenticated_ns;
     return authentication->_expires_ns != 0 &&
-           (authentication->_reauthenticated_ns == 0 || since_ns >= (int64_t)AUTHENTICATION_RENEW_MIN_MS * NS_PER_MS);
+           (authentication->_reauthenticated_ns == 0 || since_ns >= AUTHENTICATION_RENEW_MIN_MS * NS_PER_MS);
 }
 
 bool authentication_begin(struct authentication *authentication, enum sasl_mechanism mechanism)

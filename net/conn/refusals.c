@@ -4,6 +4,7 @@
 #include "core/wire/text.h"
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
+#include "io/base/duration.h"
 
 enum {
     CHOSEN_BYTES = 96,
@@ -110,13 +111,13 @@ static bool refusal_persists(const struct request *request, struct diag_subject 
     uint64_t key = (uint64_t)subject.kind << 32 | subject.thing;
     struct refusal_streak *streak = &slots[hash_bytes(&key, sizeof key, 0) % COUNT_OF(request->streaks->slots)];
     int64_t now_ns = io_now_ns(request->io);
-    bool is_over = streak->subject == 0 || now_ns - streak->last_ns > STREAK_GAP_MS * (int64_t)1000000;
+    bool is_over = streak->subject == 0 || now_ns - streak->last_ns > STREAK_GAP_MS * NS_PER_MS;
     if (is_over)
         *streak = (struct refusal_streak){.subject = key, .first_ns = now_ns};
     if (streak->subject != key) /* the first keeps the slot, so that many failing clients do not hide each other */
         return false;
     streak->last_ns = now_ns;
-    if (now_ns - streak->first_ns < STREAK_MS * (int64_t)1000000)
+    if (now_ns - streak->first_ns < STREAK_MS * NS_PER_MS)
         return false;
     streak->first_ns = now_ns;
     return true;

@@ -6,6 +6,7 @@
 #include "io/reactor/diag.h"
 #include "net/conn/conn.h"
 #include "net/conn/refusals.h"
+#include "io/base/duration.h"
 
 void request_begin_response(struct request *request)
 {
@@ -120,7 +121,7 @@ void request_discard(struct request *request)
     char peer[IO_ADDRESS_TEXT_SIZE];
     io_address_format(&request->session->peer, peer);
     DIAG(request->io, DIAG_INFO, "dropped a request because its client has disconnected", "api=%s peer=%s age_ms=%lld",
-         request->api->name, peer, (long long)((io_now_ns(request->io) - request->received_ns) / 1000000));
+         request->api->name, peer, (long long)((io_now_ns(request->io) - request->received_ns) / NS_PER_MS));
     request->is_abandoned = true;
     request_close(request);
 }

@@ -1,6 +1,7 @@
 /* The completion hook and what follows from it (KIP-219): the response is sent at once with throttle_time_ms set, and
  * the connection is muted for that time. Handlers know nothing of it: the field is set in the encoded response. */
 #include "net/conn/conn.h"
+#include "io/base/duration.h"
 
 /* NULL: this version of the response has none. */
 static const struct wire_field *throttle_field(const struct request *request)
@@ -82,7 +83,7 @@ static void throttle_expired(struct io_timer *timer)
 
 bool conn_mute(struct conn *conn, int32_t throttle_ms)
 {
-    int64_t until_ns = io_now_ns(conn->server->io) + throttle_ms * (int64_t)1000000;
+    int64_t until_ns = io_now_ns(conn->server->io) + throttle_ms * NS_PER_MS;
     if (conn->server->_stopping || until_ns <= conn->muted_until_ns)
         return true;
     conn->mute_timer.fire = throttle_expired;

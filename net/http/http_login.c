@@ -6,6 +6,7 @@
 #include "net/http/https.h"
 #include "net/http/response.h"
 #include "io/base/base64.h"
+#include "io/base/duration.h"
 
 #include <openssl/crypto.h>
 #include <strings.h>
@@ -61,7 +62,7 @@ static void http_login_check_done(struct credential_check *check)
         return;
     }
     http_login_log(login, check->result.reason);
-    int64_t delay_ns = (int64_t)login->config->connection_failed_authentication_delay_ms * 1000000;
+    int64_t delay_ns = login->config->connection_failed_authentication_delay_ms * NS_PER_MS;
     login->_delay.fire = http_login_delay_done;
     if (io_timer_start(io, &login->_delay, io_now_ns(io) + delay_ns) != ERR_OK)
         http_login_delay_done(&login->_delay);

@@ -3,6 +3,7 @@
 #include "io/real/host/affinity.h"
 #include "io/real/http/http_transfer.h"
 #include "io/real/loop/loop.h"
+#include "io/base/duration.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -72,7 +73,7 @@ static int http_lane_advance(struct http_lane *lane)
         libcurl.easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
         http_lane_finish(lane, (struct http_transfer *)transfer, message->data.result);
     }
-    int64_t now_ns = http_now_ns(), wake_ns = now_ns + (int64_t)HTTP_LANE_SLEEP_MS * 1000000;
+    int64_t now_ns = http_now_ns(), wake_ns = now_ns + HTTP_LANE_SLEEP_MS * NS_PER_MS;
     LIST_EACH(link, &lane->active)
     {
         struct http_transfer *transfer = CONTAINER_OF(link, struct http_transfer, link);
@@ -82,7 +83,7 @@ static int http_lane_advance(struct http_lane *lane)
         else if (due_ns < wake_ns)
             wake_ns = due_ns;
     }
-    return (int)((wake_ns - now_ns + 999999) / 1000000);
+    return (int)((wake_ns - now_ns + NS_PER_MS - 1) / NS_PER_MS);
 }
 
 static void http_lane_turn(struct http_lane *lane)

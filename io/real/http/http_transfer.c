@@ -1,6 +1,8 @@
 #include "io/real/http/http_transfer.h"
 
 #include "io/real/http/http_direct.h"
+#include "io/base/duration.h"
+#include "io/base/prefix.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,8 +22,6 @@ enum {
     HTTP_CONNECT_MS = 8000, /* includes the name's look-up, which takes 5 s if the first name server is down */
 };
 
-#define HTTP_SECOND_NS ((int64_t)1000000000)
-
 /* A process is one node. Transfers reserve consecutive intervals, so none of them starves. */
 static struct {
     pthread_mutex_t mutex;
@@ -32,7 +32,7 @@ int64_t http_now_ns(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * HTTP_SECOND_NS + now.tv_nsec;
+    return now.tv_sec * NS_PER_SECOND + now.tv_nsec;
 }
 
 void http_set_rate(int64_t bytes_per_second)
@@ -48,10 +48,10 @@ static void http_transfer_reserve(struct http_transfer *transfer, size_t wanted,
 {
     pthread_mutex_lock(&http_pacing.mutex);
     int64_t rate = http_pacing.bytes_per_second;
-    int64_t earliest_ns = now_ns - HTTP_SECOND_NS / HTTP_GRANTS_PER_SECOND; /* makes up for late wake-ups */
+    int64_t earliest_ns = now_ns - NS_PER_SECOND / HTTP_GRANTS_PER_SECOND; /* makes up for late wake-ups */
     transfer->granted_bytes = size_min(wanted, size_max((size_t)rate / HTTP_GRANTS_PER_SECOND, HTTP_GRANT_MIN_BYTES));
     transfer->resume_ns = http_pacing.free_ns > earliest_ns ? http_pacing.free_ns : earliest_ns;
-    http_pacing.free_ns = transfer->resume_ns + (int64_t)transfer->granted_bytes * HTTP_SECOND_NS / rate;
+    http_pacing.free_ns = transfer->resume_ns + transfer->granted_bytes * NS_PER_SECOND / rate;
     pthread_mutex_unlock(&http_pacing.mutex);
 }
 
@@ -211,7 +211,7 @@ static size_t http_transfer_on_header(char *data, size_t size, size_t count, voi
     snprintf(line, sizeof line, "%.*s", (int)size_min(count, sizeof line), data);
     line[strcspn(line, "\r\n")] = '\0';
     const char *value;
-    if (strncmp(line, "HTTP/", 5) == 0 && response->err == ERR_OK) { /* may follow a 100 Continue */
+    if (string_starts_with(line, "HTTP/") && response->err == ERR_OK) { /* may follow a 100 Continue */
         io_http_response_init(response);
         value = strchr(line, ' ');
         response->status = (int)(http_number(value == NULL ? NULL : value + 1) % 1000);
@@ -323,9 +323,9 @@ int64_t http_transfer_poll(struct http_transfer *transfer, int64_t now_ns)
         libcurl.easy_pause(transfer->easy, CURLPAUSE_CONT);
         return now_ns;
     }
-    int64_t deadline_ns = transfer->progress_ns + transfer->request.stall_ms * 1000000;
+    int64_t deadline_ns = transfer->progress_ns + transfer->request.stall_ms * NS_PER_MS;
     /* libcurl 7.88 sets no timer when it gives an address up, and tries the next one only when it is called again. */
-    int64_t connect_poll_ns = now_ns + HTTP_SECOND_NS / 10;
+    int64_t connect_poll_ns = now_ns + NS_PER_SECOND / 10;
     bool may_be_connecting = transfer->sent_bytes == 0 && transfer->response.status == 0;
     if (now_ns < deadline_ns)
         return may_be_connecting && connect_poll_ns < deadline_ns ? connect_poll_ns : deadline_ns;

@@ -1,6 +1,7 @@
 #include "io/real/loop/cutoff_thread.h"
 
 #include "io/real/loop/loop.h"
+#include "io/base/duration.h"
 
 #include <errno.h>
 #include <sys/socket.h>
@@ -167,10 +168,9 @@ static bool cutoff_has_running_data_shard(const struct loop *control)
 /* The caller holds the mutex. Returns the time to count: a tick, or nothing if the wait ended early. */
 static int64_t cutoff_wait(struct cutoff_thread *thread)
 {
-    enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000 };
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_nsec += (long)CUTOFF_TICK_MS * NS_PER_MS;
+    until.tv_nsec += CUTOFF_TICK_MS * NS_PER_MS;
     until.tv_sec += until.tv_nsec / NS_PER_SECOND;
     until.tv_nsec %= NS_PER_SECOND;
     int result = pthread_cond_clockwait(&thread->changed, &thread->mutex, CLOCK_MONOTONIC, &until);

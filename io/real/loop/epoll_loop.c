@@ -2,6 +2,7 @@
 
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop_send.h"
+#include "io/base/duration.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +19,7 @@ enum {
     EPOLL_LOOP_RECEIVE_BYTES = 64 * 1024, /* of each socket in the small mode */
 };
 
-enum { EPOLL_LOOP_SLOTS_MIN = 64, NS_PER_SECOND = 1000000000 };
+enum { EPOLL_LOOP_SLOTS_MIN = 64 };
 
 enum epoll_side { SIDE_READ, SIDE_WRITE, SIDES };
 

@@ -9,6 +9,7 @@
 #include "io/real/resolver.h"
 #include "io/real/host/systemd.h"
 #include "io/real/loop/tcp_health.h"
+#include "io/base/duration.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -90,7 +91,7 @@ static void print(struct io *io, const char *line, size_t length)
 
 static int64_t wall_ms(struct io *io)
 {
-    return loop_clock_ns(CLOCK_REALTIME) / 1000000;
+    return loop_clock_ns(CLOCK_REALTIME) / NS_PER_MS;
 }
 
 static uint64_t random_u64(struct io *io)

@@ -2,6 +2,7 @@
 #include "io/real/loop/epoll_loop.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop.h"
+#include "io/base/duration.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -220,7 +221,7 @@ static bool accept_later(struct io_listener *listener, int error)
     struct io *io = listener->_io;
     DIAG(io, DIAG_WARN, "cannot accept connections; retrying", "port=%u reason=\"%s\"%s", (unsigned)listener->port,
          strerror(error), error == EMFILE ? " raise=\"ulimit -n, LimitNOFILE=\"" : "");
-    return io_timer_start(io, &listener->_retry, io->now_ns + ACCEPT_RETRY_MS * (int64_t)1000000) == ERR_OK;
+    return io_timer_start(io, &listener->_retry, io->now_ns + ACCEPT_RETRY_MS * NS_PER_MS) == ERR_OK;
 }
 
 static bool accept_goes_on(struct io_listener *listener, int result)

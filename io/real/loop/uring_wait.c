@@ -9,6 +9,7 @@
  *   URING_WAIT_PLAIN      The eventfd could not be set up or failed its probe: always in the ring, as iowait.
  */
 #include "io/real/loop/loop.h"
+#include "io/base/duration.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -23,7 +24,7 @@
 #define IORING_ENTER_NO_IOWAIT (1U << 7)
 #endif
 
-enum { NS_PER_SECOND = 1000000000, PROBE_LIMIT_MS = 100 };
+enum { PROBE_LIMIT_MS = 100 };
 
 /* ---- set-up ------------------------------------------------------------------------------------------------------ */
 

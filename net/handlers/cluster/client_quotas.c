@@ -8,6 +8,7 @@
 #include "net/broker/control.h"
 #include "net/broker/control_change.h"
 #include "net/handlers/api.h"
+#include "io/base/duration.h"
 
 #include <ctype.h>
 
@@ -88,8 +89,8 @@ static void client_quotas_await_lookups(struct io_timer *timer)
         io_lookup_read(request->io, lookups->hosts[i], &lookup);
     if (request->is_abandoned)
         request_discard(request);
-    else if (!lookup.is_running || now_ns - request->received_ns > QUOTA_LOOKUP_MAX_MS * (int64_t)1000000 ||
-             io_timer_start(request->io, timer, now_ns + QUOTA_LOOKUP_POLL_MS * (int64_t)1000000) != ERR_OK)
+    else if (!lookup.is_running || now_ns - request->received_ns > QUOTA_LOOKUP_MAX_MS * NS_PER_MS ||
+             io_timer_start(request->io, timer, now_ns + QUOTA_LOOKUP_POLL_MS * NS_PER_MS) != ERR_OK)
         control_change_handle(request, &api);
 }
 

@@ -6,6 +6,7 @@
 #include "net/broker/node_tls.h"
 #include "net/broker/shard.h"
 #include "net/auth/authenticator.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 
@@ -45,7 +46,7 @@ static void security_change_put(struct security_change *change, struct slice nam
         return;
     if (setting.value != NULL && change->problem == NULL)
         change->problem = config_security_setting_problem(change->request->shard->image->config, &setting, arena);
-    bool is_provider = strncmp(setting.name, "config.providers", strlen("config.providers")) == 0;
+    bool is_provider = string_starts_with(setting.name, "config.providers");
     bool is_tls = config_key_begins(setting.name, "ssl."), is_sasl = config_key_begins(setting.name, "sasl.");
     if (!is_provider && !is_tls && !is_sasl)
         return;

@@ -5,10 +5,11 @@
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/share/share_call.h"
+#include "io/base/duration.h"
 
 #include <stdlib.h>
 
-enum { NS_PER_MS = 1000000, MEMBER_ID_MAX = 36, MODE_RECORD_LIMIT = 1 };
+enum { MEMBER_ID_MAX = 36, MODE_RECORD_LIMIT = 1 };
 
 static void share_begin(struct share_call *call);
 
@@ -36,7 +37,7 @@ static struct share_call *share_decode(struct request *request)
                                                      .is_renew_ack = acknowledge.is_renew_ack,
                                                      .topics = {acknowledge.topics.items, acknowledge.topics.count}};
     call->key = (struct share_session_key){call->message.group_id, call->message.member_id};
-    call->deadline_ns = io_now_ns(request->io) + (int64_t)call->message.max_wait_ms * NS_PER_MS;
+    call->deadline_ns = io_now_ns(request->io) + call->message.max_wait_ms * NS_PER_MS;
     return call;
 }
 

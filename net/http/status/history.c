@@ -1,8 +1,7 @@
 #include "net/http/status/history.h"
 
 #include "core/metrics/space_trend.h"
-
-enum { MS = 1000000 };
+#include "io/base/duration.h"
 
 struct history_totals {
     uint64_t counts[HISTORY_RATES], refused_count;
@@ -169,7 +168,7 @@ static void history_sample_done(struct io_scatter *scatter)
     if (history->totals_ns != 0 && now_ns > history->totals_ns)
         history_add_point(history, &totals, (double)(now_ns - history->totals_ns) / 1e9);
     if (totals.refused_count > history->totals.refused_count)
-        history->refusing_until_ns = now_ns + (int64_t)HISTORY_REFUSING_MS * MS;
+        history->refusing_until_ns = now_ns + HISTORY_REFUSING_MS * NS_PER_MS;
     history->totals = totals;
     history->totals_ns = now_ns;
     history->is_sampling = false;
@@ -192,10 +191,11 @@ static void history_tick(struct io_timer *timer)
     int64_t wait_ms = HISTORY_INTERVAL_MS - io_wall_ms(history->io) % HISTORY_INTERVAL_MS;
     if (wait_ms < HISTORY_INTERVAL_MS / 2)
         wait_ms += HISTORY_INTERVAL_MS;
-    enum err err = io_timer_start(history->io, timer, now_ns + wait_ms * MS);
+    enum err err = io_timer_start(history->io, timer, now_ns + wait_ms * NS_PER_MS);
     MAYBE(err == ERR_OK); /* it has just left the heap, which never shrinks */
     if (now_ns >= history->trends_due_ns) {
-        history->trends_due_ns = now_ns + (int64_t)(SPACE_TREND_INTERVAL_S * 1000 - HISTORY_INTERVAL_MS / 2) * MS;
+        history->trends_due_ns =
+            now_ns + (int64_t)(SPACE_TREND_INTERVAL_S * 1000 - HISTORY_INTERVAL_MS / 2) * NS_PER_MS;
         history_note_space(history);
     }
     if (!history->is_sampling)
@@ -231,7 +231,7 @@ bool history_has_refused_connections(const struct history *history)
 
 int history_stuck_shard(const struct history *history)
 {
-    if (io_now_ns(history->io) - history->sampling_ns < (int64_t)HISTORY_STUCK_MS * MS)
+    if (io_now_ns(history->io) - history->sampling_ns < HISTORY_STUCK_MS * NS_PER_MS)
         return -1;
     for (int i = 0; i < history->shard_count; i++)
         if (history->visits[i].is_away)

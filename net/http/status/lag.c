@@ -5,6 +5,8 @@
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
 #include "net/http/status/partition_ask.h"
+#include "io/base/duration.h"
+#include "io/base/topic_partition.h"
 
 enum {
     QUERY_PARTITIONS = 256, /* so that a request does not occupy the leader's event loop for long */
@@ -16,14 +18,9 @@ enum {
     LEADER_HERE = -2,
 };
 
-struct lag_key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
 struct lag_partition {
     struct list link;
-    struct lag_key key;
+    struct topic_partition key;
     int32_t leader; /* whom to ask; LEADER_HERE: this broker is in sync */
     uint64_t wanted_round, sampled_round;
     int64_t end_offset, probe_after_ms;
@@ -46,7 +43,7 @@ struct lag_query {
 struct lag_probe {
     struct partition_ask fetch;
     struct lag_tracker *tracker;
-    struct lag_key key;
+    struct topic_partition key;
     int64_t offset;
     struct arena arena;
 };
@@ -65,26 +62,21 @@ static const struct image *lag_image(const struct lag_tracker *tracker)
 
 static bool lag_key_equal(const void *partition, const void *key)
 {
-    return memcmp(&((const struct lag_partition *)partition)->key, key, sizeof(struct lag_key)) == 0;
+    return topic_partition_equal(((const struct lag_partition *)partition)->key, *(const struct topic_partition *)key);
 }
 
-static uint64_t lag_hash(const struct lag_tracker *tracker, const struct lag_key *key)
+static struct lag_partition *lag_find(const struct lag_tracker *tracker, struct topic_partition key)
 {
-    return hash_bytes(key, sizeof *key, tracker->_seed);
+    return map_find(&tracker->_partitions, topic_partition_hash(key, tracker->_seed), lag_key_equal, &key);
 }
 
-static struct lag_partition *lag_find(const struct lag_tracker *tracker, struct lag_key key)
-{
-    return map_find(&tracker->_partitions, lag_hash(tracker, &key), lag_key_equal, &key);
-}
-
-static struct lag_partition *lag_add(struct lag_tracker *tracker, struct lag_key key)
+static struct lag_partition *lag_add(struct lag_tracker *tracker, struct topic_partition key)
 {
     struct lag_partition *partition = MEM_NEW(io_mem(lag_io(tracker)), struct lag_partition);
     if (partition == NULL)
         return NULL;
     partition->key = key;
-    if (!map_put(&tracker->_partitions, lag_hash(tracker, &key), partition)) {
+    if (!map_put(&tracker->_partitions, topic_partition_hash(key, tracker->_seed), partition)) {
         MEM_DELETE(io_mem(lag_io(tracker)), partition);
         return NULL;
     }
@@ -99,7 +91,8 @@ static void lag_forget_unwanted(struct lag_tracker *tracker)
         struct lag_partition *partition = CONTAINER_OF(it, struct lag_partition, link);
         if (partition->wanted_round == tracker->_round)
             continue;
-        map_remove(&tracker->_partitions, lag_hash(tracker, &partition->key), lag_key_equal, &partition->key);
+        map_remove(&tracker->_partitions, topic_partition_hash(partition->key, tracker->_seed), lag_key_equal,
+                   &partition->key);
         list_remove(it);
         MEM_DELETE(io_mem(lag_io(tracker)), partition);
     }
@@ -118,7 +111,7 @@ static void lag_want(struct lag_tracker *tracker, const struct image *image, con
     const struct image_partition *state = topic == NULL ? NULL : image_partition_at(topic, index);
     if (state == NULL)
         return;
-    struct lag_key key = {topic->id, index};
+    struct topic_partition key = {topic->id, index};
     struct lag_partition *partition = lag_find(tracker, key);
     if (partition == NULL && (partition = lag_add(tracker, key)) == NULL)
         return;
@@ -162,7 +155,7 @@ void lag_note_local(struct lag_tracker *tracker, const struct metrics_reading *r
 {
     for (int32_t i = 0; tracker->_partitions.count > 0 && i < reading->partition_count; i++) {
         const struct metrics_partition *local = &reading->partitions[i];
-        struct lag_partition *partition = lag_find(tracker, (struct lag_key){local->topic_id, local->index});
+        struct lag_partition *partition = lag_find(tracker, (struct topic_partition){local->topic_id, local->index});
         if (partition != NULL && partition->leader == LEADER_HERE)
             lag_sample(tracker, partition, local->high_watermark);
     }
@@ -204,7 +197,8 @@ static void lag_query_apply(struct lag_tracker *tracker, const struct list_offse
         const struct image_topic *topic = image_topic_by_name(lag_image(tracker), of->name);
         for (int32_t k = 0; topic != NULL && k < of->partitions.count; k++) {
             const struct list_offsets_response_list_offsets_partition_response *end = &of->partitions.items[k];
-            struct lag_partition *partition = lag_find(tracker, (struct lag_key){topic->id, end->partition_index});
+            struct lag_partition *partition =
+                lag_find(tracker, (struct topic_partition){topic->id, end->partition_index});
             if (partition != NULL && end->error_code == KAFKA_ERROR_NONE && end->offset >= 0)
                 lag_sample(tracker, partition, end->offset);
         }
@@ -269,7 +263,7 @@ static void lag_query_leader(struct lag_tracker *tracker, const struct image *im
             continue;
         if (query == NULL && (query = lag_query_new(tracker, leader)) == NULL)
             return;
-        lag_query_add(query, image_topic_by_id(image, partition->key.topic_id), partition->key.index);
+        lag_query_add(query, image_topic_by_id(image, partition->key.topic_id), partition->key.partition);
         if (query->request.topics.count == QUERY_PARTITIONS) {
             lag_query_send(query);
             query = NULL;
@@ -291,7 +285,7 @@ bool lag_refresh(struct lag_tracker *tracker, struct lag_waiter *waiter)
     for (int32_t i = 0; i < image->broker_count; i++)
         lag_query_leader(tracker, image, image->brokers[i].id);
     if (tracker->_query_count == 0 ||
-        io_timer_start(io, &tracker->_deadline, io_now_ns(io) + (int64_t)LAG_WAIT_MS * 1000000) != ERR_OK)
+        io_timer_start(io, &tracker->_deadline, io_now_ns(io) + LAG_WAIT_MS * NS_PER_MS) != ERR_OK)
         return false;
     tracker->_waiter = waiter;
     return true;
@@ -340,9 +334,9 @@ static void lag_probe(struct lag_tracker *tracker, const struct image_topic *top
     probe->offset = offset;
     arena_init(&probe->arena, io_mem(io), ARENA_BYTES);
     probe->fetch.ask = (struct node_ask){
-        .done = lag_probe_done, .node_id = topic->partitions[partition->key.index].leader, .arena = &probe->arena};
+        .done = lag_probe_done, .node_id = topic->partitions[partition->key.partition].leader, .arena = &probe->arena};
     probe->fetch.topic = slice_of(arena_copy(&probe->arena, topic->name, topic->name_length), topic->name_length);
-    probe->fetch.index = partition->key.index;
+    probe->fetch.index = partition->key.partition;
     if (!probe->arena.failed && partition_ask_fetch(tracker->_asker, &probe->fetch, offset, 1) == ERR_OK)
         tracker->_probe_count++;
     else
@@ -354,7 +348,7 @@ static void lag_probe(struct lag_tracker *tracker, const struct image_topic *top
 /* A share group's stored start offset is below its latest acknowledgements, so the age is taken behind them. */
 static void lag_measure(struct lag_tracker *tracker, struct lag *lag)
 {
-    struct lag_partition *partition = lag_find(tracker, (struct lag_key){lag->topic->id, lag->partition});
+    struct lag_partition *partition = lag_find(tracker, (struct topic_partition){lag->topic->id, lag->partition});
     if (partition == NULL || partition->sampled_round != tracker->_round || lag->offset < 0)
         return;
     lag->end_offset = partition->end_offset;
