@@ -4,7 +4,7 @@
 #include "core/metrics/offset_times.h"
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
-#include "net/http/status/partition_ask.h"
+#include "net/http/status/partition_query.h"
 #include "io/base/duration.h"
 #include "io/base/topic_partition.h"
 

@@ -12,7 +12,7 @@
 #define RINGMAIN_NET_HTTP_STATUS_RECORDS_H
 
 #include "core/json/json_write.h"
-#include "net/http/status/partition_ask.h"
+#include "net/http/status/partition_query.h"
 
 enum { RECORDS_MAX = 50 };
 

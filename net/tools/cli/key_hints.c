@@ -1,7 +1,7 @@
 #include "net/tools/cli/key_hints.h"
 
 #include "core/config/config.h"
-#include "core/config/slips.h"
+#include "core/config/typos.h"
 #include "net/tools/cli/cli.h"
 
 struct key_table {

@@ -1,4 +1,4 @@
-/* net/http/status/node_ask.h -- sends one Kafka request to any node of the cluster, with the rights of this node.
+/* net/http/status/node_query.h -- sends one Kafka request to any node of the cluster, with the rights of this node.
  *
  * Another node is reached over a connection like the other ones between nodes (core/peer/node_link.h), which is opened
  * at the first request. A request for this node passes the pipeline in this process. Nothing is retried.
@@ -6,8 +6,8 @@
  * Threads: control shard. Memory: the response is in `arena` or in the ask, until node_ask_close.
  * Errors: ERR_NOT_FOUND: the node is not registered, or is fenced; ERR_CANCELED: this node is stopping; those of links.
  */
-#ifndef RINGMAIN_NET_HTTP_STATUS_NODE_ASK_H
-#define RINGMAIN_NET_HTTP_STATUS_NODE_ASK_H
+#ifndef RINGMAIN_NET_HTTP_STATUS_NODE_QUERY_H
+#define RINGMAIN_NET_HTTP_STATUS_NODE_QUERY_H
 
 #include "net/broker/control.h"
 #include "net/handlers/internal_request.h"

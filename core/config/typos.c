@@ -1,4 +1,4 @@
-#include "core/config/slips.h"
+#include "core/config/typos.h"
 
 #include "core/config/internal.h"
 #include "io/base/prefix.h"

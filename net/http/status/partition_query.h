@@ -1,12 +1,12 @@
-/* net/http/status/partition_ask.h -- a ListOffsets or a Fetch request for one partition, sent through node_ask.h.
+/* net/http/status/partition_query.h -- a ListOffsets or a Fetch request for one partition, sent through node_ask.h.
  *
  * Threads: control shard. Memory: the requests are inside the struct, and the topic's name must outlive it.
  */
-#ifndef RINGMAIN_NET_HTTP_STATUS_PARTITION_ASK_H
-#define RINGMAIN_NET_HTTP_STATUS_PARTITION_ASK_H
+#ifndef RINGMAIN_NET_HTTP_STATUS_PARTITION_QUERY_H
+#define RINGMAIN_NET_HTTP_STATUS_PARTITION_QUERY_H
 
 #include "core/wire/messages.h"
-#include "net/http/status/node_ask.h"
+#include "net/http/status/node_query.h"
 
 enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, LIST_OFFSETS_VERSION = 6 };
 

@@ -1,4 +1,4 @@
-#include "net/http/status/node_ask.h"
+#include "net/http/status/node_query.h"
 
 #include "net/http/viewer.h"
 

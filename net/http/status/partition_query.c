@@ -1,4 +1,4 @@
-#include "net/http/status/partition_ask.h"
+#include "net/http/status/partition_query.h"
 
 #include "core/wire/error.h"
 

@@ -1,0 +1,8 @@
+/* core/config/typos.h -- suggests a topic key for a misspelled one, as config_meant_key does for a node. Pure. */
+#ifndef RINGMAIN_CORE_CONFIG_TYPOS_H
+#define RINGMAIN_CORE_CONFIG_TYPOS_H
+
+/* For a name that is no topic key: the one that is most like it, or whose default it sets on a broker. NULL: none. */
+const char *config_meant_topic_key(const char *name);
+
+#endif
