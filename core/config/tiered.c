@@ -22,14 +22,14 @@ enum err config_rename_plugin_keys(const struct broker_config *config, const str
                                        {config->remote_log_metadata_manager_impl_prefix, "rlmm.config."}};
     *renamed = *node;
     for (size_t k = 0; k < COUNT_OF(prefixes); k++) {
-        const char *prefix = prefixes[k][0], *usual = prefixes[k][1];
-        if (strcmp(prefix, usual) == 0)
+        const char *prefix = prefixes[k][0], *default_prefix = prefixes[k][1];
+        if (strcmp(prefix, default_prefix) == 0)
             continue;
         renamed->items = arena_copy(arena, renamed->items, (size_t)node->count * sizeof *node->items);
         for (int i = 0; renamed->items != NULL && i < node->count; i++) {
             const char *rest = tiered_after(node->items[i].name, prefix);
             if (rest != NULL && config_broker_key(slice_from_string(node->items[i].name)) == NULL &&
-                (renamed->items[i].name = arena_printf(arena, "%s%s", usual, rest)) == NULL)
+                (renamed->items[i].name = arena_printf(arena, "%s%s", default_prefix, rest)) == NULL)
                 return ERR_NO_MEMORY;
         }
         if (renamed->items == NULL)

@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <strings.h>
 
-/* Keys that nobody knows or that do nothing here. A slip of a known key gets its own line, the others share one. */
+/* Keys that are unknown or have no effect. A misspelling of a known key gets its own line, the others share one. */
 
 enum { LETTERS_MAX = 96 };
 
-/* By a slip of these, data would come to lie elsewhere or be open to everybody: no broker is better than that one. */
+/* A typo in these keys would misplace or expose data, so the broker refuses to start. */
 static const char *const vital[] = {"log.dirs",
                                     "log.dir",
                                     "metadata.log.dir",
@@ -28,7 +28,7 @@ static const char *const vital[] = {"log.dirs",
                                     "controller.quorum.voters",
                                     "controller.quorum.bootstrap.servers"};
 
-/* Names of those keys that are too far from them to count as slips. */
+/* Names of those keys that are too far from them to count as typos. */
 static const struct {
     const char *name, *meant;
 } shortened[] = {{"authorizer", "authorizer.class.name"},
@@ -41,7 +41,7 @@ static const struct {
                  {"ssl.truststore.file", "ssl.truststore.location"},
                  {"ssl.truststore.path", "ssl.truststore.location"}};
 
-/* Keys that Kafka has given up, and what does their work. */
+/* Keys that Kafka has removed, and their replacements. */
 static const struct {
     const char *old, *now;
 } successors[] = {{"host.name", "listeners"},
@@ -64,8 +64,8 @@ static bool letters_of(const char *name, char letters[LETTERS_MAX])
     return length > 0;
 }
 
-/* Whether so many letters that are missing, added, exchanged or (may_differ) wrong lie between the two. */
-static bool is_within(const char *a, const char *b, int slips, bool may_differ)
+/* Whether the names differ by at most that many deletions, insertions, swaps or (may_differ) substitutions. */
+static bool is_within(const char *a, const char *b, int edits, bool may_differ)
 {
     while (*a != '\0' && *a == *b) {
         a++;
@@ -73,16 +73,16 @@ static bool is_within(const char *a, const char *b, int slips, bool may_differ)
     }
     if (*a == *b)
         return true;
-    if (slips == 0)
+    if (edits == 0)
         return false;
-    slips--;
-    if ((*a != '\0' && is_within(a + 1, b, slips, may_differ)) ||
-        (*b != '\0' && is_within(a, b + 1, slips, may_differ)))
+    edits--;
+    if ((*a != '\0' && is_within(a + 1, b, edits, may_differ)) ||
+        (*b != '\0' && is_within(a, b + 1, edits, may_differ)))
         return true;
     if (*a == '\0' || *b == '\0')
         return false;
-    return (may_differ && is_within(a + 1, b + 1, slips, may_differ)) ||
-           (a[0] == b[1] && a[1] == b[0] && is_within(a + 2, b + 2, slips, may_differ));
+    return (may_differ && is_within(a + 1, b + 1, edits, may_differ)) ||
+           (a[0] == b[1] && a[1] == b[0] && is_within(a + 2, b + 2, edits, may_differ));
 }
 
 static const char *nearest_key(const struct config_key *keys, int key_count, const char *letters)
@@ -91,9 +91,9 @@ static const char *nearest_key(const struct config_key *keys, int key_count, con
     size_t length = strlen(letters);
     int most = length < SHORT ? 0 : length < LONG ? 1 : 2;
     char known[LETTERS_MAX];
-    for (int slips = 0; slips <= most; slips++)
+    for (int edits = 0; edits <= most; edits++)
         for (int i = 0; i < key_count; i++)
-            if (letters_of(keys[i].name, known) && is_within(letters, known, slips, length >= MIDDLE))
+            if (letters_of(keys[i].name, known) && is_within(letters, known, edits, length >= MIDDLE))
                 return keys[i].name;
     return NULL;
 }
@@ -146,17 +146,17 @@ static bool is_vital(const char *name)
     return false;
 }
 
-/* The key that was meant, or the one that goes before it, is there as well: the slip changes nothing. */
-static bool is_said_elsewhere(const struct config_settings *node, const char *meant)
+/* The intended key, or one that overrides it, is set too, so the typo has no effect. */
+static bool typos_is_set_elsewhere(const struct config_settings *node, const char *meant)
 {
     return config_is_chosen(node, meant) || (strcmp(meant, "log.dir") == 0 && config_is_chosen(node, "log.dirs")) ||
            (strcmp(meant, "broker.id") == 0 && config_is_chosen(node, "node.id"));
 }
 
-static enum err name_slip(const struct config_settings *node, const struct config_setting *setting, const char *meant,
-                          struct arena *arena, struct config_problems *problems)
+static enum err typos_report(const struct config_settings *node, const struct config_setting *setting,
+                             const char *meant, struct arena *arena, struct config_problems *problems)
 {
-    bool is_error = is_vital(meant) && !is_said_elsewhere(node, meant);
+    bool is_error = is_vital(meant) && !typos_is_set_elsewhere(node, meant);
     return config_problem_add(problems, arena, is_error, setting->line,
                               "%s: unknown broker key, did you mean %s? Its value '%s' %s", setting->name, meant,
                               config_key_sensitive(config_broker_key(slice_from_string(meant))) ? "[hidden]"
@@ -164,7 +164,7 @@ static enum err name_slip(const struct config_settings *node, const struct confi
                               is_error ? "cannot be ignored safely: correct the name" : "is not used");
 }
 
-/* NULL: it never was a key, or what has come after it is there as well. */
+/* NULL: it never was a key, or its replacement is set too. */
 static const char *successor_of(const struct config_settings *node, const char *name)
 {
     for (size_t i = 0; i < COUNT_OF(successors); i++)
@@ -198,7 +198,7 @@ static void add_name(struct names *names, const char *name)
 }
 
 /* PEM text whose lines were not continued. The following lines have become keys, and printing them would reveal it. */
-static const struct config_setting *find_cut_pem(const struct config_settings *node)
+static const struct config_setting *typos_find_truncated_pem(const struct config_settings *node)
 {
     for (int i = 0; i < node->count; i++)
         if (strstr(node->items[i].value, "-----BEGIN ") != NULL && strstr(node->items[i].value, "-----END ") == NULL)
@@ -209,15 +209,15 @@ static const struct config_setting *find_cut_pem(const struct config_settings *n
 enum err config_name_idle_keys(const struct config_settings *node, struct arena *arena,
                                struct config_problems *problems)
 {
-    const struct config_setting *pem = find_cut_pem(node);
+    const struct config_setting *pem = typos_find_truncated_pem(node);
     if (pem != NULL)
         return config_problem_add(problems, arena, true, pem->line,
                                   "%s: the PEM text is incomplete; end each of its lines but the last with a backslash",
                                   pem->name);
-    size_t room = 1;
+    size_t capacity = 1;
     for (int i = 0; i < node->count; i++)
-        room += strlen(node->items[i].name) + 2;
-    struct names idle = {arena_alloc(arena, room), 0}, unknown = {arena_alloc(arena, room), 0};
+        capacity += strlen(node->items[i].name) + 2;
+    struct names idle = {arena_alloc(arena, capacity), 0}, unknown = {arena_alloc(arena, capacity), 0};
     if (idle.text == NULL || unknown.text == NULL)
         return ERR_NO_MEMORY;
     idle.text[0] = unknown.text[0] = '\0';
@@ -232,7 +232,7 @@ enum err config_name_idle_keys(const struct config_settings *node, struct arena 
             meant = config_meant_listener_key(setting->name, arena);
         if (successor != NULL || meant != NULL) {
             enum err err = successor != NULL ? name_successor(setting, successor, arena, problems)
-                                             : name_slip(node, setting, meant, arena, problems);
+                                             : typos_report(node, setting, meant, arena, problems);
             if (err != ERR_OK)
                 return err;
         } else if (key == NULL) {

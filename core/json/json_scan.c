@@ -57,8 +57,8 @@ static const uint8_t *json_scan_character(struct json_scanner *scanner, const ui
     if (length > 0)
         return at + length;
     /* In a stream, the rest of the character may not have arrived yet. */
-    bool may_be_cut = scanner->end - at < UTF8_CHARACTER_MAX_BYTES && scanner->end[-1] >= 0x80;
-    return json_scan_fail(scanner, may_be_cut ? scanner->end : at, "a string is not valid UTF-8");
+    bool may_be_incomplete = scanner->end - at < UTF8_CHARACTER_MAX_BYTES && scanner->end[-1] >= 0x80;
+    return json_scan_fail(scanner, may_be_incomplete ? scanner->end : at, "a string is not valid UTF-8");
 }
 
 /* start: at the opening quote. */
@@ -352,15 +352,15 @@ static size_t json_unescape_next(const uint8_t **at, uint8_t to[UTF8_CHARACTER_M
     return utf8_encode(0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00), to);
 }
 
-struct slice json_span_string(struct json_span string, uint8_t *room)
+struct slice json_span_string(struct json_span string, uint8_t *scratch)
 {
     ASSERT(string.kind == JSON_KIND_STRING);
     if (!string.has_escapes)
         return slice_of(string.text.data + 1, string.text.length - 2);
     size_t length = 0;
     for (const uint8_t *at = string.text.data + 1, *end = at + string.text.length - 2; at < end;)
-        length += json_unescape_next(&at, room + length);
-    return slice_of(room, length);
+        length += json_unescape_next(&at, scratch + length);
+    return slice_of(scratch, length);
 }
 
 bool json_span_equals(struct json_span string, struct slice text)

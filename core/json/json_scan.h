@@ -72,9 +72,9 @@ struct json_span json_index_find(const struct json_index *index, struct slice na
 struct json_span json_element_at(struct json_span array, size_t position);
 size_t json_item_count(struct json_span container);
 
-/* The content of a string. It points into the span if that has no escapes. Otherwise it is written to `room`, which
- * must have string.text.length bytes; `room` may be NULL if !string.has_escapes. It may contain NUL. */
-struct slice json_span_string(struct json_span string, uint8_t *room);
+/* The content of a string. It points into the span if that has no escapes. Otherwise it is written to `scratch`, which
+ * must have string.text.length bytes; `scratch` may be NULL if !string.has_escapes. It may contain NUL. */
+struct slice json_span_string(struct json_span string, uint8_t *scratch);
 bool json_span_equals(struct json_span string, struct slice text); /* false for other kinds */
 bool json_span_int64(struct json_span number, int64_t *value);     /* false: not an integer, or out of range */
 double json_span_double(struct json_span number);                  /* correctly rounded; infinite if too large */

@@ -28,13 +28,13 @@ static const char *slow_request_cause(const struct slow_request *request)
     }
 }
 
-void slow_request_measure(struct slow_request *request, const struct metrics_road *road)
+void slow_request_measure(struct slow_request *request, const struct metrics_road *times)
 {
-    int64_t worked_ns = road->waits_ns > 0 ? road->waits_ns : road->answered_ns;
-    const int64_t marks[] = {road->received_ns, road->begun_ns,   worked_ns,
-                             road->answered_ns, road->sending_ns, road->sent_ns};
+    int64_t worked_ns = times->waits_ns > 0 ? times->waits_ns : times->answered_ns;
+    const int64_t marks[] = {times->received_ns, times->begun_ns,   worked_ns,
+                             times->answered_ns, times->sending_ns, times->sent_ns};
     int64_t longest_ns = -1;
-    request->counted_ns = request->stage_ns[METRIC_STAGE_TOTAL] = road->sent_ns - road->received_ns;
+    request->counted_ns = request->stage_ns[METRIC_STAGE_TOTAL] = times->sent_ns - times->received_ns;
     for (int stage = 0; stage < METRIC_STAGE_TOTAL; stage++) {
         int64_t ns = marks[stage + 1] > marks[stage] ? marks[stage + 1] - marks[stage] : 0;
         request->stage_ns[stage] = ns;

@@ -31,7 +31,7 @@ struct slow_log {
 };
 
 /* Sets the times, `longest` and a general `waited_for` of a request whose api_key is set. */
-void slow_request_measure(struct slow_request *request, const struct metrics_road *road);
+void slow_request_measure(struct slow_request *request, const struct metrics_road *times);
 /* Takes the place of an expired request or of the fastest one, unless the new one is faster. */
 void slow_log_add(struct slow_log *log, const struct slow_request *request, int64_t wall_ms);
 void slow_log_merge(struct slow_log *to, const struct slow_log *from, int64_t wall_ms);

@@ -20,7 +20,7 @@ static void node_link_turn_end(struct io_hook *hook)
     struct node_link *link = CONTAINER_OF(hook, struct node_link, _hook);
     struct list failed;
     list_init(&failed);
-    list_splice(&failed, &link->_failed); /* a done() that asks again is not caught in this loop */
+    list_splice(&failed, &link->_failed); /* a request that done() sends is not failed by this loop */
     for (struct list *it; (it = list_pop_front(&failed)) != NULL;) {
         struct node_call *call = CONTAINER_OF(it, struct node_call, _link);
         call->done(call);
@@ -30,7 +30,7 @@ static void node_link_turn_end(struct io_hook *hook)
 
 /* ---- sending ---------------------------------------------------------------------------------------------------- */
 
-static void node_link_answered(struct peer_call *got)
+static void node_link_call_done(struct peer_call *got)
 {
     struct node_call *call = CONTAINER_OF(got, struct node_call, got);
     struct node_link *link = call->_owner;
@@ -46,7 +46,7 @@ static void node_link_send(struct node_link *link, struct node_call *call)
     int version = peer_version(&link->_peer, call->api_key);
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
-    call->got = (struct peer_call){.done = node_link_answered, .arena = call->arena, .timeout_ms = call->timeout_ms};
+    call->got = (struct peer_call){.done = node_link_call_done, .arena = call->arena, .timeout_ms = call->timeout_ms};
     call->_owner = link;
     if (!peer_awaits_response(&link->_peer))
         link->_log.attempt_ns = io_now_ns(link->_io);
@@ -152,14 +152,14 @@ static void node_link_is_down(struct peer *peer, enum err why)
     link->_has_lost_call = false;
     node_link_recheck_later(link);
     if (!link->_was_moved || link->_is_closing)
-        node_link_fail_waiting(link, why); /* whoever asked does it again, after a pause of its own */
+        node_link_fail_waiting(link, why); /* the caller retries after its own backoff */
     link->_was_moved = false;
     io_at_turn_end(link->_io, &link->_hook);
 }
 
 /* ---- life ------------------------------------------------------------------------------------------------------- */
 
-void node_link_ask(struct node_link *link, struct node_call *call)
+void node_link_request(struct node_link *link, struct node_call *call)
 {
     ASSERT(call->done != NULL && call->arena != NULL && !link->_is_closing);
     list_push_back(&link->_waiting, &call->_link);
@@ -201,11 +201,11 @@ static void node_link_move(struct node_link *link)
     }
 }
 
-void node_link_mean(struct node_link *link, int64_t life)
+void node_link_set_epoch(struct node_link *link, int64_t epoch)
 {
-    if (life != link->_life)
+    if (epoch != link->_epoch)
         node_link_move(link);
-    link->_life = life;
+    link->_epoch = epoch;
 }
 
 void node_link_set_target(struct node_link *link, const struct node_target *target)

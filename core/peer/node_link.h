@@ -1,7 +1,6 @@
-/* core/peer/node_link.h -- requests to one other node of the cluster: it is connected to when there is something to
- * ask.
+/* core/peer/node_link.h -- requests to one other node of the cluster, over a connection opened on demand.
  *
- *   node_link_ask -> [looks the name up] -> [connects] -> sent in order -> done(), with the answer or why there is none
+ *   node_link_request -> [resolves] -> [connects] -> sent in order -> done(), with the response or an error
  *
  * A broken connection is opened again by the next request, and each request that was in flight fails: it may have been
  * carried out. Nothing is retried here. A link
@@ -12,7 +11,7 @@
  *   - discards unsent bytes when a connection ends, so that a request that has failed is not delivered later;
  *   - logs its failures (core/peer/link_log.h): its users need not.
  *
- * Core: the shard that owns the io. Memory: struct node_link must stay until node_link_close has told. Errors:
+ * Core: the shard that owns the io. Memory: struct node_link must stay until node_link_close has completed. Errors:
  * ERR_NOT_FOUND: the link has no target; ERR_UNSUPPORTED: that node does not serve the API; else those of core/peer.
  */
 #ifndef RINGMAIN_CORE_PEER_NODE_LINK_H
@@ -23,15 +22,15 @@
 
 enum { NODE_LINK_HOST_SIZE = IO_HOST_SIZE };
 
-/* A request and its answer, embedded by its user; zero-initialise. Until done() it belongs to the link. */
+/* A request and its response, embedded by its user; zero-initialise. Until done() it belongs to the link. */
 struct node_call {
-    void (*done)(struct node_call *call); /* never inside node_link_ask */
+    void (*done)(struct node_call *call); /* never inside node_link_request */
     int16_t api_key;
     int16_t version_min;  /* below it the request would mean something else: ERR_UNSUPPORTED */
     int16_t version_max;  /* 0: the highest that both nodes know */
-    int32_t timeout_ms;   /* without a byte of an answer the connection ends; 0: waits for ever */
+    int32_t timeout_ms;   /* without a byte of a response the connection ends; 0: waits for ever */
     const void *request;  /* the API's struct; stays as it is until done() */
-    struct arena *arena;  /* takes the answer */
+    struct arena *arena;  /* takes the response */
     enum err err;         /* in done() */
     struct peer_call got; /* in done(), without an error: for peer_decode */
     struct list _link;
@@ -58,7 +57,7 @@ struct node_link {
     struct stream_endpoint _endpoint;
     int32_t _node_id;
     const char *_cluster_id;
-    int64_t _life;
+    int64_t _epoch;
     struct list _waiting; /* not sent yet */
     struct list _failed;  /* their done() is due at the end of the turn */
     struct io_hook _hook;
@@ -71,7 +70,7 @@ struct node_link {
 };
 
 void node_link_init(struct node_link *link, struct io *io);
-/* Who is asked from now on; at another address the connection to the old one ends, and with it what was on its way. */
+/* If the address changes, the connection is closed and the requests in flight fail. */
 void node_link_set_target(struct node_link *link, const struct node_target *target);
 /* The same for any node. */
 void node_link_aim(struct node_link *link, struct slice host, uint16_t port);
@@ -80,17 +79,17 @@ void node_link_aim(struct node_link *link, struct slice host, uint16_t port);
 void node_link_reject(struct node_link *link);
 /* The node is of no help now. If its name has other addresses, the connection is closed and the next one is tried. */
 void node_link_rotate(struct node_link *link);
-/* Which life of that node is meant: a broker's epoch, a leader's. A connection to an earlier one ends as at another
- * address, since a machine that has lost power closes none. */
-void node_link_mean(struct node_link *link, int64_t life);
-void node_link_ask(struct node_link *link, struct node_call *call);
+/* The broker epoch or leader epoch of the node. A connection from an earlier epoch is closed, because a machine that
+ * has lost power does not close its connections. */
+void node_link_set_epoch(struct node_link *link, int64_t epoch);
+void node_link_request(struct node_link *link, struct node_call *call);
 bool node_link_is_up(const struct node_link *link);
 int64_t node_link_round_trip_ms(const struct node_link *link); /* of the network; 0 while it is not up */
 bool node_link_is_verified(const struct node_link *link);      /* it is up, and the node has confirmed its id */
 bool node_link_is_off(const struct node_link *link); /* it has no connection, and is not opening or closing one */
 /* What that node has said of an API when it was connected to; highest -1: it does not serve it. */
 void node_link_range(const struct node_link *link, int16_t api_key, int16_t *lowest, int16_t *highest);
-/* Ends the connection; everything is told, then closed(), never inside. Afterwards it may be freed. */
+/* Closes the connection. Later all calls complete, and then closed() runs, which may free the link. */
 void node_link_close(struct node_link *link, void (*closed)(struct node_link *link));
 /* When its loop will not turn any more. */
 void node_link_fini(struct node_link *link);

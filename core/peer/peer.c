@@ -28,7 +28,7 @@ static void peer_end(struct peer *peer, enum err why)
     if (peer->state == PEER_OFF || peer->state == PEER_CLOSING)
         return;
     peer->_was_agreeing = peer->state == PEER_AGREEING && peer->_login == NULL;
-    if (peer->state == PEER_AGREEING) /* whoever gave up, the address has accepted and not responded */
+    if (peer->state == PEER_AGREEING) /* the address has accepted and not responded */
         dialer_skip_address(&peer->dialer);
     peer->_why = why;
     peer->state = PEER_CLOSING;
@@ -65,7 +65,7 @@ const char *peer_failure_text(const struct peer *peer, enum err why)
     return why == peer->_why && peer->_failure[0] != '\0' ? peer->_failure : err_text(why);
 }
 
-static void peer_tell(struct list *calls, enum err err)
+static void peer_complete_calls(struct list *calls, enum err err)
 {
     for (struct list *it; (it = list_pop_front(calls)) != NULL;) {
         struct peer_call *call = CONTAINER_OF(it, struct peer_call, _link);
@@ -75,7 +75,7 @@ static void peer_tell(struct list *calls, enum err err)
     }
 }
 
-static void peer_tell_all(struct peer *peer, enum err err)
+static void peer_complete_all(struct peer *peer, enum err err)
 {
     struct list calls;
     list_init(&calls);
@@ -84,7 +84,7 @@ static void peer_tell_all(struct peer *peer, enum err err)
     list_splice(&calls, &peer->_calls);
     list_splice(&calls, &peer->_held_silent);
     list_splice(&calls, &peer->_held_calls);
-    peer_tell(&calls, err);
+    peer_complete_calls(&calls, err);
 }
 
 /* Called by each operation that comes back; the last one finds nothing left in the ring. */
@@ -116,7 +116,7 @@ void peer_finish_closing(struct peer *peer)
         return;
     }
     io_timer_stop(peer->_io, &peer->_timer);
-    peer_tell_all(peer, peer->_why);
+    peer_complete_all(peer, peer->_why);
     peer_login_free(peer);
     arena_fini(&peer->_arena);
     peer->state = PEER_OFF;
@@ -136,7 +136,7 @@ void peer_fail(struct peer *peer, enum err why)
 
 /* ---- time ------------------------------------------------------------------------------------------------------- */
 
-/* The oldest request is the one that is waited for; whatever comes is a sign of life. */
+/* The timeout is that of the oldest request, and any received byte restarts it. */
 static int64_t peer_patience_ends_ns(const struct peer *peer, const struct list *calls)
 {
     if (list_empty(calls))
@@ -189,7 +189,7 @@ static void peer_check_stall(struct peer *peer)
         peer_end(peer, ERR_STALLED);
 }
 
-/* Only ever brought forward here; a timer that fires too early looks again. */
+/* The timer is only moved to an earlier time here. If it fires too early, it is started again. */
 static void peer_watch(struct peer *peer)
 {
     int64_t deadline_ns = peer_deadline_ns(peer), check_ns = peer_stall_check_ns(peer);
@@ -200,7 +200,7 @@ static void peer_watch(struct peer *peer)
         UNREACHABLE(); /* it runs, or has just fired: its place in the heap is there */
 }
 
-static void peer_look_at_clock(struct io_timer *timer)
+static void peer_timer_done(struct io_timer *timer)
 {
     struct peer *peer = CONTAINER_OF(timer, struct peer, _timer);
     peer->_was_agreeing = false; /* if it is closing: there is no time left for another try */
@@ -249,7 +249,7 @@ static void peer_sent(struct io_send *send)
     }
     list_splice(&silent, &peer->_silent_out);
     peer_send_next(peer);
-    peer_tell(&silent, ERR_OK);
+    peer_complete_calls(&silent, ERR_OK);
 }
 
 bool peer_is_sending(const struct peer *peer)
@@ -282,7 +282,7 @@ static enum err peer_encode(struct peer *peer, struct wire_writer *out, struct p
     return ERR_OK;
 }
 
-static bool peer_expects_answer(int16_t api_key, const void *request)
+static bool peer_expects_response(int16_t api_key, const void *request)
 {
     return api_key != API_PRODUCE || ((const struct produce_request *)request)->acks != 0;
 }
@@ -296,7 +296,7 @@ static enum err peer_put(struct peer *peer, struct peer_call *call, int16_t api_
     enum err err = peer_encode(peer, &peer->_next, call, request);
     if (err != ERR_OK)
         return err;
-    list_push_back(peer_expects_answer(api_key, request) ? &peer->_calls : &peer->_silent_next, &call->_link);
+    list_push_back(peer_expects_response(api_key, request) ? &peer->_calls : &peer->_silent_next, &call->_link);
     peer_send_next(peer);
     peer_watch(peer);
     return ERR_OK;
@@ -313,7 +313,7 @@ static enum err peer_hold(struct peer *peer, struct peer_call *call, int16_t api
         err = peer_encode(peer, &peer->_held, call, request);
     if (err != ERR_OK)
         return err;
-    list_push_back(peer_expects_answer(api_key, request) ? &peer->_held_calls : &peer->_held_silent, &call->_link);
+    list_push_back(peer_expects_response(api_key, request) ? &peer->_held_calls : &peer->_held_silent, &call->_link);
     peer_watch(peer);
     return ERR_OK;
 }
@@ -341,9 +341,9 @@ enum err peer_send(struct peer *peer, struct peer_call *call, int16_t api_key, i
     return peer_put(peer, call, api_key, version, request);
 }
 
-/* ---- answers ---------------------------------------------------------------------------------------------------- */
+/* ---- responses -------------------------------------------------------------------------------------------------- */
 
-static void peer_give_answer(struct peer *peer)
+static void peer_deliver_response(struct peer *peer)
 {
     struct peer_call *call = CONTAINER_OF(peer->_calls.next, struct peer_call, _link);
     struct slice frame = slice_of(peer->_frame, peer->_frame_length);
@@ -363,7 +363,7 @@ static void peer_give_answer(struct peer *peer)
 }
 
 /* Length and correlation id are there. Gives how many bytes behind the length were taken; 0: the connection ends. */
-static size_t peer_begin_answer(struct peer *peer, struct slice head)
+static size_t peer_begin_response(struct peer *peer, struct slice head)
 {
     size_t length = get_u32(head.data);
     const struct peer_call *call = CONTAINER_OF(peer->_calls.next, struct peer_call, _link);
@@ -382,49 +382,49 @@ static size_t peer_begin_answer(struct peer *peer, struct slice head)
     return peer->_frame_got;
 }
 
-/* False: nothing can be done with what is there. */
+/* False: the received bytes allow no progress. */
 static bool peer_check_length(struct peer *peer, struct slice head)
 {
     if (head.length < 4)
         return false;
     uint32_t length = get_u32(head.data);
-    if (length < 4 || length > peer->answer_max_bytes)
+    if (length < 4 || length > peer->response_max_bytes)
         peer_end(peer, length < 4 || length > INT32_MAX ? ERR_CORRUPT : ERR_LIMIT);
     return peer->state != PEER_CLOSING && head.length >= 8;
 }
 
-static void peer_take_answers(struct peer *peer)
+static void peer_parse_responses(struct peer *peer)
 {
     size_t at = 0;
     while (peer->state != PEER_CLOSING) {
         if (peer->_frame != NULL) {
             if (peer->_frame_got < peer->_frame_length)
                 break;
-            peer_give_answer(peer);
+            peer_deliver_response(peer);
             continue;
         }
         struct slice head = slice_of(peer->_head + at, peer->_head_length - at);
         if (!peer_check_length(peer, head))
             break;
-        at += 4 + peer_begin_answer(peer, head);
+        at += 4 + peer_begin_response(peer, head);
     }
     if (at > 0)
         memmove(peer->_head, peer->_head + at, peer->_head_length - at);
     peer->_head_length -= at;
 }
 
-/* A large answer goes straight to its place; else there is room for the beginning of one, or for several small ones. */
+/* A large response is received in place. The head buffer takes its beginning, or several small responses. */
 static void peer_receive(struct peer *peer)
 {
     uint8_t *to = peer->_head + peer->_head_length;
-    size_t room = sizeof peer->_head - peer->_head_length;
+    size_t capacity = sizeof peer->_head - peer->_head_length;
     if (peer->_frame != NULL) {
         to = peer->_frame + peer->_frame_got;
-        room = peer->_frame_length - peer->_frame_got;
+        capacity = peer->_frame_length - peer->_frame_got;
     }
-    ASSERT(room > 0);
+    ASSERT(capacity > 0);
     peer->_receiving = true;
-    stream_receive_into(&peer->_stream, &peer->_receive, to, room);
+    stream_receive_into(&peer->_stream, &peer->_receive, to, capacity);
 }
 
 static void peer_received(struct io_op *op)
@@ -436,7 +436,7 @@ static void peer_received(struct io_op *op)
     } else if (peer->state != PEER_CLOSING) {
         *(peer->_frame != NULL ? &peer->_frame_got : &peer->_head_length) += (size_t)op->result;
         peer->_heard_ns = io_now_ns(peer->_io);
-        peer_take_answers(peer);
+        peer_parse_responses(peer);
     }
     if (peer->state == PEER_CLOSING)
         peer_finish_closing(peer);
@@ -455,7 +455,7 @@ enum err peer_decode(const struct peer_call *call, void *response)
 
 /* ---- versions --------------------------------------------------------------------------------------------------- */
 
-static void peer_say_hello(struct peer *peer)
+static void peer_send_api_versions(struct peer *peer)
 {
     struct api_versions_request request;
     WIRE_DEFAULTS(api_versions_request_schema, &request);
@@ -488,7 +488,7 @@ static void peer_agreed(struct peer_call *hello)
     struct peer *peer = CONTAINER_OF(hello, struct peer, _hello);
     struct api_versions_response response;
     if (hello->err != ERR_OK)
-        return; /* the end is told by down() */
+        return; /* down() reports the failure */
     int16_t error = hello->body.length >= 2 ? get_i16(hello->body.data) : KAFKA_ERROR_NONE;
     bool is_refused = error == KAFKA_ERROR_UNSUPPORTED_VERSION;
     peer->is_verified = peer->_hello_version >= HELLO_VERIFYING_VERSION;
@@ -498,7 +498,7 @@ static void peer_agreed(struct peer_call *hello)
     }
     if (is_refused && peer->_hello_version > 0) {
         peer->_hello_version = peer->_hello_version > HELLO_VERSION ? HELLO_VERSION : 0;
-        peer_say_hello(peer);
+        peer_send_api_versions(peer);
         return;
     }
     enum err err = is_refused ? ERR_UNSUPPORTED : peer_decode(hello, &response);
@@ -588,10 +588,10 @@ static void peer_connected(struct dialer *dialer, enum err err)
         stream_watch(&peer->_stream);
     peer->state = PEER_AGREEING;
     peer_receive(peer);
-    peer_say_hello(peer);
+    peer_send_api_versions(peer);
 }
 
-/* Nobody but the first question was on its way. */
+/* Only the ApiVersions request was in flight. */
 static void peer_try_again(struct peer *peer)
 {
     list_init(&peer->_calls);
@@ -624,11 +624,12 @@ enum err peer_open(struct peer *peer)
 
 void peer_init(struct peer *peer, struct io *io)
 {
-    *peer = (struct peer){._io = io, .node_id = -1, .answer_max_bytes = PEER_ANSWER_MAX, .connect_timeout_ms = 30000};
+    *peer =
+        (struct peer){._io = io, .node_id = -1, .response_max_bytes = PEER_RESPONSE_MAX, .connect_timeout_ms = 30000};
     dialer_init(&peer->dialer, io, peer_connected);
     peer->_receive.done = peer_received;
     peer->_send.done = peer_sent;
-    peer->_timer.fire = peer_look_at_clock;
+    peer->_timer.fire = peer_timer_done;
     peer->_hello.done = peer_agreed;
     peer->_hello.arena = &peer->_arena;
     arena_init(&peer->_arena, io_mem(io), HELLO_BYTES);
@@ -648,7 +649,7 @@ void peer_fini(struct peer *peer)
         peer->state = PEER_CLOSING;
         io_timer_stop(peer->_io, &peer->_timer);
         dialer_fini(&peer->dialer);
-        peer_tell_all(peer, ERR_CLOSED);
+        peer_complete_all(peer, ERR_CLOSED);
         if (!peer_login_is_working(peer)) /* a job's thread may still use it */
             peer_login_free(peer);
     }

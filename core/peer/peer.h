@@ -1,23 +1,23 @@
-/* core/peer/peer.h -- one connection to another node as a client of Kafka's protocol: requests out, answers in order.
+/* core/peer/peer.h -- one connection to another node as a client of Kafka's protocol: requests out, responses in order.
  *
  *        peer_open              connected, TLS        versions agreed, SASL, up()
  *   OFF -----------> CONNECTING ---------> AGREEING --------------------------> UP
  *    ^                   |                     |                                 |
  *    |  down()           v                     v                                 v
- *    +--------------- CLOSING <----- peer_close, a timeout, a broken connection, an answer that is none
+ *    +--------------- CLOSING <----- peer_close, a timeout, a broken connection, an invalid response
  *
  * Invariants: at most one receive and one send are in the ring, and what they point to stays where it is until they
- * have come back: CLOSING waits for them. Every call is told once, never inside peer_send or peer_close: its answer, or
- * why the connection ended (the request may have been carried out all the same). After the last of them comes down().
- * Answers: one of more than PEER_HEAD_BYTES is received straight into the memory where it stays (call->arena), so that
- * a follower can append from there; of smaller ones the few bytes are copied once.
+ * have come back: CLOSING waits for them. Every call completes once, never inside peer_send or peer_close: its
+ * response, or why the connection ended (the request may have been carried out all the same). After the last of them
+ * comes down(). Responses: one of more than PEER_HEAD_BYTES is received straight into the memory where it stays
+ * (call->arena), so that a follower can append from there; of smaller ones the few bytes are copied once.
  * Core: the shard that owns the io. Memory: requests are encoded into the peer's own buffers, the request struct may go
- * after peer_send; struct peer must stay until down(). Errors: no memory for an answer ends the connection.
+ * after peer_send; struct peer must stay until down(). Errors: no memory for a response ends the connection.
  * Connecting (io/stream/dialer.h) tries all addresses of the endpoint. With a node id and a cluster id, the handshake
  * names the node that is expected; another one refuses, and the next address is tried (in the end: ERR_WRONG_NODE).
  * Before a SASL session expires, the next request starts a new login and is held back until that has succeeded.
- * Source: KIP-35 and KIP-511 (ApiVersions: a node that does not know our version of it answers in its oldest), KIP-1242
- * (the check of node and cluster; Apache Kafka before 4.4 does not have it).
+ * Source: KIP-35 and KIP-511 (ApiVersions: a node that does not know our version of it responds in its oldest),
+ * KIP-1242 (the check of node and cluster; Apache Kafka before 4.4 does not have it).
  */
 #ifndef RINGMAIN_CORE_PEER_PEER_H
 #define RINGMAIN_CORE_PEER_PEER_H
@@ -27,17 +27,17 @@
 #include "io/base/arena.h"
 #include "io/stream/dialer.h"
 
-enum { PEER_HEAD_BYTES = 4096, PEER_APIS = 96, PEER_ANSWER_MAX = 256 << 20, PEER_FAILURE_SIZE = 384 };
+enum { PEER_HEAD_BYTES = 4096, PEER_APIS = 96, PEER_RESPONSE_MAX = 256 << 20, PEER_FAILURE_SIZE = 384 };
 
 enum peer_state { PEER_OFF, PEER_CONNECTING, PEER_AGREEING, PEER_UP, PEER_CLOSING };
 
 /* A request on its way, embedded by its user; zero-initialise. Until done() it belongs to the peer, its arena too. */
 struct peer_call {
     void (*done)(struct peer_call *call); /* the last use by the peer */
-    struct arena *arena;                  /* takes the answer's frame and what peer_decode makes of it */
-    int32_t timeout_ms;                   /* without a byte of an answer, the connection ends; 0: waits for ever */
+    struct arena *arena;                  /* takes the response's frame and what peer_decode makes of it */
+    int32_t timeout_ms;                   /* without a byte of a response, the connection ends; 0: waits for ever */
     enum err err;                         /* in done() */
-    struct slice body;                    /* in done(): the answer behind its header; none for a produce with acks=0 */
+    struct slice body; /* in done(): the response behind its header; none for a produce with acks=0 */
     int16_t api_key, version;
     struct list _link;
     int32_t _correlation_id;
@@ -51,7 +51,7 @@ struct peer {
     struct slice client_id;
     bool drops_unsent;          /* at its end: a request that was given up does not arrive later */
     int32_t connect_timeout_ms; /* until up() */
-    size_t answer_max_bytes;    /* a longer one ends the connection with ERR_LIMIT */
+    size_t response_max_bytes;  /* a longer one ends the connection with ERR_LIMIT */
     bool detects_stalls;        /* ends with ERR_STALLED when the network stops delivering (stream_is_stalled) */
     struct stream_endpoint endpoint;
     struct io_address address;            /* if it has a port, peer_open makes it the endpoint */
@@ -76,24 +76,24 @@ struct peer {
     struct io_send _send;
     struct io_piece _piece;
     struct wire_writer _out, _next;        /* bytes that are being sent, and those behind them */
-    struct list _calls;                    /* in the order of their answers */
-    struct list _silent_out, _silent_next; /* those without an answer, by the buffer they are in */
+    struct list _calls;                    /* in the order of their responses */
+    struct list _silent_out, _silent_next; /* those without a response, by the buffer they are in */
     struct peer_login *_login;             /* during a SASL exchange */
     int64_t _reauthenticate_ns;            /* 0: never */
     struct wire_writer _held;              /* requests that wait for the end of a re-authentication */
     struct list _held_calls, _held_silent;
     char _failure[PEER_FAILURE_SIZE];
     struct peer_call _hello;
-    struct arena _arena; /* for the answer to it */
+    struct arena _arena; /* for the response to it */
     int16_t _lowest[PEER_APIS], _highest[PEER_APIS];
-    uint8_t *_frame; /* the answer that is being received, behind its length; NULL: none has begun */
+    uint8_t *_frame; /* the response that is being received, behind its length; NULL: none has begun */
     size_t _frame_length, _frame_got;
     size_t _head_length;
     uint8_t _head[PEER_HEAD_BYTES];
 };
 
 void peer_init(struct peer *peer, struct io *io);
-/* While it is off; or when its loop will not turn any more: calls that are left are told then. */
+/* While it is off, or after its event loop has ended. The remaining calls then complete. */
 void peer_fini(struct peer *peer);
 /* While it is off. up() or down() follows. */
 enum err peer_open(struct peer *peer) MUST_CHECK;

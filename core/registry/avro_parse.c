@@ -60,9 +60,9 @@ static struct json_span avro_attribute(struct json_span object, const char *name
 /* A copy in the arena. */
 static struct slice avro_text(struct schema_names *names, struct json_span json)
 {
-    uint8_t room[SCHEMA_NAME_MAX];
-    if (json.kind == JSON_KIND_STRING && json.text.length <= sizeof room)
-        return schema_qualify(names, SLICE_NULL, json_span_string(json, room));
+    uint8_t scratch[SCHEMA_NAME_MAX];
+    if (json.kind == JSON_KIND_STRING && json.text.length <= sizeof scratch)
+        return schema_qualify(names, SLICE_NULL, json_span_string(json, scratch));
     schema_fail(names, "a name is missing, is not a string or is longer than 1024 bytes", SLICE_NULL);
     return SLICE_LITERAL("");
 }

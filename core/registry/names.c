@@ -46,14 +46,14 @@ static struct slice schema_join(struct slice scope, struct slice name, uint8_t o
 
 struct slice schema_qualify(struct schema_names *names, struct slice scope, struct slice name)
 {
-    uint8_t room[SCHEMA_NAME_MAX];
-    struct slice joined = schema_join(scope, name, room);
+    uint8_t scratch[SCHEMA_NAME_MAX];
+    struct slice joined = schema_join(scope, name, scratch);
     if (slice_is_null(joined))
         schema_fail(names, "a name is longer than 1024 bytes:", name);
     uint8_t *copy = names->why == NULL ? schema_alloc(names, joined.length, 1) : NULL;
     if (copy == NULL)
         return SLICE_LITERAL("");
-    memcpy(copy, room, joined.length);
+    memcpy(copy, scratch, joined.length);
     return slice_of(copy, joined.length);
 }
 
@@ -78,8 +78,8 @@ void schema_define(struct schema_names *names, struct slice full_name, const voi
 
 const void *schema_find(const struct schema_names *names, struct slice scope, struct slice name)
 {
-    uint8_t room[SCHEMA_NAME_MAX];
-    struct slice full_name = schema_join(scope, name, room);
+    uint8_t scratch[SCHEMA_NAME_MAX];
+    struct slice full_name = schema_join(scope, name, scratch);
     if (slice_is_null(full_name))
         return NULL;
     uint64_t hash = hash_bytes(full_name.data, full_name.length, 0);

@@ -120,9 +120,9 @@ const char *protobuf_decode(const struct protobuf_schema *schema, struct slice i
         return input.why;
     struct slice message = indexes.length > 0 ? payload : input.rest;
     bool skips_entries = types[0] == NULL || (types[1] != NULL && schema->_file->has_map_fields);
-    const struct protobuf_type *usual = types[skips_entries], *other = types[!skips_entries];
-    const struct protobuf_type *const attempts[] = {usual, other, usual};
-    size_t attempt_count = other == NULL || other == usual ? 1 : COUNT_OF(attempts), length = out->length;
+    const struct protobuf_type *preferred = types[skips_entries], *other = types[!skips_entries];
+    const struct protobuf_type *const attempts[] = {preferred, other, preferred};
+    size_t attempt_count = other == NULL || other == preferred ? 1 : COUNT_OF(attempts), length = out->length;
     bool needs_comma = out->needs_comma;
     const char *why = NULL;
     for (size_t i = 0; i < attempt_count; i++) {

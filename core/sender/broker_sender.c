@@ -109,7 +109,7 @@ static void broker_queue_run(struct broker_queue *queue)
                                      .timeout_ms = RESPONSE_MS,
                                      .request = request,
                                      .arena = &queue->arena};
-    node_link_ask(&queue->_connection->link, &queue->call);
+    node_link_request(&queue->_connection->link, &queue->call);
 }
 
 static void broker_queue_responded(struct node_call *call)
@@ -159,7 +159,7 @@ static void broker_queue_set_target(struct broker_queue *queue, const struct ima
                                                      .host = slice_from_string(target.host),
                                                      .port = target.port,
                                                      .security = (enum stream_security)target.security});
-    node_link_mean(link, image_broker_by_id(image, queue->node_id)->epoch);
+    node_link_set_epoch(link, image_broker_by_id(image, queue->node_id)->epoch);
 }
 
 int64_t broker_queue_round_trip_ms(const struct broker_queue *queue)

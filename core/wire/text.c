@@ -50,14 +50,14 @@ struct slice text_repair(struct slice text, struct arena *arena)
     return slice_of(out, out == NULL ? 0 : length);
 }
 
-const char *text_quotable(struct slice text, char *out, size_t room)
+const char *text_quotable(struct slice text, char *out, size_t capacity)
 {
     size_t length = 0;
     for (size_t at = 0; at < text.length;) {
         bool is_good;
         uint8_t first = text.data[at];
         size_t taken = text_next_character(text, at, &is_good), put = is_good ? taken : 1;
-        if (length + put >= room)
+        if (length + put >= capacity)
             break;
         memcpy(out + length, text.data + at, put);
         if (!is_good || first < ' ' || first == 127)

@@ -10,8 +10,8 @@ bool text_is_ascii(struct slice text);
 bool text_is_utf8(struct slice text);
 /* The same slice where it is text; else a copy in the arena, null when that is full. */
 struct slice text_repair(struct slice text, struct arena *arena);
-/* What somebody has chosen, to stand between double quotes of a line: whole characters, as many as fit into `room`
+/* Prepares untrusted text for double quotes in a log line: as many whole characters as fit into `capacity`
  * bytes with the NUL. Quotes become single ones, what cannot be printed '?'. */
-const char *text_quotable(struct slice text, char *out, size_t room);
+const char *text_quotable(struct slice text, char *out, size_t capacity);
 
 #endif

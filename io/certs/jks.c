@@ -17,13 +17,13 @@ enum { JKS_KEY_ENTRY = 1, JKS_CERTIFICATE_ENTRY = 2, JKS_HEADER_BYTES = 12, JKS_
 struct jks_cursor {
     struct slice rest;
     uint32_t version;
-    bool is_cut; /* something reached beyond the end; all later reads are empty */
+    bool is_truncated; /* something reached beyond the end; all later reads are empty */
 };
 
 static struct slice jks_take(struct jks_cursor *cursor, size_t length)
 {
-    cursor->is_cut = cursor->is_cut || length > cursor->rest.length;
-    if (cursor->is_cut)
+    cursor->is_truncated = cursor->is_truncated || length > cursor->rest.length;
+    if (cursor->is_truncated)
         return SLICE_NULL;
     struct slice taken = slice_of(cursor->rest.data, length);
     cursor->rest = slice_of(cursor->rest.data + length, cursor->rest.length - length);
@@ -33,17 +33,17 @@ static struct slice jks_take(struct jks_cursor *cursor, size_t length)
 static uint32_t jks_take_u32(struct jks_cursor *cursor)
 {
     struct slice bytes = jks_take(cursor, 4);
-    return cursor->is_cut ? 0 : get_u32(bytes.data);
+    return cursor->is_truncated ? 0 : get_u32(bytes.data);
 }
 
 static void jks_skip_string(struct jks_cursor *cursor)
 {
     struct slice length = jks_take(cursor, 2);
-    if (!cursor->is_cut)
+    if (!cursor->is_truncated)
         jks_take(cursor, get_u16(length.data));
 }
 
-static bool jks_fail_cut(struct key_store_reader *reader)
+static bool jks_fail_truncated(struct key_store_reader *reader)
 {
     return key_store_fail(reader, "the JKS store is damaged: it ends within an entry");
 }
@@ -127,16 +127,16 @@ static bool jks_read_entry(struct key_store_reader *reader, struct jks_cursor *c
         key = jks_take(cursor, jks_take_u32(cursor));
         count = jks_take_u32(cursor);
     }
-    if (cursor->is_cut)
-        return jks_fail_cut(reader);
+    if (cursor->is_truncated)
+        return jks_fail_truncated(reader);
     if (tag != JKS_KEY_ENTRY && tag != JKS_CERTIFICATE_ENTRY)
         return key_store_fail(reader, "the JKS store is damaged: an entry has the unknown type %u", tag);
     if (tag == wanted && tag == JKS_KEY_ENTRY && key_store_wants_keys(reader) && !jks_read_key(reader, key))
         return false;
     for (uint32_t i = 0; i < count; i++) {
         struct slice der = jks_take_certificate(cursor);
-        if (cursor->is_cut)
-            return jks_fail_cut(reader);
+        if (cursor->is_truncated)
+            return jks_fail_truncated(reader);
         enum key_store_role role = i == 0 ? KEY_STORE_TRUSTED : KEY_STORE_ISSUER;
         if (tag == wanted && !key_store_add_certificate(reader, d2i_X509(NULL, &der.data, (long)der.length), role))
             return false;
@@ -162,7 +162,7 @@ bool jks_read(struct key_store_reader *reader, struct slice bytes)
     const struct tls_setting *password = &reader->passwords->store;
     uint8_t digest[SHA_DIGEST_LENGTH];
     if (bytes.length < JKS_HEADER_BYTES + sizeof digest)
-        return jks_fail_cut(reader);
+        return jks_fail_truncated(reader);
     struct slice content = slice_of(bytes.data, bytes.length - sizeof digest);
     if (!jks_read_entries(reader, content, 0)) /* a damaged structure is not blamed on the password */
         return false;

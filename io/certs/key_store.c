@@ -127,8 +127,8 @@ void *key_store_decrypt(struct key_store_reader *reader, const X509_ALGOR *algor
     if (decoded != NULL)
         return decoded;
     OSSL_LIB_CTX *library = OSSL_LIB_CTX_new();
-    OSSL_PROVIDER *usual = library == NULL ? NULL : OSSL_PROVIDER_load(library, "default");
-    OSSL_PROVIDER *legacy = usual == NULL ? NULL : OSSL_PROVIDER_load(library, "legacy");
+    OSSL_PROVIDER *standard = library == NULL ? NULL : OSSL_PROVIDER_load(library, "default");
+    OSSL_PROVIDER *legacy = standard == NULL ? NULL : OSSL_PROVIDER_load(library, "legacy");
     if (legacy != NULL) {
         decoded = key_store_decrypt_with(library, algorithm, data, text, item);
         OSSL_PROVIDER_unload(legacy);
@@ -137,8 +137,8 @@ void *key_store_decrypt(struct key_store_reader *reader, const X509_ALGOR *algor
         key_store_fail(reader, "%s is encrypted with RC2, and OpenSSL's legacy provider is not installed", what);
     else if (decoded == NULL)
         key_store_fail_password(reader, password, what);
-    if (usual != NULL)
-        OSSL_PROVIDER_unload(usual);
+    if (standard != NULL)
+        OSSL_PROVIDER_unload(standard);
     ERR_clear_error();
     OSSL_LIB_CTX_free(library);
     return decoded;

@@ -4,8 +4,8 @@
 
 static void scatter_leave(struct io_scatter *scatter)
 {
-    ASSERT(scatter->_away > 0);
-    if (--scatter->_away == 0)
+    ASSERT(scatter->_pending > 0);
+    if (--scatter->_pending == 0)
         scatter->done(scatter);
 }
 
@@ -76,19 +76,19 @@ void io_call_release_here(struct io_call *call)
 
 void io_scatter_begin(struct io_scatter *scatter, void (*done)(struct io_scatter *scatter))
 {
-    *scatter = (struct io_scatter){.done = done, ._away = 1};
+    *scatter = (struct io_scatter){.done = done, ._pending = 1};
 }
 
 void io_scatter_hold(struct io_scatter *scatter)
 {
-    ASSERT(scatter->_away > 0);
-    scatter->_away++;
+    ASSERT(scatter->_pending > 0);
+    scatter->_pending++;
 }
 
 void io_scatter_call(struct io_scatter *scatter, struct io *io, int shard, struct io_call *call)
 {
-    ASSERT(scatter->_away > 0);
-    scatter->_away++;
+    ASSERT(scatter->_pending > 0);
+    scatter->_pending++;
     call_prepare(call, io, scatter);
     if (shard != call->_home) {
         io_post(io, shard, &call->_msg);

@@ -6,16 +6,16 @@
  *                                              or:   run(), io_call_hold ... release, release ---'
  *
  * A call is one message to one shard and back; a scatter is done when all its calls are at home. Both are embedded by
- * their user, who finds his own struct with CONTAINER_OF.
+ * their user, which finds its own struct with CONTAINER_OF.
  *
  * Invariants:
  *   1. done() comes once, after the back() of every call, and never before io_scatter_end; inside of that only when
- *      nobody is away any more.
+ *      no call is in flight.
  *   2. run() begins with one hold, its own, and gives it back when it has started everything: so it may walk a list of
- *      things that end at once or later. The last release sends the call home. What is never released stays away.
+ *      things that end at once or later. The last release sends the call home. Without it, the call stays in flight.
  *   3. The own shard is called too: in place and without a message, by io_scatter_end, when the others have been sent.
- *      Home it comes with a message all the same, so that no next step runs inside the loop of whom it waited for;
- *      io_call_release_here does without, where the caller can bear that.
+ *      It still completes through a message, so that the next step does not run inside the code that released it.
+ *      io_call_release_here omits that message, for callers that allow reentrancy.
  *
  * Core:   begin, call, end and back() at home; run(), hold and release on the shard that was called.
  * Memory: the user's. From its start until back() a call, and what it leads to, belongs to the shard that was called;
@@ -41,7 +41,7 @@ struct io_call {
 struct io_scatter {
     void (*done)(struct io_scatter *scatter);
     struct io_call *_own; /* of the own shard, until io_scatter_end */
-    int32_t _away;        /* calls, and those who hold it */
+    int32_t _pending;     /* calls in flight, and holds */
 };
 
 /* One call alone: back() must be set, and never runs inside of this. */

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WORDS_MAX = 64, LOOK_MS = 20 };
+enum { WORDS_MAX = 64, POLL_MS = 20 };
 
 /* Between fork and exec: nothing but system calls. */
 static void become(char **words, int log, pid_t parent)
@@ -62,8 +62,8 @@ void child_stop(int process)
 
 bool child_end(int process, int patience_ms)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_MS * NS_PER_MS};
-    for (; patience_ms > 0; patience_ms -= LOOK_MS) {
+    const struct timespec pause = {.tv_nsec = POLL_MS * NS_PER_MS};
+    for (; patience_ms > 0; patience_ms -= POLL_MS) {
         if (!child_is_running(process))
             return true;
         nanosleep(&pause, NULL);

@@ -320,7 +320,7 @@ static void describe(struct machine *machine)
     snprintf(machine->described, sizeof(machine->described),
              "kernel=%.60s%s doorbell=%s shards=%d+1 pinned=%s spin_us=%d transport=%s descriptors=%lld idle_wait=%s "
              "backend=%s%s",
-             system.release, ring, machine->features.ring_doorbell ? "msg_ring" : "eventfd",
+             system.release, ring, machine->features.has_msg_ring ? "msg_ring" : "eventfd",
              machine->layout.data_shards, machine->layout.why_unpinned == NULL ? "yes" : "no", options->spin_us,
              transports[options->transport], (long long)machine_descriptors(),
              has_ring ? waits[machine->features.wait] : "epoll", has_ring ? "io_uring" : "epoll",

@@ -1,4 +1,4 @@
-/* What happens when in the simulated room: a binary heap of events by (time, order), in which each knows its place. */
+/* The schedule of the simulation: a binary heap of events by (time, order), in which each knows its place. */
 #include "io/sim/sim_inner.h"
 
 static bool due_is_before(const struct sim_due *a, const struct sim_due *b)
@@ -12,7 +12,7 @@ static void heap_put(struct sim *sim, size_t at, struct sim_due due)
     due.event->place = at + 1;
 }
 
-/* Into the hole at `at`, or as far above or below it as its time asks. */
+/* Puts the event at `at`, and sifts it up or down. */
 static void heap_settle(struct sim *sim, size_t at, struct sim_due due)
 {
     for (; at > 0 && due_is_before(&due, &sim->heap[(at - 1) / 2]); at = (at - 1) / 2)

@@ -37,7 +37,7 @@ struct sim_store_stats {
     uint64_t get_bytes, put_bytes;
 };
 
-/* Told just before a request takes effect, inside an event: the place to check an invariant or to call sim_halt. The
+/* Called just before a request takes effect, inside an event: the place to check an invariant or to call sim_halt. The
  * key of a listing is empty. */
 struct sim_store_watch {
     void (*before)(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method, const char *key);

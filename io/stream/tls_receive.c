@@ -38,13 +38,13 @@ static void tls_receive_note_outcome(struct tls_stream *tls, int outcome)
 }
 
 /* Decrypts until `to` is full, the input is used up or the stream has ended. */
-static size_t tls_receive_decrypt(struct tls_stream *tls, uint8_t *to, size_t room)
+static size_t tls_receive_decrypt(struct tls_stream *tls, uint8_t *to, size_t capacity)
 {
     size_t total = 0, length;
     if (ERR_peek_error() != 0) /* SSL_get_error would take another module's error for ours */
         ERR_clear_error();
-    while (total < room && !tls_receive_has_ended(tls) && tls_receive_has_input(tls)) {
-        if (SSL_read_ex(tls->ssl, to + total, room - total, &length) == 1)
+    while (total < capacity && !tls_receive_has_ended(tls) && tls_receive_has_input(tls)) {
+        if (SSL_read_ex(tls->ssl, to + total, capacity - total, &length) == 1)
             total += length;
         else
             tls_receive_note_outcome(tls, SSL_get_error(tls->ssl, 0));
@@ -84,18 +84,18 @@ static void tls_receive_complete(struct tls_stream *tls)
 
 static bool tls_receive_is_in_place(const struct tls_receive *receive)
 {
-    return receive->room > TLS_HEADROOM_BYTES + TLS_STAGING_BYTES;
+    return receive->capacity > TLS_HEADROOM_BYTES + TLS_STAGING_BYTES;
 }
 
 /* True: the user's operation has its result. False: a receive on the socket is in flight. */
 static bool tls_receive_advance(struct tls_stream *tls)
 {
     struct tls_receive *receive = &tls->receive;
-    size_t length = tls_receive_decrypt(tls, receive->to, receive->room);
+    size_t length = tls_receive_decrypt(tls, receive->to, receive->capacity);
     if (length == 0 && !tls_receive_has_ended(tls)) {
         if (tls_receive_is_in_place(receive)) {
             io_receive_into(tls->io, &receive->socket_op, tls->socket, receive->to + TLS_HEADROOM_BYTES,
-                            receive->room - TLS_HEADROOM_BYTES);
+                            receive->capacity - TLS_HEADROOM_BYTES);
             return false;
         }
         if (tls_buffer_allocate(tls, &tls->staging, TLS_STAGING_BYTES)) {
@@ -116,7 +116,7 @@ void tls_receive_into(struct tls_stream *tls, struct io_op *op, void *buffer, si
     ASSERT(tls->is_established && receive->op == NULL && receive->receiver == NULL && length > 0);
     receive->op = op;
     receive->to = buffer;
-    receive->room = length;
+    receive->capacity = length;
     receive->is_complete = tls_receive_advance(tls);
     if (receive->is_complete)
         io_at_turn_end(tls->io, &receive->hook);

@@ -94,11 +94,11 @@ static bool tls_stream_grow_replies(struct tls_stream *tls, size_t more)
 
 /* ---- the BIO ----------------------------------------------------------------------------------------------------- */
 
-static int tls_bio_read(BIO *bio, char *to, size_t room, size_t *length)
+static int tls_bio_read(BIO *bio, char *to, size_t capacity, size_t *length)
 {
     struct tls_stream *tls = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
-    *length = size_min(room, tls->input.length);
+    *length = size_min(capacity, tls->input.length);
     if (*length == 0) {
         BIO_set_retry_read(bio);
         return 0;

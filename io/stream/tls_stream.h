@@ -42,7 +42,7 @@ struct tls_receive {
     struct io_op *op;             /* the user's, in large mode */
     struct io_receiver *receiver; /* the user's, in small mode */
     uint8_t *to;
-    size_t room;
+    size_t capacity;
     bool is_complete; /* the user's callback, done() or stopped(), is due */
     bool is_stopping, has_shown_end;
     struct io_op socket_op;

@@ -1,4 +1,4 @@
-/* What holds of a connection between two turns: the table of conn.h as assertions. */
+/* The invariants of a connection between iterations of the event loop: the table of conn.h as assertions. */
 #include "net/conn/conn.h"
 
 /* Requests: SENDING, then ANSWERED and RUNNING mixed, then WAITING; the counters say how many of them there are. */
@@ -27,7 +27,7 @@ static void check_requests(const struct conn *conn)
     ASSERT(conn->held_back == (holding == 1) && holding <= 1);
     if (conn->closing || count == 0)
         return;
-    /* Nobody is forgotten: who waits is behind one that runs, who is answered is sent soon. */
+    /* A waiting request is behind a running one, and a finished response is about to be sent. */
     const struct request *first = CONTAINER_OF(conn->requests.next, struct request, _link);
     ASSERT(before != REQUEST_WAITING || running > 0 || conn_is_muted(conn));
     ASSERT(first->_state != REQUEST_ANSWERED || io_hook_armed(&conn->answer_hook));
@@ -57,7 +57,7 @@ static void check_reading(const struct conn *conn)
         break;
     case CONN_STOPPING:
         break;
-    case CONN_PAUSED: /* an answer that leaves or memory that comes goes on with it; or it would be gone */
+    case CONN_PAUSED: /* it resumes when a response has been sent or memory is freed */
         ASSERT(conn->closing ? conn->running_count > 0 || conn->sending_count > 0
                              : starved || conn->request_count > 0 || conn->server->_stopping || conn_is_muted(conn));
         break;

@@ -8,7 +8,7 @@ static void local_request_completed(struct request *request)
 {
     struct local_request *local = CONTAINER_OF(request, struct local_request, request);
     local->has_failed = request->_outcome == OUTCOME_CLOSE;
-    local->response = request->_outcome == OUTCOME_ANSWER ? request_response(request) : NULL;
+    local->response = request->_outcome == OUTCOME_RESPOND ? request_response(request) : NULL;
     local->body_pos = request_response_header_bytes(request);
     local->done(local);
 }

@@ -162,8 +162,8 @@ static void add_chosen(struct arena *arena, const char **line, const char *key, 
     *line = arena_printf(arena, "%s %s=\"%s\"", *line, key, text_quotable(text, chosen, sizeof chosen));
 }
 
-/* Who asked: groups, members and transactions stand in requests, not in answers. */
-static void add_asker(struct request *request, const char **line)
+/* The ids of groups, members and transactions are in the request, not in the response. */
+static void refusal_add_requester(struct request *request, const char **line)
 {
     static const char *const names[] = {"group_id", "member_id", "group_instance_id", "transactional_id"};
     const struct wire_struct *root = request->api == NULL ? NULL : request->api->request->root;
@@ -173,17 +173,17 @@ static void add_asker(struct request *request, const char **line)
     for (int i = 0; i < root->field_count; i++)
         for (size_t k = 0; k < COUNT_OF(names); k++)
             names_somebody = names_somebody || strcmp(root->fields[i].name, names[k]) == 0;
-    char *asked = names_somebody ? arena_alloc(&request->arena, root->size) : NULL;
+    char *decoded = names_somebody ? arena_alloc(&request->arena, root->size) : NULL;
     size_t consumed;
-    if (asked == NULL || wire_decode(request->api->request, request->header.version, request->body, &request->arena,
-                                     asked, &consumed) != ERR_OK)
+    if (decoded == NULL || wire_decode(request->api->request, request->header.version, request->body, &request->arena,
+                                       decoded, &consumed) != ERR_OK)
         return;
     for (int i = 0; i < root->field_count; i++)
         for (size_t k = 0; k < COUNT_OF(names); k++)
             if (strcmp(root->fields[i].name, names[k]) == 0 && root->fields[i].type == WIRE_TYPE_str &&
                 root->fields[i].shape == WIRE_SHAPE_ONE)
                 add_chosen(&request->arena, line, names[k],
-                           *(const struct slice *)(const void *)(asked + root->fields[i].offset));
+                           *(const struct slice *)(const void *)(decoded + root->fields[i].offset));
 }
 
 /* The same client refused the same thing again is not worth another line. */
@@ -202,7 +202,7 @@ static const char *api_name(const struct request *request)
     return request->api == NULL ? "?" : request->api->name;
 }
 
-void refusal_say(struct request *request, const struct refusal *refusal)
+void refusal_log(struct request *request, const struct refusal *refusal)
 {
     struct diag_subject subject = subject_of(request, refusal);
     bool is_routine = refusal_is_transient(request, refusal) && !refusal_persists(request, subject);
@@ -224,7 +224,7 @@ void refusal_say(struct request *request, const struct refusal *refusal)
         line = arena_printf(arena, "%s partition=%d", line, refusal->partition);
     if (line != NULL && refusal->more > 0)
         line = arena_printf(arena, "%s more=%d", line, refusal->more);
-    add_asker(request, &line);
+    refusal_add_requester(request, &line);
     add_chosen(arena, &line, "client", request->header.client_id);
     if (!session_is_anonymous(request->session))
         add_chosen(arena, &line, "user", request->session->principal.name);
@@ -264,15 +264,15 @@ struct refusal *refusals_add(struct refusals *refusals, int16_t error)
     return refusal;
 }
 
-void refusals_say(struct request *request, const struct refusals *refusals)
+void refusals_log(struct request *request, const struct refusals *refusals)
 {
     for (int i = 0; i < refusals->count; i++)
-        refusal_say(request, &refusals->items[i]);
+        refusal_log(request, &refusals->items[i]);
 }
 
-/* ---- a whole answer ---------------------------------------------------------------------------------------------- */
+/* ---- a whole response -------------------------------------------------------------------------------------------- */
 
-/* A struct of the answer and those around it. */
+/* A struct of the response and those around it. */
 struct place {
     const struct wire_struct *of;
     const char *at;
@@ -319,7 +319,7 @@ static void note_error(struct request *request, struct refusals *refusals, const
     refusal->partition = partition == NULL ? -1 : *partition;
 }
 
-/* As deep as the tables are: answers have at most four levels. */
+/* As deep as the tables are: responses have at most four levels. */
 static void note_place(struct request *request, struct refusals *refusals,
                        const struct place *place) // NOLINT(misc-no-recursion)
 {
@@ -343,11 +343,11 @@ static void note_place(struct request *request, struct refusals *refusals,
     }
 }
 
-void refusals_note(struct request *request, const void *answer)
+void refusals_note(struct request *request, const void *response)
 {
     struct refusals refusals = {.count = 0};
     if (request->_told) /* by a handler that knows more */
         return;
-    note_place(request, &refusals, &(struct place){request->api->response->root, answer, NULL});
-    refusals_say(request, &refusals);
+    note_place(request, &refusals, &(struct place){request->api->response->root, response, NULL});
+    refusals_log(request, &refusals);
 }

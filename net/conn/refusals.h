@@ -5,7 +5,7 @@
  *       setting=max.message.bytes what="orders" partition=0 client="app-7" peer=10.1.2.3 port=51312
  *
  * refusals_note searches a response for error codes and logs each code once, with the first topic, partition, group or
- * resource that has it and the number of others, so handlers need not log. A handler that knows more calls refusal_say.
+ * resource that has it and the number of others, so handlers need not log. A handler that knows more calls refusal_log.
  *
  * Steps of the protocol (MEMBER_ID_REQUIRED) are logged at level debug. So are transient errors, which a client retries
  * after a leader, coordinator or controller has moved, until the same client has had the same one for 30 s. Requests
@@ -25,7 +25,7 @@ struct refusal {
     struct slice reason; /* null: the code's own text */
     struct slice what;   /* a topic, group or resource; null: none */
     int32_t partition;   /* -1: none */
-    int32_t more;        /* how many others of the answer have the same code */
+    int32_t more;        /* how many others of the response have the same code */
     const char *setting; /* the keys whose limits were met; NULL: those that the code speaks of */
     bool is_transient;   /* although its code usually is not */
 };
@@ -38,9 +38,9 @@ struct refusal_streaks {
     } slots[64];
 };
 
-void refusal_say(struct request *request, const struct refusal *refusal);
+void refusal_log(struct request *request, const struct refusal *refusal);
 
-/* Those of one answer, one for each code. */
+/* Those of one response, one for each code. */
 enum { REFUSALS_MAX = 8 };
 struct refusals {
     int count;
@@ -50,8 +50,8 @@ struct refusals {
 struct refusal *refusals_add(struct refusals *refusals, int16_t error);
 /* Its name as of now, or its id; `name` is taken where the client gave no id. An image's older name may be gone. */
 struct slice refusal_topic(struct request *request, const struct image *image, struct uuid id, struct slice name);
-void refusals_say(struct request *request, const struct refusals *refusals);
-/* answer: a struct of the API's response table. request_answer does it. */
-void refusals_note(struct request *request, const void *answer);
+void refusals_log(struct request *request, const struct refusals *refusals);
+/* response: a struct of the API's response table. request_answer does it. */
+void refusals_note(struct request *request, const void *response);
 
 #endif

@@ -86,10 +86,10 @@ static bool request_seal_response(struct request *request)
 
 static void request_finish(struct request *request, enum request_outcome outcome)
 {
-    if (outcome == OUTCOME_ANSWER && !request_seal_response(request))
+    if (outcome == OUTCOME_RESPOND && !request_seal_response(request))
         outcome = OUTCOME_CLOSE;
     if (outcome == OUTCOME_CLOSE && !request->is_abandoned && !request->_told)
-        refusal_say(request, &(struct refusal){.error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
+        refusal_log(request, &(struct refusal){.error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
                                                .reason = SLICE_LITERAL("out of memory; closing the connection"),
                                                .partition = -1,
                                                .setting = "ringmain.memory.bytes"});
@@ -98,7 +98,7 @@ static void request_finish(struct request *request, enum request_outcome outcome
 
 void request_done(struct request *request)
 {
-    request_finish(request, OUTCOME_ANSWER);
+    request_finish(request, OUTCOME_RESPOND);
 }
 
 void request_drop(struct request *request)
@@ -128,7 +128,7 @@ void request_discard(struct request *request)
 
 void request_refuse(struct request *request, int16_t error, const char *reason)
 {
-    refusal_say(request, &(struct refusal){.error = error, .reason = slice_from_string(reason), .partition = -1});
+    refusal_log(request, &(struct refusal){.error = error, .reason = slice_from_string(reason), .partition = -1});
     request_close(request);
 }
 

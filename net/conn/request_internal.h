@@ -8,7 +8,7 @@
 
 #include "net/conn/request.h"
 
-enum request_outcome { OUTCOME_ANSWER, OUTCOME_DROP, OUTCOME_CLOSE };
+enum request_outcome { OUTCOME_RESPOND, OUTCOME_DROP, OUTCOME_CLOSE };
 
 enum {
     REQUEST_NO_ERROR_CODE = INT16_MIN,

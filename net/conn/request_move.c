@@ -8,7 +8,7 @@
  *   the response is sent  ---- move_free_copy -->   the copy is freed
  *
  * Messages between two shards keep their order, so a cancellation always finds the copy alive. The original owns the
- * cancellation message, and therefore does not complete while that is away. */
+ * cancellation message, and therefore does not complete while that is in flight. */
 #include "net/conn/request_internal.h"
 
 struct request_copy {
@@ -22,10 +22,10 @@ struct move {
     struct io_msg msg, cancel;
     struct request *original;
     struct shard *shard;
-    int home, away; /* the indexes of the two shards */
+    int home, target; /* the indexes of the two shards */
     void (*handle)(struct request *request);
     struct request_copy *copy; /* written on the handler's shard; NULL: it had no memory for one */
-    bool has_returned, is_cancel_away;
+    bool has_returned, is_cancel_in_flight;
 };
 
 static void move_arrived(struct io_msg *msg, struct io *io);
@@ -44,7 +44,7 @@ void request_move(struct request *request, struct shard *shard, int shard_index,
                           .original = request,
                           .shard = shard,
                           .home = io_shard(request->io),
-                          .away = shard_index,
+                          .target = shard_index,
                           .handle = handle};
     request->handler_state = move;
     request->abandoned = move_abandoned;
@@ -119,7 +119,7 @@ static void move_free_copy(struct io_msg *msg, struct io *io)
 static void move_complete(struct move *move)
 {
     struct request *original = move->original;
-    if (!move->has_returned || move->is_cancel_away)
+    if (!move->has_returned || move->is_cancel_in_flight)
         return;
     if (move->copy == NULL) {
         request_close(original);
@@ -143,15 +143,15 @@ static void move_returned(struct io_msg *msg, struct io *io)
 static void move_abandoned(struct request *original)
 {
     struct move *move = original->handler_state;
-    move->is_cancel_away = true;
+    move->is_cancel_in_flight = true;
     move->cancel.run = move_cancel;
-    io_post(original->io, move->away, &move->cancel);
+    io_post(original->io, move->target, &move->cancel);
 }
 
 static void move_cancel_returned(struct io_msg *msg, struct io *io)
 {
     struct move *move = CONTAINER_OF(msg, struct move, cancel);
-    move->is_cancel_away = false;
+    move->is_cancel_in_flight = false;
     move_complete(move);
 }
 

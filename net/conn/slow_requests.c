@@ -6,10 +6,10 @@
 
 #include <stdio.h>
 
-void slow_requests_note(struct conn_server *server, struct request *request, const struct metrics_road *road)
+void slow_requests_note(struct conn_server *server, struct request *request, const struct metrics_road *times)
 {
     struct slow_request slow = {.api_key = request->header.api_key, .version = request->header.version};
-    slow_request_measure(&slow, road);
+    slow_request_measure(&slow, times);
     if (!slow_requests_exceeds(server->config, slow.counted_ns))
         return;
     slow.wall_ms = io_wall_ms(server->io);

@@ -13,6 +13,6 @@ static inline bool slow_requests_exceeds(const struct broker_config *config, int
 }
 
 /* For a request whose response has been sent, and whose total time exceeds the threshold. */
-void slow_requests_note(struct conn_server *server, struct request *request, const struct metrics_road *road);
+void slow_requests_note(struct conn_server *server, struct request *request, const struct metrics_road *times);
 
 #endif

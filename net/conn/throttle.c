@@ -51,7 +51,7 @@ static void throttle_encode_again(struct request *request, const struct wire_fie
 int32_t request_throttle(struct request *request)
 {
     struct wire_writer *out = request_response(request);
-    bool has_response = request->_outcome == OUTCOME_ANSWER;
+    bool has_response = request->_outcome == OUTCOME_RESPOND;
     struct request_usage usage = {.request_bytes = request->body.length,
                                   .response_bytes = has_response ? wire_writer_total(out) : 0};
     int32_t (*hook)(const struct request *, const struct request_usage *) = request->hooks->throttle;

@@ -359,7 +359,7 @@ static void authorize_log_denials(const struct authorization *authorization)
             refusal->what = refusal_topic(request, request->shard->image, message_topic_id(denial->element),
                                           message_name(denial->element));
     }
-    refusals_say(request, &refusals);
+    refusals_log(request, &refusals);
 }
 
 static bool authorize_filter_response(struct response_filter *filter, void *response)

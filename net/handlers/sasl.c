@@ -25,11 +25,11 @@ static bool sasl_is_handshake_due(const struct authentication *authentication, c
 void handle_sasl_handshake(struct request *request)
 {
     struct authentication *authentication = authentication_of(request);
-    struct sasl_handshake_request asked;
+    struct sasl_handshake_request decoded;
     struct sasl_handshake_response response = {.error_code = KAFKA_ERROR_ILLEGAL_SASL_STATE};
     struct slice names[SASL_MECHANISM_COUNT];
     enum sasl_mechanism mechanism;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
     if (!sasl_is_handshake_due(authentication, request)) {
         request_answer(request, &response);
@@ -39,7 +39,7 @@ void handle_sasl_handshake(struct request *request)
     for (int i = 0; i < authentication->listener->mechanism_count; i++)
         names[response.mechanisms.count++] =
             slice_from_string(sasl_mechanism_name(authentication->listener->mechanisms[i]));
-    if (!sasl_mechanism_parse(asked.mechanism, &mechanism) ||
+    if (!sasl_mechanism_parse(decoded.mechanism, &mechanism) ||
         !sasl_listener_enables(authentication->listener, mechanism)) {
         response.error_code = KAFKA_ERROR_UNSUPPORTED_SASL_MECHANISM;
         sasl_fail_with(request, &response, response.error_code,
@@ -140,8 +140,8 @@ static void sasl_run_step(struct request *request, struct sasl_exchange *exchang
 void handle_sasl_authenticate(struct request *request)
 {
     struct authentication *authentication = authentication_of(request);
-    struct sasl_authenticate_request asked;
-    if (!request_decode(request, &asked))
+    struct sasl_authenticate_request decoded;
+    if (!request_decode(request, &decoded))
         return;
     if (authentication == NULL || authentication->state != AUTHENTICATION_EXCHANGE) {
         request_answer(request, &(struct sasl_authenticate_response){
@@ -160,5 +160,5 @@ void handle_sasl_authenticate(struct request *request)
                                  sasl_mechanism_name(mechanism), sasl_mechanism_name(authentication->mechanism)),
                     "the re-authentication uses another mechanism");
     else
-        sasl_run_step(request, authentication->exchange, asked.auth_bytes);
+        sasl_run_step(request, authentication->exchange, decoded.auth_bytes);
 }

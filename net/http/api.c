@@ -128,12 +128,12 @@ static bool api_own_report(struct api_query *query, const char *view)
     return !query->_has_report && api_fail_with_code(query, error);
 }
 
-static void api_other_report_done(struct node_ask *ask)
+static void api_other_report_done(struct node_query *call)
 {
-    struct api_query *query = CONTAINER_OF(ask, struct api_query, _ask);
-    const struct describe_cluster_response *response = ask->response; /* in the query's arena */
-    node_ask_close(ask);
-    if (ask->err != ERR_OK)
+    struct api_query *query = CONTAINER_OF(call, struct api_query, _call);
+    const struct describe_cluster_response *response = call->response; /* in the query's arena */
+    node_query_close(call);
+    if (call->err != ERR_OK)
         api_finish_report(query, KAFKA_ERROR_NETWORK_EXCEPTION, SLICE_NULL);
     else if (response->error_code == KAFKA_ERROR_MISMATCHED_ENDPOINT_TYPE) /* a controller that ignored the tags */
         api_finish_report(query, KAFKA_ERROR_NONE, SLICE_NULL);
@@ -151,13 +151,13 @@ static bool api_other_report(struct api_query *query, const char *view, int32_t 
     query->_request.ringmain_principal_type = session->principal.type;
     query->_request.ringmain_principal_name = session->principal.name;
     query->_request.ringmain_client_host = slice_from_string(query->_host);
-    query->_ask = (struct node_ask){.done = api_other_report_done,
-                                    .node_id = node_id,
-                                    .api_key = API_DESCRIBE_CLUSTER,
-                                    .version = DESCRIBE_CLUSTER_VERSION,
-                                    .request = &query->_request,
-                                    .arena = &query->_arena};
-    return node_ask_start(&query->monitor->asker, &query->_ask) != ERR_OK &&
+    query->_call = (struct node_query){.done = api_other_report_done,
+                                       .node_id = node_id,
+                                       .api_key = API_DESCRIBE_CLUSTER,
+                                       .version = DESCRIBE_CLUSTER_VERSION,
+                                       .request = &query->_request,
+                                       .arena = &query->_arena};
+    return node_query_start(&query->monitor->client, &query->_call) != ERR_OK &&
            api_fail_with_code(query, KAFKA_ERROR_NETWORK_EXCEPTION);
 }
 
@@ -205,12 +205,12 @@ static bool api_records(struct api_query *query, const char *view)
         return api_fail_with_code(query, KAFKA_ERROR_LEADER_NOT_AVAILABLE);
     query->_records =
         (struct records_read){.done = api_records_done,
-                              .partition = {.ask = {.node_id = partition->leader, .arena = &query->_arena},
+                              .partition = {.query = {.node_id = partition->leader, .arena = &query->_arena},
                                             .topic = query->name,
                                             .index = (int32_t)index},
                               .count = (int32_t)count,
                               .before_offset = before};
-    return records_start(&query->monitor->asker, &query->_records) != ERR_OK &&
+    return records_start(&query->monitor->client, &query->_records) != ERR_OK &&
            api_fail_with_code(query, KAFKA_ERROR_NETWORK_EXCEPTION);
 }
 

@@ -33,7 +33,7 @@ struct api_query {
     struct json_writer _json;
     bool _has_report;
     struct report _report;
-    struct node_ask _ask;
+    struct node_query _call;
     struct describe_cluster_request _request;
     char _host[IO_ADDRESS_TEXT_SIZE];
     struct records_read _records;

@@ -175,7 +175,7 @@ static void channel_queue_aim(struct channel_queue *queue, struct slice host, ui
                                                              .cluster_id = quorum_cluster_id(quorum),
                                                              .host = host,
                                                              .port = port});
-    node_link_mean(&queue->link, quorum_epoch(quorum));
+    node_link_set_epoch(&queue->link, quorum_epoch(quorum));
 }
 
 static void channel_queue_disconnect(struct channel_queue *queue)
@@ -199,7 +199,7 @@ static bool channel_queue_send(struct channel_queue *queue, int64_t now_ns)
                                        .request = call->request,
                                        .arena = &queue->arena};
     channel_queue_aim(queue, host, port);
-    node_link_ask(&queue->link, &queue->remote);
+    node_link_request(&queue->link, &queue->remote);
     return true;
 }
 

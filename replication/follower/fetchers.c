@@ -65,7 +65,7 @@ static void leader_set_target(struct leader *leader)
                                                               .host = slice_from_string(endpoint->host),
                                                               .port = endpoint->port,
                                                               .security = (enum stream_security)endpoint->security});
-    node_link_mean(&leader->node, broker->epoch);
+    node_link_set_epoch(&leader->node, broker->epoch);
 }
 
 static void leader_backoff_done(struct io_timer *timer)
@@ -419,7 +419,7 @@ static void leader_interrupt_fetch(struct leader *leader)
                                        .timeout_ms = leader->call.timeout_ms,
                                        .request = &hello,
                                        .arena = &leader->nudged};
-    node_link_ask(&leader->node, &leader->nudge);
+    node_link_request(&leader->node, &leader->nudge);
 }
 
 /* The next fetch waits until all partitions have stored the last response. With several log directories it does so
@@ -502,7 +502,7 @@ static void leader_send_fetch(struct io_hook *hook)
                                       .timeout_ms = fetchers_image(fetchers)->config->replica_socket_timeout_ms,
                                       .request = &leader->request,
                                       .arena = &leader->memory->arena};
-    node_link_ask(&leader->node, &leader->call);
+    node_link_request(&leader->node, &leader->call);
 }
 
 void leader_look(struct leader *leader)

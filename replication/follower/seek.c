@@ -55,7 +55,7 @@ static void seek_send(struct seek *seek, seek_answer *answer)
     seek->answer = answer;
     seek->call.timeout_ms = (int32_t)fetchers_image(seek->leader->fetchers)->config->replica_socket_timeout_ms;
     seek->call.arena = &seek->arena;
-    node_link_ask(&seek->leader->node, &seek->call);
+    node_link_request(&seek->leader->node, &seek->call);
 }
 
 static void seek_ask_offset_done(struct node_call *call)

@@ -182,7 +182,7 @@ void quorum_add_voter(struct quorum *quorum, struct quorum_change *change)
                                        .request = &change->_hello,
                                        .version_min = 3,
                                        .arena = &change->_arena};
-    node_link_ask(&node->links[0], &change->_call);
+    node_link_request(&node->links[0], &change->_call);
 }
 
 /* ---- remove ----------------------------------------------------------------------------------------------------- */

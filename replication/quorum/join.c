@@ -116,5 +116,5 @@ void quorum_join(struct quorum *quorum)
     join->call.timeout_ms = quorum->raft.settings.request_timeout_ms;
     quorum->is_joining = true;
     quorum->question_count++;
-    node_link_ask(&node->links[0], &join->call);
+    node_link_request(&node->links[0], &join->call);
 }

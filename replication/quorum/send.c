@@ -584,7 +584,7 @@ static bool ask(struct quorum *quorum, const struct raft_message *message)
     bool may_wait = message->api == RAFT_FETCH || message->api == RAFT_FETCH_SNAPSHOT;
     quorum->question_count++;
     question->link = &node->links[may_wait ? LINK_FETCH : LINK_TALK];
-    node_link_ask(question->link, &question->call);
+    node_link_request(question->link, &question->call);
     return true;
 }
 

@@ -35,7 +35,7 @@ void link_call(struct peer *link, struct call *call, int64_t patience_ms, int16_
         call = calloc(1, sizeof *call);
         call->done = link_forget;
     }
-    arena_init(&call->arena, link->_arena.mem, PEER_ANSWER_MAX);
+    arena_init(&call->arena, link->_arena.mem, PEER_RESPONSE_MAX);
     call->peer = (struct peer_call){.done = link_answered, .arena = &call->arena, .timeout_ms = (int32_t)patience_ms};
     enum err err = peer_send(link, &call->peer, api_key, version, request);
     ASSERT(err == ERR_OK);

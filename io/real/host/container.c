@@ -44,7 +44,7 @@ static void lower_cpu(struct container_limits *limits, const char *hierarchy, co
 }
 
 /* The group and those around it, up to the root. */
-static void look_at_group(struct container_limits *limits, const char *hierarchy, const char *group)
+static void container_read_cgroup(struct container_limits *limits, const char *hierarchy, const char *group)
 {
     char name[PATH_BYTES];
     snprintf(name, sizeof(name), "%s", strcmp(group, "/") == 0 ? "" : group);
@@ -80,12 +80,12 @@ struct container_limits container_limits_in(const char *groups_path, const char 
             continue;
         *controllers++ = *group++ = '\0';
         if (controllers[0] == '\0') {
-            look_at_group(&limits, root, group);
+            container_read_cgroup(&limits, root, group);
             snprintf(hierarchy, sizeof(hierarchy), "%.1000s/unified", root);
-            look_at_group(&limits, hierarchy, group);
+            container_read_cgroup(&limits, hierarchy, group);
         } else if (has_controller(controllers, "memory") || has_controller(controllers, "cpu")) {
             snprintf(hierarchy, sizeof(hierarchy), "%.1000s/%.500s", root, controllers);
-            look_at_group(&limits, hierarchy, group);
+            container_read_cgroup(&limits, hierarchy, group);
         }
     }
     if (file != NULL)

@@ -193,13 +193,13 @@ void loop_wake(struct io *io)
         eventfd_write(loop_of(io)->wake_fd, 1);
 }
 
-static void ring_doorbell(struct loop *loop, struct loop *peer)
+static void loop_wake_peer(struct loop *loop, struct loop *peer)
 {
     if (!loop_needs_waking(peer))
         return;
     loop->io.stats.doorbells++;
-    if (loop->epoll == NULL && loop->uring.features->ring_doorbell)
-        uring_ring_doorbell(loop, peer);
+    if (loop->epoll == NULL && loop->uring.features->has_msg_ring)
+        uring_wake_peer(loop, peer);
     else
         eventfd_write(peer->wake_fd, 1);
 }
@@ -207,7 +207,7 @@ static void ring_doorbell(struct loop *loop, struct loop *peer)
 static void publish_messages(struct loop *loop)
 {
     for (int to; (to = mailbox_publish_next(loop->mailbox, loop->io.shard)) >= 0;)
-        ring_doorbell(loop, loop->peers[to]);
+        loop_wake_peer(loop, loop->peers[to]);
 }
 
 /* ---- turn ----------------------------------------------------------------------------------------------------------
@@ -275,10 +275,10 @@ static void sleep_until(struct loop *loop, int64_t deadline_ns)
  * keep it for as long as nothing is asked of it. */
 static void give_back(struct loop *loop)
 {
-    enum { LOOK_NS = 1000000000, FEW_ALLOCS = 100 };
+    enum { CHECK_INTERVAL_NS = 1000000000, FEW_ALLOCS = 100 };
     struct mem *mem = io_mem(&loop->io);
     int64_t passed_ns = loop->io.turn_end_ns - loop->rest_ns;
-    if (passed_ns < LOOK_NS)
+    if (passed_ns < CHECK_INTERVAL_NS)
         return;
     uint64_t busy_ns = loop->io.stats.busy_ns;
     bool rests = busy_ns - loop->rest_busy_ns < (uint64_t)passed_ns / 100;

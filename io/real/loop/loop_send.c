@@ -1,4 +1,4 @@
-/* The send machine: one answer made of pieces of memory and of files, in order and whole, without waiting for a disk.
+/* The send machine: one response made of pieces of memory and of files, in order and whole, without waiting for a disk.
  *
  *                  +--------------------- what to do with the next bytes ---------------------+
  *     memory, small file pieces          large file piece, in memory          not in memory
@@ -143,7 +143,7 @@ static enum loop_step send_batch(struct loop *loop, struct io_send *send, struct
 {
     struct msghdr message = {.msg_iov = batch->vectors, .msg_iovlen = (size_t)batch->count};
     ssize_t sent;
-    if (batch->count == 1) /* most answers: a header less to copy into the kernel */
+    if (batch->count == 1) /* most responses: a header less to copy into the kernel */
         sent = send_some(send->_socket, batch->vectors[0].iov_base, batch->vectors[0].iov_len, batch->last);
     else
         sent = sendmsg(send->_socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT | (batch->last ? 0 : MSG_MORE));
@@ -306,7 +306,7 @@ static enum loop_step next_step(struct loop *loop, struct io_send *send, size_t 
 }
 
 /* sendfile pushes what it has sent: a few bytes behind it would travel as a packet of their own, with everything that
- * costs on both sides. So the socket is corked while an answer has both. */
+ * costs on both sides. So the socket is corked while a response has both. */
 static void cork(struct io_send *send, bool on)
 {
     int value = on;

@@ -24,8 +24,8 @@ enum {
 
 enum uring_tag {
     URING_TAG_IGNORE = 0,
-    URING_TAG_DOORBELL = 1, /* another shard rang */
-    URING_TAG_RANG = 2,     /* our own ringing failed; the peer's shard is in the bits above */
+    URING_TAG_WAKEUP = 1, /* from another shard */
+    URING_TAG_RANG = 2,   /* our own ringing failed; the peer's shard is in the bits above */
     URING_TAG_SHARD_SHIFT = 8,
     URING_TAG_MAX = 65536, /* user_data from here on are addresses */
 };
@@ -34,7 +34,7 @@ enum uring_wait { URING_WAIT_PLAIN, URING_WAIT_EVENTFD, URING_WAIT_NO_IOWAIT }; 
 
 /* What the kernel has, found once per machine. */
 struct uring_features {
-    bool ring_doorbell; /* IORING_OP_MSG_RING reaches a DEFER_TASKRUN ring */
+    bool has_msg_ring; /* IORING_OP_MSG_RING reaches a DEFER_TASKRUN ring */
     enum uring_wait wait;
     char kernel[64];
 };
@@ -63,7 +63,7 @@ void uring_drain(struct loop *loop);
 void uring_submit(struct loop *loop, struct io_op *op);
 void uring_submit_backlog(struct loop *loop);
 void uring_cancel(struct loop *loop, struct io_op *op);
-void uring_ring_doorbell(struct loop *loop, const struct loop *peer);
+void uring_wake_peer(struct loop *loop, const struct loop *peer);
 void uring_poll(struct loop *loop);  /* uring_enter, unless there is nothing to submit or to collect */
 void uring_enter(struct loop *loop); /* submits, and makes the kernel post what has completed */
 void uring_sleep(struct loop *loop, int64_t deadline_ns); /* the same, waiting for a completion; INT64_MAX: no limit */

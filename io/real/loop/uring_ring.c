@@ -104,7 +104,7 @@ static bool has_operations(struct io_uring *ring)
 static bool doorbell_works(struct io_uring *from, struct io_uring *to)
 {
     struct io_uring_sqe *sqe = io_uring_get_sqe(from);
-    io_uring_prep_msg_ring(sqe, to->ring_fd, 0, URING_TAG_DOORBELL, 0);
+    io_uring_prep_msg_ring(sqe, to->ring_fd, 0, URING_TAG_WAKEUP, 0);
     if (io_uring_submit_and_get_events(from) < 0)
         return false;
     struct io_uring_cqe *sent, *came;
@@ -112,7 +112,7 @@ static bool doorbell_works(struct io_uring *from, struct io_uring *to)
     if (io_uring_wait_cqe_timeout(from, &sent, &limit) != 0 || sent->res < 0)
         return false;
     limit = (struct __kernel_timespec){.tv_nsec = 100000000};
-    return io_uring_wait_cqe_timeout(to, &came, &limit) == 0 && came->user_data == URING_TAG_DOORBELL;
+    return io_uring_wait_cqe_timeout(to, &came, &limit) == 0 && came->user_data == URING_TAG_WAKEUP;
 }
 
 enum err uring_probe(struct uring_features *features, uint32_t without, char why[512])
@@ -133,7 +133,7 @@ enum err uring_probe(struct uring_features *features, uint32_t without, char why
         io_uring_queue_exit(&first);
         return explain(error, features->kernel, why);
     }
-    features->ring_doorbell = (without & FEATURE_MSG_RING) == 0 && doorbell_works(&first, &second);
+    features->has_msg_ring = (without & FEATURE_MSG_RING) == 0 && doorbell_works(&first, &second);
     features->wait = uring_wait_probe(&first, without);
     io_uring_queue_exit(&second);
     io_uring_queue_exit(&first);
@@ -367,10 +367,10 @@ void uring_limit_workers(struct loop *loop, unsigned limit, bool is_raised)
 /* ---- waking --------------------------------------------------------------------------------------------------------
  */
 
-void uring_ring_doorbell(struct loop *loop, const struct loop *peer)
+void uring_wake_peer(struct loop *loop, const struct loop *peer)
 {
     struct io_uring_sqe *sqe = uring_sqe(loop);
-    io_uring_prep_msg_ring(sqe, peer->uring.ring.ring_fd, 0, URING_TAG_DOORBELL, 0);
+    io_uring_prep_msg_ring(sqe, peer->uring.ring.ring_fd, 0, URING_TAG_WAKEUP, 0);
     sqe->flags |= IOSQE_CQE_SKIP_SUCCESS;
     io_uring_sqe_set_data64(sqe, URING_TAG_RANG | ((uint64_t)peer->io.shard << URING_TAG_SHARD_SHIFT));
 }

@@ -32,11 +32,11 @@ struct quota_resolver {
 
 void handle_describe_client_quotas(struct request *request)
 {
-    struct describe_client_quotas_request asked;
+    struct describe_client_quotas_request decoded;
     struct describe_client_quotas_response response;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    if (controller_describe_client_quotas(request->shard->image, &request->arena, &asked, &response) == ERR_OK)
+    if (controller_describe_client_quotas(request->shard->image, &request->arena, &decoded, &response) == ERR_OK)
         request_answer(request, &response);
     else
         request_close(request);
@@ -65,16 +65,16 @@ static bool client_quotas_resolves(struct controller_hosts *hosts, struct slice 
     return lookup.addresses.count > 0;
 }
 
-static enum err client_quotas_decide(struct controller_call *call, struct controller *controller, const void *asked,
-                                     void *answer)
+static enum err client_quotas_decide(struct controller_call *call, struct controller *controller, const void *decoded,
+                                     void *out)
 {
     struct quota_resolver resolver = {.hosts.resolves = client_quotas_resolves, .io = call->active->node->io};
-    return controller_alter_client_quotas(controller, &resolver.hosts, asked, answer);
+    return controller_alter_client_quotas(controller, &resolver.hosts, decoded, out);
 }
 
-static void client_quotas_refuse(void *answer, int16_t code, struct slice message)
+static void client_quotas_refuse(void *out, int16_t code, struct slice message)
 {
-    struct alter_client_quotas_response *response = answer;
+    struct alter_client_quotas_response *response = out;
     CONTROL_REFUSE_EACH(response->entries, code, message);
 }
 
@@ -108,18 +108,18 @@ static void client_quotas_start_lookup(struct quota_lookups *lookups, struct sli
 
 void handle_alter_client_quotas(struct request *request)
 {
-    struct alter_client_quotas_request asked;
+    struct alter_client_quotas_request decoded;
     struct quota_lookups *lookups = ARENA_NEW(&request->arena, struct quota_lookups);
     if (lookups == NULL) {
         request_close(request);
         return;
     }
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
     lookups->request = request;
     lookups->timer.fire = client_quotas_await_lookups;
-    for (int32_t i = 0; i < asked.entries.count && !control_is_elsewhere(request->shard->control); i++) {
-        const struct alter_client_quotas_request_entry *entry = &asked.entries.items[i];
+    for (int32_t i = 0; i < decoded.entries.count && !control_is_elsewhere(request->shard->control); i++) {
+        const struct alter_client_quotas_request_entry *entry = &decoded.entries.items[i];
         if (entry->entity.count == 1 && quota_part_named(entry->entity.items[0].entity_type) == QUOTA_IP)
             client_quotas_start_lookup(lookups, entry->entity.items[0].entity_name);
     }

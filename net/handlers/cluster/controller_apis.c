@@ -13,13 +13,13 @@ void handle_controller_api(struct request *request)
 /* The end of this connection may be the first sign of the broker's. */
 void handle_broker_heartbeat(struct request *request)
 {
-    struct broker_heartbeat_request *asked = ARENA_NEW(&request->arena, struct broker_heartbeat_request);
-    if (asked == NULL) {
+    struct broker_heartbeat_request *decoded = ARENA_NEW(&request->arena, struct broker_heartbeat_request);
+    if (decoded == NULL) {
         request_close(request);
         return;
     }
-    if (!request_decode(request, asked))
+    if (!request_decode(request, decoded))
         return;
-    request->speaks_for = &asked->broker_id;
+    request->speaks_for = &decoded->broker_id;
     handle_controller_api(request);
 }

@@ -114,10 +114,10 @@ static bool security_change_begin(struct security_change *change, int32_t change
 }
 
 /* AlterConfigs replaces all settings. A request that names the node twice is refused, so the first one is enough. */
-static void security_change_replace(struct security_change *change, const struct alter_configs_request *asked)
+static void security_change_replace(struct security_change *change, const struct alter_configs_request *decoded)
 {
-    for (int32_t i = 0; i < asked->resources.count; i++) {
-        const struct alter_configs_request_alter_configs_resource *resource = &asked->resources.items[i];
+    for (int32_t i = 0; i < decoded->resources.count; i++) {
+        const struct alter_configs_request_alter_configs_resource *resource = &decoded->resources.items[i];
         if (!security_change_is_own(change, resource->resource_type, resource->resource_name))
             continue;
         if (!security_change_begin(change, resource->configs.count, NULL))
@@ -130,10 +130,11 @@ static void security_change_replace(struct security_change *change, const struct
     }
 }
 
-static void security_change_edit(struct security_change *change, const struct incremental_alter_configs_request *asked)
+static void security_change_edit(struct security_change *change,
+                                 const struct incremental_alter_configs_request *decoded)
 {
-    for (int32_t i = 0; i < asked->resources.count; i++) {
-        const struct incremental_alter_configs_request_alter_configs_resource *resource = &asked->resources.items[i];
+    for (int32_t i = 0; i < decoded->resources.count; i++) {
+        const struct incremental_alter_configs_request_alter_configs_resource *resource = &decoded->resources.items[i];
         if (!security_change_is_own(change, resource->resource_type, resource->resource_name))
             continue;
         bool has_begun =

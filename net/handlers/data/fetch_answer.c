@@ -184,7 +184,7 @@ static void tell_refusals(const struct fetch *fetch)
                                                            refusal->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
         refusal->is_transient |= refusal->error == KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
     }
-    refusals_say(request, &refusals);
+    refusals_log(request, &refusals);
 }
 
 static void count_parts(const struct fetch *fetch)

@@ -490,7 +490,7 @@ static void produce_count(struct produce *produce)
     if (request->waits_ns > 0 &&
         slow_requests_exceeds(request->shard->image->config, io_now_ns(request->io) - request->received_ns))
         produce_explain_wait(produce);
-    refusals_say(request, &refusals);
+    refusals_log(request, &refusals);
 }
 
 static void produce_finish(struct io_scatter *scatter)

@@ -43,16 +43,16 @@ static bool consumer_describe_one(struct request *request, struct slice group_id
 
 void handle_consumer_group_describe(struct request *request)
 {
-    struct consumer_group_describe_request asked;
+    struct consumer_group_describe_request decoded;
     struct consumer_group_describe_response response = {0};
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    response.groups.items = ARENA_ARRAY(&request->arena, consumer_described, (size_t)asked.group_ids.count + 1);
+    response.groups.items = ARENA_ARRAY(&request->arena, consumer_described, (size_t)decoded.group_ids.count + 1);
     bool is_described = response.groups.items != NULL;
-    for (int32_t i = 0; is_described && i < asked.group_ids.count; i++) {
+    for (int32_t i = 0; is_described && i < decoded.group_ids.count; i++) {
         consumer_described *out = &response.groups.items[response.groups.count++];
-        is_described = consumer_describe_one(request, asked.group_ids.items[i], out);
-        if (out->error_code == KAFKA_ERROR_NONE && asked.include_authorized_operations)
+        is_described = consumer_describe_one(request, decoded.group_ids.items[i], out);
+        if (out->error_code == KAFKA_ERROR_NONE && decoded.include_authorized_operations)
             out->authorized_operations = authorize_operations(request, ACL_GROUP, out->group_id);
     }
     if (is_described)

@@ -51,7 +51,7 @@ static struct consumer_viewer *consumer_viewer_make(struct consumer_heartbeat *e
     return &viewer->base;
 }
 
-static void consumer_heartbeat_answer(struct consumer_heartbeat_handler *state, int16_t error)
+static void consumer_heartbeat_respond(struct consumer_heartbeat_handler *state, int16_t error)
 {
     struct consumer_group_heartbeat_response *response = &state->exchange.response;
     if (error != KAFKA_ERROR_NONE)
@@ -60,9 +60,9 @@ static void consumer_heartbeat_answer(struct consumer_heartbeat_handler *state, 
     request_answer(state->base.request, response);
 }
 
-static void consumer_heartbeat_answered(struct group_call *call)
+static void consumer_heartbeat_done(struct group_call *call)
 {
-    consumer_heartbeat_answer(CONTAINER_OF(call, struct consumer_heartbeat_handler, base.call), call->error);
+    consumer_heartbeat_respond(CONTAINER_OF(call, struct consumer_heartbeat_handler, base.call), call->error);
 }
 
 static int16_t consumer_heartbeat_admit(struct request *request, struct consumer_heartbeat *exchange)
@@ -83,14 +83,14 @@ void handle_consumer_group_heartbeat(struct request *request)
         request_close(request);
         return;
     }
-    if (!group_request_begin(&state->base, request, &state->exchange.request, consumer_heartbeat_answered))
+    if (!group_request_begin(&state->base, request, &state->exchange.request, consumer_heartbeat_done))
         return;
     state->exchange.make_viewer = authorize_is_on(request) ? consumer_viewer_make : NULL;
     int16_t error = consumer_heartbeat_admit(request, &state->exchange);
     if (error == KAFKA_ERROR_NONE)
         error = groups_enter(request_groups(request), state->exchange.request.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
-        consumer_heartbeat_answer(state, error);
+        consumer_heartbeat_respond(state, error);
         return;
     }
     consumer_group_heartbeat(machine, &state->exchange, &state->base.call);

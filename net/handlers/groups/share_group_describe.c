@@ -34,24 +34,24 @@ static int16_t share_describe_group(struct request *request, struct slice group_
 
 void handle_share_group_describe(struct request *request)
 {
-    struct share_group_describe_request asked;
+    struct share_group_describe_request decoded;
     struct share_group_describe_response response = {0};
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
     response.groups.items =
-        ARENA_ARRAY(&request->arena, struct share_group_describe_response_group, (size_t)asked.group_ids.count + 1);
+        ARENA_ARRAY(&request->arena, struct share_group_describe_response_group, (size_t)decoded.group_ids.count + 1);
     if (response.groups.items == NULL) {
         request_close(request);
         return;
     }
-    for (int32_t i = 0; i < asked.group_ids.count; i++) {
+    for (int32_t i = 0; i < decoded.group_ids.count; i++) {
         struct share_group_describe_response_group *group = &response.groups.items[response.groups.count++];
-        int16_t error = share_describe_group(request, asked.group_ids.items[i], group);
+        int16_t error = share_describe_group(request, decoded.group_ids.items[i], group);
         if (error != KAFKA_ERROR_NONE) {
             wire_set_defaults(&share_group_describe_response_group_struct, group);
-            group->group_id = asked.group_ids.items[i];
+            group->group_id = decoded.group_ids.items[i];
             group->error_code = error;
-        } else if (group->error_code == KAFKA_ERROR_NONE && asked.include_authorized_operations) {
+        } else if (group->error_code == KAFKA_ERROR_NONE && decoded.include_authorized_operations) {
             group->authorized_operations = authorize_operations(request, ACL_GROUP, group->group_id);
         }
     }

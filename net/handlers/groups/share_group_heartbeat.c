@@ -20,7 +20,7 @@ static void share_heartbeat_fail(struct request *request, int16_t error, struct 
     request_answer(request, &response);
 }
 
-static void share_heartbeat_answered(struct group_call *call)
+static void share_heartbeat_done(struct group_call *call)
 {
     struct share_heartbeat_handler *state = CONTAINER_OF(call, struct share_heartbeat_handler, base.call);
     struct request *request = state->base.request;
@@ -34,15 +34,15 @@ static void share_heartbeat_answered(struct group_call *call)
     request_answer(request, &state->response);
 }
 
-static int16_t share_heartbeat_admit(const struct request *request, const struct share_group_heartbeat_request *asked,
+static int16_t share_heartbeat_admit(const struct request *request, const struct share_group_heartbeat_request *decoded,
                                      const char **message)
 {
     if (!modern_is_enabled(request->shard->image, GROUP_TYPE_SHARE))
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
-    for (int32_t i = 0; i < asked->subscribed_topic_names.count; i++)
-        if (authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, asked->subscribed_topic_names.items[i]))
+    for (int32_t i = 0; i < decoded->subscribed_topic_names.count; i++)
+        if (authorize_denies(request, ACL_TOPIC, ACL_DESCRIBE, decoded->subscribed_topic_names.items[i]))
             return authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
-    *message = share_group_check_heartbeat(asked);
+    *message = share_group_check_heartbeat(decoded);
     return *message != NULL ? KAFKA_ERROR_INVALID_REQUEST : KAFKA_ERROR_NONE;
 }
 
@@ -51,7 +51,7 @@ void handle_share_group_heartbeat(struct request *request)
     struct share_heartbeat_handler *state = ARENA_NEW(&request->arena, struct share_heartbeat_handler);
     struct group_machine *machine;
     const char *message = NULL;
-    if (!GROUP_REQUEST_BEGIN(state, request, share_heartbeat_answered))
+    if (!GROUP_REQUEST_BEGIN(state, request, share_heartbeat_done))
         return;
     int16_t error = share_heartbeat_admit(request, &state->asked, &message);
     if (error == KAFKA_ERROR_NONE)

@@ -41,24 +41,24 @@ static int16_t streams_describe_group(struct request *request, struct slice grou
 
 void handle_streams_group_describe(struct request *request)
 {
-    struct streams_group_describe_request asked;
+    struct streams_group_describe_request decoded;
     struct streams_group_describe_response response = {0};
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
     response.groups.items =
-        ARENA_ARRAY(&request->arena, struct streams_group_describe_response_group, (size_t)asked.group_ids.count + 1);
+        ARENA_ARRAY(&request->arena, struct streams_group_describe_response_group, (size_t)decoded.group_ids.count + 1);
     if (response.groups.items == NULL) {
         request_close(request);
         return;
     }
-    for (int32_t i = 0; i < asked.group_ids.count; i++) {
+    for (int32_t i = 0; i < decoded.group_ids.count; i++) {
         struct streams_group_describe_response_group *group = &response.groups.items[response.groups.count++];
-        int16_t error = streams_describe_group(request, asked.group_ids.items[i], group);
+        int16_t error = streams_describe_group(request, decoded.group_ids.items[i], group);
         if (error != KAFKA_ERROR_NONE) {
             wire_set_defaults(&streams_group_describe_response_group_struct, group);
-            group->group_id = asked.group_ids.items[i];
+            group->group_id = decoded.group_ids.items[i];
             group->error_code = error;
-        } else if (group->error_code == KAFKA_ERROR_NONE && asked.include_authorized_operations) {
+        } else if (group->error_code == KAFKA_ERROR_NONE && decoded.include_authorized_operations) {
             group->authorized_operations = authorize_operations(request, ACL_GROUP, group->group_id);
         }
     }

@@ -121,7 +121,7 @@ static void streams_heartbeat_create(struct streams_heartbeat_handler *state)
 
 /* ---- the heartbeat ----------------------------------------------------------------------------------------------- */
 
-static void streams_heartbeat_answered(struct group_call *call)
+static void streams_heartbeat_done(struct group_call *call)
 {
     struct streams_heartbeat_handler *state = CONTAINER_OF(call, struct streams_heartbeat_handler, base.call);
     if (call->error != KAFKA_ERROR_NONE)
@@ -156,22 +156,22 @@ static int16_t streams_heartbeat_admit_topics(struct request *request, const str
     return KAFKA_ERROR_NONE;
 }
 
-static int16_t streams_heartbeat_admit(struct request *request, const struct streams_group_heartbeat_request *asked,
+static int16_t streams_heartbeat_admit(struct request *request, const struct streams_group_heartbeat_request *decoded,
                                        const char **message)
 {
     if (!modern_is_enabled(request->shard->image, GROUP_TYPE_STREAMS))
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
-    if (authorize_denies(request, ACL_GROUP, ACL_READ, asked->group_id))
+    if (authorize_denies(request, ACL_GROUP, ACL_READ, decoded->group_id))
         return authorize_error(request, KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED);
-    if (asked->topology != NULL) {
+    if (decoded->topology != NULL) {
         int32_t count;
         const struct slice *names = streams_topology_names(
-            asked->topology->subtopologies.items, asked->topology->subtopologies.count, &request->arena, &count);
+            decoded->topology->subtopologies.items, decoded->topology->subtopologies.count, &request->arena, &count);
         int16_t error = streams_heartbeat_admit_topics(request, names, count, message);
         if (error != KAFKA_ERROR_NONE)
             return error;
     }
-    return streams_group_check_heartbeat(asked, message);
+    return streams_group_check_heartbeat(decoded, message);
 }
 
 void handle_streams_group_heartbeat(struct request *request)
@@ -179,7 +179,7 @@ void handle_streams_group_heartbeat(struct request *request)
     struct streams_heartbeat_handler *state = ARENA_NEW(&request->arena, struct streams_heartbeat_handler);
     struct group_machine *machine;
     const char *message = NULL;
-    if (!GROUP_REQUEST_BEGIN(state, request, streams_heartbeat_answered))
+    if (!GROUP_REQUEST_BEGIN(state, request, streams_heartbeat_done))
         return;
     int16_t error = streams_heartbeat_admit(request, &state->asked, &message);
     if (error == KAFKA_ERROR_NONE)

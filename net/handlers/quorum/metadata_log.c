@@ -63,26 +63,26 @@ static void fetched(struct quorum_fetch *fetch)
     request_answer(request, &response);
 }
 
-static bool is_metadata_log(const struct request *request, const struct fetch_request *asked)
+static bool is_metadata_log(const struct request *request, const struct fetch_request *decoded)
 {
     enum { WITH_TOPIC_IDS = 13 };
     struct uuid id = {{[15] = 1}};
-    if (request->header.version < WITH_TOPIC_IDS || asked->topics.count != 1)
+    if (request->header.version < WITH_TOPIC_IDS || decoded->topics.count != 1)
         return false; /* Kafka 4.3 knows the metadata log by its id only */
-    const struct fetch_request_fetch_topic *topic = &asked->topics.items[0];
+    const struct fetch_request_fetch_topic *topic = &decoded->topics.items[0];
     return uuid_equal(topic->topic_id, id) && topic->partitions.count == 1 && topic->partitions.items[0].partition == 0;
 }
 
 void handle_metadata_fetch(struct request *request)
 {
-    struct fetch_request asked;
-    if (!request_decode(request, &asked))
+    struct fetch_request decoded;
+    if (!request_decode(request, &decoded))
         return;
-    if (!quorum_is_same_cluster(request, asked.cluster_id)) {
+    if (!quorum_is_same_cluster(request, decoded.cluster_id)) {
         refuse_fetch(request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID);
         return;
     }
-    if (!is_metadata_log(request, &asked) || asked.max_wait_ms < 0) {
+    if (!is_metadata_log(request, &decoded) || decoded.max_wait_ms < 0) {
         refuse_fetch(request, KAFKA_ERROR_INVALID_REQUEST);
         return;
     }
@@ -91,8 +91,8 @@ void handle_metadata_fetch(struct request *request)
         request_close(request);
         return;
     }
-    const struct fetch_request_fetch_partition *part = &asked.topics.items[0].partitions.items[0];
-    int32_t replica = request->header.version >= 15 ? asked.replica_state.replica_id : asked.replica_id;
+    const struct fetch_request_fetch_partition *part = &decoded.topics.items[0].partitions.items[0];
+    int32_t replica = request->header.version >= 15 ? decoded.replica_state.replica_id : decoded.replica_id;
     *state = (struct log_fetch){.request = request};
     state->fetch = (struct quorum_fetch){.done = fetched,
                                          .raft = {.replica = {replica, part->replica_directory_id},
@@ -100,8 +100,8 @@ void handle_metadata_fetch(struct request *request)
                                                   .last_epoch = part->last_fetched_epoch,
                                                   .offset = part->fetch_offset,
                                                   .high_watermark = part->high_watermark},
-                                         .max_bytes = asked.max_bytes,
-                                         .max_wait_ms = asked.max_wait_ms};
+                                         .max_bytes = decoded.max_bytes,
+                                         .max_wait_ms = decoded.max_wait_ms};
     request->handler_state = state;
     request->released = sent;
     quorum_handle_fetch(quorum_of(request), &state->fetch);
@@ -149,20 +149,20 @@ static void refuse_piece(struct request *request, int16_t error)
 
 void handle_fetch_snapshot(struct request *request)
 {
-    struct fetch_snapshot_request asked;
-    if (!request_decode(request, &asked))
+    struct fetch_snapshot_request decoded;
+    if (!request_decode(request, &decoded))
         return;
-    if (!quorum_is_same_cluster(request, asked.cluster_id)) {
+    if (!quorum_is_same_cluster(request, decoded.cluster_id)) {
         refuse_piece(request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID);
         return;
     }
-    if (asked.topics.count != 1 || !slice_equal(asked.topics.items[0].name, QUORUM_TOPIC) ||
-        asked.topics.items[0].partitions.count != 1 || asked.topics.items[0].partitions.items[0].partition != 0) {
+    if (decoded.topics.count != 1 || !slice_equal(decoded.topics.items[0].name, QUORUM_TOPIC) ||
+        decoded.topics.items[0].partitions.count != 1 || decoded.topics.items[0].partitions.items[0].partition != 0) {
         refuse_piece(request, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
         return;
     }
-    const struct fetch_snapshot_request_partition_snapshot *part = &asked.topics.items[0].partitions.items[0];
-    size_t most = asked.max_bytes < 1 ? 1 : asked.max_bytes > PIECE_MAX ? PIECE_MAX : (size_t)asked.max_bytes;
+    const struct fetch_snapshot_request_partition_snapshot *part = &decoded.topics.items[0].partitions.items[0];
+    size_t most = decoded.max_bytes < 1 ? 1 : decoded.max_bytes > PIECE_MAX ? PIECE_MAX : (size_t)decoded.max_bytes;
     struct piece_fetch *state = ARENA_NEW(&request->arena, struct piece_fetch);
     uint8_t *data = state == NULL ? NULL : arena_alloc(&request->arena, most);
     if (data == NULL) {

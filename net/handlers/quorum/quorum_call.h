@@ -15,12 +15,12 @@ static inline struct quorum *quorum_of(const struct request *request)
     return metadata_quorum(request->shard->control->metadata);
 }
 
-/* 0, or the code of the whole answer. topics: of the request, with names. */
-#define QUORUM_REFUSAL(request, asked)                                                                                 \
-    (!quorum_is_same_cluster(request, (asked)->cluster_id) ? KAFKA_ERROR_INCONSISTENT_CLUSTER_ID                       \
-     : (asked)->topics.count != 1 || !slice_equal((asked)->topics.items[0].topic_name, QUORUM_TOPIC) ||                \
-             (asked)->topics.items[0].partitions.count != 1 ||                                                         \
-             (asked)->topics.items[0].partitions.items[0].partition_index != 0                                         \
+/* 0, or the code of the whole response. topics: of the request, with names. */
+#define QUORUM_REFUSAL(request, decoded)                                                                               \
+    (!quorum_is_same_cluster(request, (decoded)->cluster_id) ? KAFKA_ERROR_INCONSISTENT_CLUSTER_ID                     \
+     : (decoded)->topics.count != 1 || !slice_equal((decoded)->topics.items[0].topic_name, QUORUM_TOPIC) ||            \
+             (decoded)->topics.items[0].partitions.count != 1 ||                                                       \
+             (decoded)->topics.items[0].partitions.items[0].partition_index != 0                                       \
          ? KAFKA_ERROR_INVALID_REQUEST                                                                                 \
          : KAFKA_ERROR_NONE)
 
@@ -30,7 +30,7 @@ static inline bool quorum_is_same_cluster(const struct request *request, struct 
     return slice_is_null(cluster_id) || slice_equal_string(cluster_id, request->shard->broker->cluster_id);
 }
 
-/* Where the leader is, for answers that have room for it. */
+/* Where the leader is, for responses that have a field for it. */
 #define QUORUM_ENDPOINT(request, leader, endpoint, list)                                                               \
     do {                                                                                                               \
         struct quorum_address address_;                                                                                \

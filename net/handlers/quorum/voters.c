@@ -25,7 +25,7 @@ static struct voter_call *new_call(struct request *request, void (*done)(struct 
             (address)->port = (listeners).items[i_].port;                                                              \
         }
 
-#define ANSWER_CHANGE(prefix, request, code, why)                                                                      \
+#define VOTERS_RESPOND(prefix, request, code, why)                                                                     \
     do {                                                                                                               \
         struct prefix##_response response;                                                                             \
         WIRE_DEFAULTS(prefix##_response_schema, &response);                                                            \
@@ -40,52 +40,53 @@ static const char *const no_reason;
 
 static void added(struct quorum_change *change)
 {
-    ANSWER_CHANGE(add_raft_voter, CONTAINER_OF(change, struct voter_call, change)->request, change->error, change->why);
+    VOTERS_RESPOND(add_raft_voter, CONTAINER_OF(change, struct voter_call, change)->request, change->error,
+                   change->why);
 }
 
 void handle_add_raft_voter(struct request *request)
 {
-    struct add_raft_voter_request asked;
-    if (!request_decode(request, &asked))
+    struct add_raft_voter_request decoded;
+    if (!request_decode(request, &decoded))
         return;
-    if (!quorum_is_same_cluster(request, asked.cluster_id)) {
-        ANSWER_CHANGE(add_raft_voter, request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID, no_reason);
+    if (!quorum_is_same_cluster(request, decoded.cluster_id)) {
+        VOTERS_RESPOND(add_raft_voter, request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID, no_reason);
         return;
     }
     struct voter_call *call = new_call(request, added);
     if (call == NULL)
         return;
-    call->change.key = (struct raft_key){asked.voter_id, asked.voter_directory_id};
-    call->change.is_quick = request->header.version >= 1 && !asked.ack_when_committed;
-    TAKE_ENDPOINT(request, asked.listeners, &call->change.address);
+    call->change.key = (struct raft_key){decoded.voter_id, decoded.voter_directory_id};
+    call->change.is_quick = request->header.version >= 1 && !decoded.ack_when_committed;
+    TAKE_ENDPOINT(request, decoded.listeners, &call->change.address);
     quorum_add_voter(quorum_of(request), &call->change);
 }
 
 static void removed(struct quorum_change *change)
 {
-    ANSWER_CHANGE(remove_raft_voter, CONTAINER_OF(change, struct voter_call, change)->request, change->error,
-                  change->why);
+    VOTERS_RESPOND(remove_raft_voter, CONTAINER_OF(change, struct voter_call, change)->request, change->error,
+                   change->why);
 }
 
 void handle_remove_raft_voter(struct request *request)
 {
-    struct remove_raft_voter_request asked;
-    if (!request_decode(request, &asked))
+    struct remove_raft_voter_request decoded;
+    if (!request_decode(request, &decoded))
         return;
-    if (!quorum_is_same_cluster(request, asked.cluster_id)) {
-        ANSWER_CHANGE(remove_raft_voter, request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID, no_reason);
+    if (!quorum_is_same_cluster(request, decoded.cluster_id)) {
+        VOTERS_RESPOND(remove_raft_voter, request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID, no_reason);
         return;
     }
     struct voter_call *call = new_call(request, removed);
     if (call == NULL)
         return;
-    call->change.key = (struct raft_key){asked.voter_id, asked.voter_directory_id};
+    call->change.key = (struct raft_key){decoded.voter_id, decoded.voter_directory_id};
     quorum_remove_voter(quorum_of(request), &call->change);
 }
 
 /* ---- update ------------------------------------------------------------------------------------------------------ */
 
-static void answer_update(struct request *request, int16_t error)
+static void voters_respond_to_update(struct request *request, int16_t error)
 {
     const struct quorum *quorum = quorum_of(request);
     struct update_raft_voter_response response;
@@ -103,25 +104,25 @@ static void answer_update(struct request *request, int16_t error)
 
 static void updated(struct quorum_change *change)
 {
-    answer_update(CONTAINER_OF(change, struct voter_call, change)->request, change->error);
+    voters_respond_to_update(CONTAINER_OF(change, struct voter_call, change)->request, change->error);
 }
 
 void handle_update_raft_voter(struct request *request)
 {
-    struct update_raft_voter_request asked;
-    if (!request_decode(request, &asked))
+    struct update_raft_voter_request decoded;
+    if (!request_decode(request, &decoded))
         return;
-    if (!quorum_is_same_cluster(request, asked.cluster_id)) {
-        answer_update(request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID);
+    if (!quorum_is_same_cluster(request, decoded.cluster_id)) {
+        voters_respond_to_update(request, KAFKA_ERROR_INCONSISTENT_CLUSTER_ID);
         return;
     }
     struct voter_call *call = new_call(request, updated);
     if (call == NULL)
         return;
-    call->change.key = (struct raft_key){asked.voter_id, asked.voter_directory_id};
-    call->change.epoch = asked.current_leader_epoch;
-    call->change.lowest = asked.kraft_version_feature.min_supported_version;
-    call->change.highest = asked.kraft_version_feature.max_supported_version;
-    TAKE_ENDPOINT(request, asked.listeners, &call->change.address);
+    call->change.key = (struct raft_key){decoded.voter_id, decoded.voter_directory_id};
+    call->change.epoch = decoded.current_leader_epoch;
+    call->change.lowest = decoded.kraft_version_feature.min_supported_version;
+    call->change.highest = decoded.kraft_version_feature.max_supported_version;
+    TAKE_ENDPOINT(request, decoded.listeners, &call->change.address);
     quorum_update_voter(quorum_of(request), &call->change);
 }

@@ -19,8 +19,8 @@ static struct talk *new_talk(struct request *request, void (*done)(struct quorum
     return talk;
 }
 
-/* The three answers have the same form. */
-#define ANSWER(prefix, call, refusal, more)                                                                            \
+/* The three responses have the same form. */
+#define VOTES_RESPOND(prefix, call, refusal, more)                                                                     \
     do {                                                                                                               \
         struct prefix##_response response;                                                                             \
         struct prefix##_response_topic_data topic = {.topic_name = QUORUM_TOPIC};                                      \
@@ -45,27 +45,27 @@ static struct talk *new_talk(struct request *request, void (*done)(struct quorum
 static void voted(struct quorum_call *call)
 {
     struct request *request = CONTAINER_OF(call, struct talk, call)->request;
-    ANSWER(vote, call, KAFKA_ERROR_NONE, part.vote_granted = call->raft.granted);
+    VOTES_RESPOND(vote, call, KAFKA_ERROR_NONE, part.vote_granted = call->raft.granted);
 }
 
 void handle_vote(struct request *request)
 {
-    struct vote_request asked;
+    struct vote_request decoded;
     static const struct quorum_call nothing;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    int16_t refusal = QUORUM_REFUSAL(request, &asked);
+    int16_t refusal = QUORUM_REFUSAL(request, &decoded);
     if (refusal != KAFKA_ERROR_NONE) {
-        ANSWER(vote, &nothing, refusal, (void)part);
+        VOTES_RESPOND(vote, &nothing, refusal, (void)part);
         return;
     }
-    const struct vote_request_partition_data *part = &asked.topics.items[0].partitions.items[0];
+    const struct vote_request_partition_data *part = &decoded.topics.items[0].partitions.items[0];
     struct talk *talk = new_talk(request, voted);
     if (talk == NULL)
         return;
-    talk->receiver = (struct raft_key){asked.voter_id, part->voter_directory_id};
+    talk->receiver = (struct raft_key){decoded.voter_id, part->voter_directory_id};
     struct raft_vote vote = {.candidate = {part->replica_id, part->replica_directory_id},
-                             .receiver = asked.voter_id < 0 ? NULL : &talk->receiver,
+                             .receiver = decoded.voter_id < 0 ? NULL : &talk->receiver,
                              .epoch = part->replica_epoch,
                              .pre_vote = part->pre_vote,
                              .end = {part->last_offset, part->last_offset_epoch}};
@@ -77,32 +77,32 @@ void handle_vote(struct request *request)
 static void begun(struct quorum_call *call)
 {
     struct request *request = CONTAINER_OF(call, struct talk, call)->request;
-    ANSWER(begin_quorum_epoch, call, KAFKA_ERROR_NONE, (void)0);
+    VOTES_RESPOND(begin_quorum_epoch, call, KAFKA_ERROR_NONE, (void)0);
 }
 
 void handle_begin_quorum_epoch(struct request *request)
 {
-    struct begin_quorum_epoch_request asked;
+    struct begin_quorum_epoch_request decoded;
     static const struct quorum_call nothing;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    int16_t refusal = QUORUM_REFUSAL(request, &asked);
+    int16_t refusal = QUORUM_REFUSAL(request, &decoded);
     if (refusal != KAFKA_ERROR_NONE) {
-        ANSWER(begin_quorum_epoch, &nothing, refusal, (void)part);
+        VOTES_RESPOND(begin_quorum_epoch, &nothing, refusal, (void)part);
         return;
     }
-    const struct begin_quorum_epoch_request_partition_data *part = &asked.topics.items[0].partitions.items[0];
+    const struct begin_quorum_epoch_request_partition_data *part = &decoded.topics.items[0].partitions.items[0];
     struct talk *talk = new_talk(request, begun);
     if (talk == NULL)
         return;
-    talk->receiver = (struct raft_key){asked.voter_id, part->voter_directory_id};
+    talk->receiver = (struct raft_key){decoded.voter_id, part->voter_directory_id};
     struct raft_begin_epoch begin = {.leader = part->leader_id,
                                      .epoch = part->leader_epoch,
-                                     .receiver = asked.voter_id < 0 ? NULL : &talk->receiver};
+                                     .receiver = decoded.voter_id < 0 ? NULL : &talk->receiver};
     struct quorum_address leader = {.id = part->leader_id};
-    if (asked.leader_endpoints.count > 0) {
-        leader.host = asked.leader_endpoints.items[0].host;
-        leader.port = asked.leader_endpoints.items[0].port;
+    if (decoded.leader_endpoints.count > 0) {
+        leader.host = decoded.leader_endpoints.items[0].host;
+        leader.port = decoded.leader_endpoints.items[0].port;
     }
     quorum_handle_begin_epoch(quorum_of(request), &begin, &leader, &talk->call);
 }
@@ -112,21 +112,21 @@ void handle_begin_quorum_epoch(struct request *request)
 static void ended(struct quorum_call *call)
 {
     struct request *request = CONTAINER_OF(call, struct talk, call)->request;
-    ANSWER(end_quorum_epoch, call, KAFKA_ERROR_NONE, (void)0);
+    VOTES_RESPOND(end_quorum_epoch, call, KAFKA_ERROR_NONE, (void)0);
 }
 
 void handle_end_quorum_epoch(struct request *request)
 {
-    struct end_quorum_epoch_request asked;
+    struct end_quorum_epoch_request decoded;
     static const struct quorum_call nothing;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    int16_t refusal = QUORUM_REFUSAL(request, &asked);
+    int16_t refusal = QUORUM_REFUSAL(request, &decoded);
     if (refusal != KAFKA_ERROR_NONE) {
-        ANSWER(end_quorum_epoch, &nothing, refusal, (void)part);
+        VOTES_RESPOND(end_quorum_epoch, &nothing, refusal, (void)part);
         return;
     }
-    const struct end_quorum_epoch_request_partition_data *part = &asked.topics.items[0].partitions.items[0];
+    const struct end_quorum_epoch_request_partition_data *part = &decoded.topics.items[0].partitions.items[0];
     struct talk *talk = new_talk(request, ended);
     if (talk == NULL)
         return;

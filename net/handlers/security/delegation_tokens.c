@@ -33,9 +33,9 @@ static enum err create_token_decide(struct controller_call *call, struct control
     return controller_create_token(controller, &caller, request, response);
 }
 
-static void create_token_refuse(void *answer, int16_t code, struct slice message)
+static void create_token_refuse(void *out, int16_t code, struct slice message)
 {
-    struct create_delegation_token_response *response = answer;
+    struct create_delegation_token_response *response = out;
     response->error_code = code;
     response->issue_timestamp_ms = response->expiry_timestamp_ms = response->max_timestamp_ms = TOKEN_NO_TIMESTAMP;
     response->token_id = response->hmac = SLICE_LITERAL("");
@@ -59,11 +59,11 @@ static int16_t create_token_check(struct request *request, const struct create_d
 void handle_create_delegation_token(struct request *request)
 {
     static const struct controller_api api = {.decide = create_token_decide, .refuse = create_token_refuse};
-    struct create_delegation_token_request asked;
+    struct create_delegation_token_request decoded;
     struct create_delegation_token_response response;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    controller_begin_token_response(&request->session->principal, &asked, &response);
+    controller_begin_token_response(&request->session->principal, &decoded, &response);
     int16_t error = create_token_check(request, &response);
     if (error == KAFKA_ERROR_NONE) {
         control_change_handle(request, &api);
@@ -128,13 +128,13 @@ static bool describe_tokens_may_describe(const struct token_viewer *viewer, cons
 void handle_describe_delegation_token(struct request *request)
 {
     struct describe_tokens describe = {{&request->session->principal, describe_tokens_may_describe}, request};
-    struct describe_delegation_token_request asked;
+    struct describe_delegation_token_request decoded;
     struct describe_delegation_token_response response = {.error_code =
                                                               KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED};
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
     if (!tokens_allows_client(request) || controller_describe_tokens(request->shard->image, &request->arena,
-                                                                     &describe.viewer, &asked, &response) == ERR_OK)
+                                                                     &describe.viewer, &decoded, &response) == ERR_OK)
         request_answer(request, &response);
     else
         request_close(request);

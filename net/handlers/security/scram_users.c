@@ -7,11 +7,11 @@
 
 void handle_describe_user_scram_credentials(struct request *request)
 {
-    struct describe_user_scram_credentials_request asked;
+    struct describe_user_scram_credentials_request decoded;
     struct describe_user_scram_credentials_response response;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    if (controller_describe_scram_users(request->shard->image, &request->arena, &asked, &response) == ERR_OK)
+    if (controller_describe_scram_users(request->shard->image, &request->arena, &decoded, &response) == ERR_OK)
         request_answer(request, &response);
     else
         request_close(request);
@@ -32,16 +32,16 @@ static void alter_scram_refuse(void *response, int16_t code, struct slice messag
 void handle_alter_user_scram_credentials(struct request *request)
 {
     static const struct controller_api api = {.decide = alter_scram_decide, .refuse = alter_scram_refuse};
-    struct alter_user_scram_credentials_request asked;
+    struct alter_user_scram_credentials_request decoded;
     struct alter_user_scram_credentials_response response;
     if (!authorize_denies(request, ACL_CLUSTER, ACL_ALTER, SLICE_NULL)) {
         control_change_handle(request, &api);
         return;
     }
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
     int16_t error = authorize_error(request, KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED);
-    if (controller_refuse_scram_users(&request->arena, &asked, error, &response) == ERR_OK)
+    if (controller_refuse_scram_users(&request->arena, &decoded, error, &response) == ERR_OK)
         request_answer(request, &response);
     else
         request_close(request);

@@ -2,7 +2,7 @@
  *
  *   share_fetch.c   the checks, the move to the session's shard, the session, the parts
  *   share_rounds.c  the work on the shards that own the partitions
- *   share_answer.c  the response
+ *   share_response.c  the response
  *
  *   ACKNOWLEDGE (all shards at once) -> ACQUIRE (one shard after the other) -> records, an error, no time? -> respond
  *                                          ^                                      | no
@@ -51,8 +51,8 @@ struct share_slice {
     struct wait_group group;
     struct wait_waiter *waiters;
     bool has_acknowledgements, has_fetches;
-    bool is_waiting; /* on the owner's shard */
-    bool is_away;    /* on the session's shard */
+    bool is_waiting;   /* on the owner's shard */
+    bool is_in_flight; /* on the session's shard */
 };
 
 struct share_call {
@@ -87,6 +87,6 @@ static inline bool share_part_acknowledges(const struct share_part *part)
 
 void share_rounds_begin(struct share_call *call);
 /* Also gives the segments back, when the response has been sent. error: of the whole request. */
-void share_answer(struct share_call *call, int16_t error, const char *message);
+void share_respond(struct share_call *call, int16_t error, const char *message);
 
 #endif

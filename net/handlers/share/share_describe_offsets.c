@@ -9,8 +9,8 @@
 #include "net/broker/share/end_offsets.h"
 #include "net/handlers/api.h"
 
-typedef struct describe_share_group_offsets_request_group asked_group;
-typedef struct describe_share_group_offsets_request_topic asked_topic;
+typedef struct describe_share_group_offsets_request_group requested_group;
+typedef struct describe_share_group_offsets_request_topic requested_topic;
 typedef struct describe_share_group_offsets_response_group group_result;
 typedef struct describe_share_group_offsets_response_topic topic_result;
 typedef struct describe_share_group_offsets_response_partition partition_result;
@@ -65,20 +65,20 @@ static void describe_summary_done(struct share_request *summary)
         describe_finish_one(partition->call);
 }
 
-static void describe_topic(struct describe_call *call, struct slice group_id, const asked_topic *asked,
+static void describe_topic(struct describe_call *call, struct slice group_id, const requested_topic *decoded,
                            topic_result *out)
 {
     struct request *request = call->request;
-    const struct image_topic *topic = image_topic_by_name(request->shard->image, asked->topic_name);
-    size_t count = (size_t)asked->partitions.count;
+    const struct image_topic *topic = image_topic_by_name(request->shard->image, decoded->topic_name);
+    size_t count = (size_t)decoded->partitions.count;
     partition_result *results = ARENA_ARRAY(&request->arena, partition_result, count + 1);
     if (results == NULL)
         return;
-    *out = (topic_result){.topic_name = asked->topic_name,
+    *out = (topic_result){.topic_name = decoded->topic_name,
                           .topic_id = topic == NULL ? UUID_ZERO : topic->id,
-                          .partitions = {results, asked->partitions.count}};
+                          .partitions = {results, decoded->partitions.count}};
     for (size_t i = 0; i < count; i++) {
-        int32_t index = asked->partitions.items[i];
+        int32_t index = decoded->partitions.items[i];
         results[i] = (partition_result){.partition_index = index, .start_offset = -1, .lag = -1};
         if (topic == NULL || image_partition_at(topic, index) == NULL)
             continue;
@@ -89,14 +89,14 @@ static void describe_topic(struct describe_call *call, struct slice group_id, co
             .call = call,
             .out = &results[i],
             .summary = {.done = describe_summary_done, .action = SHARE_SUMMARIZE, .key = {group_id, topic->id, index}},
-            .end = {.done = describe_end_done, .topic = asked->topic_name, .partition = index}};
+            .end = {.done = describe_end_done, .topic = decoded->topic_name, .partition = index}};
         call->waiting_count++;
         shares_submit(request->shard->control->shares, &partition->summary);
     }
 }
 
 /* Names every partition for which the group has state, as if the request had listed it. */
-static int16_t describe_list_all(struct request *request, asked_group *group)
+static int16_t describe_list_all(struct request *request, requested_group *group)
 {
     struct arena *arena = &request->arena;
     struct group_machine *machine;
@@ -107,7 +107,7 @@ static int16_t describe_list_all(struct request *request, asked_group *group)
     bool has_memory = share_group_initialized(machine, group->group_id, arena, &all);
     groups_leave(machine);
     int32_t *indexes = ARENA_ARRAY(arena, int32_t, (size_t)all.count + 1);
-    asked_topic *topics = ARENA_ARRAY(arena, asked_topic, (size_t)all.count + 1);
+    requested_topic *topics = ARENA_ARRAY(arena, requested_topic, (size_t)all.count + 1);
     if (!has_memory || indexes == NULL || topics == NULL)
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     int32_t count = 0;
@@ -117,8 +117,8 @@ static int16_t describe_list_all(struct request *request, asked_group *group)
             continue;
         if (i == 0 || !uuid_equal(topic->id, all.items[i - 1].topic_id))
             topics[count++] =
-                (asked_topic){.topic_name = slice_from_string(arena_string(arena, topic->name, topic->name_length)),
-                              .partitions.items = &indexes[i]};
+                (requested_topic){.topic_name = slice_from_string(arena_string(arena, topic->name, topic->name_length)),
+                                  .partitions.items = &indexes[i]};
         indexes[i] = all.items[i].partition;
         topics[count - 1].partitions.count++;
     }
@@ -127,35 +127,35 @@ static int16_t describe_list_all(struct request *request, asked_group *group)
     return KAFKA_ERROR_NONE;
 }
 
-static void describe_group(struct describe_call *call, asked_group *asked, group_result *out)
+static void describe_group(struct describe_call *call, requested_group *decoded, group_result *out)
 {
     struct request *request = call->request;
-    out->group_id = asked->group_id;
+    out->group_id = decoded->group_id;
     if (!share_groups_are_enabled(request->shard->image))
         out->error_code = KAFKA_ERROR_UNSUPPORTED_VERSION;
-    else if (asked->topics.count < 0)
-        out->error_code = describe_list_all(request, asked);
+    else if (decoded->topics.count < 0)
+        out->error_code = describe_list_all(request, decoded);
     if (out->error_code != KAFKA_ERROR_NONE)
         return;
-    out->topics.items = ARENA_ARRAY(&request->arena, topic_result, (size_t)asked->topics.count + 1);
-    for (int32_t t = 0; out->topics.items != NULL && t < asked->topics.count; t++)
-        describe_topic(call, asked->group_id, &asked->topics.items[t], &out->topics.items[out->topics.count++]);
+    out->topics.items = ARENA_ARRAY(&request->arena, topic_result, (size_t)decoded->topics.count + 1);
+    for (int32_t t = 0; out->topics.items != NULL && t < decoded->topics.count; t++)
+        describe_topic(call, decoded->group_id, &decoded->topics.items[t], &out->topics.items[out->topics.count++]);
 }
 
 void handle_describe_share_group_offsets(struct request *request)
 {
-    struct describe_share_group_offsets_request asked;
-    if (!request_decode(request, &asked))
+    struct describe_share_group_offsets_request decoded;
+    if (!request_decode(request, &decoded))
         return;
     struct describe_call *call = ARENA_NEW(&request->arena, struct describe_call);
-    group_result *groups = ARENA_ARRAY(&request->arena, group_result, (size_t)asked.groups.count + 1);
+    group_result *groups = ARENA_ARRAY(&request->arena, group_result, (size_t)decoded.groups.count + 1);
     if (call == NULL || groups == NULL) {
         request_close(request);
         return;
     }
-    *call =
-        (struct describe_call){.request = request, .response.groups = {groups, asked.groups.count}, .waiting_count = 1};
-    for (int32_t i = 0; i < asked.groups.count; i++)
-        describe_group(call, &asked.groups.items[i], &groups[i]);
+    *call = (struct describe_call){
+        .request = request, .response.groups = {groups, decoded.groups.count}, .waiting_count = 1};
+    for (int32_t i = 0; i < decoded.groups.count; i++)
+        describe_group(call, &decoded.groups.items[i], &groups[i]);
     describe_finish_one(call);
 }

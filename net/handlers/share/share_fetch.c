@@ -51,19 +51,19 @@ static bool share_member_id_is_valid(struct slice id)
 
 static int16_t share_check(const struct share_call *call, const char **message)
 {
-    const struct share_fetch_request *asked = &call->message;
+    const struct share_fetch_request *decoded = &call->message;
     if (!share_groups_are_enabled(call->request->shard->image))
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
-    if (slice_is_null(asked->group_id))
+    if (slice_is_null(decoded->group_id))
         *message = "Invalid group id in the request.";
-    else if (authorize_denies(call->request, ACL_GROUP, ACL_READ, asked->group_id))
+    else if (authorize_denies(call->request, ACL_GROUP, ACL_READ, decoded->group_id))
         return authorize_error(call->request, KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED);
-    else if (!share_member_id_is_valid(asked->member_id))
+    else if (!share_member_id_is_valid(decoded->member_id))
         *message = "Invalid member id in the request.";
-    else if (asked->is_renew_ack &&
-             (asked->max_bytes | asked->min_bytes | asked->max_records | asked->max_wait_ms) != 0)
+    else if (decoded->is_renew_ack &&
+             (decoded->max_bytes | decoded->min_bytes | decoded->max_records | decoded->max_wait_ms) != 0)
         *message = "With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0.";
-    else if (asked->share_acquire_mode < 0 || asked->share_acquire_mode > MODE_RECORD_LIMIT)
+    else if (decoded->share_acquire_mode < 0 || decoded->share_acquire_mode > MODE_RECORD_LIMIT)
         *message = "The ShareAcquireMode is not known.";
     return *message == NULL ? KAFKA_ERROR_NONE : KAFKA_ERROR_INVALID_REQUEST;
 }
@@ -84,7 +84,7 @@ void handle_share_fetch(struct request *request)
         return;
     int16_t error = share_check(call, &message);
     if (error != KAFKA_ERROR_NONE) {
-        share_answer(call, error, message);
+        share_respond(call, error, message);
         return;
     }
     struct broker *broker = request->shard->broker;
@@ -99,11 +99,11 @@ void handle_share_fetch(struct request *request)
 
 /* ---- the session ------------------------------------------------------------------------------------------------- */
 
-static bool share_has_acknowledgements(const struct share_fetch_request *asked)
+static bool share_has_acknowledgements(const struct share_fetch_request *decoded)
 {
-    for (int32_t t = 0; t < asked->topics.count; t++)
-        for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++)
-            if (asked->topics.items[t].partitions.items[p].acknowledgement_batches.count > 0)
+    for (int32_t t = 0; t < decoded->topics.count; t++)
+        for (int32_t p = 0; p < decoded->topics.items[t].partitions.count; p++)
+            if (decoded->topics.items[t].partitions.items[p].acknowledgement_batches.count > 0)
                 return true;
     return false;
 }
@@ -136,7 +136,7 @@ static int16_t share_enter_session(struct share_call *call, struct share_session
 
 static void share_refuse_session(struct io_timer *timer)
 {
-    share_answer(CONTAINER_OF(timer, struct share_call, timer), KAFKA_ERROR_SHARE_SESSION_LIMIT_REACHED, NULL);
+    share_respond(CONTAINER_OF(timer, struct share_call, timer), KAFKA_ERROR_SHARE_SESSION_LIMIT_REACHED, NULL);
 }
 
 static void share_refuse_session_now(struct request *request)
@@ -167,10 +167,10 @@ struct share_mention {
 
 static struct share_mention *share_collect(struct share_call *call, const struct share_session *fetched, size_t *count)
 {
-    const struct share_fetch_request *asked = &call->message;
+    const struct share_fetch_request *decoded = &call->message;
     size_t most = fetched == NULL ? 0 : (size_t)fetched->partition_count;
-    for (int32_t t = 0; t < asked->topics.count; t++)
-        most += (size_t)asked->topics.items[t].partitions.count;
+    for (int32_t t = 0; t < decoded->topics.count; t++)
+        most += (size_t)decoded->topics.items[t].partitions.count;
     struct share_mention *all = ARENA_ARRAY(&call->request->arena, struct share_mention, most + 1);
     if (all == NULL)
         return NULL;
@@ -178,8 +178,8 @@ static struct share_mention *share_collect(struct share_call *call, const struct
     for (int32_t i = 0; fetched != NULL && i < fetched->partition_count; i++)
         if (!fetched->partitions[i].is_forgotten)
             all[(*count)++].id = fetched->partitions[i].id;
-    for (int32_t t = 0; t < asked->topics.count; t++) {
-        const struct share_request_topic *topic = &asked->topics.items[t];
+    for (int32_t t = 0; t < decoded->topics.count; t++) {
+        const struct share_request_topic *topic = &decoded->topics.items[t];
         for (int32_t p = 0; p < topic->partitions.count; p++)
             all[(*count)++] = (struct share_mention){{topic->topic_id, topic->partitions.items[p].partition_index},
                                                      &topic->partitions.items[p]};
@@ -255,12 +255,12 @@ static bool share_make_parts(struct share_call *call, const struct share_session
 /* A consumer above its quota acquires nothing. Kafka would lock records for it and then withhold them. */
 static bool share_may_fetch(struct share_call *call)
 {
-    struct share_fetch_request *asked = &call->message;
-    if (asked->max_records <= 0 || asked->share_session_epoch == SHARE_EPOCH_CLOSE)
+    struct share_fetch_request *decoded = &call->message;
+    if (decoded->max_records <= 0 || decoded->share_session_epoch == SHARE_EPOCH_CLOSE)
         return false;
     if (!quotas_are_set(call->request))
         return true;
-    asked->max_bytes = quotas_fetch_max_bytes(call->request, asked->max_bytes);
+    decoded->max_bytes = quotas_fetch_max_bytes(call->request, decoded->max_bytes);
     return quotas_admit_fetch(call->request, 0, &call->throttle_ms);
 }
 
@@ -273,7 +273,7 @@ static void share_begin(struct share_call *call)
         return;
     }
     if (error != KAFKA_ERROR_NONE) {
-        share_answer(call, error, NULL);
+        share_respond(call, error, NULL);
         return;
     }
     bool fetches = share_may_fetch(call);

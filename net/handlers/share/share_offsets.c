@@ -76,27 +76,27 @@ static void alter_done(struct share_group_change *change)
 }
 
 /* False: no memory. */
-static bool alter_add_topic(struct offsets_call *call, const struct alter_share_group_offsets_request_topic *asked)
+static bool alter_add_topic(struct offsets_call *call, const struct alter_share_group_offsets_request_topic *decoded)
 {
-    const struct image_topic *topic = image_topic_by_name(call->request->shard->image, asked->topic_name);
+    const struct image_topic *topic = image_topic_by_name(call->request->shard->image, decoded->topic_name);
     struct alter_share_group_offsets_response_partition *out =
         ARENA_ARRAY(&call->request->arena, struct alter_share_group_offsets_response_partition,
-                    (size_t)asked->partitions.count + 1);
+                    (size_t)decoded->partitions.count + 1);
     if (out == NULL)
         return false;
     call->altered.responses.items[call->altered.responses.count++] =
-        (struct alter_share_group_offsets_response_topic){.topic_name = asked->topic_name,
+        (struct alter_share_group_offsets_response_topic){.topic_name = decoded->topic_name,
                                                           .topic_id = topic == NULL ? UUID_ZERO : topic->id,
-                                                          .partitions = {out, asked->partitions.count}};
-    for (int32_t p = 0; p < asked->partitions.count; p++) {
-        const struct alter_share_group_offsets_request_partition *partition = &asked->partitions.items[p];
+                                                          .partitions = {out, decoded->partitions.count}};
+    for (int32_t p = 0; p < decoded->partitions.count; p++) {
+        const struct alter_share_group_offsets_request_partition *partition = &decoded->partitions.items[p];
         out[p].partition_index = partition->partition_index;
         if (topic == NULL || image_partition_at(topic, partition->partition_index) == NULL)
             out[p].error_code = KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         else
             call->change.items[call->change.count++] =
                 (struct share_group_partition){.topic_id = topic->id,
-                                               .topic_name = asked->topic_name,
+                                               .topic_name = decoded->topic_name,
                                                .partition = partition->partition_index,
                                                .start_offset = partition->start_offset};
     }
@@ -105,20 +105,20 @@ static bool alter_add_topic(struct offsets_call *call, const struct alter_share_
 
 void handle_alter_share_group_offsets(struct request *request)
 {
-    struct alter_share_group_offsets_request asked;
+    struct alter_share_group_offsets_request decoded;
     size_t count = 0;
-    if (!request_decode(request, &asked))
+    if (!request_decode(request, &decoded))
         return;
-    for (int32_t t = 0; t < asked.topics.count; t++)
-        count += (size_t)asked.topics.items[t].partitions.count;
-    struct offsets_call *call = offsets_new(request, asked.group_id, count);
+    for (int32_t t = 0; t < decoded.topics.count; t++)
+        count += (size_t)decoded.topics.items[t].partitions.count;
+    struct offsets_call *call = offsets_new(request, decoded.group_id, count);
     struct alter_share_group_offsets_response_topic *topics =
-        ARENA_ARRAY(&request->arena, struct alter_share_group_offsets_response_topic, (size_t)asked.topics.count + 1);
+        ARENA_ARRAY(&request->arena, struct alter_share_group_offsets_response_topic, (size_t)decoded.topics.count + 1);
     bool has_memory = call != NULL && topics != NULL;
     if (has_memory)
         call->altered.responses.items = topics;
-    for (int32_t t = 0; has_memory && t < asked.topics.count; t++)
-        has_memory = alter_add_topic(call, &asked.topics.items[t]);
+    for (int32_t t = 0; has_memory && t < decoded.topics.count; t++)
+        has_memory = alter_add_topic(call, &decoded.topics.items[t]);
     if (!has_memory) {
         request_close(request);
         return;
@@ -152,19 +152,19 @@ static void delete_done(struct share_group_change *change)
 
 void handle_delete_share_group_offsets(struct request *request)
 {
-    struct delete_share_group_offsets_request asked;
-    if (!request_decode(request, &asked))
+    struct delete_share_group_offsets_request decoded;
+    if (!request_decode(request, &decoded))
         return;
-    struct offsets_call *call = offsets_new(request, asked.group_id, (size_t)asked.topics.count);
-    struct delete_share_group_offsets_response_topic *out =
-        ARENA_ARRAY(&request->arena, struct delete_share_group_offsets_response_topic, (size_t)asked.topics.count + 1);
+    struct offsets_call *call = offsets_new(request, decoded.group_id, (size_t)decoded.topics.count);
+    struct delete_share_group_offsets_response_topic *out = ARENA_ARRAY(
+        &request->arena, struct delete_share_group_offsets_response_topic, (size_t)decoded.topics.count + 1);
     if (call == NULL || out == NULL) {
         request_close(request);
         return;
     }
-    call->deleted = (struct delete_share_group_offsets_response){.responses = {out, asked.topics.count}};
-    for (int32_t t = 0; t < asked.topics.count; t++) {
-        out[t].topic_name = asked.topics.items[t].topic_name;
+    call->deleted = (struct delete_share_group_offsets_response){.responses = {out, decoded.topics.count}};
+    for (int32_t t = 0; t < decoded.topics.count; t++) {
+        out[t].topic_name = decoded.topics.items[t].topic_name;
         const struct image_topic *topic = image_topic_by_name(request->shard->image, out[t].topic_name);
         if (topic == NULL) {
             out[t].error_code = KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;

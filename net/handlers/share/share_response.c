@@ -6,7 +6,7 @@
 #include "net/broker/quotas.h"
 #include "net/handlers/share/share_call.h"
 
-static void answer_release_there(struct io_call *call)
+static void response_release_there(struct io_call *call)
 {
     struct share_holds *holds = CONTAINER_OF(call, struct share_holds, call);
     for (int32_t i = 0; i < holds->count; i++)
@@ -14,13 +14,13 @@ static void answer_release_there(struct io_call *call)
     io_call_release(call);
 }
 
-static void answer_free_holds(struct io_call *call)
+static void response_free_holds(struct io_call *call)
 {
     struct share_holds *holds = CONTAINER_OF(call, struct share_holds, call);
     mem_free(io_mem(call->io), holds, sizeof *holds + (size_t)holds->capacity * sizeof holds->items[0]);
 }
 
-static void answer_released(struct request *request)
+static void response_released(struct request *request)
 {
     const struct share_call *call = request->handler_state;
     for (struct share_slice *slice = call->slices; slice != NULL; slice = slice->next) {
@@ -30,28 +30,28 @@ static void answer_released(struct request *request)
         for (const struct share_part *part = slice->parts; part != NULL; part = part->next)
             if (part->acquired.ref != NULL)
                 holds->items[holds->count++] = (struct share_hold){part->acquired.partition, part->acquired.ref};
-        holds->call = (struct io_call){.run = answer_release_there, .back = answer_free_holds, .io = request->io};
+        holds->call = (struct io_call){.run = response_release_there, .back = response_free_holds, .io = request->io};
         if (holds->count > 0)
             io_call_start(request->io, slice->shard, &holds->call);
         else
-            answer_free_holds(&holds->call);
+            response_free_holds(&holds->call);
     }
 }
 
-static struct slice answer_text(int16_t error, const char *message)
+static struct slice response_text(int16_t error, const char *message)
 {
     return error == KAFKA_ERROR_NONE ? SLICE_NULL
                                      : slice_from_string(message != NULL ? message : kafka_error_text(error));
 }
 
-static bool answer_is_shown(const struct share_part *part)
+static bool response_is_shown(const struct share_part *part)
 {
     return part->listed != NULL || part->acquired.range_count > 0 || part->acquired.error != KAFKA_ERROR_NONE;
 }
 
 /* Names the new leader of a partition that has moved (KIP-951). False: no memory. */
-static bool answer_leader(struct share_call *call, const struct share_part *part, struct leader_hints *hints,
-                          struct share_leader *leader)
+static bool response_leader(struct share_call *call, const struct share_part *part, struct leader_hints *hints,
+                            struct share_leader *leader)
 {
     if (part->acquired.error != KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER &&
         part->acknowledge.error != KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER)
@@ -61,15 +61,15 @@ static bool answer_leader(struct share_call *call, const struct share_part *part
                        &leader->leader_epoch);
 }
 
-static struct share_fetch_response_partition answer_part(const struct share_part *part)
+static struct share_fetch_response_partition response_part(const struct share_part *part)
 {
     const struct share_acquired *acquired = &part->acquired;
     struct share_fetch_response_partition out = {
         .partition_index = part->id.index,
         .error_code = acquired->error,
-        .error_message = answer_text(acquired->error, NULL),
+        .error_message = response_text(acquired->error, NULL),
         .acknowledge_error_code = part->acknowledge.error,
-        .acknowledge_error_message = answer_text(part->acknowledge.error, part->acknowledge.what.message),
+        .acknowledge_error_message = response_text(part->acknowledge.error, part->acknowledge.what.message),
         .records.data = SLICE_LITERAL(""),
         .acquired_records = {acquired->ranges, acquired->range_count}};
     if (acquired->range_count > 0)
@@ -77,7 +77,7 @@ static struct share_fetch_response_partition answer_part(const struct share_part
     return out;
 }
 
-static bool answer_topics(struct share_call *call, struct share_fetch_response *response)
+static bool response_topics(struct share_call *call, struct share_fetch_response *response)
 {
     struct request *request = call->request;
     size_t most = (size_t)call->count + 1;
@@ -90,15 +90,15 @@ static bool answer_topics(struct share_call *call, struct share_fetch_response *
         return false;
     for (int32_t i = 0; i < call->count; i++) {
         const struct share_part *part = &call->parts[i];
-        if (!answer_is_shown(part))
+        if (!response_is_shown(part))
             continue;
         if (topic == NULL || !uuid_equal(topic->topic_id, part->id.topic_id)) {
             topic = &response->responses.items[response->responses.count++];
             *topic = (struct share_fetch_response_topic){.topic_id = part->id.topic_id, .partitions.items = out};
         }
         topic->partitions.count++;
-        *out = answer_part(part);
-        if (!answer_leader(call, part, &hints, &out++->current_leader))
+        *out = response_part(part);
+        if (!response_leader(call, part, &hints, &out++->current_leader))
             return false;
     }
     if (hints.count > 0)
@@ -107,8 +107,8 @@ static bool answer_topics(struct share_call *call, struct share_fetch_response *
 }
 
 /* The response of ShareAcknowledge is a part of that of ShareFetch. False: no memory. */
-static bool answer_as_acknowledge(struct arena *arena, const struct share_fetch_response *from,
-                                  struct share_acknowledge_response *to)
+static bool response_as_acknowledge(struct arena *arena, const struct share_fetch_response *from,
+                                    struct share_acknowledge_response *to)
 {
     *to = (struct share_acknowledge_response){
         .error_code = from->error_code,
@@ -137,7 +137,7 @@ static bool answer_as_acknowledge(struct arena *arena, const struct share_fetch_
     return to->responses.items != NULL;
 }
 
-static int32_t answer_throttle_ms(const struct share_call *call)
+static int32_t response_throttle_ms(const struct share_call *call)
 {
     uint64_t bytes = 0;
     for (int32_t i = 0; i < call->count; i++)
@@ -145,22 +145,22 @@ static int32_t answer_throttle_ms(const struct share_call *call)
     return bytes > 0 && quotas_are_set(call->request) ? quotas_count_fetch(call->request, bytes) : call->throttle_ms;
 }
 
-void share_answer(struct share_call *call, int16_t error, const char *message)
+void share_respond(struct share_call *call, int16_t error, const char *message)
 {
     struct request *request = call->request;
     struct share_acknowledge_response acknowledged;
-    struct share_fetch_response response = {.throttle_time_ms = answer_throttle_ms(call),
+    struct share_fetch_response response = {.throttle_time_ms = response_throttle_ms(call),
                                             .error_code = error,
-                                            .error_message = answer_text(error, message)};
+                                            .error_message = response_text(error, message)};
     if (error == KAFKA_ERROR_NONE)
         response.acquisition_lock_timeout_ms =
             group_config_of(request->shard->image, call->key.group_id).share_record_lock_duration_ms;
     request->handler_state = call;
     request->abandoned = NULL;
-    request->released = answer_released;
+    request->released = response_released;
     bool is_fetch = request->header.api_key == API_SHARE_FETCH;
-    if (!answer_topics(call, &response) ||
-        (!is_fetch && !answer_as_acknowledge(&request->arena, &response, &acknowledged)))
+    if (!response_topics(call, &response) ||
+        (!is_fetch && !response_as_acknowledge(&request->arena, &response, &acknowledged)))
         request_close(request);
     else
         request_answer(request, is_fetch ? (const void *)&response : (const void *)&acknowledged);

@@ -111,7 +111,7 @@ static void rounds_acknowledge_done(struct io_scatter *scatter)
     for (const struct share_slice *slice = call->slices; slice != NULL; slice = slice->next)
         has_fetches |= slice->has_fetches;
     if (!has_fetches) {
-        share_answer(call, KAFKA_ERROR_NONE, NULL);
+        share_respond(call, KAFKA_ERROR_NONE, NULL);
         return;
     }
     int32_t most = acquisition->max_records;
@@ -140,7 +140,7 @@ static void rounds_acquire(struct share_call *call)
     rounds_visit_next(call, call->slices);
 }
 
-static bool rounds_has_room(const struct share_call *call)
+static bool rounds_has_capacity(const struct share_call *call)
 {
     const struct share_acquisition *acquisition = &call->acquire.acquisition;
     return acquisition->max_records > 0 && acquisition->range_count < acquisition->range_capacity &&
@@ -150,7 +150,7 @@ static bool rounds_has_room(const struct share_call *call)
 /* On the owner's shard: goes on with the part `acquiring`. */
 static void rounds_visit_parts(struct share_call *call)
 {
-    for (; call->acquiring != NULL && rounds_has_room(call); call->acquiring = call->acquiring->next) {
+    for (; call->acquiring != NULL && rounds_has_capacity(call); call->acquiring = call->acquiring->next) {
         if (!call->acquiring->is_fetched)
             continue;
         call->acquire.key = share_part_key(call, call->acquiring);
@@ -196,8 +196,8 @@ static void rounds_visit_next(struct share_call *call, struct share_slice *slice
         slice = slice->next;
     if (call->request->is_abandoned || rounds_session(call) == NULL ||
         (slice != NULL && !rounds_reserve_holds(slice))) {
-        share_answer(call, KAFKA_ERROR_NONE, NULL);
-    } else if (slice == NULL || !rounds_has_room(call)) {
+        share_respond(call, KAFKA_ERROR_NONE, NULL);
+    } else if (slice == NULL || !rounds_has_capacity(call)) {
         rounds_acquire_done(call);
     } else {
         call->visited = slice;
@@ -219,7 +219,7 @@ static void rounds_acquire_done(struct share_call *call)
         acquire->only_measures = false;
         rounds_acquire(call);
     } else if (is_over || acquire->acquisition.range_count > 0) {
-        share_answer(call, KAFKA_ERROR_NONE, NULL);
+        share_respond(call, KAFKA_ERROR_NONE, NULL);
     } else if (acquire->may_retry) {
         rounds_acquire(call);
     } else {
@@ -269,7 +269,7 @@ static void rounds_stop_waiting(struct share_call *call)
     io_scatter_hold(&call->scatter);
     for (struct share_slice *slice = call->slices; slice != NULL; slice = slice->next) {
         slice->stop.run = rounds_stop_there;
-        if (slice->is_away)
+        if (slice->is_in_flight)
             io_scatter_call(&call->scatter, io, slice->shard, &slice->stop);
     }
     io_scatter_end(&call->scatter, io);
@@ -277,7 +277,7 @@ static void rounds_stop_waiting(struct share_call *call)
 
 static void rounds_wait_back(struct io_call *io_call)
 {
-    SLICE_OF(io_call)->is_away = false;
+    SLICE_OF(io_call)->is_in_flight = false;
     rounds_stop_waiting(SLICE_OF(io_call)->owner);
 }
 
@@ -298,7 +298,7 @@ static void rounds_wait_done(struct io_scatter *scatter)
     io_timer_stop(call->request->io, &call->timer);
     call->acquire.only_measures = call->message.min_bytes > 1;
     if (rounds_time_is_over(call) && !call->acquire.only_measures)
-        share_answer(call, KAFKA_ERROR_NONE, NULL);
+        share_respond(call, KAFKA_ERROR_NONE, NULL);
     else
         rounds_acquire(call);
 }
@@ -314,14 +314,14 @@ static void rounds_wait(struct share_call *call)
     }
     call->timer.fire = rounds_timer_fired;
     if (!has_memory || io_timer_start(request->io, &call->timer, call->deadline_ns) != ERR_OK) {
-        share_answer(call, KAFKA_ERROR_NONE, NULL);
+        share_respond(call, KAFKA_ERROR_NONE, NULL);
         return;
     }
     call->is_waiting = true;
     io_scatter_begin(&call->scatter, rounds_wait_done);
     for (struct share_slice *slice = call->slices; slice != NULL; slice = slice->next) {
         slice->call = (struct io_call){.run = rounds_wait_there, .back = rounds_wait_back};
-        slice->is_away = slice->has_fetches;
+        slice->is_in_flight = slice->has_fetches;
         if (slice->has_fetches)
             io_scatter_call(&call->scatter, request->io, slice->shard, &slice->call);
     }

@@ -12,7 +12,7 @@ struct history_totals {
 struct history_visit {
     struct io_call call;
     struct shard *shard;
-    bool is_away;
+    bool is_in_flight;
     struct history_shard shown;
     /* Written by that shard. */
     struct history_totals totals;
@@ -122,7 +122,7 @@ static void history_visit_run(struct io_call *call)
 static void history_visit_back(struct io_call *call)
 {
     struct history_visit *visit = CONTAINER_OF(call, struct history_visit, call);
-    visit->is_away = false;
+    visit->is_in_flight = false;
     visit->shown = visit->measured;
 }
 
@@ -133,7 +133,7 @@ static void history_sample(struct history *history)
     io_scatter_begin(&history->scatter, history_sample_done);
     for (int i = 0; i < history->shard_count; i++) {
         history->visits[i].call = (struct io_call){.run = history_visit_run, .back = history_visit_back};
-        history->visits[i].is_away = true;
+        history->visits[i].is_in_flight = true;
         io_scatter_call(&history->scatter, history->io, i, &history->visits[i].call);
     }
     io_scatter_end(&history->scatter, history->io);
@@ -234,7 +234,7 @@ int history_stuck_shard(const struct history *history)
     if (io_now_ns(history->io) - history->sampling_ns < HISTORY_STUCK_MS * NS_PER_MS)
         return -1;
     for (int i = 0; i < history->shard_count; i++)
-        if (history->visits[i].is_away)
+        if (history->visits[i].is_in_flight)
             return i;
     return -1;
 }

@@ -21,7 +21,7 @@ enum {
 struct lag_partition {
     struct list link;
     struct topic_partition key;
-    int32_t leader; /* whom to ask; LEADER_HERE: this broker is in sync */
+    int32_t leader; /* the broker to query; LEADER_HERE: this broker is in sync */
     uint64_t wanted_round, sampled_round;
     int64_t end_offset, probe_after_ms;
     int64_t probed_end_offset, marker_end_offset; /* one above the last probed offset; and the last that had a marker */
@@ -30,7 +30,7 @@ struct lag_partition {
 
 /* A ListOffsets request to one leader. */
 struct lag_query {
-    struct node_ask ask;
+    struct node_query call;
     struct lag_tracker *tracker;
     uint64_t round;
     struct arena arena;
@@ -41,7 +41,7 @@ struct lag_query {
 
 /* A Fetch of the batch at a committed offset. */
 struct lag_probe {
-    struct partition_ask fetch;
+    struct partition_query fetch;
     struct lag_tracker *tracker;
     struct topic_partition key;
     int64_t offset;
@@ -50,12 +50,12 @@ struct lag_probe {
 
 static struct io *lag_io(const struct lag_tracker *tracker)
 {
-    return tracker->_asker->control->shard->io;
+    return tracker->_client->control->shard->io;
 }
 
 static const struct image *lag_image(const struct lag_tracker *tracker)
 {
-    return metadata_current(tracker->_asker->control->metadata);
+    return metadata_current(tracker->_client->control->metadata);
 }
 
 /* ---- the partitions with committed offsets ----------------------------------------------------------------------- */
@@ -124,7 +124,7 @@ static void lag_want(struct lag_tracker *tracker, const struct image *image, con
 
 static void lag_want_all(struct lag_tracker *tracker, const struct image *image)
 {
-    struct groups *groups = tracker->_asker->control->groups;
+    struct groups *groups = tracker->_client->control->groups;
     for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
         struct group_machine *machine;
         struct group_listing listing;
@@ -205,14 +205,14 @@ static void lag_query_apply(struct lag_tracker *tracker, const struct list_offse
     }
 }
 
-static void lag_query_done(struct node_ask *ask)
+static void lag_query_done(struct node_query *call)
 {
-    struct lag_query *query = CONTAINER_OF(ask, struct lag_query, ask);
+    struct lag_query *query = CONTAINER_OF(call, struct lag_query, call);
     struct lag_tracker *tracker = query->tracker;
     bool is_current = query->round == tracker->_round;
-    if (ask->err == ERR_OK && is_current)
-        lag_query_apply(tracker, ask->response);
-    node_ask_close(ask);
+    if (call->err == ERR_OK && is_current)
+        lag_query_apply(tracker, call->response);
+    node_query_close(call);
     lag_query_free(query);
     if (is_current && --tracker->_query_count == 0)
         lag_finish_refresh(tracker);
@@ -227,12 +227,12 @@ static struct lag_query *lag_query_new(struct lag_tracker *tracker, int32_t lead
     query->round = tracker->_round;
     arena_init(&query->arena, io_mem(lag_io(tracker)), ARENA_BYTES);
     query->request = (struct list_offsets_request){.replica_id = -1, .topics.items = query->topics};
-    query->ask = (struct node_ask){.done = lag_query_done,
-                                   .node_id = leader,
-                                   .api_key = API_LIST_OFFSETS,
-                                   .version = LIST_OFFSETS_VERSION,
-                                   .request = &query->request,
-                                   .arena = &query->arena};
+    query->call = (struct node_query){.done = lag_query_done,
+                                      .node_id = leader,
+                                      .api_key = API_LIST_OFFSETS,
+                                      .version = LIST_OFFSETS_VERSION,
+                                      .request = &query->request,
+                                      .arena = &query->arena};
     return query;
 }
 
@@ -248,7 +248,7 @@ static void lag_query_add(struct lag_query *query, const struct image_topic *top
 
 static void lag_query_send(struct lag_query *query)
 {
-    if (!query->arena.failed && node_ask_start(query->tracker->_asker, &query->ask) == ERR_OK)
+    if (!query->arena.failed && node_query_start(query->tracker->_client, &query->call) == ERR_OK)
         query->tracker->_query_count++;
     else
         lag_query_free(query);
@@ -279,7 +279,7 @@ bool lag_refresh(struct lag_tracker *tracker, struct lag_waiter *waiter)
     const struct image *image = lag_image(tracker);
     ASSERT(tracker->_waiter == NULL);
     tracker->_round++;
-    tracker->_query_count = share_progress_refresh(&tracker->_shares, tracker->_asker->control) ? 1 : 0;
+    tracker->_query_count = share_progress_refresh(&tracker->_shares, tracker->_client->control) ? 1 : 0;
     lag_want_all(tracker, image);
     lag_forget_unwanted(tracker);
     for (int32_t i = 0; i < image->broker_count; i++)
@@ -299,13 +299,13 @@ static void lag_probe_free(struct lag_probe *probe)
     MEM_DELETE(io_mem(lag_io(probe->tracker)), probe);
 }
 
-static void lag_probe_done(struct node_ask *ask)
+static void lag_probe_done(struct node_query *call)
 {
-    struct lag_probe *probe = CONTAINER_OF(ask, struct lag_probe, fetch.ask);
+    struct lag_probe *probe = CONTAINER_OF(call, struct lag_probe, fetch.query);
     struct lag_partition *partition = lag_find(probe->tracker, probe->key);
     const struct fetch_response_partition_data *data;
     struct batch_header header;
-    if (partition != NULL && partition_ask_fetch_result(&probe->fetch, &data) == KAFKA_ERROR_NONE &&
+    if (partition != NULL && partition_query_fetch_result(&probe->fetch, &data) == KAFKA_ERROR_NONE &&
         batch_read_stored(data->records.data.data, data->records.data.length, &header) == ERR_OK &&
         header.max_timestamp > 0) {
         offset_times_pin(&partition->times, probe->offset, header.max_timestamp);
@@ -315,7 +315,7 @@ static void lag_probe_done(struct node_ask *ask)
         partition->probe_after_ms = io_wall_ms(lag_io(probe->tracker)) + PROBE_PAUSE_MS;
     }
     probe->tracker->_probe_count--;
-    node_ask_close(ask);
+    node_query_close(call);
     lag_probe_free(probe);
 }
 
@@ -333,11 +333,11 @@ static void lag_probe(struct lag_tracker *tracker, const struct image_topic *top
     probe->key = partition->key;
     probe->offset = offset;
     arena_init(&probe->arena, io_mem(io), ARENA_BYTES);
-    probe->fetch.ask = (struct node_ask){
+    probe->fetch.query = (struct node_query){
         .done = lag_probe_done, .node_id = topic->partitions[partition->key.partition].leader, .arena = &probe->arena};
     probe->fetch.topic = slice_of(arena_copy(&probe->arena, topic->name, topic->name_length), topic->name_length);
     probe->fetch.index = partition->key.partition;
-    if (!probe->arena.failed && partition_ask_fetch(tracker->_asker, &probe->fetch, offset, 1) == ERR_OK)
+    if (!probe->arena.failed && partition_query_fetch(tracker->_client, &probe->fetch, offset, 1) == ERR_OK)
         tracker->_probe_count++;
     else
         lag_probe_free(probe);
@@ -424,10 +424,10 @@ bool lag_next(struct lag_cursor *cursor, struct lag *lag)
 
 /* ---- life -------------------------------------------------------------------------------------------------------- */
 
-void lag_init(struct lag_tracker *tracker, struct node_asker *asker)
+void lag_init(struct lag_tracker *tracker, struct node_client *client)
 {
     *tracker =
-        (struct lag_tracker){._asker = asker, ._deadline.fire = lag_deadline_passed, ._shares.done = lag_shares_done};
+        (struct lag_tracker){._client = client, ._deadline.fire = lag_deadline_passed, ._shares.done = lag_shares_done};
     tracker->_seed = io_random(lag_io(tracker));
     map_init(&tracker->_partitions, io_mem(lag_io(tracker)));
     list_init(&tracker->_list);

@@ -25,7 +25,7 @@ struct lag_waiter {
 };
 
 struct lag_tracker {
-    struct node_asker *_asker;
+    struct node_client *_client;
     struct map _partitions;
     struct list _list;
     uint64_t _seed, _round;
@@ -53,8 +53,8 @@ struct lag_cursor {
     int _summary_count;
 };
 
-void lag_init(struct lag_tracker *tracker, struct node_asker *asker);
-void lag_fini(struct lag_tracker *tracker); /* when it and the asker are idle */
+void lag_init(struct lag_tracker *tracker, struct node_client *client);
+void lag_fini(struct lag_tracker *tracker); /* when it and the client are idle */
 bool lag_is_idle(const struct lag_tracker *tracker);
 /* True: done() follows within LAG_WAIT_MS. False: there is nothing to wait for. One call at a time. */
 bool lag_refresh(struct lag_tracker *tracker, struct lag_waiter *waiter) MUST_CHECK;

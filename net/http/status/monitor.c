@@ -10,14 +10,14 @@ static void monitor_report(struct control_monitor *hooks, struct request *reques
 static void monitor_stop(struct control_monitor *hooks)
 {
     struct monitor *monitor = CONTAINER_OF(hooks, struct monitor, hooks);
-    node_asker_stop(&monitor->asker);
+    node_client_stop(&monitor->client);
     advice_stop(&monitor->advice);
 }
 
 static bool monitor_is_idle(const struct control_monitor *hooks)
 {
     const struct monitor *monitor = CONTAINER_OF(hooks, const struct monitor, hooks);
-    return node_asker_is_idle(&monitor->asker) && lag_is_idle(&monitor->lags) && advice_is_idle(&monitor->advice);
+    return node_client_is_idle(&monitor->client) && lag_is_idle(&monitor->lags) && advice_is_idle(&monitor->advice);
 }
 
 enum err monitor_open(struct control *control, struct monitor **opened)
@@ -28,9 +28,9 @@ enum err monitor_open(struct control *control, struct monitor **opened)
         return ERR_NO_MEMORY;
     monitor->hooks = (struct control_monitor){monitor_report, monitor_stop, monitor_is_idle};
     monitor->control = control;
-    node_asker_init(&monitor->asker, control);
+    node_client_init(&monitor->client, control);
     advice_init(&monitor->advice, control->shard);
-    lag_init(&monitor->lags, &monitor->asker);
+    lag_init(&monitor->lags, &monitor->client);
     enum err err = history_open(control, &monitor->history);
     if (err == ERR_OK)
         err = scrape_open(control, &monitor->scrape);
@@ -56,6 +56,6 @@ void monitor_close(struct monitor *monitor)
     history_close(monitor->history);
     advice_fini(&monitor->advice);
     lag_fini(&monitor->lags);
-    node_asker_fini(&monitor->asker);
+    node_client_fini(&monitor->client);
     MEM_DELETE(io_mem(monitor->control->shard->io), monitor);
 }

@@ -21,7 +21,7 @@
 struct monitor {
     struct control_monitor hooks;
     struct control *control;
-    struct node_asker asker;
+    struct node_client client;
     struct lag_tracker lags;
     struct advice advice;
     struct history *history;

@@ -5,46 +5,46 @@
 enum { CONNECT_MS = 2000, RESPONSE_MS = 4000 };
 #define CLIENT_ID SLICE_LITERAL("ringmain-monitor")
 
-struct asker_link {
-    struct list in_asker;
-    struct node_asker *asker;
+struct client_link {
+    struct list in_client;
+    struct node_client *client;
     int32_t node_id;
     struct node_link link;
 };
 
-static void node_ask_internal_done(struct internal_request *internal)
+static void node_query_internal_done(struct internal_request *internal)
 {
-    struct node_ask *ask = CONTAINER_OF(internal, struct node_ask, _internal);
-    ask->err = internal->err;
-    ask->response = internal->response;
-    ask->done(ask);
+    struct node_query *query = CONTAINER_OF(internal, struct node_query, _internal);
+    query->err = internal->err;
+    query->response = internal->response;
+    query->done(query);
 }
 
-static enum err node_ask_self(struct node_ask *ask, struct shard *shard)
+static enum err node_query_self(struct node_query *query, struct shard *shard)
 {
-    ask->_internal = (struct internal_request){
-        .done = node_ask_internal_done,
+    query->_internal = (struct internal_request){
+        .done = node_query_internal_done,
         .session = {.principal = PRINCIPAL_ANONYMOUS, .listener = viewer_listener(shard->image->config)},
-        .header = {.api_key = ask->api_key, .version = ask->version, .client_id = CLIENT_ID},
-        .message = ask->request,
+        .header = {.api_key = query->api_key, .version = query->version, .client_id = CLIENT_ID},
+        .message = query->request,
         .is_brokers_own = true};
-    return internal_request_submit(&ask->_internal, shard);
+    return internal_request_submit(&query->_internal, shard);
 }
 
-static void node_ask_call_done(struct node_call *call)
+static void node_query_call_done(struct node_call *call)
 {
-    struct node_ask *ask = CONTAINER_OF(call, struct node_ask, _call);
-    ask->err = call->err;
-    if (ask->err == ERR_OK) {
-        ask->response = arena_alloc(ask->arena, wire_api_find(ask->api_key)->response->root->size);
-        ask->err = ask->response == NULL ? ERR_NO_MEMORY : peer_decode(&call->got, ask->response);
+    struct node_query *query = CONTAINER_OF(call, struct node_query, _call);
+    query->err = call->err;
+    if (query->err == ERR_OK) {
+        query->response = arena_alloc(query->arena, wire_api_find(query->api_key)->response->root->size);
+        query->err = query->response == NULL ? ERR_NO_MEMORY : peer_decode(&call->got, query->response);
     }
-    ask->done(ask);
+    query->done(query);
 }
 
 /* A node with both roles is asked as a broker. A node that is only a controller need not know the name of the
  * inter-broker listener, and then uses the first one. */
-static const struct image_endpoint *node_ask_endpoint(const struct image *image, int32_t node_id)
+static const struct image_endpoint *node_query_endpoint(const struct image *image, int32_t node_id)
 {
     const struct image_broker *broker = image_broker_by_id(image, node_id);
     if (broker != NULL) {
@@ -59,101 +59,101 @@ static const struct image_endpoint *node_ask_endpoint(const struct image *image,
     return NULL;
 }
 
-static struct node_link *node_asker_link(struct node_asker *asker, int32_t node_id)
+static struct node_link *node_client_link(struct node_client *client, int32_t node_id)
 {
-    struct io *io = asker->control->shard->io;
-    for (struct list *it = asker->_links.next; it != &asker->_links; it = it->next)
-        if (CONTAINER_OF(it, struct asker_link, in_asker)->node_id == node_id)
-            return &CONTAINER_OF(it, struct asker_link, in_asker)->link;
-    struct asker_link *added = MEM_NEW(io_mem(io), struct asker_link);
+    struct io *io = client->control->shard->io;
+    for (struct list *it = client->_links.next; it != &client->_links; it = it->next)
+        if (CONTAINER_OF(it, struct client_link, in_client)->node_id == node_id)
+            return &CONTAINER_OF(it, struct client_link, in_client)->link;
+    struct client_link *added = MEM_NEW(io_mem(io), struct client_link);
     if (added == NULL)
         return NULL;
-    added->asker = asker;
+    added->client = client;
     added->node_id = node_id;
     node_link_init(&added->link, io);
     added->link.client_id = CLIENT_ID;
     added->link.connect_timeout_ms = CONNECT_MS;
     added->link.purpose = "monitor";
-    list_push_back(&asker->_links, &added->in_asker);
-    asker->_open_count++;
+    list_push_back(&client->_links, &added->in_client);
+    client->_open_count++;
     return &added->link;
 }
 
-static enum err node_ask_other(struct node_ask *ask, const struct image *image)
+static enum err node_query_other(struct node_query *query, const struct image *image)
 {
-    const struct image_endpoint *endpoint = node_ask_endpoint(image, ask->node_id);
+    const struct image_endpoint *endpoint = node_query_endpoint(image, query->node_id);
     if (endpoint == NULL)
         return ERR_NOT_FOUND;
-    struct node_link *link = node_asker_link(ask->_asker, ask->node_id);
+    struct node_link *link = node_client_link(query->_client, query->node_id);
     if (link == NULL)
         return ERR_NO_MEMORY;
-    const struct broker *broker = ask->_asker->control->shard->broker;
-    link->security = image_broker_by_id(image, ask->node_id) != NULL ? &broker->to_brokers : &broker->to_controllers;
-    node_link_set_target(link, &(struct node_target){.node_id = ask->node_id,
+    const struct broker *broker = query->_client->control->shard->broker;
+    link->security = image_broker_by_id(image, query->node_id) != NULL ? &broker->to_brokers : &broker->to_controllers;
+    node_link_set_target(link, &(struct node_target){.node_id = query->node_id,
                                                      .cluster_id = image->cluster_id,
                                                      .host = slice_from_string(endpoint->host),
                                                      .port = endpoint->port,
                                                      .security = (enum stream_security)endpoint->security});
-    ask->_call = (struct node_call){.done = node_ask_call_done,
-                                    .api_key = ask->api_key,
-                                    .version_min = ask->version,
-                                    .version_max = ask->version,
-                                    .timeout_ms = RESPONSE_MS,
-                                    .request = ask->request,
-                                    .arena = ask->arena};
-    node_link_ask(link, &ask->_call);
+    query->_call = (struct node_call){.done = node_query_call_done,
+                                      .api_key = query->api_key,
+                                      .version_min = query->version,
+                                      .version_max = query->version,
+                                      .timeout_ms = RESPONSE_MS,
+                                      .request = query->request,
+                                      .arena = query->arena};
+    node_link_request(link, &query->_call);
     return ERR_OK;
 }
 
-enum err node_ask_start(struct node_asker *asker, struct node_ask *ask)
+enum err node_query_start(struct node_client *client, struct node_query *query)
 {
-    struct shard *shard = asker->control->shard;
-    if (asker->_is_stopping)
+    struct shard *shard = client->control->shard;
+    if (client->_is_stopping)
         return ERR_CANCELED;
-    ask->_asker = asker;
-    enum err err =
-        ask->node_id == shard->broker->node_id ? node_ask_self(ask, shard) : node_ask_other(ask, shard->image);
-    asker->_open_count += err == ERR_OK;
+    query->_client = client;
+    enum err err = query->node_id == shard->broker->node_id ? node_query_self(query, shard)
+                                                            : node_query_other(query, shard->image);
+    client->_open_count += err == ERR_OK;
     return err;
 }
 
-void node_ask_close(struct node_ask *ask)
+void node_query_close(struct node_query *query)
 {
-    if (ask->node_id == ask->_asker->control->shard->broker->node_id)
-        internal_request_close(&ask->_internal);
-    ask->_asker->_open_count--;
+    if (query->node_id == query->_client->control->shard->broker->node_id)
+        internal_request_close(&query->_internal);
+    query->_client->_open_count--;
 }
 
-void node_asker_init(struct node_asker *asker, struct control *control)
+void node_client_init(struct node_client *client, struct control *control)
 {
-    *asker = (struct node_asker){.control = control};
-    list_init(&asker->_links);
+    *client = (struct node_client){.control = control};
+    list_init(&client->_links);
 }
 
-static void node_asker_link_closed(struct node_link *link)
+static void node_client_link_closed(struct node_link *link)
 {
-    CONTAINER_OF(link, struct asker_link, link)->asker->_open_count--;
+    CONTAINER_OF(link, struct client_link, link)->client->_open_count--;
 }
 
-void node_asker_stop(struct node_asker *asker)
+void node_client_stop(struct node_client *client)
 {
-    if (asker->_is_stopping)
+    if (client->_is_stopping)
         return;
-    asker->_is_stopping = true;
-    for (struct list *it = asker->_links.next; it != &asker->_links; it = it->next)
-        node_link_close(&CONTAINER_OF(it, struct asker_link, in_asker)->link, node_asker_link_closed);
+    client->_is_stopping = true;
+    for (struct list *it = client->_links.next; it != &client->_links; it = it->next)
+        node_link_close(&CONTAINER_OF(it, struct client_link, in_client)->link, node_client_link_closed);
 }
 
-bool node_asker_is_idle(const struct node_asker *asker)
+bool node_client_is_idle(const struct node_client *client)
 {
-    return asker->_open_count == 0;
+    return client->_open_count == 0;
 }
 
-void node_asker_fini(struct node_asker *asker)
+void node_client_fini(struct node_client *client)
 {
-    for (struct list *it; (it = list_pop_front(&asker->_links)) != NULL;) {
-        struct asker_link *link = CONTAINER_OF(it, struct asker_link, in_asker);
+    for (struct list *it; (it = list_pop_front(&client->_links)) != NULL;) {
+        struct client_link *link = CONTAINER_OF(it, struct client_link, in_client);
         node_link_fini(&link->link);
-        MEM_DELETE(io_mem(asker->control->shard->io), link);
+        MEM_DELETE(io_mem(client->control->shard->io), link);
     }
 }

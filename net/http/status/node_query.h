@@ -3,7 +3,7 @@
  * Another node is reached over a connection like the other ones between nodes (core/peer/node_link.h), which is opened
  * at the first request. A request for this node passes the pipeline in this process. Nothing is retried.
  *
- * Threads: control shard. Memory: the response is in `arena` or in the ask, until node_ask_close.
+ * Threads: control shard. Memory: the response is in `arena` or in the query, until node_query_close.
  * Errors: ERR_NOT_FOUND: the node is not registered, or is fenced; ERR_CANCELED: this node is stopping; those of links.
  */
 #ifndef RINGMAIN_NET_HTTP_STATUS_NODE_QUERY_H
@@ -12,17 +12,17 @@
 #include "net/broker/control.h"
 #include "net/handlers/internal_request.h"
 
-/* The connections of all asks. */
-struct node_asker {
+/* The connections of all queries. */
+struct node_client {
     struct control *control;
     struct list _links;
-    int _open_count; /* asks and links that have not been closed */
+    int _open_count; /* queries and links that have not been closed */
     bool _is_stopping;
 };
 
 /* Zero-initialise, then set the first six. */
-struct node_ask {
-    void (*done)(struct node_ask *ask); /* never inside node_ask_start */
+struct node_query {
+    void (*done)(struct node_query *query); /* never inside node_query_start */
     int32_t node_id;
     int16_t api_key, version;
     const void *request; /* stays as it is until done() */
@@ -31,17 +31,18 @@ struct node_ask {
     enum err err;   /* in done() */
     void *response; /* in done(), without an error: the API's response struct */
 
-    struct node_asker *_asker;
+    struct node_client *_client;
     struct internal_request _internal;
     struct node_call _call;
 };
 
-void node_asker_init(struct node_asker *asker, struct control *control);
-void node_asker_stop(struct node_asker *asker);
-bool node_asker_is_idle(const struct node_asker *asker); /* after the stop: all asks and links have been closed */
-void node_asker_fini(struct node_asker *asker);          /* when it is idle */
+void node_client_init(struct node_client *client, struct control *control);
+void node_client_stop(struct node_client *client);
+bool node_client_is_idle(const struct node_client *client); /* after the stop: all queries and links have been closed */
+void node_client_fini(struct node_client *client);          /* when it is idle */
 
-enum err node_ask_start(struct node_asker *asker, struct node_ask *ask) MUST_CHECK; /* no done() after an error */
-void node_ask_close(struct node_ask *ask);                                          /* in done() or later */
+enum err node_query_start(struct node_client *client,
+                          struct node_query *query) MUST_CHECK; /* no done() after an error */
+void node_query_close(struct node_query *query);                /* in done() or later */
 
 #endif

@@ -1,4 +1,4 @@
-/* net/http/status/partition_query.h -- a ListOffsets or a Fetch request for one partition, sent through node_ask.h.
+/* net/http/status/partition_query.h -- a ListOffsets or a Fetch request for one partition, sent through node_query.h.
  *
  * Threads: control shard. Memory: the requests are inside the struct, and the topic's name must outlive it.
  */
@@ -13,9 +13,9 @@ enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, LIST_OFFSETS_VERSION = 6 };
 typedef struct list_offsets_request_list_offsets_topic offsets_topic;
 typedef struct list_offsets_request_list_offsets_partition offsets_partition;
 
-/* Set ask.done, ask.node_id, ask.arena, topic and index. */
-struct partition_ask {
-    struct node_ask ask;
+/* Set query.done, query.node_id, query.arena, topic and index. */
+struct partition_query {
+    struct node_query query;
     struct slice topic;
     int32_t index;
 
@@ -27,12 +27,13 @@ struct partition_ask {
     struct fetch_request_fetch_partition _fetch_partition;
 };
 
-enum err partition_ask_offset(struct node_asker *asker, struct partition_ask *ask, int64_t which) MUST_CHECK;
+enum err partition_query_offset(struct node_client *client, struct partition_query *query, int64_t which) MUST_CHECK;
 /* The response has at least one whole batch, even if that is larger than max_bytes. It does not wait for data. */
-enum err partition_ask_fetch(struct node_asker *asker, struct partition_ask *ask, int64_t offset,
-                             int32_t max_bytes) MUST_CHECK;
+enum err partition_query_fetch(struct node_client *client, struct partition_query *query, int64_t offset,
+                               int32_t max_bytes) MUST_CHECK;
 /* In done(): a Kafka error code, and without an error the result. */
-int16_t partition_ask_offset_result(const struct partition_ask *ask, int64_t *offset);
-int16_t partition_ask_fetch_result(const struct partition_ask *ask, const struct fetch_response_partition_data **data);
+int16_t partition_query_offset_result(const struct partition_query *query, int64_t *offset);
+int16_t partition_query_fetch_result(const struct partition_query *query,
+                                     const struct fetch_response_partition_data **data);
 
 #endif

@@ -19,19 +19,19 @@ struct record_copy {
     uint8_t key[KEY_BYTES], value[VALUE_BYTES], headers[HEADER_BYTES];
 };
 
-static void records_start_offset_done(struct node_ask *ask);
-static void records_end_offset_done(struct node_ask *ask);
-static void records_fetch_done(struct node_ask *ask);
+static void records_start_offset_done(struct node_query *query);
+static void records_end_offset_done(struct node_query *query);
+static void records_fetch_done(struct node_query *query);
 static void records_decode(struct io_job *job, struct fs *fs);
 static void records_decode_done(struct io_job *job);
 
-enum err records_start(struct node_asker *asker, struct records_read *read)
+enum err records_start(struct node_client *client, struct records_read *read)
 {
     ASSERT(read->count > 0 && read->count <= RECORDS_MAX);
-    read->_asker = asker;
-    read->_copies = ARENA_ARRAY(read->partition.ask.arena, struct record_copy, (size_t)read->count);
-    read->partition.ask.done = records_start_offset_done;
-    return read->_copies == NULL ? ERR_NO_MEMORY : partition_ask_offset(asker, &read->partition, OFFSET_EARLIEST);
+    read->_client = client;
+    read->_copies = ARENA_ARRAY(read->partition.query.arena, struct record_copy, (size_t)read->count);
+    read->partition.query.done = records_start_offset_done;
+    return read->_copies == NULL ? ERR_NO_MEMORY : partition_query_offset(client, &read->partition, OFFSET_EARLIEST);
 }
 
 /* Ends the read unless its next step has started. */
@@ -43,22 +43,22 @@ static void records_go_on(struct records_read *read, enum err err)
         read->done(read);
 }
 
-static void records_start_offset_done(struct node_ask *ask)
+static void records_start_offset_done(struct node_query *query)
 {
-    struct records_read *read = CONTAINER_OF(ask, struct records_read, partition.ask);
-    read->error = partition_ask_offset_result(&read->partition, &read->_start_offset);
-    node_ask_close(ask);
-    ask->done = records_end_offset_done;
+    struct records_read *read = CONTAINER_OF(query, struct records_read, partition.query);
+    read->error = partition_query_offset_result(&read->partition, &read->_start_offset);
+    node_query_close(query);
+    query->done = records_end_offset_done;
     records_go_on(read, read->error != KAFKA_ERROR_NONE
                             ? ERR_OK
-                            : partition_ask_offset(read->_asker, &read->partition, OFFSET_LATEST));
+                            : partition_query_offset(read->_client, &read->partition, OFFSET_LATEST));
 }
 
-static void records_end_offset_done(struct node_ask *ask)
+static void records_end_offset_done(struct node_query *query)
 {
-    struct records_read *read = CONTAINER_OF(ask, struct records_read, partition.ask);
-    read->error = partition_ask_offset_result(&read->partition, &read->_end_offset);
-    node_ask_close(ask);
+    struct records_read *read = CONTAINER_OF(query, struct records_read, partition.query);
+    read->error = partition_query_offset_result(&read->partition, &read->_end_offset);
+    node_query_close(query);
     if (read->before_offset < 0 || read->before_offset > read->_end_offset)
         read->before_offset = read->_end_offset;
     read->_first_offset = read->before_offset - read->count;
@@ -69,24 +69,24 @@ static void records_end_offset_done(struct node_ask *ask)
         read->done(read);
         return;
     }
-    ask->done = records_fetch_done;
-    records_go_on(read, partition_ask_fetch(read->_asker, &read->partition, read->_first_offset, FETCH_BYTES));
+    query->done = records_fetch_done;
+    records_go_on(read, partition_query_fetch(read->_client, &read->partition, read->_first_offset, FETCH_BYTES));
 }
 
-/* The ask stays open during the job: it holds the batches, and the node does not stop meanwhile. */
-static void records_fetch_done(struct node_ask *ask)
+/* The query stays open during the job: it holds the batches, and the node does not stop meanwhile. */
+static void records_fetch_done(struct node_query *query)
 {
-    struct records_read *read = CONTAINER_OF(ask, struct records_read, partition.ask);
+    struct records_read *read = CONTAINER_OF(query, struct records_read, partition.query);
     const struct fetch_response_partition_data *data;
-    read->error = partition_ask_fetch_result(&read->partition, &data);
+    read->error = partition_query_fetch_result(&read->partition, &data);
     if (read->error != KAFKA_ERROR_NONE) {
-        node_ask_close(ask);
+        node_query_close(query);
         read->done(read);
         return;
     }
     read->_batches = data->records.data;
     read->_job = (struct io_job){.work = records_decode, .done = records_decode_done};
-    io_job_start(read->_asker->control->shard->io, &read->_job);
+    io_job_start(read->_client->control->shard->io, &read->_job);
 }
 
 /* ---- in the job -------------------------------------------------------------------------------------------------- */
@@ -161,7 +161,7 @@ static void records_decode(struct io_job *job, struct fs *fs)
 static void records_decode_done(struct io_job *job)
 {
     struct records_read *read = CONTAINER_OF(job, struct records_read, _job);
-    node_ask_close(&read->partition.ask);
+    node_query_close(&read->partition.query);
     read->done(read);
 }
 

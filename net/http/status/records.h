@@ -16,15 +16,15 @@
 
 enum { RECORDS_MAX = 50 };
 
-/* Zero-initialise; then set done, count, before_offset, and in `partition` ask.node_id, ask.arena, topic and index. */
+/* Zero it, then set done, count, before_offset, and in `partition` query.node_id, query.arena, topic and index. */
 struct records_read {
     void (*done)(struct records_read *read); /* never inside records_start */
-    struct partition_ask partition;
+    struct partition_query partition;
     int32_t count;         /* 1 to RECORDS_MAX offsets */
     int64_t before_offset; /* -1: the end of the partition */
     int16_t error;         /* in done() */
 
-    struct node_asker *_asker;
+    struct node_client *_client;
     struct io_job _job;
     struct slice _batches;
     struct record_copy *_copies;
@@ -32,7 +32,7 @@ struct records_read {
     int64_t _start_offset, _end_offset, _first_offset, _next_offset;
 };
 
-enum err records_start(struct node_asker *asker, struct records_read *read) MUST_CHECK; /* no done() after an error */
+enum err records_start(struct node_client *client, struct records_read *read) MUST_CHECK; /* no done() after an error */
 void records_write(const struct records_read *read, struct json_writer *json); /* in done(), without an error */
 
 #endif

@@ -40,7 +40,7 @@ static int16_t report_authorize(const struct report *report, enum acl_resource r
     return resource == ACL_TOPIC ? KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED : KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED;
 }
 
-static void report_look(struct scrape_request *scrape, const struct scrape_facts *facts)
+static void report_write_view(struct scrape_request *scrape, const struct scrape_facts *facts)
 {
     struct report *report = CONTAINER_OF(scrape, struct report, _scrape);
     json_write_open(&report->json, '{');
@@ -76,7 +76,7 @@ int16_t report_start(struct report *report)
     report->json.is_for_browser = true;
     report->_scrape = (struct scrape_request){.done = report_scrape_done};
     if (view->write != NULL)
-        report->_scrape.look = report_look;
+        report->_scrape.look = report_write_view;
     scrape_start(report->monitor->scrape, &report->_scrape);
     return KAFKA_ERROR_NONE;
 }
@@ -114,26 +114,26 @@ static void report_serve_done(struct report *report)
 }
 
 /* Replaces the sender by the viewer that it names. */
-static int16_t report_adopt_viewer(struct served_report *served, const struct describe_cluster_request *asked)
+static int16_t report_adopt_viewer(struct served_report *served, const struct describe_cluster_request *decoded)
 {
     struct request_session *session = &served->viewer.session;
     char host[IO_ADDRESS_TEXT_SIZE];
     if (!viewer_may(served->request->shard, &served->viewer, ACL_CLUSTER, ACL_CLUSTER_ACTION,
                     SLICE_LITERAL(ACL_CLUSTER_NAME)))
         return KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
-    if (slice_is_null(asked->ringmain_principal_type) || slice_is_null(asked->ringmain_client_host))
+    if (slice_is_null(decoded->ringmain_principal_type) || slice_is_null(decoded->ringmain_client_host))
         return KAFKA_ERROR_INVALID_REQUEST;
-    snprintf(host, sizeof host, "%.*s", SLICE_ARG(asked->ringmain_client_host));
-    session->principal =
-        (struct default_principal_data){.type = asked->ringmain_principal_type, .name = asked->ringmain_principal_name};
+    snprintf(host, sizeof host, "%.*s", SLICE_ARG(decoded->ringmain_client_host));
+    session->principal = (struct default_principal_data){.type = decoded->ringmain_principal_type,
+                                                         .name = decoded->ringmain_principal_name};
     session->origin = SESSION_FORWARDED;
     return io_address_parse(host, 0, &session->peer) ? KAFKA_ERROR_NONE : KAFKA_ERROR_INVALID_REQUEST;
 }
 
 void report_serve(struct monitor *monitor, struct request *request)
 {
-    struct describe_cluster_request asked;
-    if (!request_decode(request, &asked))
+    struct describe_cluster_request decoded;
+    if (!request_decode(request, &decoded))
         return;
     struct served_report *served = ARENA_NEW(&request->arena, struct served_report);
     if (served == NULL) {
@@ -145,11 +145,11 @@ void report_serve(struct monitor *monitor, struct request *request)
     served->report = (struct report){.done = report_serve_done,
                                      .monitor = monitor,
                                      .viewer = &served->viewer,
-                                     .view = asked.ringmain_view,
-                                     .subject = asked.ringmain_subject};
+                                     .view = decoded.ringmain_view,
+                                     .subject = decoded.ringmain_subject};
     int16_t error = KAFKA_ERROR_NONE;
-    if (!slice_is_null(asked.ringmain_principal_name))
-        error = report_adopt_viewer(served, &asked);
+    if (!slice_is_null(decoded.ringmain_principal_name))
+        error = report_adopt_viewer(served, &decoded);
     if (error == KAFKA_ERROR_NONE)
         error = report_start(&served->report);
     if (error != KAFKA_ERROR_NONE)

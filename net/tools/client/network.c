@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-enum { NETWORK_ARENA_BYTES = 2 * PEER_ANSWER_MAX, NETWORK_FIRST_PATIENCE_MS = 500 };
+enum { NETWORK_ARENA_BYTES = 2 * PEER_RESPONSE_MAX, NETWORK_FIRST_PATIENCE_MS = 500 };
 
 /* One connection. After its channel is closed it has no owner, and frees itself when the peer is down. */
 struct network_link {

@@ -65,7 +65,7 @@ void asker_ask(struct asker *asker, int32_t node, int16_t api_key, const void *r
     asker->is_busy = true;
     asker->call = (struct node_call){
         .done = told, .api_key = api_key, .timeout_ms = asker->patience_ms, .request = request, .arena = &asker->arena};
-    node_link_ask(&asker->links[node - 1], &asker->call);
+    node_link_request(&asker->links[node - 1], &asker->call);
     sim_node_wake(asker->cluster->client_node);
 }
 

@@ -70,7 +70,7 @@ static void send_request(void)
                               .request = &request,
                               .arena = &arena};
     pass_ms(1); /* brings the shard's clock up to date */
-    node_link_ask(&link, &call);
+    node_link_request(&link, &call);
 }
 
 static enum err await_response(void)
@@ -199,7 +199,7 @@ static void the_last_addresses_are_used_while_the_name_server_is_silent(void **s
     uint64_t lookup_count = sim_lookup_count(host.sim);
     for (int epoch = 1; epoch <= 10; epoch++) {
         pass_ms(200);
-        node_link_mean(&link, epoch);
+        node_link_set_epoch(&link, epoch);
         int64_t begun_ms = now_ms();
         assert_int_equal(round_trip(), ERR_OK);
         assert_in_range(now_ms() - begun_ms, 0, 50);

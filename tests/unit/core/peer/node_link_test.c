@@ -32,7 +32,7 @@ static void ask(struct question *question, int16_t api_key)
     arena_init(&question->arena, test_mem(), 1 << 20);
     question->call.arena = &question->arena;
     WIRE_DEFAULTS(describe_cluster_request_schema, &question->request);
-    node_link_ask(&link, &question->call);
+    node_link_request(&link, &question->call);
     assert_int_equal(question->told, 0);
 }
 
@@ -130,12 +130,12 @@ static void a_connection_does_not_outlive_the_process_that_it_was_made_to(void *
 {
     struct question question;
     node_link_aim(&link, SLICE_LITERAL("10.0.0.1"), 9092);
-    node_link_mean(&link, 7);
+    node_link_set_epoch(&link, 7);
     ask(&question, API_DESCRIBE_CLUSTER);
     finish(&question, ERR_OK);
-    node_link_mean(&link, 7);
+    node_link_set_epoch(&link, 7);
     assert_true(node_link_is_up(&link));
-    node_link_mean(&link, 8);
+    node_link_set_epoch(&link, 8);
     assert_false(node_link_is_up(&link));
     ask(&question, API_DESCRIBE_CLUSTER);
     finish(&question, ERR_OK);

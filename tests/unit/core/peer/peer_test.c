@@ -513,7 +513,7 @@ static void a_connection_lost_in_the_middle_fails_what_has_no_answer_yet(void **
 static void an_answer_longer_than_allowed_ends_the_connection(void **state)
 {
     open_room(11, NULL);
-    peer.answer_max_bytes = 100000;
+    peer.response_max_bytes = 100000;
     connect_peer();
     far.records_bytes = 100000;
     assert_int_equal(ask(0, API_FETCH, 0), ERR_OK);

@@ -27,7 +27,7 @@ static enum err try_at(uint16_t port, int16_t api_key, const void *request, void
         .done = told, .api_key = api_key, .timeout_ms = 20 * SECOND_MS, .request = request, .arena = &arena};
     node_link_aim(&link, SLICE_LITERAL("10.0.0.1"), port);
     is_told = false;
-    node_link_ask(&link, &call);
+    node_link_request(&link, &call);
     while (!is_told)
         sim_broker_turn(&host);
     if (call.err == ERR_OK)

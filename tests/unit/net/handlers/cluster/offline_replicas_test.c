@@ -169,7 +169,7 @@ static void the_oldest_clients_hear_only_of_replicas_that_serve(void **state)
     old.up = old_up;
     old.down = old_down;
     old.connect_timeout_ms = 10000;
-    old.answer_max_bytes = 1 << 20;
+    old.response_max_bytes = 1 << 20;
     assert_true(io_address_parse("10.0.0.1", 9092, &old.address));
     assert_int_equal(peer_open(&old), ERR_OK);
     turn_until_done();

@@ -315,7 +315,7 @@ static inline void send_record(struct node_link *client, struct sent *sent, int1
     sent->request = (struct produce_request){
         .acks = -1, .timeout_ms = 1000, .transactional_id = SLICE_LITERAL("x"), .topic_data = {&sent->topic, 1}};
     sent->call.request = &sent->request;
-    node_link_ask(client, &sent->call);
+    node_link_request(client, &sent->call);
 }
 
 static inline int16_t await_record(struct sent *sent)

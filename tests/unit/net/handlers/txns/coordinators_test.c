@@ -45,7 +45,7 @@ static int count_offsets_by_name(bool is_all)
     struct node_call call = {
         .done = old_told, .api_key = API_OFFSET_FETCH, .version_max = 9, .request = &request, .arena = &handler.arena};
     is_told = false;
-    node_link_ask(&links[0], &call);
+    node_link_request(&links[0], &call);
     while (!is_told)
         sim_broker_turn(&handler.host);
     assert_int_equal(peer_decode(&call.got, &response), ERR_OK);
@@ -462,7 +462,7 @@ static void offsets_do_not_come_in_behind_the_marker_that_ends_them(void **state
     codes[0] = KAFKA_ERROR_NONE;
     holds_asks = true;
     is_told = false;
-    node_link_ask(&links[0], &call);
+    node_link_request(&links[0], &call);
     pass(20);
     assert_int_equal(seen.asks, 1);
     assert_int_equal(write_marker(SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), 0, next, 5), KAFKA_ERROR_NONE);
