@@ -32,7 +32,7 @@ enum err client_send(struct client *client, int32_t node, int16_t api_key, const
     ASSERT(one != NULL);
     *one = (struct pipelined){.client = client, .node = node, .peer = peer};
     one->call = (struct peer_call){.done = pipelined_done, .arena = &one->arena, .timeout_ms = client->timeout_ms};
-    arena_init(&one->arena, client->mem, PEER_ANSWER_MAX);
+    arena_init(&one->arena, client->mem, PEER_RESPONSE_MAX);
     list_push_back(&pipeline, &one->link);
     enum err err = peer_send(peer, &one->call, api_key, (int16_t)peer_version(peer, api_key), request);
     ASSERT(err == ERR_OK);
