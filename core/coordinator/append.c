@@ -259,7 +259,7 @@ static void flight_run(struct io_call *call)
     flight->append.done = flight_appended;
     flight->roll_call.done = flight_roll_called;
     if (flight->data == NULL)
-        partition_call_roll(partition, &flight->roll_call);
+        partition_check_leadership(partition, &flight->roll_call);
     else
         partition_append(partition, &flight->append);
 }

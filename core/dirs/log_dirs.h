@@ -6,7 +6,7 @@
  *              log-start-offset-checkpoint  replication-offset-checkpoint
  *              cleaner-offset-checkpoint                              up to here it is compacted
  *              ringmain-manifest                                      what a clean stop has left (log_dirs_manifest.c)
- *              ringmain-room.0 to .7                                  space for a full drive (log_dirs_room.c)
+ *              ringmain-room.0 to .7                                  space for a full drive (log_dirs_reserve.c)
  *              <topic>-<partition>/                                   logs (log.h)
  *              <topic>-<partition>.<32 hex digits>-future/            a copy that grows, of a partition that moves here
  *              <topic>-<partition>.<32 hex digits>-delete/            topics that are gone, until their files are

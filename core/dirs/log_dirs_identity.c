@@ -1,12 +1,12 @@
-/* Whose the directories are, and what an empty one means: the place of a drive that is not mounted looks like a new
- * directory. Three things tell them apart.
+/* Checks that the log directories belong to this node, and decides what an empty one means. The mount point of an
+ * unmounted disk looks like a new directory, so there are three cases:
  *
- *   nothing anywhere: no meta.properties, no metadata log, no partitions   a node's first start; all are formatted
- *   the cluster remembers a directory.id that is not here                  the empty one stands for it: no start
- *   every remembered directory is here                                     the empty one is new and is formatted
+ *   no meta.properties, metadata log or partition anywhere   the node's first start: all are formatted
+ *   a registered directory.id is missing                     the empty one may be its mount point: the start fails
+ *   every registered directory is present                    the empty one is new and is formatted
  *
  * Apache Kafka has new directories formatted by hand (MetaPropertiesEnsemble, StorageTool), which works here as well.
- * The metadata log is looked after likewise: where a node has been at work, an absent one never begins anew. */
+ * Likewise, a node that has run before never recreates a missing metadata log. */
 #include "core/dirs/log_dirs_internal.h"
 
 #include <stdio.h>
@@ -126,8 +126,8 @@ static enum err lock(struct fs *fs, struct log_dir *dir, char why[512])
     return err;
 }
 
-/* One that is not there is as blank as one with nothing in it, and is not made before it is known to be new. */
-static enum err look_at(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir, char why[512])
+/* A missing directory counts as empty. It is not created until it is known to be new. */
+static enum err identify_dir(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir, char why[512])
 {
     struct fs_info info;
     enum err err = fs_info(fs, dir->path, &info);
@@ -148,9 +148,9 @@ static enum err look_at(struct log_dirs *dirs, struct fs *fs, struct log_dir *di
 static enum err format(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir, char why[512])
 {
     enum err err = fs_make_directories(fs, dir->path);
-    if (err == ERR_EXISTS) /* as a link, say */
+    if (err == ERR_EXISTS) /* for example as a symbolic link */
         err = ERR_OK;
-    if (err == ERR_OK) /* an earlier start may have made it, and not have come further */
+    if (err == ERR_OK) /* an earlier start may have created it and crashed before the fsync */
         err = fs_sync_names(fs, dir->path);
     if (err == ERR_OK && dir->lock == IO_NONE)
         err = lock(fs, dir, why);
@@ -163,7 +163,7 @@ struct traces {
     bool has_partitions, was_in_use;
 };
 
-static bool see_trace(void *context, const char *name, bool is_directory)
+static bool visit_trace(void *context, const char *name, bool is_directory)
 {
     struct traces *traces = context;
     struct slice topic;
@@ -179,12 +179,12 @@ static bool see_trace(void *context, const char *name, bool is_directory)
 static enum err find_traces(struct fs *fs, const struct log_dir *dir, struct traces *traces)
 {
     *traces = (struct traces){0};
-    enum err err = dir->lock == IO_NONE ? ERR_NOT_FOUND : fs_list(fs, dir->path, see_trace, traces);
+    enum err err = dir->lock == IO_NONE ? ERR_NOT_FOUND : fs_list(fs, dir->path, visit_trace, traces);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Segments, or a snapshot of more than nothing: formatting leaves one that ends at offset 0. */
-static bool see_metadata(void *context, const char *name, bool is_directory)
+/* Finds a segment or a snapshot, other than the one at offset 0 that formatting writes. */
+static bool visit_metadata(void *context, const char *name, bool is_directory)
 {
     static const char first_snapshot[] = "00000000000000000000-";
     const char *end = strrchr(name, '.');
@@ -201,13 +201,13 @@ static enum err find_metadata_log(struct fs *fs, const char *directory, bool *fo
     *found = false;
     if (!log_dirs_path_of(directory, LOG_DIRS_METADATA_TOPIC "-0", path))
         return ERR_INVALID;
-    enum err err = fs_list(fs, path, see_metadata, found);
+    enum err err = fs_list(fs, path, visit_metadata, found);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* ---- all of them ------------------------------------------------------------------------------------------------ */
+/* ---- all directories --------------------------------------------------------------------------------------------- */
 
-/* This node has been at work, `witness` shows it, and its metadata log is not where it should be. */
+/* `witness` shows that this node has run before, but its metadata log is missing. */
 static enum err refuse_without_metadata(struct log_dirs *dirs, struct fs *fs, const struct log_dir *witness,
                                         char why[512])
 {
@@ -228,7 +228,7 @@ static enum err refuse_without_metadata(struct log_dirs *dirs, struct fs *fs, co
     return ERR_NOT_FOUND;
 }
 
-/* Partitions without the file that says whose they are. */
+/* The directory has partitions, but their node and cluster are unknown. */
 static enum err refuse_without_meta(const struct log_dirs *dirs, const struct log_dir *dir, char why[512])
 {
     snprintf(why, 512,
@@ -238,7 +238,7 @@ static enum err refuse_without_meta(const struct log_dirs *dirs, const struct lo
     return ERR_NOT_FOUND;
 }
 
-static enum err look_for_traces(struct log_dirs *dirs, struct fs *fs, bool has_metadata, char why[512])
+static enum err check_earlier_use(struct log_dirs *dirs, struct fs *fs, bool has_metadata, char why[512])
 {
     for (int i = 0; i < dirs->count; i++) {
         struct traces traces;
@@ -254,10 +254,10 @@ static enum err look_for_traces(struct log_dirs *dirs, struct fs *fs, bool has_m
     return ERR_OK;
 }
 
-/* The first start of a node, or one that a crash has cut short. */
+/* The first start of a node, or its repetition after a crash. */
 static enum err begin(struct log_dirs *dirs, struct fs *fs, const char *unusable, char why[512])
 {
-    if (unusable[0] != '\0') { /* it may be the one that is not new */
+    if (unusable[0] != '\0') { /* that directory may hold earlier data */
         snprintf(why, 512, "all log directories must be usable at a node's first start: %.400s", unusable);
         return ERR_IO;
     }
@@ -276,10 +276,10 @@ static enum err begin(struct log_dirs *dirs, struct fs *fs, const char *unusable
     return ERR_OK;
 }
 
-static enum err look_at_metadata_directory(struct log_dirs *dirs, struct fs *fs, char why[512])
+static enum err identify_metadata_dir(struct log_dirs *dirs, struct fs *fs, char why[512])
 {
     struct log_dir *dir = &dirs->metadata;
-    enum err err = dir->path == NULL ? ERR_OK : look_at(dirs, fs, dir, why);
+    enum err err = dir->path == NULL ? ERR_OK : identify_dir(dirs, fs, dir, why);
     if (err != ERR_OK && why[0] == '\0')
         snprintf(why, 512, "metadata.log.dir %.400s cannot be used: %s", dir->path, err_text(err));
     return err;
@@ -290,19 +290,19 @@ enum err log_dirs_identify(struct log_dirs *dirs, struct fs *fs, char unusable[5
     int blank = 0, formatted = 0;
     enum err err = ERR_OK;
     for (int i = 0; i < dirs->count && err == ERR_OK; i++) {
-        err = log_dirs_settle(dirs, i, look_at(dirs, fs, &dirs->dirs[i], why), why, unusable);
+        err = log_dirs_settle(dirs, i, identify_dir(dirs, fs, &dirs->dirs[i], why), why, unusable);
         blank += dirs->dirs[i].is_blank;
         formatted += !dirs->dirs[i].is_blank && !log_dirs_is_offline(dirs, i);
     }
     if (err == ERR_OK)
-        err = look_at_metadata_directory(dirs, fs, why);
+        err = identify_metadata_dir(dirs, fs, why);
     bool has_metadata = formatted > 0;
     if (err == ERR_OK && dirs->metadata_path != NULL)
         err = find_metadata_log(fs, dirs->metadata_path, &has_metadata);
     if (err != ERR_OK && why[0] == '\0')
         snprintf(why, 512, "cannot read the directory %.400s: %s", dirs->metadata_path, err_text(err));
     if (err == ERR_OK && (blank > 0 || !has_metadata))
-        err = look_for_traces(dirs, fs, has_metadata, why);
+        err = check_earlier_use(dirs, fs, has_metadata, why);
     if (err != ERR_OK)
         return err;
     if (!has_metadata)
@@ -314,7 +314,7 @@ enum err log_dirs_identify(struct log_dirs *dirs, struct fs *fs, char unusable[5
                  dirs->metadata_path, dirs->dirs[0].path);
         return ERR_NOT_FOUND;
     }
-    if (dirs->metadata.path != NULL && dirs->metadata.is_blank) /* the first release left it without */
+    if (dirs->metadata.path != NULL && dirs->metadata.is_blank) /* the first release did not write this file there */
         err = log_dirs_write_meta(dirs, fs, &dirs->metadata);
     for (int i = 0; i < dirs->count; i++)
         if (dirs->dirs[i].is_blank) /* until log_dirs_admit */
@@ -322,7 +322,7 @@ enum err log_dirs_identify(struct log_dirs *dirs, struct fs *fs, char unusable[5
     return err;
 }
 
-/* ---- with what the cluster remembers ---------------------------------------------------------------------------- */
+/* ---- comparing with the registered directories ------------------------------------------------------------------- */
 
 static const struct uuid *find_missing(const struct log_dirs *dirs, const struct uuid *known, int count)
 {

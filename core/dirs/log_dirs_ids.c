@@ -1,4 +1,4 @@
-/* Partitions as they were found, by their ids: a journal knows no names. */
+/* Looks up the partitions found at startup by topic id, since journal entries have no topic names. */
 #include "core/dirs/log_dirs_internal.h"
 
 #include <stdlib.h>
@@ -59,7 +59,7 @@ bool log_dirs_find_id(const struct log_dirs *dirs, int dir, struct uuid topic_id
     return found != NULL && log_dirs_join(dirs, dir, slice_of(found->topic, found->topic_length), partition, path);
 }
 
-/* Another shard had the partition before a restart with other shards: its journal may say less. */
+/* After a restart with other shards, the journal of the partition's previous shard may report a lower offset. */
 void log_dirs_note_flushed(struct log_dirs *dirs, int dir, struct uuid topic_id, int32_t partition, int64_t offset,
                            int64_t replayed_offset)
 {

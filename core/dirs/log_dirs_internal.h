@@ -63,7 +63,7 @@ struct log_dir {
     size_t manifest_length;
     uint32_t recovery_crc; /* of the recovery-point checkpoint as written last */
     _Atomic(bool) offline, full, cordoned;
-    _Atomic(bool) exhausted;    /* log_dirs_room.c: the room was given back */
+    _Atomic(bool) exhausted;    /* log_dirs_reserve.c: the room was given back */
     _Atomic(bool) was_refused;  /* a write has found no space since the watch looked last */
     bool has_room, gave_room;   /* the start, then whoever has space.is_locked */
     bool said_offline, said_full, said_exhausted; /* control shard */
@@ -190,7 +190,7 @@ void log_dirs_settle_futures(struct log_dirs *dirs); /* everything is listed */
 /* log_dirs_warm.c: what recovery reads comes into memory. names: of the partitions' directories, a NUL behind each. */
 void log_dirs_warm(struct log_dirs *dirs, struct fs *fs, int dir, const struct checkpoint_text *names);
 
-/* log_dirs_room.c: a start, before it writes anything; and now and then. Both block. */
+/* log_dirs_reserve.c: a start, before it writes anything; and now and then. Both block. */
 void log_dirs_make_way(struct fs *fs, struct log_dir *dir);
 void log_dirs_tend_room(struct fs *fs, struct log_dir *dir, int64_t free_bytes);
 

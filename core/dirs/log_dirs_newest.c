@@ -1,9 +1,9 @@
-/* Partitions that lie in two data directories, or are about to: a move's copy, and which of two logs counts. */
+/* Handles partitions that exist in two log directories: future replicas, and which of two logs is the newer one. */
 #include "core/dirs/log_dirs_internal.h"
 
 #include <stdio.h>
 
-/* A file in the partition's directory with a number: the larger one counts. Kafka does not look at it. */
+/* A file with a number in the partition's directory. The log with the larger number wins. Kafka ignores the file. */
 static const char newest_name[] = "ringmain-newest";
 
 /* Follows the number if the log that a move replaces had a mark itself. An even older copy may then exist, whose
@@ -44,7 +44,7 @@ enum err log_dirs_mark_newest(struct fs *fs, const char *path, const char *over,
 {
     char file_path[FS_PATH_MAX], text[MARK_BYTES];
     enum err err = over == NULL ? ERR_NOT_FOUND : read_mark_text(fs, over, text);
-    int64_t other = err == ERR_OK ? parse_mark(text) : 0; /* clocks go back */
+    int64_t other = err == ERR_OK ? parse_mark(text) : 0; /* the clock may have gone back */
     int length = snprintf(text, sizeof(text), "%lld%s\n", (long long)(wall_ms > other ? wall_ms : other + 1),
                           err == ERR_NOT_FOUND ? "" : keep_suffix);
     return log_dirs_path_of(path, newest_name, file_path) ? fs_write_file(fs, file_path, text, (size_t)length)

@@ -80,7 +80,7 @@ static enum err found_add(struct log_dirs *dirs, int dir, struct slice topic, in
 
 /* ---- reading one directory --------------------------------------------------------------------------------------- */
 
-/* What a listing shows, kept until it is over: partitions and -delete directories. */
+/* The state of a search for a non-empty segment. */
 struct has_records {
     struct fs *fs;
     const char *directory;
@@ -120,7 +120,7 @@ static bool visit(void *context, const char *name, bool is_directory)
     return !listing->names.failed && !listing->dirs->deleted.failed && !listing->dirs->futures.failed;
 }
 
-/* The id in partition.metadata; zero when the directory was being made as the node died: it is then made again. */
+/* The id in partition.metadata. It is zero after a crash during the creation, which is then repeated. */
 enum err log_dirs_read_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id)
 {
     char file[FS_PATH_MAX];
@@ -150,13 +150,13 @@ static bool note_records(void *context, const char *name, bool is_directory)
     return !has->any;
 }
 
-static enum err look_at_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id,
-                                 char why[512])
+static enum err scan_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id,
+                              char why[512])
 {
     enum err err = log_dirs_read_topic_id(dirs, fs, path, topic_id);
     struct has_records has = {.fs = fs, .directory = path};
     if (err == ERR_CORRUPT && fs_list(fs, path, note_records, &has) == ERR_OK && !has.any) {
-        *topic_id = UUID_ZERO; /* the power went while it was being made: nothing is in it */
+        *topic_id = UUID_ZERO; /* the power failed during its creation, and it has no records */
         return ERR_OK;
     }
     if (err == ERR_CORRUPT)
@@ -165,8 +165,8 @@ static enum err look_at_topic_id(struct log_dirs *dirs, struct fs *fs, const cha
     return err;
 }
 
-/* Without its topic's id a directory was being made when the node died, or has lost the file with it. Records tell. */
-static enum err look_for_records(struct fs *fs, const char *path, struct uuid topic_id, bool *is_nameless)
+/* A directory without a topic id was being created during a crash or, if it has records, has lost that file. */
+static enum err scan_for_records(struct fs *fs, const char *path, struct uuid topic_id, bool *is_nameless)
 {
     struct has_records has = {.fs = fs, .directory = path};
     enum err err = uuid_is_zero(topic_id) ? fs_list(fs, path, note_records, &has) : ERR_OK;
@@ -180,7 +180,7 @@ static void note_listed(struct log_dirs *dirs, struct log_dirs_found *found)
     log_dirs_note(dirs, found->dir, 1);
 }
 
-/* The manifest knows the directory: it is as it was, or is looked at as if there were no manifest. */
+/* The manifest's entry is used only if the directory has not been modified since. */
 static enum err confirm(struct log_dirs *dirs, struct fs *fs, const char *path, struct log_dirs_found *found,
                         char why[512])
 {
@@ -191,10 +191,10 @@ static enum err confirm(struct log_dirs *dirs, struct fs *fs, const char *path, 
     if (info.modified_ms != found->modified_ms) {
         found->description = slice_of(NULL, 0);
         found->was_changed = true;
-        err = look_at_topic_id(dirs, fs, path, &found->topic_id, why);
+        err = scan_topic_id(dirs, fs, path, &found->topic_id, why);
     }
     if (err == ERR_OK)
-        err = look_for_records(fs, path, found->topic_id, &found->is_nameless);
+        err = scan_for_records(fs, path, found->topic_id, &found->is_nameless);
     if (err == ERR_OK)
         note_listed(dirs, found);
     return err;
@@ -209,7 +209,7 @@ static void forget_gone(struct log_dirs_found *found, int dir, struct uuid topic
     memset(found->offsets, 0, sizeof(found->offsets));
 }
 
-/* It lies in two directories: one of them is put aside. The one that was found first is gone if it is that one. */
+/* The partition is in two log directories. The older copy becomes a stray; if that is `found`, it is marked as gone. */
 static enum err choose_newest(struct log_dirs *dirs, struct fs *fs, struct log_dirs_found *found, int dir,
                               const char *path, char why[512])
 {
@@ -259,9 +259,9 @@ static enum err add_partition(struct log_dirs *dirs, struct fs *fs, int dir, con
     if (other != NULL && other->dir == dir && !other->listed)
         return confirm(dirs, fs, path, other, why);
     bool is_nameless = false;
-    enum err err = look_at_topic_id(dirs, fs, path, &topic_id, why);
+    enum err err = scan_topic_id(dirs, fs, path, &topic_id, why);
     if (err == ERR_OK)
-        err = look_for_records(fs, path, topic_id, &is_nameless);
+        err = scan_for_records(fs, path, topic_id, &is_nameless);
     if (err != ERR_OK)
         return err;
     other = find_same_topic(other, topic_id, is_nameless);
@@ -283,15 +283,15 @@ static enum err add_partition(struct log_dirs *dirs, struct fs *fs, int dir, con
     return ERR_OK;
 }
 
-/* What the manifest describes, before the listing says what of it is there. */
+/* Adds the partitions of the manifest. The listing then confirms which of them exist. */
 static enum err take_descriptions(struct log_dirs *dirs, int dir)
 {
-    struct slice rest = log_dirs_manifest(dirs, dir);
+    struct slice remaining = log_dirs_manifest(dirs, dir);
     struct log_dirs_described described;
-    while (log_dirs_next_described(&rest, &described)) {
+    while (log_dirs_next_described(&remaining, &described)) {
         struct log_dirs_found *found;
         if (log_dirs_lookup(dirs, described.topic, described.partition) != NULL)
-            continue; /* in another directory too: the listing will say so */
+            continue; /* also in another log directory, which the listing handles */
         enum err err = found_add(dirs, dir, described.topic, described.partition, described.topic_id, &found);
         if (err != ERR_OK)
             return err;
@@ -301,7 +301,7 @@ static enum err take_descriptions(struct log_dirs *dirs, int dir)
     return ERR_OK;
 }
 
-/* Directories that were taken away while the node was down: what was in them is not to begin anew. */
+/* Marks the directories that were removed while the node was down, so that they are not recreated as empty logs. */
 static void mark_unlisted(struct log_dirs *dirs, int dir)
 {
     MAP_EACH(i, &dirs->found)
@@ -330,7 +330,7 @@ static enum err list_partitions(struct log_dirs *dirs, struct fs *fs, int dir, c
     return err;
 }
 
-/* False: no memory. A partition that had records and has no directory now is kept in mind. */
+/* False: no memory. A partition that had records but has no directory now is recorded as gone. */
 static bool take_offset(struct log_dirs *dirs, int dir, enum checkpoint_kind kind, const struct checkpoint_entry *entry)
 {
     struct log_dirs_found *found = log_dirs_lookup(dirs, entry->topic, entry->partition);
@@ -345,8 +345,8 @@ static bool take_offset(struct log_dirs *dirs, int dir, enum checkpoint_kind kin
     return true;
 }
 
-/* Checkpoints only save work or name what is no longer readable: one that is damaged counts as not there. For recovery
- * points that means looking at everything; a lost log start shows records that were deleted, as it does in Kafka. */
+/* A corrupt checkpoint file is treated as missing, which loses no data. Without recovery points, all segments are
+ * scanned. Without log start offsets, deleted records reappear, as they do in Kafka. */
 static enum err read_checkpoint(struct log_dirs *dirs, struct fs *fs, int dir, enum checkpoint_kind kind)
 {
     char path[FS_PATH_MAX];
@@ -359,7 +359,7 @@ static enum err read_checkpoint(struct log_dirs *dirs, struct fs *fs, int dir, e
         return err == ERR_NOT_FOUND || err == ERR_LIMIT ? ERR_OK : err;
     struct checkpoint_reader reader;
     struct checkpoint_entry entry;
-    for (int pass = 0; pass < 2; pass++) { /* first whether all of it is good, then to use it */
+    for (int pass = 0; pass < 2; pass++) { /* the first pass validates, and the second applies */
         err = checkpoint_begin(&reader, slice_of(data, length));
         while (err == ERR_OK && (err = checkpoint_next(&reader, &entry)) == ERR_OK) {
             if (pass > 0 && !take_offset(dirs, dir, kind, &entry))
@@ -389,18 +389,18 @@ static enum err take_marker(struct log_dirs *dirs, struct fs *fs, int dir)
     of->clean = err == ERR_OK;
     if (err == ERR_OK || err == ERR_NOT_FOUND)
         err = log_dirs_remove_manifest(fs, of->path);
-    /* Without a marker too: the last start may have ended between naming meta.properties and flushing its name. */
+    /* Also without a marker: the last start may have crashed between renaming meta.properties and this fsync. */
     return err == ERR_OK ? fs_sync_directory(fs, of->path) : err;
 }
 
 enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[512])
 {
     enum err err = ERR_OK;
-    if (uuid_is_zero(dirs->dirs[dir].id)) /* an older Kafka's */
+    if (uuid_is_zero(dirs->dirs[dir].id)) /* formatted by an older Kafka */
         err = log_dirs_write_meta(dirs, fs, &dirs->dirs[dir]);
     struct fs_info info;
     char marker[FS_PATH_MAX];
-    /* Without the marker nothing is as a stop has left it. */
+    /* The manifest is valid only with the clean shutdown marker. */
     if (err == ERR_OK && log_dirs_path_of(dirs->dirs[dir].path, LOG_DIRS_CLEAN_MARKER, marker) &&
         fs_info(fs, marker, &info) == ERR_OK)
         err = log_dirs_read_manifest(dirs, fs, dir);

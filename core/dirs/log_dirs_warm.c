@@ -1,12 +1,11 @@
-/* After a power cut nothing is in memory, and recovery would wait for the device ten times for each partition, one
- * request after the other. So what it is going to read is asked for first, many at a time. Errors are left to recovery.
- */
+/* After a power failure the page cache is empty, and recovery would wait for about ten reads per partition, one after
+ * the other. So this prefetches those files in parallel. Errors are left to recovery. */
 #include "core/dirs/log_dirs_internal.h"
 
 enum {
     PARTITIONS_MIN = 128, /* fewer are not worth the threads */
     SAMPLES = 32,
-    HEAD_BYTES = 4096,      /* a segment's first batch says when it is rolled */
+    HEAD_BYTES = 4096,      /* a segment's first batch determines when it is rolled */
     STEP_BYTES = 128 << 10, /* of a larger hint Linux may take only so much (force_page_cache_ra) */
     MOST_BYTES = 1 << 20,   /* of a file; for longer reads the kernel looks ahead by itself */
     INDEX_ENTRY_BYTES = 8,  /* offset, position */
@@ -21,7 +20,7 @@ struct partitions {
 struct folder {
     struct fs *fs;
     char path[FS_PATH_MAX];
-    char newest[DIGITS + sizeof(".timeindex")]; /* a name of the last segment's; empty: it has none */
+    char newest[DIGITS + sizeof(".timeindex")]; /* the name of a file of the last segment; empty: there is none */
 };
 
 static size_t next_name(const struct checkpoint_text *names, size_t at)
@@ -55,7 +54,7 @@ static const char *newest_with(struct folder *folder, const char *suffix)
     return folder->newest;
 }
 
-/* Where recovery begins, as a rule: index and snapshot are written together. */
+/* Recovery usually begins here, because the index and the snapshot are written together. */
 static int64_t last_indexed_pos(struct folder *folder)
 {
     struct fs_info info;
@@ -124,7 +123,8 @@ static bool file_is_cold(struct io *io, const struct folder *folder, const char 
     return err == ERR_AGAIN;
 }
 
-/* The process before may have read the one at its own start, and has not the other's first bytes for long. */
+/* Samples two files: the previous process may have cached partition.metadata at its own start, but has not read the
+ * first bytes of the segment for a long time. */
 static bool is_cold(struct io *io, struct fs *fs, const char *directory, const char *name)
 {
     struct folder folder = {.fs = fs};
@@ -145,6 +145,6 @@ void log_dirs_warm(struct log_dirs *dirs, struct fs *fs, int dir, const struct c
         return;
     for (size_t at = 0, i = 0; i < SAMPLES; at = next_name(names, at), i++)
         cold += is_cold(dirs->io, fs, partitions.directory, names->data + at);
-    if (cold > SAMPLES / 8) /* after a kill it is all there, and a second look would only cost */
+    if (cold > SAMPLES / 8) /* after a kill the page cache is intact, and prefetching would only cost time */
         fs_in_lanes(fs, warm_lane, &partitions);
 }

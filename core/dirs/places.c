@@ -44,7 +44,7 @@ enum place places_judge(struct slice mounts, const char *path)
         const uint8_t *end = memchr(mounts.data, '\n', mounts.length);
         size_t length = end == NULL ? mounts.length : (size_t)(end - mounts.data);
         struct slice root, point, type;
-        /* Of two on the same point the later one is seen. */
+        /* A later mount hides an earlier one on the same mount point. */
         if (read_mount(slice_of(mounts.data, length), &root, &point, &type) && is_at_or_below(path, point) &&
             point.length >= longest) {
             longest = point.length;
@@ -74,7 +74,7 @@ enum place places_read(struct fs *fs, struct mem *mem, const char *path)
     if (fs_open(fs, "/proc/self/mountinfo", FS_READ, &file) != ERR_OK)
         return PLACE_LASTS;
     uint8_t *text = mem_alloc(mem, LIMIT);
-    while (text != NULL && got > 0 && length < LIMIT) { /* its size is not known before */
+    while (text != NULL && got > 0 && length < LIMIT) { /* its size is not known in advance */
         if (fs_read(fs, file, text + length, LIMIT - length, (int64_t)length, &got) != ERR_OK)
             break;
         length += got;

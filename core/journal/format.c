@@ -4,15 +4,15 @@
 
 enum { HEAD_MAGIC = 0x524d4a48, BLOCK_MAGIC = 0x524d4a42, VERSION = 1, BLOCK_CRC_FROM = 8 };
 
-static void put_life(uint8_t *to, struct journal_life life)
+static void put_incarnation(uint8_t *to, struct journal_incarnation incarnation)
 {
-    put_u64(to, life.words[0]);
-    put_u64(to + 8, life.words[1]);
+    put_u64(to, incarnation.words[0]);
+    put_u64(to + 8, incarnation.words[1]);
 }
 
-static struct journal_life get_life(const uint8_t *from)
+static struct journal_incarnation get_incarnation(const uint8_t *from)
 {
-    return (struct journal_life){{get_u64(from), get_u64(from + 8)}};
+    return (struct journal_incarnation){{get_u64(from), get_u64(from + 8)}};
 }
 
 void journal_put_head(uint8_t page[JOURNAL_PAGE], const struct journal_head *head)
@@ -20,7 +20,7 @@ void journal_put_head(uint8_t page[JOURNAL_PAGE], const struct journal_head *hea
     memset(page, 0, JOURNAL_PAGE);
     put_u32(page, HEAD_MAGIC);
     put_u32(page + 4, VERSION);
-    put_life(page + 8, head->life);
+    put_incarnation(page + 8, head->incarnation);
     memcpy(page + 24, head->directory_id.bytes, 16);
     put_u32(page + 40, crc32c(0, page, 40));
 }
@@ -29,7 +29,7 @@ bool journal_get_head(const uint8_t page[JOURNAL_PAGE], struct journal_head *hea
 {
     if (get_u32(page) != HEAD_MAGIC || get_u32(page + 4) != VERSION || get_u32(page + 40) != crc32c(0, page, 40))
         return false;
-    head->life = get_life(page + 8);
+    head->incarnation = get_incarnation(page + 8);
     memcpy(head->directory_id.bytes, page + 24, 16);
     return true;
 }
@@ -37,7 +37,7 @@ bool journal_get_head(const uint8_t page[JOURNAL_PAGE], struct journal_head *hea
 void journal_put_block(uint8_t *to, const struct journal_block *block)
 {
     put_u32(to, BLOCK_MAGIC);
-    put_life(to + 8, block->life);
+    put_incarnation(to + 8, block->incarnation);
     put_i64(to + 24, block->pos);
     put_u64(to + 32, block->number);
     put_u64(to + 40, block->needed);
@@ -52,7 +52,7 @@ bool journal_get_block(const uint8_t *from, struct journal_block *block)
     if (get_u32(from) != BLOCK_MAGIC ||
         get_u32(from + 4) != crc32c(0, from + BLOCK_CRC_FROM, JOURNAL_BLOCK_BYTES - BLOCK_CRC_FROM))
         return false;
-    *block = (struct journal_block){.life = get_life(from + 8),
+    *block = (struct journal_block){.incarnation = get_incarnation(from + 8),
                                     .pos = get_i64(from + 24),
                                     .number = get_u64(from + 32),
                                     .needed = get_u64(from + 40),

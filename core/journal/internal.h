@@ -1,6 +1,6 @@
-/* core/journal/internal.h -- inside of core/journal: the struct behind journal.h. journal.c opens and closes, write.c
- * gathers and sends blocks, space.c knows which of them are needed and has logs flushed, format.c has the bytes,
- * replay.c reads them after a crash. */
+/* core/journal/internal.h -- inside of core/journal: the struct behind journal.h. journal.c opens and closes the file,
+ * write.c fills and submits blocks, space.c frees them by having logs flushed, format.c encodes them, and replay.c
+ * reads them after a crash. */
 #ifndef RINGMAIN_CORE_JOURNAL_INTERNAL_H
 #define RINGMAIN_CORE_JOURNAL_INTERNAL_H
 
@@ -8,9 +8,9 @@
 #include "core/journal/linger.h"
 
 enum {
-    JOURNAL_WRITES = 8,      /* blocks in memory; one of them is gathered */
+    JOURNAL_WRITES = 8,      /* blocks in memory, including the one being filled */
     JOURNAL_MARKS = 1024,    /* logs in one block */
-    JOURNAL_BLOCKS_MIN = 16, /* that the ring has room for, whatever its size */
+    JOURNAL_BLOCKS_MIN = 16, /* that fit into the smallest ring */
 };
 
 struct journal_mark {
@@ -19,14 +19,14 @@ struct journal_mark {
     size_t bytes;
 };
 
-enum journal_write_state { WRITE_FREE, WRITE_GATHERS, WRITE_GOES, WRITE_ENDED };
+enum journal_write_state { WRITE_FREE, WRITE_FILLING, WRITE_IN_FLIGHT, WRITE_COMPLETE };
 struct journal_write {
     struct io_op op;
     struct journal *journal;
     enum journal_write_state state;
     uint8_t *data;
-    size_t length; /* with the block's head */
-    uint32_t crc;  /* of what follows the head */
+    size_t length; /* including the block header */
+    uint32_t crc;  /* of the entries */
     int64_t sent_ns;
     uint64_t number, needed;
     int64_t pos, needed_pos;
@@ -39,7 +39,7 @@ struct journal_place {
     int64_t pos;
 };
 
-enum journal_state { JOURNAL_WAITS, JOURNAL_OPENS, JOURNAL_READY, JOURNAL_NONE, JOURNAL_OVER };
+enum journal_state { JOURNAL_DELAYED, JOURNAL_OPENING, JOURNAL_READY, JOURNAL_NONE, JOURNAL_DISABLED };
 
 struct journal {
     struct io *io;
@@ -47,32 +47,32 @@ struct journal {
     struct journal_options options;
     char path[FS_PATH_MAX];
     enum journal_state state;
-    struct journal_life life;
+    struct journal_incarnation incarnation;
     io_file file;
     int64_t capacity;     /* where the ring ends in the file */
-    int64_t ready_bytes;  /* of the file have blocks: the ring ends there when it comes around */
-    int64_t larger_bytes; /* to be, while it grows */
-    bool grows;
+    int64_t ready_bytes;  /* the prepared size of the file, which becomes the capacity when that is safe */
+    int64_t larger_bytes; /* the target size while it grows */
+    bool is_growing;
     int64_t grown_ns;
-    bool voids, is_void; /* after its end: it is being declared empty, or was */
+    bool is_clearing, is_cleared; /* its header is being reset to empty, or has been */
     size_t block_bytes;
 
-    struct journal_write writes[JOURNAL_WRITES]; /* number % JOURNAL_WRITES is a block's place */
-    struct journal_write *gathers;               /* NULL: none has begun */
-    uint64_t next_number, first_going;           /* [first_going, next_number) are on their way, or gathered */
-    int going;                                   /* writes that the device has not answered */
+    struct journal_write writes[JOURNAL_WRITES]; /* indexed by block number % JOURNAL_WRITES */
+    struct journal_write *filling;               /* the block that takes new entries; NULL: none */
+    uint64_t next_number, first_pending;         /* blocks in [first_pending, next_number) are not acknowledged yet */
+    int in_flight;                               /* submitted writes that have not completed */
     int64_t next_pos;
-    struct journal_place tail; /* the oldest block that the device says is needed */
+    struct journal_place tail; /* the oldest needed block, as recorded on disk */
     int64_t overflow_ns;       /* when an entry was last refused */
-    bool hurries;
+    bool is_commit_due;
     struct journal_linger linger;
     struct io_hook hook;
-    struct io_timer begin, lazy, tend;
+    struct io_timer begin, lazy, reclaim;
 
     struct list sources; /* by their oldest block */
     int source_count;
-    int asked;            /* of them are flushing because this journal wants them to */
-    uint64_t paced_bytes; /* stats.bytes when the last flush of the even pace was due */
+    int flush_requests;   /* sources that are flushing at the journal's request */
+    uint64_t paced_bytes; /* stats.bytes when the last paced flush was due */
     struct journal_stats stats;
 
     struct io_job job; /* opening, growing */
@@ -80,22 +80,22 @@ struct journal {
 };
 
 /* journal.c */
-void journal_grow(struct journal *journal);               /* harmless when it cannot, or does */
-int64_t journal_aim_bytes(const struct journal *journal); /* its size, or what it is about to double to */
-void journal_void(struct journal *journal);               /* nothing in it is needed any more */
+void journal_grow(struct journal *journal);                  /* does nothing if it cannot grow or is growing */
+int64_t journal_target_bytes(const struct journal *journal); /* its size, or what it is about to double to */
+void journal_clear_by_job(struct journal *journal);          /* declares it empty once no log needs it */
 /* write.c */
 void journal_send_due(struct io_hook *hook);
 void journal_send_lazy(struct io_timer *timer);
-/* The block that is gathered, one begun when there is none. NULL: no space, or all are on their way. */
-struct journal_write *journal_gather(struct journal *journal);
-void journal_end(struct journal *journal, enum err err); /* for good: everybody is told */
+/* The block that is being filled, or else a new one. NULL: the ring is full, or all blocks are in flight. */
+struct journal_write *journal_current_block(struct journal *journal);
+void journal_disable(struct journal *journal, enum err err); /* is permanent; notifies all sources that wait */
 
 /* space.c */
-void journal_tend(struct io_timer *timer);
-void journal_tend_soon(struct journal *journal);
+void journal_reclaim(struct io_timer *timer);
+void journal_reclaim_soon(struct journal *journal);
 int64_t journal_used_bytes(const struct journal *journal);      /* from the oldest block that a log still needs */
-bool journal_fits(const struct journal *journal, int64_t *pos); /* the next block, and where */
-/* It would if the device knew what is not needed any more: by a block of one page, there. */
+bool journal_fits(const struct journal *journal, int64_t *pos); /* whether the next block fits, and where */
+/* Whether it would fit after an empty block at *pos has recorded on disk which blocks are free. */
 bool journal_would_fit(const struct journal *journal, int64_t *pos);
 struct journal_place journal_needed(const struct journal *journal, struct journal_place newest);
 void journal_source_in(struct journal *journal, struct journal_source *source, const struct journal_write *write);

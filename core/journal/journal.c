@@ -15,7 +15,7 @@ static enum err write_head(struct fs *fs, io_file file, uint8_t *page, const str
     return err == ERR_OK ? fs_sync(fs, file) : err;
 }
 
-/* Most of what is left on the drive is for records. */
+/* The journal takes at most a quarter of the free space, which is mainly for records. */
 static enum err has_space(const struct journal *journal, struct fs *fs, int64_t bytes)
 {
     int64_t total_bytes, free_bytes;
@@ -23,8 +23,8 @@ static enum err has_space(const struct journal *journal, struct fs *fs, int64_t 
     return err == ERR_OK && free_bytes / 4 < bytes ? ERR_NO_SPACE : err;
 }
 
-/* Bytes that were written before are overwritten in place: no new blocks, no new size, one write. */
-static enum err write_ahead(struct journal *journal, struct fs *fs, struct mem *mem, int64_t from, int64_t bytes)
+/* Fills the range with zeros. Overwriting it later changes no file metadata, and so costs only one write. */
+static enum err write_zeros(struct journal *journal, struct fs *fs, struct mem *mem, int64_t from, int64_t bytes)
 {
     enum err err = ERR_OK;
     if (from >= bytes)
@@ -41,11 +41,11 @@ static enum err write_ahead(struct journal *journal, struct fs *fs, struct mem *
     return err == ERR_OK ? fs_sync(fs, journal->file) : err;
 }
 
-/* A file that an earlier run has left is used as far as it goes. */
+/* The file of an earlier run is reused. */
 static enum err prepare(struct journal *journal, struct fs *fs, struct mem *mem)
 {
     struct fs_info info;
-    const struct journal_head head = {journal->life, journal->options.directory_id};
+    const struct journal_head head = {journal->incarnation, journal->options.directory_id};
     uint8_t *page = mem_alloc_pages(mem, JOURNAL_PAGE);
     enum err err = page == NULL ? ERR_NO_MEMORY : fs_file_info(fs, journal->file, &info);
     if (err == ERR_OK && info.size > journal->options.bytes)
@@ -53,7 +53,7 @@ static enum err prepare(struct journal *journal, struct fs *fs, struct mem *mem)
     if (err == ERR_OK && info.size < journal->capacity)
         err = has_space(journal, fs, journal->capacity - info.size);
     if (err == ERR_OK)
-        err = write_ahead(journal, fs, mem, info.size, journal->capacity);
+        err = write_zeros(journal, fs, mem, info.size, journal->capacity);
     if (err == ERR_OK && info.size > journal->capacity)
         journal->capacity = info.size / JOURNAL_PAGE * JOURNAL_PAGE;
     if (err == ERR_OK)
@@ -73,11 +73,10 @@ static void open_work(struct io_job *job, struct fs *fs)
         fs_close(fs, journal->file);
 }
 
-/* ---- growing: the larger the ring, the more bytes of a log go to the device with one flush. The flushes of a few logs
- * cost little, so for them it grows by written pieces, with pauses: at full speed zeros made every acknowledgement
- * beside them wait. With many logs it doubles, by space that is allocated alone. Until the ring has come around once, a
- * durable write there is a flush of the file; thousands of logs without room in the journal would need one each.
- */
+/* Growing. The larger the ring, the more bytes each fsync of a log covers. A few logs are cheap to fsync, so for them
+ * the ring grows by small zero-filled pieces, with pauses: at full speed, the zeros delayed every acknowledgement. With
+ * many logs it doubles by fallocate alone. Until the ring has wrapped once, each durable write there costs an fsync of
+ * the file, but thousands of logs that do not fit into the journal would need one each. */
 
 enum {
     PIECE_BYTES = 256 << 10,
@@ -91,41 +90,40 @@ static void extend_work(struct io_job *job, struct fs *fs)
     struct journal *journal = CONTAINER_OF(job, struct journal, job);
     int64_t from = journal->ready_bytes, bytes = journal->larger_bytes;
     journal->err = has_space(journal, fs, bytes - from);
-    /* Blocks first: a size without them would be taken for room by the next start. */
+    /* Allocate before extending, or the next start could take a sparse range for reserved space. */
     if (journal->err == ERR_OK)
         journal->err = fs_allocate(fs, journal->file, from, bytes - from);
-    /* File systems that cannot allocate ahead find room with each write; one that finds none ends the journal, which
-     * loses nothing. */
+    /* Without fallocate, each write allocates. If that fails, the journal is disabled, which loses no data. */
     if (journal->err == ERR_OK || journal->err == ERR_UNSUPPORTED)
         journal->err = fs_truncate(fs, journal->file, bytes);
     if (journal->err == ERR_OK)
         journal->err = fs_sync(fs, journal->file);
 }
 
-static void write_ahead_work(struct io_job *job, struct fs *fs)
+static void write_zeros_work(struct io_job *job, struct fs *fs)
 {
     struct journal *journal = CONTAINER_OF(job, struct journal, job);
     journal->err = has_space(journal, fs, journal->larger_bytes - journal->ready_bytes);
     if (journal->err == ERR_OK)
-        journal->err = write_ahead(journal, fs, io_job_mem(job), journal->ready_bytes, journal->larger_bytes);
+        journal->err = write_zeros(journal, fs, io_job_mem(job), journal->ready_bytes, journal->larger_bytes);
 }
 
 static void grow_done(struct io_job *job)
 {
     struct journal *journal = CONTAINER_OF(job, struct journal, job);
-    journal->grows = false;
+    journal->is_growing = false;
     journal->grown_ns = io_now_ns(journal->io);
     if (journal->err == ERR_OK)
         journal->ready_bytes = journal->larger_bytes;
     else
-        journal->options.bytes = journal->ready_bytes; /* it stays as it is */
+        journal->options.bytes = journal->ready_bytes; /* it stops growing */
 }
 
-int64_t journal_aim_bytes(const struct journal *journal)
+int64_t journal_target_bytes(const struct journal *journal)
 {
-    int64_t aim = journal->source_count < MANY_LOGS ? 0 : (int64_t)journal->source_count * LOG_BYTES;
-    aim = aim < journal->options.bytes ? aim : journal->options.bytes;
-    return aim > journal->capacity ? aim : journal->capacity;
+    int64_t target = journal->source_count < MANY_LOGS ? 0 : (int64_t)journal->source_count * LOG_BYTES;
+    target = target < journal->options.bytes ? target : journal->options.bytes;
+    return target > journal->capacity ? target : journal->capacity;
 }
 
 void journal_grow(struct journal *journal)
@@ -133,12 +131,12 @@ void journal_grow(struct journal *journal)
     int64_t most = journal->options.bytes / JOURNAL_PAGE * JOURNAL_PAGE, ready = journal->ready_bytes;
     bool has_many = journal->source_count >= MANY_LOGS;
     int64_t larger = ready + (has_many ? ready : PIECE_BYTES);
-    if (journal->grows || ready >= most || ready / LOG_BYTES >= journal->source_count ||
+    if (journal->is_growing || ready >= most || ready / LOG_BYTES >= journal->source_count ||
         (!has_many && io_now_ns(journal->io) - journal->grown_ns < PIECE_NS))
         return;
-    journal->grows = true;
+    journal->is_growing = true;
     journal->larger_bytes = larger < most ? larger : most;
-    journal->job = (struct io_job){.work = has_many ? extend_work : write_ahead_work, .done = grow_done};
+    journal->job = (struct io_job){.work = has_many ? extend_work : write_zeros_work, .done = grow_done};
     io_job_start(journal->io, &journal->job);
 }
 
@@ -170,7 +168,7 @@ static void open_done(struct io_job *job)
 static void open_begin(struct io_timer *timer)
 {
     struct journal *journal = CONTAINER_OF(timer, struct journal, begin);
-    journal->state = JOURNAL_OPENS;
+    journal->state = JOURNAL_OPENING;
     journal->job = (struct io_job){.work = open_work, .done = open_done};
     io_job_start(journal->io, &journal->job);
 }
@@ -196,15 +194,15 @@ enum err journal_open(struct io *io, const struct journal_options *options, stru
     journal->capacity = first_bytes(options->bytes) / JOURNAL_PAGE * JOURNAL_PAGE;
     journal->block_bytes =
         size_min(JOURNAL_BLOCK_MAX / 2, (size_t)(journal->capacity / JOURNAL_BLOCKS_MIN / JOURNAL_PAGE * JOURNAL_PAGE));
-    journal->life = (struct journal_life){{io_random(io) | 1, io_random(io)}};
-    journal->next_number = journal->first_going = 1;
+    journal->incarnation = (struct journal_incarnation){{io_random(io) | 1, io_random(io)}};
+    journal->next_number = journal->first_pending = 1;
     journal->next_pos = JOURNAL_PAGE;
     journal->tail = (struct journal_place){1, JOURNAL_PAGE};
     for (int i = 0; i < JOURNAL_WRITES; i++)
         journal->writes[i].journal = journal;
     journal->hook.run = journal_send_due;
     journal->lazy.fire = journal_send_lazy;
-    journal->tend.fire = journal_tend;
+    journal->reclaim.fire = journal_reclaim;
     list_init(&journal->sources);
     int length =
         snprintf(journal->path, sizeof(journal->path), "%s/%s%d", options->directory, JOURNAL_NAME, io_shard(io));
@@ -223,7 +221,7 @@ void journal_close(struct journal *journal)
     io_hook_stop(&journal->hook);
     io_timer_stop(journal->io, &journal->begin);
     io_timer_stop(journal->io, &journal->lazy);
-    io_timer_stop(journal->io, &journal->tend);
+    io_timer_stop(journal->io, &journal->reclaim);
     if (journal->file != IO_NONE)
         io_close_now(journal->io, journal->file);
     free_writes(journal);
@@ -242,14 +240,14 @@ enum err journal_clear(struct journal *journal, struct fs *fs)
     enum err err = write_head(fs, journal->file, page, &head);
     mem_free(journal->mem, page, JOURNAL_PAGE);
     if (journal->state == JOURNAL_READY)
-        journal->state = JOURNAL_OVER;
-    journal->is_void |= err == ERR_OK;
+        journal->state = JOURNAL_DISABLED;
+    journal->is_cleared |= err == ERR_OK;
     return err;
 }
 
-/* ---- after its end ---------------------------------------------------------------------------------------------- */
+/* ---- after a failure --------------------------------------------------------------------------------------------- */
 
-static void void_work(struct io_job *job, struct fs *fs)
+static void journal_clear_work(struct io_job *job, struct fs *fs)
 {
     struct journal *journal = CONTAINER_OF(job, struct journal, job);
     const struct journal_head head = {.directory_id = journal->options.directory_id};
@@ -258,53 +256,52 @@ static void void_work(struct io_job *job, struct fs *fs)
     mem_free(io_job_mem(job), page, JOURNAL_PAGE);
 }
 
-static void void_done(struct io_job *job)
+static void journal_clear_done(struct io_job *job)
 {
     struct journal *journal = CONTAINER_OF(job, struct journal, job);
-    journal->voids = false;
-    journal->is_void = journal->err == ERR_OK;
+    journal->is_clearing = false;
+    journal->is_cleared = journal->err == ERR_OK;
     if (err_is_shortage(journal->err))
-        journal_tend_soon(journal);
+        journal_reclaim_soon(journal);
 }
 
-void journal_void(struct journal *journal)
+void journal_clear_by_job(struct journal *journal)
 {
-    if (journal->voids || journal->is_void || journal->grows || journal->going > 0)
+    if (journal->is_clearing || journal->is_cleared || journal->is_growing || journal->in_flight > 0)
         return;
-    journal->voids = true;
-    journal->job = (struct io_job){.work = void_work, .done = void_done};
+    journal->is_clearing = true;
+    journal->job = (struct io_job){.work = journal_clear_work, .done = journal_clear_done};
     io_job_start(journal->io, &journal->job);
 }
 
-bool journal_is_void(const struct journal *journal)
+bool journal_is_cleared(const struct journal *journal)
 {
-    return journal->is_void;
+    return journal->is_cleared;
 }
 
-/* ---- what it is ----------------------------------------------------------------------------------------------------
- */
+/* ---- state ------------------------------------------------------------------------------------------------------- */
 
 bool journal_is_ready(const struct journal *journal)
 {
     return journal->state == JOURNAL_READY;
 }
 
-bool journal_is_coming(const struct journal *journal)
+bool journal_is_opening(const struct journal *journal)
 {
-    return journal->state == JOURNAL_WAITS || journal->state == JOURNAL_OPENS;
+    return journal->state == JOURNAL_DELAYED || journal->state == JOURNAL_OPENING;
 }
 
-void journal_forgo(struct journal *journal)
+void journal_cancel_open(struct journal *journal)
 {
     io_timer_stop(journal->io, &journal->begin);
-    if (journal->state == JOURNAL_WAITS)
+    if (journal->state == JOURNAL_DELAYED)
         journal->state = JOURNAL_NONE;
 }
 
 bool journal_is_busy(const struct journal *journal)
 {
-    return journal->state == JOURNAL_OPENS || journal->grows || journal->voids ||
-           journal->first_going != journal->next_number;
+    return journal->state == JOURNAL_OPENING || journal->is_growing || journal->is_clearing ||
+           journal->first_pending != journal->next_number;
 }
 
 void journal_read_stats(const struct journal *journal, struct journal_stats *stats)

@@ -1,8 +1,7 @@
-/* After a crash: what the journals of a directory hold goes into the segments again.
+/* Replays the journals of a log directory into the segments after a crash. For each file:
  *
- *   each file: heads of blocks, in order of their numbers -> entries (struct ref) -> those that no later entry of their
- *   partition calls flushed -> sorted by partition, so that each segment is opened once -> written, flushed
- */
+ *   block headers, by number -> entries (struct ref), sorted by partition so that each segment is opened once
+ *   -> skip those below a later entry's flushed offset -> write -> fsync */
 #include "core/journal/format.h"
 #include "core/wire/crc32c.h"
 
@@ -26,7 +25,7 @@ struct refs {
 
 enum { WRITTEN_MAX = 4096 };
 
-struct reading {
+struct reader {
     struct journal_replay *replay;
     io_file file;
     int64_t size;
@@ -34,10 +33,10 @@ struct reading {
     struct blocks blocks;
     struct refs refs;
     uint8_t *bytes;
-    size_t room;                  /* there */
+    size_t capacity;              /* of `bytes` */
     io_file written[WRITTEN_MAX]; /* segments that are to be flushed together, still open */
     int written_count;
-    bool one_by_one; /* flushing everything has failed somewhere */
+    bool one_by_one; /* syncfs has failed, so each file is fsynced */
     uint64_t needed, complete;
 };
 
@@ -54,43 +53,43 @@ static bool grow(struct mem *mem, void **items, size_t *capacity, size_t count, 
     return true;
 }
 
-static enum err read_exactly(struct reading *reading, size_t length, int64_t pos)
+static enum err read_exactly(struct reader *reader, size_t length, int64_t pos)
 {
     size_t got;
-    enum err err = fs_read(reading->replay->fs, reading->file, reading->bytes, length, pos, &got);
+    enum err err = fs_read(reader->replay->fs, reader->file, reader->bytes, length, pos, &got);
     return err == ERR_OK && got < length ? ERR_CORRUPT : err;
 }
 
 /* ---- blocks ------------------------------------------------------------------------------------------------------ */
 
-static enum err note_block(struct reading *reading, const struct journal_block *block)
+static enum err note_block(struct reader *reader, const struct journal_block *block)
 {
-    struct blocks *blocks = &reading->blocks;
-    if (!grow(reading->replay->mem, (void **)&blocks->items, &blocks->capacity, blocks->count, sizeof(*blocks->items)))
+    struct blocks *blocks = &reader->blocks;
+    if (!grow(reader->replay->mem, (void **)&blocks->items, &blocks->capacity, blocks->count, sizeof(*blocks->items)))
         return ERR_NO_MEMORY;
     blocks->items[blocks->count++] = *block;
-    if (block->needed > reading->needed)
-        reading->needed = block->needed;
-    if (block->complete > reading->complete)
-        reading->complete = block->complete;
+    if (block->needed > reader->needed)
+        reader->needed = block->needed;
+    if (block->complete > reader->complete)
+        reader->complete = block->complete;
     return ERR_OK;
 }
 
-/* Every page may begin a block; what lies inside of one is not looked at. */
-static enum err find_blocks(struct reading *reading)
+/* Any page may begin a block, except the pages inside a block that was found. */
+static enum err find_blocks(struct reader *reader)
 {
     enum { STEP = JOURNAL_BLOCK_MAX };
     struct journal_block block;
     int64_t next = JOURNAL_PAGE;
-    for (int64_t from = JOURNAL_PAGE; from < reading->size; from += STEP) {
-        size_t length = size_min(STEP, (size_t)(reading->size - from));
-        enum err err = next < from + (int64_t)length ? read_exactly(reading, length, from) : ERR_OK;
+    for (int64_t from = JOURNAL_PAGE; from < reader->size; from += STEP) {
+        size_t length = size_min(STEP, (size_t)(reader->size - from));
+        enum err err = next < from + (int64_t)length ? read_exactly(reader, length, from) : ERR_OK;
         while (err == ERR_OK && next + JOURNAL_PAGE <= from + (int64_t)length) {
-            bool found = journal_get_block(reading->bytes + (next - from), &block) && block.pos == next &&
-                         journal_life_equal(block.life, reading->head.life);
+            bool found = journal_get_block(reader->bytes + (next - from), &block) && block.pos == next &&
+                         journal_incarnation_equal(block.incarnation, reader->head.incarnation);
             next += found ? journal_block_pages(block.length) : JOURNAL_PAGE;
             if (found)
-                err = note_block(reading, &block);
+                err = note_block(reader, &block);
         }
         if (err != ERR_OK)
             return err;
@@ -104,54 +103,54 @@ static int by_number(const void *one, const void *other)
     return (a->number > b->number) - (a->number < b->number);
 }
 
-static enum err note_items(struct reading *reading, const struct journal_block *block)
+static enum err note_items(struct reader *reader, const struct journal_block *block)
 {
-    struct refs *refs = &reading->refs;
+    struct refs *refs = &reader->refs;
     struct ref ref;
     for (size_t at = 0; at < block->length; at += JOURNAL_ENTRY_BYTES + ref.item.length) {
-        if (!journal_get_item(reading->bytes + at, block->length - at, &ref.item))
+        if (!journal_get_item(reader->bytes + at, block->length - at, &ref.item))
             return ERR_CORRUPT; /* although the CRC is right */
         ref.data_pos = block->pos + JOURNAL_BLOCK_BYTES + (int64_t)at + JOURNAL_ENTRY_BYTES;
         ref.order = refs->count;
-        if (!grow(reading->replay->mem, (void **)&refs->items, &refs->capacity, refs->count, sizeof(*refs->items)))
+        if (!grow(reader->replay->mem, (void **)&refs->items, &refs->capacity, refs->count, sizeof(*refs->items)))
             return ERR_NO_MEMORY;
         refs->items[refs->count++] = ref;
     }
     return ERR_OK;
 }
 
-/* ERR_CORRUPT: it was not written whole, or has changed since. */
-static enum err read_block(struct reading *reading, const struct journal_block *block)
+/* ERR_CORRUPT: the write was torn, or the block was corrupted later. */
+static enum err read_block(struct reader *reader, const struct journal_block *block)
 {
-    enum err err = read_exactly(reading, block->length, block->pos + JOURNAL_BLOCK_BYTES);
-    if (err == ERR_OK && crc32c(0, reading->bytes, block->length) != block->crc)
+    enum err err = read_exactly(reader, block->length, block->pos + JOURNAL_BLOCK_BYTES);
+    if (err == ERR_OK && crc32c(0, reader->bytes, block->length) != block->crc)
         err = ERR_CORRUPT;
-    return err == ERR_OK ? note_items(reading, block) : err;
+    return err == ERR_OK ? note_items(reader, block) : err;
 }
 
-/* From the oldest that is needed to the last that was complete, or is with all before it. */
-static enum err read_blocks(struct reading *reading)
+/* Reads from the oldest needed block to the last one known to be complete, and on to the first missing or torn one. */
+static enum err read_blocks(struct reader *reader)
 {
-    const struct blocks *blocks = &reading->blocks;
+    const struct blocks *blocks = &reader->blocks;
     size_t at = 0;
     if (blocks->count > 0)
         qsort(blocks->items, blocks->count, sizeof(*blocks->items), by_number);
-    while (at < blocks->count && blocks->items[at].number < reading->needed)
+    while (at < blocks->count && blocks->items[at].number < reader->needed)
         at++;
-    for (uint64_t number = reading->needed; at < blocks->count; at++, number++) {
+    for (uint64_t number = reader->needed; at < blocks->count; at++, number++) {
         const struct journal_block *block = &blocks->items[at];
-        if (block->number > number && number <= reading->complete) {
-            uint64_t end = block->number <= reading->complete ? block->number : reading->complete + 1;
-            reading->replay->damaged_blocks += (int64_t)(end - number);
+        if (block->number > number && number <= reader->complete) {
+            uint64_t end = block->number <= reader->complete ? block->number : reader->complete + 1;
+            reader->replay->corrupt_blocks += (int64_t)(end - number);
             number = end;
         }
         if (block->number != number)
-            break; /* nobody was told of the one that is missing, nor of what lies behind */
-        enum err err = read_block(reading, block);
-        if (err == ERR_CORRUPT && number > reading->complete)
+            break; /* neither the missing block nor any later one was acknowledged */
+        enum err err = read_block(reader, block);
+        if (err == ERR_CORRUPT && number > reader->complete)
             break;
         if (err == ERR_CORRUPT)
-            reading->replay->damaged_blocks++;
+            reader->replay->corrupt_blocks++;
         else if (err != ERR_OK)
             return err;
     }
@@ -177,8 +176,8 @@ struct output {
     const char *directory;
     io_file file;
     int64_t segment_offset;
-    int64_t lowest;       /* base offset of its segments; INT64_MAX: there are none; -1: not looked for yet */
-    int64_t whole_offset; /* up to here all was flushed before, or is written now */
+    int64_t lowest;       /* the lowest base offset of its segments; INT64_MAX: none; -1: not listed yet */
+    int64_t whole_offset; /* records below it were fsynced before the crash or have been replayed */
 };
 
 static bool visit_segment(void *context, const char *name, bool is_directory)
@@ -193,39 +192,40 @@ static bool visit_segment(void *context, const char *name, bool is_directory)
 }
 
 /* One flush of the file system for many segments and their names, as thousands of files may have a few batches each. */
-static enum err flush_written(struct reading *reading)
+static enum err flush_written(struct reader *reader)
 {
-    struct fs *fs = reading->replay->fs;
-    if (reading->written_count == 0)
+    struct fs *fs = reader->replay->fs;
+    if (reader->written_count == 0)
         return ERR_OK;
-    io_file last = reading->written[--reading->written_count]; /* by itself: the flush may need its descriptor */
+    io_file last = reader->written[--reader->written_count]; /* closed first: syncfs may need its descriptor */
     enum err err = fs_sync(fs, last);
     fs_close(fs, last);
     if (err == ERR_OK)
-        err = fs_sync_all(fs, reading->replay->directory);
-    for (int i = 0; i < reading->written_count; i++) {
-        enum err checked = fs_check_written(fs, reading->written[i]);
+        err = fs_sync_all(fs, reader->replay->directory);
+    for (int i = 0; i < reader->written_count; i++) {
+        enum err checked = fs_check_written(fs, reader->written[i]);
         err = err == ERR_OK ? checked : err;
-        fs_close(fs, reading->written[i]);
+        fs_close(fs, reader->written[i]);
     }
-    reading->written_count = 0;
+    reader->written_count = 0;
     return err;
 }
 
-static enum err end_segment(struct reading *reading, io_file file)
+static enum err end_segment(struct reader *reader, io_file file)
 {
-    struct fs *fs = reading->replay->fs;
-    if (reading->one_by_one) {
+    struct fs *fs = reader->replay->fs;
+    if (reader->one_by_one) {
         enum err err = fs_sync(fs, file);
         fs_close(fs, file);
         return err;
     }
-    reading->written[reading->written_count++] = file;
-    return reading->written_count == WRITTEN_MAX ? flush_written(reading) : ERR_OK;
+    reader->written[reader->written_count++] = file;
+    return reader->written_count == WRITTEN_MAX ? flush_written(reader) : ERR_OK;
 }
 
-/* What retention took lies before the first segment that is there; any other that is missing had no durable name. */
-static enum err open_or_make(struct fs *fs, struct output *output, const char *path)
+/* A missing segment before the first existing one was deleted by retention. Any other is recreated: its name was not
+ * durable yet. */
+static enum err open_or_create(struct fs *fs, struct output *output, const char *path)
 {
     enum err err = fs_open(fs, path, FS_WRITE, &output->file);
     if (err != ERR_NOT_FOUND)
@@ -242,15 +242,15 @@ static enum err open_or_make(struct fs *fs, struct output *output, const char *p
     return is_retained ? fs_open(fs, path, FS_WRITE | FS_CREATE, &output->file) : ERR_NOT_FOUND;
 }
 
-static enum err open_segment(struct reading *reading, struct output *output, int64_t segment_offset)
+static enum err open_segment(struct reader *reader, struct output *output, int64_t segment_offset)
 {
-    struct journal_replay *replay = reading->replay;
+    struct journal_replay *replay = reader->replay;
     char path[FS_PATH_MAX];
     enum err err = ERR_OK;
     if (output->file != IO_NONE && output->segment_offset == segment_offset)
         return ERR_OK;
     if (output->file != IO_NONE) {
-        err = end_segment(reading, output->file);
+        err = end_segment(reader, output->file);
         output->file = IO_NONE;
     }
     if (err != ERR_OK || segment_offset < 0)
@@ -259,26 +259,26 @@ static enum err open_segment(struct reading *reading, struct output *output, int
     if (length < 0 || length >= (int)sizeof(path))
         return ERR_INVALID;
     output->segment_offset = segment_offset;
-    err = open_or_make(replay->fs, output, path);
-    if (err != ERR_NO_DESCRIPTOR || reading->written_count == 0)
+    err = open_or_create(replay->fs, output, path);
+    if (err != ERR_NO_DESCRIPTOR || reader->written_count == 0)
         return err;
-    err = flush_written(reading);
-    return err == ERR_OK ? open_or_make(replay->fs, output, path) : err;
+    err = flush_written(reader);
+    return err == ERR_OK ? open_or_create(replay->fs, output, path) : err;
 }
 
-static enum err write_ref(struct reading *reading, struct output *output, const struct ref *ref)
+static enum err write_ref(struct reader *reader, struct output *output, const struct ref *ref)
 {
-    struct journal_replay *replay = reading->replay;
-    enum err err = open_segment(reading, output, ref->item.entry.segment_offset);
+    struct journal_replay *replay = reader->replay;
+    enum err err = open_segment(reader, output, ref->item.entry.segment_offset);
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
     if (err == ERR_OK)
-        err = read_exactly(reading, ref->item.length, ref->data_pos);
+        err = read_exactly(reader, ref->item.length, ref->data_pos);
     if (err == ERR_OK)
-        err = fs_write(replay->fs, output->file, reading->bytes, ref->item.length, ref->item.entry.pos);
+        err = fs_write(replay->fs, output->file, reader->bytes, ref->item.length, ref->item.entry.pos);
     if (err == ERR_OK) {
         /* A batch begins with its offset. */
-        if (ref->item.length >= sizeof(int64_t) && get_i64(reading->bytes) == output->whole_offset)
+        if (ref->item.length >= sizeof(int64_t) && get_i64(reader->bytes) == output->whole_offset)
             output->whole_offset = ref->item.entry.end_offset;
         replay->entries++;
         replay->bytes += ref->item.length;
@@ -286,125 +286,127 @@ static enum err write_ref(struct reading *reading, struct output *output, const 
     return err;
 }
 
-/* What a later entry calls flushed is left out: its place may hold other bytes. False: that is all of it. */
-static bool leave_out_flushed(struct ref *refs, size_t count)
+/* Skips entries below a later entry's flushed offset, because their position may hold other bytes by now. False: none
+ * is left. */
+static bool skip_flushed(struct ref *refs, size_t count)
 {
     int64_t flushed = 0;
-    bool has_rest = false;
+    bool has_unflushed = false;
     for (size_t i = count; i-- > 0;) {
         struct journal_item *item = &refs[i].item;
         if (item->entry.end_offset <= flushed)
             item->length = 0;
         if (item->entry.flushed_offset > flushed)
             flushed = item->entry.flushed_offset;
-        has_rest |= item->length > 0;
+        has_unflushed |= item->length > 0;
     }
-    return has_rest;
+    return has_unflushed;
 }
 
-static enum err write_refs(struct reading *reading, struct output *output, const struct ref *refs, size_t count)
+static enum err write_refs(struct reader *reader, struct output *output, const struct ref *refs, size_t count)
 {
     enum err err = ERR_OK;
     for (size_t i = 0; i < count && err == ERR_OK; i++)
         if (refs[i].item.length > 0)
-            err = write_ref(reading, output, &refs[i]);
-    enum err ended = open_segment(reading, output, -1);
+            err = write_ref(reader, output, &refs[i]);
+    enum err ended = open_segment(reader, output, -1);
     err = err == ERR_OK ? ended : err;
-    /* A segment that is there may be so in the page cache only, if the process was killed. */
-    if (err == ERR_OK && reading->one_by_one)
-        err = fs_sync_directory(reading->replay->fs, output->directory);
-    reading->replay->partitions += err == ERR_OK;
+    /* If the process was killed, the name of an existing segment may not be durable yet. */
+    if (err == ERR_OK && reader->one_by_one)
+        err = fs_sync_directory(reader->replay->fs, output->directory);
+    reader->replay->partitions += err == ERR_OK;
     return err;
 }
 
 /* All of one partition, oldest first. */
-static enum err write_partition(struct reading *reading, struct ref *refs, size_t count)
+static enum err write_partition(struct reader *reader, struct ref *refs, size_t count)
 {
-    struct journal_replay *replay = reading->replay;
+    struct journal_replay *replay = reader->replay;
     const struct journal_item *last = &refs[count - 1].item;
     int64_t flushed = last->entry.flushed_offset;
     char path[FS_PATH_MAX];
     struct output output = {.directory = path, .file = IO_NONE, .lowest = -1, .whole_offset = flushed};
     enum err err = ERR_OK;
-    if (leave_out_flushed(refs, count) && replay->find(replay, last->topic_id, last->partition, path))
-        err = write_refs(reading, &output, refs, count);
-    if (flushed != JOURNAL_VOID && replay->flushed != NULL)
+    if (skip_flushed(refs, count) && replay->find(replay, last->topic_id, last->partition, path))
+        err = write_refs(reader, &output, refs, count);
+    if (flushed != JOURNAL_INVALIDATE && replay->flushed != NULL)
         replay->flushed(replay, last->topic_id, last->partition, flushed, output.whole_offset);
     return err;
 }
 
-static enum err write_all(struct reading *reading)
+static enum err write_all(struct reader *reader)
 {
-    struct refs *refs = &reading->refs;
+    struct refs *refs = &reader->refs;
     enum err err = ERR_OK;
     if (refs->count > 0)
         qsort(refs->items, refs->count, sizeof(*refs->items), by_place);
     for (size_t from = 0, to; from < refs->count && err == ERR_OK; from = to) {
         for (to = from + 1; to < refs->count && compare_places(&refs->items[from], &refs->items[to]) == 0;)
             to++;
-        err = write_partition(reading, refs->items + from, to - from);
+        err = write_partition(reader, refs->items + from, to - from);
     }
-    enum err flushed = flush_written(reading);
+    enum err flushed = flush_written(reader);
     return err == ERR_OK ? flushed : err;
 }
 
-/* A flush of everything also tells of files that are nobody's here, so these are asked for by themselves then. */
-static enum err write_surely(struct reading *reading)
+/* syncfs also reports the errors of unrelated files, so after a failure the replay is repeated with one fsync per file.
+ * */
+static enum err write_with_fallback(struct reader *reader)
 {
-    struct journal_replay *replay = reading->replay, before = *replay;
-    enum err err = write_all(reading);
+    struct journal_replay *replay = reader->replay, before = *replay;
+    enum err err = write_all(reader);
     if (err != ERR_IO)
         return err;
     *replay = before;
-    reading->one_by_one = true;
-    return write_all(reading);
+    reader->one_by_one = true;
+    return write_all(reader);
 }
 
 /* ---- files ------------------------------------------------------------------------------------------------------- */
 
 /* A page is enough for a journal that was left empty, as most are. */
-static enum err take_room(struct reading *reading, size_t size)
+static enum err replay_reserve(struct reader *reader, size_t size)
 {
-    struct mem *mem = reading->replay->mem;
-    mem_free(mem, reading->bytes, reading->room);
-    reading->bytes = mem_alloc_pages(mem, size);
-    reading->room = reading->bytes == NULL ? 0 : size;
-    return reading->bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
+    struct mem *mem = reader->replay->mem;
+    mem_free(mem, reader->bytes, reader->capacity);
+    reader->bytes = mem_alloc_pages(mem, size);
+    reader->capacity = reader->bytes == NULL ? 0 : size;
+    return reader->bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
-static enum err read_file(struct reading *reading)
+static enum err read_file(struct reader *reader)
 {
     struct fs_info info;
-    enum err err = fs_file_info(reading->replay->fs, reading->file, &info);
-    reading->size = info.size / JOURNAL_PAGE * JOURNAL_PAGE;
-    if (err != ERR_OK || reading->size == 0)
+    enum err err = fs_file_info(reader->replay->fs, reader->file, &info);
+    reader->size = info.size / JOURNAL_PAGE * JOURNAL_PAGE;
+    if (err != ERR_OK || reader->size == 0)
         return err;
-    err = read_exactly(reading, JOURNAL_PAGE, 0);
-    if (err != ERR_OK || !journal_get_head(reading->bytes, &reading->head) ||
-        journal_life_is_none(reading->head.life) ||
-        !uuid_equal(reading->head.directory_id, reading->replay->directory_id))
+    err = read_exactly(reader, JOURNAL_PAGE, 0);
+    if (err != ERR_OK || !journal_get_head(reader->bytes, &reader->head) ||
+        journal_incarnation_is_none(reader->head.incarnation) ||
+        !uuid_equal(reader->head.directory_id, reader->replay->directory_id))
         return err; /* never used, left empty, or another directory's */
-    reading->replay->had_any = true;
-    if (reading->replay->forget)
+    reader->replay->had_any = true;
+    if (reader->replay->forget)
         return ERR_OK;
-    err = take_room(reading, JOURNAL_BLOCK_MAX);
+    err = replay_reserve(reader, JOURNAL_BLOCK_MAX);
     if (err == ERR_OK)
-        err = find_blocks(reading);
+        err = find_blocks(reader);
     if (err == ERR_OK)
-        err = read_blocks(reading);
-    return err == ERR_OK ? write_surely(reading) : err;
+        err = read_blocks(reader);
+    return err == ERR_OK ? write_with_fallback(reader) : err;
 }
 
-static enum err clear(struct reading *reading, const char *path)
+static enum err clear(struct reader *reader, const char *path)
 {
-    struct fs *fs = reading->replay->fs;
-    const struct journal_head head = {.directory_id = reading->replay->directory_id};
+    struct fs *fs = reader->replay->fs;
+    const struct journal_head head = {.directory_id = reader->replay->directory_id};
     io_file file;
-    journal_put_head(reading->bytes, &head);
+    journal_put_head(reader->bytes, &head);
     enum err err = fs_open(fs, path, FS_WRITE, &file);
     if (err != ERR_OK)
         return err;
-    err = fs_write(fs, file, reading->bytes, JOURNAL_PAGE, 0);
+    err = fs_write(fs, file, reader->bytes, JOURNAL_PAGE, 0);
     if (err == ERR_OK)
         err = fs_sync(fs, file);
     fs_close(fs, file);
@@ -413,23 +415,23 @@ static enum err clear(struct reading *reading, const char *path)
 
 static enum err replay_file(struct journal_replay *replay, const char *path)
 {
-    struct reading reading = {.replay = replay};
-    enum err err = take_room(&reading, JOURNAL_PAGE);
+    struct reader reader = {.replay = replay};
+    enum err err = replay_reserve(&reader, JOURNAL_PAGE);
     if (err == ERR_OK)
-        err = fs_open(replay->fs, path, FS_READ, &reading.file);
+        err = fs_open(replay->fs, path, FS_READ, &reader.file);
     if (err == ERR_OK) {
-        err = read_file(&reading);
-        fs_close(replay->fs, reading.file);
+        err = read_file(&reader);
+        fs_close(replay->fs, reader.file);
     }
-    if (err == ERR_OK && !journal_life_is_none(reading.head.life))
-        err = clear(&reading, path);
-    mem_free(replay->mem, reading.blocks.items, reading.blocks.capacity * sizeof(*reading.blocks.items));
-    mem_free(replay->mem, reading.refs.items, reading.refs.capacity * sizeof(*reading.refs.items));
-    mem_free(replay->mem, reading.bytes, reading.room);
+    if (err == ERR_OK && !journal_incarnation_is_none(reader.head.incarnation))
+        err = clear(&reader, path);
+    mem_free(replay->mem, reader.blocks.items, reader.blocks.capacity * sizeof(*reader.blocks.items));
+    mem_free(replay->mem, reader.refs.items, reader.refs.capacity * sizeof(*reader.refs.items));
+    mem_free(replay->mem, reader.bytes, reader.capacity);
     return err;
 }
 
-/* One for each shard that there was: few, so each is looked for by itself. */
+/* The shard numbers of the journal files, which are few enough to be replayed one by one. */
 struct names {
     int shards[1025];
     int count;

@@ -1,11 +1,11 @@
-/* The ring's space: which blocks are needed, by whom, and how it comes free again. */
+/* Tracks which blocks of the ring each log still needs, and frees them by requesting flushes. */
 #include "core/journal/internal.h"
 
 enum {
-    FLUSHES_MAX = 16,  /* that the journal asks for at once, when its space ends */
-    PACED_FLUSHES = 2, /* at the even pace */
-    OLD_FLUSHES = 2,   /* because of their age alone */
-    TEND_NS = 2500000, /* between two looks */
+    FLUSHES_MAX = 16,     /* requested at once when the ring is almost full */
+    PACED_FLUSHES = 2,    /* requested at once by pacing */
+    OLD_FLUSHES = 2,      /* requested at once because of age alone */
+    RECLAIM_NS = 2500000, /* between two checks */
 };
 
 void journal_source_init(struct journal_source *source, struct uuid topic_id, int32_t partition)
@@ -19,7 +19,7 @@ static struct journal_source *oldest(const struct journal *journal)
     return list_empty(&journal->sources) ? NULL : CONTAINER_OF(journal->sources.next, struct journal_source, _link);
 }
 
-/* Where the block at `pos` begins is not known to have been left: between two places of the ring. */
+/* The bytes from one position of the ring forward to another. */
 static int64_t distance(const struct journal *journal, int64_t from, int64_t to)
 {
     return to >= from ? to - from : journal->capacity - from + to - JOURNAL_PAGE;
@@ -31,11 +31,11 @@ int64_t journal_used_bytes(const struct journal *journal)
     return first == NULL ? 0 : distance(journal, first->_since_pos, journal->next_pos);
 }
 
-/* Where `size` bytes go in one piece, behind `from`. Never up to the tail itself: equal places mean an empty ring. */
+/* Finds `size` contiguous bytes from `from` on. They never reach the tail: equal positions mean an empty ring. */
 static bool find_place(const struct journal *journal, int64_t from, int64_t tail, int64_t size, int64_t *pos)
 {
     *pos = from;
-    if (from < tail) /* the used part goes around the end */
+    if (from < tail) /* the used part wraps around */
         return from + size < tail;
     if (from + size <= journal->capacity)
         return true;
@@ -43,7 +43,7 @@ static bool find_place(const struct journal *journal, int64_t from, int64_t tail
     return JOURNAL_PAGE + size < tail;
 }
 
-/* The largest block, and a page behind it for a block that only says what is free. */
+/* Needs space for the largest block, plus a page for an empty block that only advances the tail. */
 bool journal_fits(const struct journal *journal, int64_t *pos)
 {
     return find_place(journal, journal->next_pos, journal->tail.pos, (int64_t)journal->block_bytes + JOURNAL_PAGE, pos);
@@ -52,7 +52,7 @@ bool journal_fits(const struct journal *journal, int64_t *pos)
 bool journal_would_fit(const struct journal *journal, int64_t *pos)
 {
     int64_t next;
-    if (journal->first_going != journal->next_number ||
+    if (journal->first_pending != journal->next_number ||
         !find_place(journal, journal->next_pos, journal->tail.pos, JOURNAL_PAGE, pos))
         return false;
     struct journal_place needed = journal_needed(journal, (struct journal_place){journal->next_number, *pos});
@@ -62,10 +62,10 @@ bool journal_would_fit(const struct journal *journal, int64_t *pos)
 struct journal_place journal_needed(const struct journal *journal, struct journal_place newest)
 {
     const struct journal_source *first = oldest(journal);
-    const struct journal_write *going = &journal->writes[journal->first_going % JOURNAL_WRITES];
+    const struct journal_write *in_flight = &journal->writes[journal->first_pending % JOURNAL_WRITES];
     struct journal_place place = newest;
-    if (journal->first_going < place.number)
-        place = (struct journal_place){going->number, going->pos};
+    if (journal->first_pending < place.number)
+        place = (struct journal_place){in_flight->number, in_flight->pos};
     if (first != NULL && first->_since < place.number)
         place = (struct journal_place){first->_since, first->_since_pos};
     return place;
@@ -92,31 +92,31 @@ static void source_out(struct journal *journal, struct journal_source *source)
     list_remove(&source->_link);
 }
 
-static void no_longer_asked(struct journal *journal, struct journal_source *source)
+static void journal_end_flush_request(struct journal *journal, struct journal_source *source)
 {
-    journal->asked -= source->_asked;
-    source->_asked = false;
+    journal->flush_requests -= source->_is_flush_requested;
+    source->_is_flush_requested = false;
 }
 
 void journal_flush_begins(struct journal *journal, struct journal_source *source)
 {
     source->_is_flushing = true;
     source->_flushed_adds = source->_adds;
-    source->_flushed_to = journal->gathers != NULL ? journal->gathers->number : journal->next_number;
-    source->_flushed_to_pos = journal->gathers != NULL ? journal->gathers->pos : journal->next_pos;
+    source->_flushed_to = journal->filling != NULL ? journal->filling->number : journal->next_number;
+    source->_flushed_to_pos = journal->filling != NULL ? journal->filling->pos : journal->next_pos;
     source->_flushed_to_ns = io_now_ns(journal->io);
 }
 
 void journal_flush_ended(struct journal *journal, struct journal_source *source, bool whole)
 {
     bool was_flushing = source->_is_flushing;
-    no_longer_asked(journal, source);
+    journal_end_flush_request(journal, source);
     source->_is_flushing = false;
     if (!whole || !was_flushing || list_empty(&source->_link))
         return;
     source_out(journal, source);
     if (source->_adds != source->_flushed_adds) {
-        /* What came since lies in the block that was gathered then, or behind it. */
+        /* Entries added during the flush are in the block that was being filled at its start, or in later ones. */
         if (source->_since < source->_flushed_to) {
             source->_since = source->_flushed_to;
             source->_since_pos = source->_flushed_to_pos;
@@ -129,12 +129,12 @@ void journal_flush_ended(struct journal *journal, struct journal_source *source,
         list_insert(before, &source->_link);
         journal->source_count++;
     }
-    journal_tend_soon(journal);
+    journal_reclaim_soon(journal);
 }
 
 void journal_leave(struct journal *journal, struct journal_source *source)
 {
-    no_longer_asked(journal, source);
+    journal_end_flush_request(journal, source);
     source->_is_flushing = false;
     source_out(journal, source);
     for (int i = 0; i < JOURNAL_WRITES; i++)
@@ -145,22 +145,22 @@ void journal_leave(struct journal *journal, struct journal_source *source)
     source->pending_bytes = 0;
 }
 
-/* ---- having them flushed ----------------------------------------------------------------------------------------- */
+/* ---- requesting flushes ------------------------------------------------------------------------------------------ */
 
-/* Logs that came in together would all be due together, and acknowledgements would wait behind their flushes. So from a
- * quarter of the ring on they are flushed one by one, at the pace that gets through all within another half. */
+/* Logs that entered together would all be due together, and their fsyncs would delay acknowledgements. So once a
+ * quarter of the ring is used they are flushed one by one, at a pace that covers all within another half. */
 static uint64_t pace_bytes(const struct journal *journal)
 {
-    return (uint64_t)(journal_aim_bytes(journal) / 2 / journal->source_count);
+    return (uint64_t)(journal_target_bytes(journal) / 2 / journal->source_count);
 }
 
 static bool is_next_due(const struct journal *journal)
 {
-    return journal_used_bytes(journal) > journal_aim_bytes(journal) / 4 &&
+    return journal_used_bytes(journal) > journal_target_bytes(journal) / 4 &&
            journal->stats.bytes - journal->paced_bytes >= pace_bytes(journal);
 }
 
-/* When that pace is not kept: the less space is left, the more flushes at once. */
+/* If pacing falls behind, the number of concurrent flushes rises as the free space shrinks. */
 static int pressure(const struct journal *journal)
 {
     int64_t limit = journal->capacity / 4 * 3;
@@ -176,75 +176,76 @@ static int64_t age_deadline_ns(const struct journal *journal)
     return has_end ? first->_since_ns + age_ns : INT64_MAX;
 }
 
-/* Without memory for the timer: the next block that is written comes here again. */
-static void tend_at(struct journal *journal, int64_t at_ns)
+/* Without memory for the timer, the next completed block tries again. */
+static void journal_reclaim_at(struct journal *journal, int64_t at_ns)
 {
-    if (at_ns != INT64_MAX && (!io_timer_running(&journal->tend) || journal->tend.deadline_ns > at_ns))
-        (void)!io_timer_start(journal->io, &journal->tend, at_ns);
+    if (at_ns != INT64_MAX && (!io_timer_running(&journal->reclaim) || journal->reclaim.deadline_ns > at_ns))
+        (void)!io_timer_start(journal->io, &journal->reclaim, at_ns);
 }
 
-/* It has ended, and what only it has goes into the segments: then no start needs it. */
-static bool wants_to_be_void(const struct journal *journal)
+/* A disabled journal has its logs fsynced and is then cleared, so that no start needs it. */
+static bool journal_needs_clearing(const struct journal *journal)
 {
-    return journal->state == JOURNAL_OVER && journal->err != ERR_IO && journal->file != IO_NONE && !journal->is_void;
+    return journal->state == JOURNAL_DISABLED && journal->err != ERR_IO && journal->file != IO_NONE &&
+           !journal->is_cleared;
 }
 
-static bool ask(struct journal *journal, struct journal_source *source)
+static bool journal_request_flush(struct journal *journal, struct journal_source *source)
 {
-    if (source->_asked || !source->wanted(source))
+    if (source->_is_flush_requested || !source->request_flush(source))
         return false;
-    source->_asked = true;
-    journal->asked++;
+    source->_is_flush_requested = true;
+    journal->flush_requests++;
     return true;
 }
 
 static void flush_next(struct journal *journal)
 {
-    int looked = 0;
+    int visited = 0;
     uint64_t pace = pace_bytes(journal), behind = journal->stats.bytes - journal->paced_bytes - pace;
     journal->paced_bytes = journal->stats.bytes - (behind < journal->block_bytes ? behind : 0);
     LIST_EACH(link, &journal->sources)
-    if (++looked > FLUSHES_MAX || ask(journal, CONTAINER_OF(link, struct journal_source, _link)))
+    if (++visited > FLUSHES_MAX || journal_request_flush(journal, CONTAINER_OF(link, struct journal_source, _link)))
         break;
 }
 
-void journal_tend_soon(struct journal *journal)
+void journal_reclaim_soon(struct journal *journal)
 {
-    if (wants_to_be_void(journal))
-        tend_at(journal, io_now_ns(journal->io) + TEND_NS);
-    int64_t soon_ns = io_now_ns(journal->io) + TEND_NS, old_ns = age_deadline_ns(journal);
+    if (journal_needs_clearing(journal))
+        journal_reclaim_at(journal, io_now_ns(journal->io) + RECLAIM_NS);
+    int64_t soon_ns = io_now_ns(journal->io) + RECLAIM_NS, old_ns = age_deadline_ns(journal);
     if (journal->state != JOURNAL_READY)
         return;
     if (journal_used_bytes(journal) > journal->capacity / 2)
         journal_grow(journal);
-    if (journal->asked < PACED_FLUSHES && is_next_due(journal))
+    if (journal->flush_requests < PACED_FLUSHES && is_next_due(journal))
         flush_next(journal);
-    tend_at(journal, pressure(journal) > 0 || old_ns < soon_ns ? soon_ns : old_ns);
+    journal_reclaim_at(journal, pressure(journal) > 0 || old_ns < soon_ns ? soon_ns : old_ns);
 }
 
-static void flush_rest(struct journal *journal)
+static void flush_remaining(struct journal *journal)
 {
-    int looked = 0;
+    int visited = 0;
     LIST_EACH(link, &journal->sources)
     {
         struct journal_source *source = CONTAINER_OF(link, struct journal_source, _link);
-        if (++looked > FLUSHES_MAX)
+        if (++visited > FLUSHES_MAX)
             break;
-        ask(journal, source);
+        journal_request_flush(journal, source);
     }
     if (list_empty(&journal->sources))
-        journal_void(journal);
+        journal_clear_by_job(journal);
     else
-        tend_at(journal, io_now_ns(journal->io) + TEND_NS);
+        journal_reclaim_at(journal, io_now_ns(journal->io) + RECLAIM_NS);
 }
 
-void journal_tend(struct io_timer *timer)
+void journal_reclaim(struct io_timer *timer)
 {
-    struct journal *journal = CONTAINER_OF(timer, struct journal, tend);
-    int most = pressure(journal), looked = 0;
+    struct journal *journal = CONTAINER_OF(timer, struct journal, reclaim);
+    int most = pressure(journal), visited = 0;
     int64_t old_ns = io_now_ns(journal->io) - journal->options.age_ns;
-    if (wants_to_be_void(journal)) {
-        flush_rest(journal);
+    if (journal_needs_clearing(journal)) {
+        flush_remaining(journal);
         return;
     }
     if (journal->state != JOURNAL_READY)
@@ -253,9 +254,10 @@ void journal_tend(struct io_timer *timer)
     {
         struct journal_source *source = CONTAINER_OF(link, struct journal_source, _link);
         bool is_old = journal->options.age_ns > 0 && source->_since_ns <= old_ns;
-        if (journal->asked >= (is_old && most < OLD_FLUSHES ? OLD_FLUSHES : most) || ++looked > 2 * FLUSHES_MAX)
+        if (journal->flush_requests >= (is_old && most < OLD_FLUSHES ? OLD_FLUSHES : most) ||
+            ++visited > 2 * FLUSHES_MAX)
             break;
-        ask(journal, source);
+        journal_request_flush(journal, source);
     }
-    journal_tend_soon(journal);
+    journal_reclaim_soon(journal);
 }

@@ -1,23 +1,23 @@
-/* Blocks: gathered during a turn, sent with its end, over when everything before them is over. */
+/* A block is filled during an iteration of the event loop and submitted at its end. It is acknowledged when it and all
+ * earlier blocks are written. */
 #include "core/journal/internal.h"
 #include "core/wire/crc32c.h"
 #include "io/reactor/diag.h"
 
-/* More at once keep the device busy; fewer let the bytes of more turns share a write. io/real/loop/write_lane.h has a
+/* More concurrent writes keep the device busy; fewer let more appends share a write. io/real/loop/write_lane.h has a
  * thread for each. */
-enum { GOING_MAX = 3 };
+enum { IN_FLIGHT_MAX = 3 };
 
 static struct journal_write *write_of(struct journal *journal, uint64_t number)
 {
     return &journal->writes[number % JOURNAL_WRITES];
 }
 
-/* ---- gathering -----------------------------------------------------------------------------------------------------
- */
+/* ---- filling ----------------------------------------------------------------------------------------------------- */
 
 static void send_block(struct journal *journal);
 
-/* Memory comes when no block that is over has any: most shards write little into most directories. */
+/* Reuses the memory of a free block before allocating, because most shards write little to most directories. */
 static bool has_memory(struct journal *journal, struct journal_write *write)
 {
     for (int i = 0; i < JOURNAL_WRITES && write->data == NULL && write->marks == NULL; i++) {
@@ -39,24 +39,24 @@ static bool has_memory(struct journal *journal, struct journal_write *write)
 static struct journal_write *begin(struct journal *journal, int64_t pos)
 {
     struct journal_write *write = write_of(journal, journal->next_number);
-    write->state = WRITE_GATHERS;
+    write->state = WRITE_FILLING;
     write->number = journal->next_number++;
     write->pos = pos;
     write->length = JOURNAL_BLOCK_BYTES;
     write->crc = 0;
     write->mark_count = 0;
-    return journal->gathers = write;
+    return journal->filling = write;
 }
 
-struct journal_write *journal_gather(struct journal *journal)
+struct journal_write *journal_current_block(struct journal *journal)
 {
     int64_t pos;
-    if (journal->gathers != NULL)
-        return journal->gathers;
+    if (journal->filling != NULL)
+        return journal->filling;
     struct journal_write *next = write_of(journal, journal->next_number);
     if (next->state != WRITE_FREE || !has_memory(journal, next))
         return NULL;
-    if (journal->next_pos >= journal->tail.pos) /* nothing that is needed lies where the ring ended */
+    if (journal->next_pos >= journal->tail.pos) /* the used part does not wrap, so the ring can grow */
         journal->capacity = journal->ready_bytes;
     if (journal_fits(journal, &pos))
         return begin(journal, pos);
@@ -85,13 +85,13 @@ static void mark(struct journal_write *write, struct journal_source *source, con
         of->flushed_offset = entry->flushed_offset;
 }
 
-/* Room for so many bytes more, in this block or the next. NULL: not now. */
-static struct journal_write *make_room(struct journal *journal, size_t size)
+/* The current or the next block, with space for `size` more bytes. NULL: there is none now. */
+static struct journal_write *journal_reserve(struct journal *journal, size_t size)
 {
-    struct journal_write *write = journal_gather(journal);
+    struct journal_write *write = journal_current_block(journal);
     if (write != NULL && (write->length + size > journal->block_bytes || write->mark_count == JOURNAL_MARKS)) {
         send_block(journal);
-        write = journal->state == JOURNAL_READY ? journal_gather(journal) : NULL;
+        write = journal->state == JOURNAL_READY ? journal_current_block(journal) : NULL;
     }
     return write;
 }
@@ -106,7 +106,7 @@ static void extend_block(struct journal_write *write, size_t bytes)
 static struct journal_write *add(struct journal *journal, struct journal_source *source,
                                  const struct journal_entry *entry, size_t length)
 {
-    struct journal_write *write = make_room(journal, JOURNAL_ENTRY_BYTES + length);
+    struct journal_write *write = journal_reserve(journal, JOURNAL_ENTRY_BYTES + length);
     if (write == NULL)
         return NULL;
     const struct journal_item item = {
@@ -114,15 +114,15 @@ static struct journal_write *add(struct journal *journal, struct journal_source 
     journal_put_item(write->data + write->length, &item);
     extend_block(write, JOURNAL_ENTRY_BYTES);
     mark(write, source, entry, length);
-    if (!io_timer_running(&journal->lazy) && !journal->hurries &&
+    if (!io_timer_running(&journal->lazy) && !journal->is_commit_due &&
         io_timer_start(journal->io, &journal->lazy, io_now_ns(journal->io) + JOURNAL_LAZY_NS) != ERR_OK)
-        journal_hurry(journal);
+        journal_commit(journal);
     return write;
 }
 
-bool journal_is_pressed(const struct journal *journal)
+bool journal_is_saturated(const struct journal *journal)
 {
-    return journal->going >= GOING_MAX;
+    return journal->in_flight >= IN_FLIGHT_MAX;
 }
 
 /* Less than 128 KiB, because a producer's batches never quite fill batch.size. It is lower for a second after an
@@ -163,13 +163,12 @@ void journal_mark(struct journal *journal, struct journal_source *source, int64_
         return;
     const struct journal_entry entry = {.flushed_offset = flushed_offset};
     struct journal_write *ignored = add(journal, source, &entry, 0);
-    MAYBE(ignored == NULL); /* whoever needs it asks again */
+    MAYBE(ignored == NULL); /* a caller that needs the mark repeats it */
 }
 
-/* ---- sending -------------------------------------------------------------------------------------------------------
- */
+/* ---- submitting -------------------------------------------------------------------------------------------------- */
 
-static void end_marks(struct journal_write *write, enum err err)
+static void notify_sources(struct journal_write *write, enum err err)
 {
     for (int i = 0; i < write->mark_count; i++) {
         const struct journal_mark of = write->marks[i];
@@ -181,66 +180,66 @@ static void end_marks(struct journal_write *write, enum err err)
     write->mark_count = 0;
 }
 
-/* The blocks that are complete with all before them. */
-static void take_ended(struct journal *journal)
+/* Acknowledges the written blocks that have no unwritten one before them. */
+static void journal_acknowledge(struct journal *journal)
 {
-    while (journal->first_going < journal->next_number) {
-        struct journal_write *write = write_of(journal, journal->first_going);
-        if (write->state != WRITE_ENDED)
+    while (journal->first_pending < journal->next_number) {
+        struct journal_write *write = write_of(journal, journal->first_pending);
+        if (write->state != WRITE_COMPLETE)
             return;
         journal->tail = (struct journal_place){write->needed, write->needed_pos};
-        end_marks(write, ERR_OK);
+        notify_sources(write, ERR_OK);
         write->state = WRITE_FREE;
-        journal->first_going++;
+        journal->first_pending++;
     }
 }
 
-static void sent(struct io_op *op)
+static void send_block_done(struct io_op *op)
 {
     struct journal_write *write = CONTAINER_OF(op, struct journal_write, op);
     struct journal *journal = write->journal;
-    write->state = WRITE_ENDED;
-    journal->going--;
+    write->state = WRITE_COMPLETE;
+    journal->in_flight--;
     if (op->err != ERR_OK)
-        journal_end(journal, op->err);
-    if (journal->state == JOURNAL_OVER) {
-        journal_end(journal, journal->err);
+        journal_disable(journal, op->err);
+    if (journal->state == JOURNAL_DISABLED) {
+        journal_disable(journal, journal->err);
         return;
     }
     journal_linger_note_write(&journal->linger, write->sent_ns, io_now_ns(journal->io),
-                              journal->hurries || journal->going > 0);
-    take_ended(journal);
-    if (journal->hurries && journal->gathers != NULL)
+                              journal->is_commit_due || journal->in_flight > 0);
+    journal_acknowledge(journal);
+    if (journal->is_commit_due && journal->filling != NULL)
         io_at_turn_end(journal->io, &journal->hook);
-    journal_tend_soon(journal);
+    journal_reclaim_soon(journal);
 }
 
 static void send_block(struct journal *journal)
 {
-    struct journal_write *write = journal->gathers;
+    struct journal_write *write = journal->filling;
     int64_t bytes = journal_block_pages((uint32_t)(write->length - JOURNAL_BLOCK_BYTES));
     struct journal_place needed = journal_needed(journal, (struct journal_place){write->number, write->pos});
     write->needed = needed.number;
     write->needed_pos = needed.pos;
-    struct journal_block block = {.life = journal->life,
+    struct journal_block block = {.incarnation = journal->incarnation,
                                   .pos = write->pos,
                                   .number = write->number,
                                   .needed = needed.number,
-                                  .complete = journal->first_going - 1,
+                                  .complete = journal->first_pending - 1,
                                   .length = (uint32_t)(write->length - JOURNAL_BLOCK_BYTES)};
     block.crc = write->crc;
     journal_put_block(write->data, &block);
     memset(write->data + write->length, 0, (size_t)bytes - write->length);
-    journal->gathers = NULL;
-    journal->hurries = false;
+    journal->filling = NULL;
+    journal->is_commit_due = false;
     io_timer_stop(journal->io, &journal->lazy);
     journal->next_pos = write->pos + bytes;
     journal->stats.writes++;
     journal->stats.bytes += (uint64_t)bytes;
-    write->state = WRITE_GOES;
+    write->state = WRITE_IN_FLIGHT;
     write->sent_ns = io_now_ns(journal->io);
-    journal->going++;
-    write->op.done = sent;
+    journal->in_flight++;
+    write->op.done = send_block_done;
     io_write_durable(journal->io, &write->op, journal->file, write->data, (size_t)bytes, write->pos);
 }
 
@@ -248,62 +247,62 @@ static void send_block(struct journal *journal)
 static bool block_lingers(struct journal *journal)
 {
     int64_t now_ns = io_now_ns(journal->io), until_ns = journal->linger.until_ns;
-    if (!journal_linger_is_on(&journal->linger, now_ns) || journal->gathers->length >= journal->block_bytes / 2)
+    if (!journal_linger_is_on(&journal->linger, now_ns) || journal->filling->length >= journal->block_bytes / 2)
         return false;
-    return journal->going > 0 || (now_ns < until_ns && io_timer_start(journal->io, &journal->lazy, until_ns) == ERR_OK);
+    return journal->in_flight > 0 ||
+           (now_ns < until_ns && io_timer_start(journal->io, &journal->lazy, until_ns) == ERR_OK);
 }
 
 void journal_send_due(struct io_hook *hook)
 {
     struct journal *journal = CONTAINER_OF(hook, struct journal, hook);
-    if (journal->state == JOURNAL_READY && journal->gathers != NULL && journal->going < GOING_MAX &&
+    if (journal->state == JOURNAL_READY && journal->filling != NULL && journal->in_flight < IN_FLIGHT_MAX &&
         !block_lingers(journal))
         send_block(journal);
 }
 
 void journal_send_lazy(struct io_timer *timer)
 {
-    journal_hurry(CONTAINER_OF(timer, struct journal, lazy));
+    journal_commit(CONTAINER_OF(timer, struct journal, lazy));
 }
 
-void journal_soon(struct journal *journal)
+void journal_commit_soon(struct journal *journal)
 {
     int64_t at_ns = io_now_ns(journal->io) + JOURNAL_SOON_NS;
-    if (journal->gathers != NULL && !journal->hurries && io_timer_running(&journal->lazy) &&
+    if (journal->filling != NULL && !journal->is_commit_due && io_timer_running(&journal->lazy) &&
         journal->lazy.deadline_ns > at_ns)
-        (void)!io_timer_start(journal->io, &journal->lazy, at_ns); /* its place in the heap is there */
+        (void)!io_timer_start(journal->io, &journal->lazy, at_ns); /* moving a running timer cannot fail */
 }
 
-void journal_hurry(struct journal *journal)
+void journal_commit(struct journal *journal)
 {
-    if (journal->gathers == NULL)
+    if (journal->filling == NULL)
         return;
-    journal->hurries = true;
+    journal->is_commit_due = true;
     io_at_turn_end(journal->io, &journal->hook);
 }
 
-/* ---- the end -------------------------------------------------------------------------------------------------------
- */
+/* ---- failure ----------------------------------------------------------------------------------------------------- */
 
-/* Called again when a block that was on its way has come back: its memory is the device's until then. */
-void journal_end(struct journal *journal, enum err err)
+/* Called again for each write that was in flight, because the kernel uses its memory until it completes. */
+void journal_disable(struct journal *journal, enum err err)
 {
     if (journal->state == JOURNAL_READY)
         DIAG(journal->io, DIAG_ERROR, "a write to the journal failed; the journal is disabled",
              "file=\"%s\" error=\"%s\"", journal->path, err_text(err));
-    journal->state = JOURNAL_OVER;
+    journal->state = JOURNAL_DISABLED;
     journal->err = err;
-    journal->gathers = NULL;
-    journal->hurries = false;
+    journal->filling = NULL;
+    journal->is_commit_due = false;
     io_timer_stop(journal->io, &journal->lazy);
-    io_timer_stop(journal->io, &journal->tend);
-    for (uint64_t number = journal->first_going; number < journal->next_number; number++) {
+    io_timer_stop(journal->io, &journal->reclaim);
+    for (uint64_t number = journal->first_pending; number < journal->next_number; number++) {
         struct journal_write *write = write_of(journal, number);
-        end_marks(write, err);
-        if (write->state != WRITE_GOES)
+        notify_sources(write, err);
+        if (write->state != WRITE_IN_FLIGHT)
             write->state = WRITE_FREE;
     }
-    if (journal->going == 0)
-        journal->first_going = journal->next_number;
-    journal_tend_soon(journal);
+    if (journal->in_flight == 0)
+        journal->first_pending = journal->next_number;
+    journal_reclaim_soon(journal);
 }

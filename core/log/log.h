@@ -64,7 +64,7 @@ struct log_options {
     int64_t flushed_offset; /* durable up to here, but to be read; what is missing below was no power cut's */
     int64_t replayed_offset; /* from there to here this start has written and flushed it */
     int64_t start_offset;   /* from the log-start checkpoint; 0: none */
-    bool has_replicas;      /* others have what is damaged here: log_mend_offset() */
+    bool has_replicas;      /* others have what is damaged here: log_repair_offset() */
     bool refuses_rot;       /* an end that no crash can have left so is not cut off: ERR_CORRUPT */
     bool cuts_last_batch;   /* but for a bad batch that no good one follows */
     bool clean;             /* stopped cleanly: nothing has to be looked at */

@@ -1,4 +1,4 @@
-/* What holds of every log between two turns, whatever is under way. */
+/* The invariants of a log, which hold between any two iterations of the event loop. */
 #include "core/log/log_internal.h"
 
 static void check_segment(const struct log *log, const struct segment *segment)
@@ -8,7 +8,7 @@ static void check_segment(const struct log *log, const struct segment *segment)
     ASSERT(segment->base_offset >= 0 && segment->base_offset <= segment->end_offset);
     ASSERT(segment->size >= 0 && segment->settled_pos <= segment->size);
     ASSERT(next == NULL || (segment->end_offset <= next->base_offset && segment->base_offset < next->base_offset));
-    /* Or no flush would come to it. */
+    /* A flush skips segments that are not marked as dirty. */
     ASSERT(segment->size == 0 || segment->end_offset <= log->flushed_offset || segment->dirty || log->flush.running ||
            log->sealed);
 }
@@ -20,13 +20,13 @@ static void check_epochs(const struct log *log)
                log->epochs[i - 1].start_offset < log->epochs[i].start_offset);
 }
 
-static void check_damage(const struct log *log)
+static void check_corruption(const struct log *log)
 {
     for (int32_t i = 0; i < log->damage_count; i++) {
-        const struct log_damage *damage = &log->damages[i], *next = i + 1 == log->damage_count ? NULL : damage + 1;
-        ASSERT(damage->offset <= damage->end_offset && damage->pos <= damage->end_pos);
-        ASSERT(next == NULL || damage->segment_offset < next->segment_offset ||
-               (damage->segment_offset == next->segment_offset && damage->end_pos <= next->pos));
+        const struct log_damage *range = &log->damages[i], *next = i + 1 == log->damage_count ? NULL : range + 1;
+        ASSERT(range->offset <= range->end_offset && range->pos <= range->end_pos);
+        ASSERT(next == NULL || range->segment_offset < next->segment_offset ||
+               (range->segment_offset == next->segment_offset && range->end_pos <= next->pos));
     }
 }
 
@@ -50,6 +50,6 @@ void log_check(const struct log *log)
     LIST_EACH(link, &log->removed)
     ASSERT(SEGMENT_OF(link)->ref.log == log && SEGMENT_OF(link)->remove_ms != 0);
     check_epochs(log);
-    check_damage(log);
+    check_corruption(log);
     write_buffer_check(log);
 }

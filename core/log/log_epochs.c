@@ -1,4 +1,4 @@
-/* Which leader epoch began at which offset, and leader-epoch-checkpoint. */
+/* The start offset of each leader epoch, and the file leader-epoch-checkpoint. */
 #include "core/dirs/checkpoint.h"
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
@@ -10,7 +10,7 @@ int32_t log_last_epoch(const struct log *log)
     return log->epoch_count == 0 ? -1 : log->epochs[log->epoch_count - 1].epoch;
 }
 
-/* The place of the last one that began at `offset` or below; 0 if none did. */
+/* The index of the last epoch that began at or below `offset`; 0 if none did. */
 static int32_t epoch_at(const struct log *log, int64_t offset)
 {
     int32_t at = 0;
@@ -65,7 +65,7 @@ enum err log_note_epoch(struct log *log, int32_t epoch, int64_t start_offset)
     enum err err = log_reserve_epochs(log, 1);
     if (err != ERR_OK)
         return err;
-    /* An epoch in which nothing was written is replaced: it has no batch to be asked about. */
+    /* An epoch without records is replaced, because no follower can have a batch of it. */
     while (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].start_offset >= start_offset)
         log->epoch_count--;
     log->epochs[log->epoch_count++] = (struct log_epoch){epoch, start_offset};
@@ -73,7 +73,7 @@ enum err log_note_epoch(struct log *log, int32_t epoch, int64_t start_offset)
     return ERR_OK;
 }
 
-/* The leader's word counts: what contradicts it goes. */
+/* The leader's batch is authoritative, so entries that conflict with it are removed. */
 void log_take_epoch(struct log *log, int32_t epoch, int64_t start_offset)
 {
     if (epoch < 0 || epoch == log_last_epoch(log))
@@ -91,22 +91,22 @@ enum err log_begin_epoch(struct log *log, int32_t leader_epoch)
     return log_note_epoch(log, leader_epoch, log->end_offset);
 }
 
-void log_epoch_end(const struct log *log, int32_t asked, int32_t *epoch, int64_t *end_offset)
+void log_epoch_end(const struct log *log, int32_t requested, int32_t *epoch, int64_t *end_offset)
 {
     *epoch = -1;
     *end_offset = -1;
-    if (asked == -1 || asked > log_last_epoch(log) || log->epoch_count == 0)
+    if (requested == -1 || requested > log_last_epoch(log) || log->epoch_count == 0)
         return;
-    if (asked == log_last_epoch(log)) {
-        *epoch = asked;
+    if (requested == log_last_epoch(log)) {
+        *epoch = requested;
         *end_offset = log->end_offset;
         return;
     }
     int32_t first = epoch_at(log, log->start_offset), higher = first;
-    while (log->epochs[higher].epoch <= asked)
+    while (log->epochs[higher].epoch <= requested)
         higher++;
-    /* Below all that is kept: the follower goes on from our start. */
-    *epoch = higher == first ? asked : log->epochs[higher - 1].epoch;
+    /* If the requested epoch is older than all that are kept, the follower continues at our log start offset. */
+    *epoch = higher == first ? requested : log->epochs[higher - 1].epoch;
     *end_offset = log->epochs[higher].start_offset;
     if (*end_offset < log->start_offset)
         *end_offset = log->start_offset;
@@ -135,8 +135,8 @@ void log_cut_epochs(struct log *log, int64_t offset)
     }
 }
 
-/* Not up to the start: a crash can take that back to where the files begin, and a follower that has other records
- * there must be told so. */
+/* Epochs are kept back to the first segment, because a crash can lower the log start offset to there, and a follower
+ * that diverges in that range must still be detected. */
 void log_trim_epochs(struct log *log)
 {
     int64_t kept = SEGMENT_OF(log->segments.next)->base_offset;
@@ -158,8 +158,8 @@ bool log_epochs_path(const struct log *log, const char *suffix, char path[FS_PAT
     return length > 0 && length < FS_PATH_MAX;
 }
 
-/* leader-epoch-checkpoint: "0\n<count>\n" and "<epoch> <start offset>\n" each. What does not read as that is left out:
- * the epochs of the batches behind the recovery point are added anyway. */
+/* leader-epoch-checkpoint: "0\n<count>\n" and "<epoch> <start offset>\n" each. Malformed content is ignored, since
+ * recovery adds the epochs of the batches above the recovery point anyway. */
 enum err log_read_epochs(struct log *log, struct fs *fs)
 {
     char path[FS_PATH_MAX];
@@ -193,6 +193,6 @@ enum err log_write_epochs(struct log *log, struct fs *fs)
     enum err err = fs_write_file(fs, path, text, length);
     mem_free(log->mem, text, size);
     log->epochs_dirty = err != ERR_OK;
-    log->directory_dirty = log->directory_dirty && err != ERR_OK; /* it was flushed with it */
+    log->directory_dirty = log->directory_dirty && err != ERR_OK; /* fs_write_file has fsynced the directory */
     return err;
 }

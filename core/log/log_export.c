@@ -19,12 +19,12 @@ struct log_export_scan {
     struct segment shadow; /* collects the indexes */
     struct walk walk;
     size_t window_bytes; /* allocated; the walk's capacity is the part in use */
-    uint32_t cuts;
+    uint32_t truncations;
     bool is_canceled;
     char txn_index_path[SEGMENT_PATH_MAX]; /* empty: the index is in memory */
     /* What the last job has read: */
     enum err err; /* ERR_NOT_FOUND: the end */
-    struct log_damage damage;
+    struct log_damage corruption;
     int64_t first_pos;
     int batch_count, marker_count;
     struct batch_header headers[EXPORT_STEP_BATCHES];
@@ -66,7 +66,7 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
                                .next_offset = segment->base_offset,
                                .below_offset = SEGMENT_OF(segment->link.next)->base_offset,
                                .crc = true};
-    scan->cuts = log->cuts;
+    scan->truncations = log->cuts;
     if (!segment->aborted_loaded &&
         !segment_path(log->directory, segment->base_offset, ".txnindex", scan->txn_index_path))
         scan->txn_index_path[0] = '\0';
@@ -119,16 +119,16 @@ static enum err export_read_batch(struct log_export_scan *scan)
     return err;
 }
 
-static void export_measure_damage(struct log_export_scan *scan)
+static void export_measure_corruption(struct log_export_scan *scan)
 {
     struct walk *walk = &scan->walk;
-    scan->damage =
+    scan->corruption =
         (struct log_damage){.offset = walk->next_offset, .segment_offset = scan->shadow.base_offset, .pos = walk->pos};
     enum err err = walk_resync(walk, walk->below_offset);
     if (err != ERR_OK && err != ERR_NOT_FOUND)
         scan->err = err;
-    scan->damage.end_offset = err == ERR_OK ? walk->next_offset : walk->below_offset;
-    scan->damage.end_pos = err == ERR_OK ? walk->pos : walk->size;
+    scan->corruption.end_offset = err == ERR_OK ? walk->next_offset : walk->below_offset;
+    scan->corruption.end_pos = err == ERR_OK ? walk->pos : walk->size;
 }
 
 /* Brings the transaction index into the page cache. The shard reads it right afterwards and sees any error then. */
@@ -158,7 +158,7 @@ static void export_work(struct io_job *job, struct fs *fs)
         scan->err = export_read_batch(scan);
     walk->capacity = scan->window_bytes;
     if (scan->err == ERR_CORRUPT)
-        export_measure_damage(scan);
+        export_measure_corruption(scan);
     if (scan->err == ERR_NOT_FOUND)
         export_warm_txn_index(scan, fs, io_job_mem(job));
     mem_free(io_job_mem(job), walk->bytes, scan->window_bytes);
@@ -188,7 +188,7 @@ static enum err export_note_batches(struct log_export_scan *scan, struct log *lo
     return scan->is_canceled ? ERR_CANCELED : ERR_OK; /* by the observer */
 }
 
-static enum err export_make_indexes(struct log_export_scan *scan, struct log *log)
+static enum err export_build_indexes(struct log_export_scan *scan, struct log *log)
 {
     struct log_export *export = scan->export;
     struct segment *segment = export->_segment;
@@ -219,28 +219,29 @@ static enum err export_make_indexes(struct log_export_scan *scan, struct log *lo
     return bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
-static void export_report_damage(const struct log_export_scan *scan, struct log *log)
+static void export_report_corruption(const struct log_export_scan *scan, struct log *log)
 {
     int32_t before = log->damage_count;
-    if (log_note_damage(log, &scan->damage) && log->damage_count > before && log->listener != NULL &&
+    if (log_note_damage(log, &scan->corruption) && log->damage_count > before && log->listener != NULL &&
         log->listener->damaged != NULL)
-        log->listener->damaged(log->listener, &scan->damage);
+        log->listener->damaged(log->listener, &scan->corruption);
 }
 
 /* ERR_AGAIN: there is more to read. */
 static enum err export_take_step(struct log_export_scan *scan, struct log *log)
 {
     /* In all these cases the transaction index may have been renamed or deleted, and would seem to be empty. */
-    if (scan->is_canceled || scan->cuts != log->cuts || !log_may_export(log) || scan->export->_segment->remove_ms != 0)
+    if (scan->is_canceled || scan->truncations != log->cuts || !log_may_export(log) ||
+        scan->export->_segment->remove_ms != 0)
         return ERR_CANCELED;
     if (scan->err == ERR_CORRUPT)
-        export_report_damage(scan, log);
+        export_report_corruption(scan, log);
     if (scan->err != ERR_OK && scan->err != ERR_NOT_FOUND)
         return scan->err;
     enum err err = export_note_batches(scan, log);
     if (err != ERR_OK)
         return err;
-    return scan->err == ERR_OK ? ERR_AGAIN : export_make_indexes(scan, log);
+    return scan->err == ERR_OK ? ERR_AGAIN : export_build_indexes(scan, log);
 }
 
 static void export_work_done(struct io_job *job)

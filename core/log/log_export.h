@@ -1,12 +1,12 @@
 /* core/log/log_export.h -- prepares a sealed segment for its upload to remote storage.
  *
  * Jobs read the segment once, a few megabytes at a time. They verify the CRC of every batch and compute the object's
- * checksum. The offset and time index are built anew from the batches, so a damaged index file is never uploaded.
+ * checksum. The offset and time index are rebuilt from the batches, so a corrupt index file is never uploaded.
  *
  * Core:   the log's shard.
  * Memory: the results are in the caller's arena. The segment's file is held until log_export_close.
- * Errors: ERR_CORRUPT: the segment is damaged, and the log's listener has been told. ERR_CANCELED: by the caller, or
- *         the segment has left the log. Others are those of the disk, or shortages.
+ * Errors: ERR_CORRUPT: the segment is corrupt, and the log's listener has been notified. ERR_CANCELED: by the caller,
+ *         or the segment has left the log. Others are those of the disk, or shortages.
  */
 #ifndef RINGMAIN_CORE_LOG_LOG_EXPORT_H
 #define RINGMAIN_CORE_LOG_LOG_EXPORT_H
@@ -17,7 +17,7 @@
 struct log_export {
     /* Set by the caller, with body.digest: */
     void (*done)(struct log_export *export); /* never inside log_export_start */
-    struct log_observer *observer;           /* is told of every batch, on the shard */
+    struct log_observer *observer;           /* called for every batch, on the shard */
     struct arena *arena;
     bool repairs_txn_index; /* the aborted transactions that the observer returns replace a corrupt index */
 

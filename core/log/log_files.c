@@ -1,4 +1,4 @@
-/* A segment's files from their first descriptor to their removal. */
+/* Opens, closes and deletes the files of segments. */
 #include "core/log/log_internal.h"
 #include "io/base/interval.h"
 
@@ -19,9 +19,9 @@ void log_ref_release(struct log_ref *ref)
         write_buffer_released(ref);
 }
 
-/* One that was cut by other hands, or copied too soon, while the manifest of a clean stop says what it was. A reader
- * must not be promised more than is there. */
-static void take_size(struct log *log, struct segment *segment)
+/* The file may be shorter than the manifest says, if another program truncated it or it was copied too early. A read
+ * must not promise bytes that are missing. */
+static void clamp_to_file_size(struct log *log, struct segment *segment)
 {
     struct fs_info info;
     if (fs_file_info(io_fs(log->io), segment->file, &info) != ERR_OK || info.size >= segment->size)
@@ -70,11 +70,11 @@ enum err log_open_segment(struct log *log, struct segment *segment)
         return ERR_INVALID;
     enum err err = log_open_file(log, path, FS_READ | FS_WRITE, &segment->file);
     if (err == ERR_OK && segment != log_active(log))
-        take_size(log, segment);
+        clamp_to_file_size(log, segment);
     return err;
 }
 
-/* ---- out of the log ---------------------------------------------------------------------------------------------- */
+/* ---- deletion ---------------------------------------------------------------------------------------------------- */
 
 static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex", ".snapshot"};
 
@@ -84,8 +84,8 @@ static bool deleted_path(const char *path, char deleted[SEGMENT_PATH_MAX])
     return length > 0 && length < SEGMENT_PATH_MAX;
 }
 
-/* What was taken out must not come back after a crash: its files are named .deleted at once. For those beside the
- * segment that is only tidy; removal looks for both names. */
+/* A removed segment must not come back after a crash, so its files are renamed to .deleted at once. Only the rename of
+ * the .log file has to succeed; the deletion tries both names for the others. */
 enum err log_rename_deleted(struct log *log, const struct segment *segment)
 {
     char path[SEGMENT_PATH_MAX], deleted[SEGMENT_PATH_MAX];
@@ -94,7 +94,7 @@ enum err log_rename_deleted(struct log *log, const struct segment *segment)
         if (!segment_path(log->directory, segment->base_offset, suffixes[i], path) || !deleted_path(path, deleted))
             continue;
         enum err err = fs_rename(io_fs(log->io), path, deleted);
-        if (i > 0 || err == ERR_NOT_FOUND) /* gone by other hands: so much the better */
+        if (i > 0 || err == ERR_NOT_FOUND) /* another program may have deleted it already */
             continue;
         renamed = err;
         if (err != ERR_OK)
@@ -111,7 +111,7 @@ static void close_file(struct log *log, struct segment *segment)
     segment->file = IO_NONE;
 }
 
-/* Its delay may be long, and descriptors are few. Whoever uses it holds it. */
+/* Closes the file early, because file.delete.delay.ms may be long and descriptors are scarce. Every user holds it. */
 static void close_removed(struct log *log, struct segment *segment)
 {
     if (segment->ref.count == 0)
@@ -159,7 +159,7 @@ static void removal_work(struct io_job *job, struct fs *fs)
         if (err != ERR_OK && err != ERR_NOT_FOUND)
             removal->err = err;
     }
-    /* The last reference of a large file: closing it here is what may take long. */
+    /* Closing the last descriptor of a large deleted file can take long, so the job does it. */
     if (removal->segment->file != IO_NONE)
         fs_close(fs, removal->segment->file);
     removal->segment->file = IO_NONE;
@@ -174,7 +174,7 @@ static void removal_done(struct io_job *job)
     MEM_DELETE(log->mem, removal);
 }
 
-/* While it is open the kernel cannot forget that some of it did not reach the device. */
+/* A dirty file stays open, so that the kernel cannot forget a writeback error. */
 static bool may_close(const struct segment *segment)
 {
     return segment->file != IO_NONE && segment->ref.count == 0 && !segment->dirty;
@@ -195,14 +195,15 @@ void log_spare_descriptors(struct log *log)
         log_flush(log);
 }
 
-/* Connections need some as well, and cannot say so here: for a while after a want files are closed sooner. */
+/* For a while after a shortage of descriptors, files are closed sooner. Connections need descriptors too, and have no
+ * way to reclaim them from here. */
 static int64_t open_for_ns(const struct log *log)
 {
-    enum { SECOND_NS = 1000000000, USUAL_S = 60, SHORT_S = 2, REMEMBERED_S = 600 };
+    enum { SECOND_NS = 1000000000, NORMAL_S = 60, SHORT_S = 2, REMEMBERED_S = 600 };
     const struct log_budget *budget = log->budget;
     bool is_short = budget != NULL && budget->lacked_ns > 0 &&
                     io_now_ns(log->io) - budget->lacked_ns < (int64_t)REMEMBERED_S * SECOND_NS;
-    return (int64_t)(is_short ? SHORT_S : USUAL_S) * SECOND_NS;
+    return (int64_t)(is_short ? SHORT_S : NORMAL_S) * SECOND_NS;
 }
 
 bool log_has_removed(const struct log *log)

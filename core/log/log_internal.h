@@ -127,7 +127,7 @@ struct log {
     int32_t damage_count, damage_capacity;
     int32_t surveys;            /* jobs in flight that look for damage */
     struct log_clean *cleaning; /* NULL: none */
-    struct log_cut *cut;        /* NULL: none is under way */
+    struct log_truncation *cut;        /* NULL: none is under way */
     uint32_t cuts;              /* that have made the log shorter: what was found before counts no more */
     struct log_recent *recent;  /* NULL: nothing was appended yet */
     struct log_index_blocks *index_blocks; /* log_seek.c; NULL: none are cached */
@@ -265,11 +265,11 @@ bool log_is_held(const struct log *log); /* a cut is at work: files stay as they
 void log_drop_tails(struct log *log);    /* behind segments that nobody reads any more */
 enum err log_stop_tails(struct log *log, struct fs *fs) MUST_CHECK; /* blocking: the stop */
 int64_t log_traces_floor(const struct log *log); /* the recovery point stays here or below */
-struct log_cut;
+struct log_truncation;
 /* log_tiered.c: the last step of log_restart_at with a history. The second is the work of a job. */
-enum err log_history_prepare(struct log_cut *cut) MUST_CHECK;
+enum err log_history_prepare(struct log_truncation *cut) MUST_CHECK;
 void log_history_write(struct io_job *job, struct fs *fs);
-void log_history_finish(struct log_cut *cut);
+void log_history_finish(struct log_truncation *cut);
 /* log_epochs.c */
 enum err log_note_epoch(struct log *log, int32_t epoch, int64_t start_offset) MUST_CHECK;
 void log_trim_epochs(struct log *log); /* those that ended below the first segment */

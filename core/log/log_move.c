@@ -1,14 +1,14 @@
-/* A log that takes the place of another one with the same records, in the directory of another data directory. */
+/* Lets the copy of a log in another log directory replace the original. */
 #include "core/log/log_internal.h"
 #include "core/log/log_move.h"
 
-void log_hold_names(struct log *log)
+void log_begin_rename(struct log *log)
 {
     ASSERT(!log_is_busy(log));
     log->is_renamed = true;
 }
 
-void log_take_name(struct log *log, char *directory)
+void log_end_rename(struct log *log, char *directory)
 {
     ASSERT(log->is_renamed && !log->flush.running);
     log->is_renamed = false;

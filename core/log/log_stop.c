@@ -1,4 +1,4 @@
-/* The clean stop: everything on the device, indexes and epochs in their files. */
+/* The clean shutdown of a log: fsyncs its segments, and writes its indexes and leader epochs. */
 #include "core/log/log_internal.h"
 
 /* Not flushed: indexes are caches. */
@@ -21,7 +21,7 @@ static enum err finish_segment(struct log *log, struct fs *fs, struct segment *s
     return err == ERR_OK ? log_store_aborted(log, fs, segment) : err;
 }
 
-/* Segments that did get to the device are not known to be there: another flush would have to say so. */
+/* The flushed offset has not advanced, so the next flush must also cover the segments that were fsynced. */
 static enum err stop_failed(struct log *log, enum err err)
 {
     LIST_EACH(link, &log->segments)
@@ -93,8 +93,8 @@ enum err log_stop_write(struct log *log, struct fs *fs)
     return err;
 }
 
-/* Bytes are on the device by now. A flush of what is clean costs little, and tells of a failure that another process's
- * flush of the file system was told of in our place. */
+/* Runs after a syncfs. Checking each clean file is cheap, and finds a writeback error that the syncfs of another
+ * process has consumed. */
 enum err log_stop_together(struct log *log, struct fs *fs)
 {
     char from[FS_PATH_MAX], to[FS_PATH_MAX];

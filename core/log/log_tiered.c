@@ -97,14 +97,14 @@ enum err log_history_new(struct mem *mem, int64_t end_offset, struct slice epoch
     int32_t count = log_history_parse(epochs, end_offset, NULL);
     if (count <= 0 || producers.length == 0)
         return ERR_CORRUPT;
-    struct log_history *made = mem_alloc(mem, log_history_bytes(count, producers.length));
-    if (made == NULL)
+    struct log_history *created = mem_alloc(mem, log_history_bytes(count, producers.length));
+    if (created == NULL)
         return ERR_NO_MEMORY;
-    struct log_epoch *entries = (struct log_epoch *)(made + 1);
+    struct log_epoch *entries = (struct log_epoch *)(created + 1);
     log_history_parse(epochs, end_offset, entries);
     memcpy(entries + count, producers.data, producers.length);
-    *made = (struct log_history){end_offset, entries, count, slice_of(entries + count, producers.length)};
-    *history = made;
+    *created = (struct log_history){end_offset, entries, count, slice_of(entries + count, producers.length)};
+    *history = created;
     return ERR_OK;
 }
 
@@ -114,10 +114,10 @@ void log_history_free(struct mem *mem, struct log_history *history)
         mem_free(mem, history, log_history_bytes(history->epoch_count, history->producers.length));
 }
 
-enum err log_history_prepare(struct log_cut *cut)
+enum err log_history_prepare(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
-    const struct log_history *history = cut->history;
+    struct log *log = truncation->_log;
+    const struct log_history *history = truncation->history;
     enum err err = ERR_OK;
     ASSERT(log->segment_count == 1 && log->size_bytes == 0 && log->end_offset < history->end_offset);
     log_cut_epochs(log, 0);
@@ -126,8 +126,8 @@ enum err log_history_prepare(struct log_cut *cut)
             err = log_note_epoch(log, history->epochs[i].epoch, history->epochs[i].start_offset);
     log_trim_epochs(log);
     if (err == ERR_OK)
-        cut->_epochs = log_epochs_text(log, &cut->_epochs_size, &cut->_epochs_length);
-    if (cut->_epochs != NULL)
+        truncation->_epochs = log_epochs_text(log, &truncation->_epochs_size, &truncation->_epochs_length);
+    if (truncation->_epochs != NULL)
         return ERR_OK;
     log_cut_epochs(log, 0);
     return ERR_NO_MEMORY;
@@ -137,36 +137,37 @@ enum err log_history_prepare(struct log_cut *cut)
  * and the snapshot because they lie beyond its end. */
 void log_history_write(struct io_job *job, struct fs *fs)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    const struct log_history *history = cut->history;
-    const char *directory = cut->_log->directory;
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    const struct log_history *history = truncation->history;
+    const char *directory = truncation->_log->directory;
     char epochs[FS_PATH_MAX], snapshot[SEGMENT_PATH_MAX], from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
-    bool has_paths =
-        log_epochs_path(cut->_log, "", epochs) && segment_path(directory, history->end_offset, ".snapshot", snapshot) &&
-        segment_path(directory, cut->offset, ".log", from) && segment_path(directory, history->end_offset, ".log", to);
-    cut->err = has_paths ? ERR_OK : ERR_INVALID;
-    if (cut->err == ERR_OK && !cut->_is_named) {
-        cut->err = fs_write_file(fs, snapshot, history->producers.data, history->producers.length);
-        if (cut->err == ERR_OK)
-            cut->err = fs_write_file(fs, epochs, cut->_epochs, cut->_epochs_length);
-        if (cut->err == ERR_OK)
-            cut->err = fs_rename(fs, from, to);
-        cut->_is_named = cut->err == ERR_OK;
+    bool has_paths = log_epochs_path(truncation->_log, "", epochs) &&
+                     segment_path(directory, history->end_offset, ".snapshot", snapshot) &&
+                     segment_path(directory, truncation->offset, ".log", from) &&
+                     segment_path(directory, history->end_offset, ".log", to);
+    truncation->err = has_paths ? ERR_OK : ERR_INVALID;
+    if (truncation->err == ERR_OK && !truncation->_is_renamed) {
+        truncation->err = fs_write_file(fs, snapshot, history->producers.data, history->producers.length);
+        if (truncation->err == ERR_OK)
+            truncation->err = fs_write_file(fs, epochs, truncation->_epochs, truncation->_epochs_length);
+        if (truncation->err == ERR_OK)
+            truncation->err = fs_rename(fs, from, to);
+        truncation->_is_renamed = truncation->err == ERR_OK;
     }
-    if (cut->err == ERR_OK)
-        cut->err = fs_sync_directory(fs, directory);
+    if (truncation->err == ERR_OK)
+        truncation->err = fs_sync_directory(fs, directory);
 }
 
-void log_history_finish(struct log_cut *cut)
+void log_history_finish(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
-    mem_free(log->mem, cut->_epochs, cut->_epochs_size);
-    cut->_epochs = NULL;
-    if (cut->err != ERR_OK) {
+    struct log *log = truncation->_log;
+    mem_free(log->mem, truncation->_epochs, truncation->_epochs_size);
+    truncation->_epochs = NULL;
+    if (truncation->err != ERR_OK) {
         log_cut_epochs(log, 0);
         return;
     }
-    int64_t offset = cut->history->end_offset;
+    int64_t offset = truncation->history->end_offset;
     log_active(log)->base_offset = log_active(log)->end_offset = offset;
     log->local_start_offset = log->end_offset = log->durable_offset = log->flushed_offset = offset;
     log->epochs_dirty = false;

@@ -92,7 +92,7 @@ static void refuse_producer(struct partition *partition, struct partition_append
     append->log_start_offset = partition_log_start(partition);
     append->_roll_call.done = gap_confirmed;
     count_wait(partition, append);
-    partition_call_roll(partition, &append->_roll_call);
+    partition_check_leadership(partition, &append->_roll_call);
 }
 
 static void answer_all(struct list *appends, int16_t error)
@@ -129,7 +129,7 @@ static int16_t confirmed_error(const struct partition *partition)
     return is_enough ? KAFKA_ERROR_NONE : KAFKA_ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }
 
-void partition_answer_confirmed(struct partition *partition)
+void partition_complete_appends(struct partition *partition)
 {
     int64_t end = confirmed_end(partition);
     while (!list_empty(&partition->_waiting.appends)) {
@@ -145,7 +145,7 @@ void partition_answer_confirmed(struct partition *partition)
 void partition_resign(struct partition *partition)
 {
     answer_all(&partition->_waiting.appends, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
-    partition_refuse_deletions(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    partition_fail_deletions(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     partition_fail_leadership_checks(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
@@ -166,7 +166,7 @@ void partition_log_moved(struct log_listener *listener)
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
     partition_flushed(partition);
     partition_update_high_watermark(partition);
-    partition_answer_confirmed(partition);
+    partition_complete_appends(partition);
     if (partition->replicas != NULL)
         partition_note_durable_appends(partition);
     if (log_is_sealed(partition->log))
@@ -175,12 +175,12 @@ void partition_log_moved(struct log_listener *listener)
     partition->_context->listener->persisted(partition);
 }
 
-void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage)
+void partition_log_corrupt(struct log_listener *listener, const struct log_damage *damage)
 {
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
     /* For the next start: only then is it sure that no leader counts on what this replica has fetched. A hole may
      * be of a compaction in earlier days, and the leader's too. */
-    if (partition->replica_count > 1 && !damage->is_hole && log_mark_for_mending(partition->log, damage->offset))
+    if (partition->replica_count > 1 && !damage->is_hole && log_mark_for_repair(partition->log, damage->offset))
         partition->_has_fetched = true;
     partition->_context->listener->corruption_found(partition, damage);
 }
@@ -199,7 +199,7 @@ void partition_offline(struct partition *partition)
     }
     partition_flush_forget(partition);
     answer_all(&partition->_waiting.appends, error);
-    partition_refuse_deletions(partition, error);
+    partition_fail_deletions(partition, error);
     partition_fail_leadership_checks(partition, error);
     partition_moved(partition);
     follow_log_moved(partition); /* nothing is flushed any more */
@@ -539,7 +539,7 @@ static int16_t check_replicas(const struct partition *partition, struct partitio
         return KAFKA_ERROR_NONE;
     if (partition->replicas == NULL) /* no memory yet to lead them */
         return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
-    append->is_stranded = append->acks == -1 && !append->by_coordinator && partition_is_stranded(partition);
+    append->is_stranded = append->acks == -1 && !append->by_coordinator && partition_is_isolated(partition);
     if (append->is_stranded)
         return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     bool is_enough =

@@ -10,11 +10,11 @@ enum err partition_context_init(struct partition_context *context)
     list_init(&context->appends.queued);
     write_queues_init(&context->writes);
     list_init(&context->flush.unflushed);
-    list_init(&context->flush.hasty);
+    list_init(&context->flush.short_interval);
     list_init(&context->flush.flushing);
     context->flush.timer.fire = flush_fire;
-    list_init(&context->follows.unreported);
-    list_init(&context->follows.reported);
+    list_init(&context->follows.next_checkpoint);
+    list_init(&context->follows.running_checkpoint);
     map_init(&context->idle.by_id, context->mem);
     list_init(&context->idle.by_use);
     stalled_followers_init(context);
@@ -28,8 +28,8 @@ void partition_context_fini(struct partition_context *context)
     io_timer_stop(context->io, &context->stalls.timer);
     io_timer_stop(context->io, &context->writes.timer);
     io_hook_stop(&context->appends.hook);
-    if (context->follows.room != NULL)
-        mem_free(context->mem, context->follows.room, follow_room_bytes());
+    if (context->follows.scratch != NULL)
+        mem_free(context->mem, context->follows.scratch, follow_scratch_bytes());
     if (context->appends.group != NULL)
         mem_free(context->mem, context->appends.group, partition_group_bytes());
 }

@@ -18,7 +18,7 @@
 #include <stdatomic.h>
 
 struct append_group;
-struct follow_room;
+struct follow_scratch;
 struct log_history;
 struct remote_shard;
 
@@ -48,12 +48,12 @@ struct partition_listener {
     void (*stop_compaction)(struct partition *partition);
     /* The log is truncated to `offset`; -1: it is emptied and restarts at another offset. */
     void (*truncated)(struct partition *partition, int64_t offset);
-    /* The checkpoint files must be written now. The shard calls follow_reported() afterwards. */
+    /* The checkpoint files must be written now. The shard calls follow_checkpoint_done() afterwards. */
     void (*checkpoint_needed)(struct partition *partition);
-    void (*corruption_found)(struct partition *partition, const struct log_damage *damage);
+    void (*corruption_found)(struct partition *partition, const struct log_damage *corruption);
     /* A replicated partition came online or went offline, or its leader, replicas or ISR changed. */
     void (*role_changed)(struct partition *partition);
-    /* A follower has caught up and may join the ISR, or is stalled and must leave it: partition_isr_open(). */
+    /* A follower has caught up and may join the ISR, or is stalled and must leave it: partition_isr_propose(). */
     void (*isr_change_due)(struct partition *partition);
     /* Has the cluster fenced this broker, as far as the broker can know? */
     bool (*is_broker_isolated)(const struct partition *partition);
@@ -87,15 +87,16 @@ struct partition_context {
         int64_t uncounted_bytes[LOG_DIRS_MAX]; /* written, and not yet reported to log_dirs */
     } appends;
     struct write_queues writes;
-    struct {                                    /* flush.c */
-        struct list unflushed, hasty, flushing; /* partitions with bytes that are not durable */
+    struct {                                             /* flush.c */
+        struct list unflushed, short_interval, flushing; /* partitions with bytes that are not durable */
         int flushing_count;
         struct io_timer timer;
     } flush;
-    struct {                              /* follow.c */
-        int32_t count;                    /* appends and truncations in progress */
-        struct list unreported, reported; /* truncations that wait for the next checkpoint, and for the running one */
-        struct follow_room *room;         /* a spare scratch buffer; NULL: none */
+    struct {           /* follow.c */
+        int32_t count; /* appends and truncations in progress */
+        /* Truncations that wait for the next checkpoint, and for the running one. */
+        struct list next_checkpoint, running_checkpoint;
+        struct follow_scratch *scratch; /* a spare scratch buffer; NULL: none */
     } follows;
     struct { /* delete_records.c: the shard's writes of the checkpoint files, numbered from 1 */
         uint64_t begun, awaited;

@@ -1,4 +1,5 @@
-/* Records of packed batches: looked at, and packed anew in the topic's codec. Milliseconds: for a job. */
+/* Validates the records of a compressed batch and recompresses them in the topic's codec. This takes milliseconds, so a
+ * job runs it. */
 #include "core/partition/validate.h"
 #include "core/wire/error.h"
 
@@ -9,9 +10,10 @@ size_t partition_convert_bytes(const struct partition_append *append)
     enum { SLACK_BYTES = 4096, GZIP_BEST_RATIO = 1032 };
     if (append->convert->length > 0)
         return append->convert->length;
-    bool packed = (append->header.attributes & BATCH_CODEC_MASK) != COMPRESS_NONE;
-    size_t unpacked = packed ? size_min(append->length * GZIP_BEST_RATIO, BATCH_UNPACKED_MAX_BYTES) : append->length;
-    return size_min(unpacked + unpacked / 6, (size_t)append->convert->rules.max_bytes) + SLACK_BYTES;
+    bool is_compressed = (append->header.attributes & BATCH_CODEC_MASK) != COMPRESS_NONE;
+    size_t plain_bytes =
+        is_compressed ? size_min(append->length * GZIP_BEST_RATIO, BATCH_UNPACKED_MAX_BYTES) : append->length;
+    return size_min(plain_bytes + plain_bytes / 6, (size_t)append->convert->rules.max_bytes) + SLACK_BYTES;
 }
 
 void partition_convert(struct partition_append *append, struct mem *mem)

@@ -7,7 +7,7 @@
 
 enum { MS = 1000000 };
 
-static void answer(struct partition_deletion *deletion, int16_t error, int64_t low_watermark)
+static void deletion_complete(struct partition_deletion *deletion, int16_t error, int64_t low_watermark)
 {
     io_timer_stop(deletion->_partition->_context->io, &deletion->_timer);
     list_remove(&deletion->_link);
@@ -35,14 +35,14 @@ bool partition_is_checkpointed(const struct partition *partition, uint64_t numbe
     return partition->_dir >= 0 && partition->_context->checkpoints.written[partition->_dir] >= number;
 }
 
-static void time_is_up(struct io_timer *timer)
+static void deletion_time_out(struct io_timer *timer)
 {
     struct partition_deletion *deletion = CONTAINER_OF(timer, struct partition_deletion, _timer);
-    (void)!partition_cancel_append(&deletion->_shown);
-    answer(deletion, KAFKA_ERROR_REQUEST_TIMED_OUT, lowest_start(deletion->_partition));
+    (void)!partition_cancel_append(&deletion->_commit);
+    deletion_complete(deletion, KAFKA_ERROR_REQUEST_TIMED_OUT, lowest_start(deletion->_partition));
 }
 
-void partition_answer_deletions(struct partition *partition)
+void partition_complete_deletions(struct partition *partition)
 {
     if (list_empty(&partition->_waiting.deletions))
         return;
@@ -51,14 +51,15 @@ void partition_answer_deletions(struct partition *partition)
     {
         struct partition_deletion *deletion = CONTAINER_OF(link, struct partition_deletion, _link);
         if (start >= deletion->offset && partition_is_checkpointed(partition, deletion->_checkpoint))
-            answer(deletion, KAFKA_ERROR_NONE, start);
+            deletion_complete(deletion, KAFKA_ERROR_NONE, start);
     }
 }
 
-void partition_refuse_deletions(struct partition *partition, int16_t error)
+void partition_fail_deletions(struct partition *partition, int16_t error)
 {
     while (!list_empty(&partition->_waiting.deletions))
-        answer(CONTAINER_OF(partition->_waiting.deletions.next, struct partition_deletion, _link), error, -1);
+        deletion_complete(CONTAINER_OF(partition->_waiting.deletions.next, struct partition_deletion, _link), error,
+                          -1);
 }
 
 static void delete_now(struct partition *partition, struct partition_deletion *deletion)
@@ -66,7 +67,7 @@ static void delete_now(struct partition *partition, struct partition_deletion *d
     struct io *io = partition->_context->io;
     int16_t error = partition_delete_records(partition, deletion->offset, &deletion->low_watermark);
     if (error != KAFKA_ERROR_NONE) {
-        answer(deletion, error, deletion->low_watermark);
+        deletion_complete(deletion, error, deletion->low_watermark);
         return;
     }
     if (deletion->offset == -1)
@@ -74,37 +75,37 @@ static void delete_now(struct partition *partition, struct partition_deletion *d
     int64_t start = lowest_start(partition), at_ns = io_now_ns(io) + (int64_t)deletion->_timeout_ms * MS;
     deletion->_checkpoint = partition->config->remote_storage_enable ? partition_request_checkpoint(partition) : 0;
     if (start >= deletion->offset && (deletion->_checkpoint == 0 || deletion->_timeout_ms <= 0))
-        answer(deletion, KAFKA_ERROR_NONE, start);
+        deletion_complete(deletion, KAFKA_ERROR_NONE, start);
     else if (deletion->_timeout_ms <= 0 || partition->_context->resigned ||
              io_timer_start(io, &deletion->_timer, at_ns) != ERR_OK)
-        answer(deletion, KAFKA_ERROR_REQUEST_TIMED_OUT, start);
+        deletion_complete(deletion, KAFKA_ERROR_REQUEST_TIMED_OUT, start);
     else
         list_push_back(&partition->_waiting.deletions, &deletion->_link);
 }
 
-static void deletion_shown(struct partition_append *wait)
+static void deletion_committed(struct partition_append *wait)
 {
-    struct partition_deletion *deletion = CONTAINER_OF(wait, struct partition_deletion, _shown);
+    struct partition_deletion *deletion = CONTAINER_OF(wait, struct partition_deletion, _commit);
     io_timer_stop(deletion->_partition->_context->io, &deletion->_timer);
     if (wait->error == KAFKA_ERROR_NONE)
         delete_now(deletion->_partition, deletion);
     else
-        answer(deletion, wait->error, -1);
+        deletion_complete(deletion, wait->error, -1);
 }
 
-/* What was acknowledged with acks=1 may be deleted, too, though readers do not see it yet. */
-static bool waits_for_shown(struct partition *partition, struct partition_deletion *deletion)
+/* Records that were acknowledged with acks=1 may be deleted too, although they are still above the high watermark. */
+static bool deletion_awaits_commit(struct partition *partition, struct partition_deletion *deletion)
 {
-    enum { PATIENCE_MS = 10000 }; /* also where the client has none: it asks for followers, and there are none */
+    enum { WAIT_MIN_MS = 10000 }; /* the client's timeout is meant for followers, and there are none */
     struct io *io = partition->_context->io;
-    int64_t wait_ms = deletion->_timeout_ms > PATIENCE_MS ? deletion->_timeout_ms : PATIENCE_MS;
-    bool is_hidden = partition->state == PARTITION_ONLINE && partition->replicas == NULL &&
-                     partition->high_watermark < partition_log_end(partition) &&
-                     (deletion->offset == -1 || deletion->offset > partition->high_watermark);
-    if (!is_hidden || io_timer_start(io, &deletion->_timer, io_now_ns(io) + wait_ms * MS) != ERR_OK)
+    int64_t wait_ms = deletion->_timeout_ms > WAIT_MIN_MS ? deletion->_timeout_ms : WAIT_MIN_MS;
+    bool is_uncommitted = partition->state == PARTITION_ONLINE && partition->replicas == NULL &&
+                          partition->high_watermark < partition_log_end(partition) &&
+                          (deletion->offset == -1 || deletion->offset > partition->high_watermark);
+    if (!is_uncommitted || io_timer_start(io, &deletion->_timer, io_now_ns(io) + wait_ms * MS) != ERR_OK)
         return false;
-    deletion->_shown.done = deletion_shown;
-    if (partition_await_shown(partition, &deletion->_shown))
+    deletion->_commit.done = deletion_committed;
+    if (partition_await_shown(partition, &deletion->_commit))
         return true;
     io_timer_stop(io, &deletion->_timer);
     return false;
@@ -113,10 +114,10 @@ static bool waits_for_shown(struct partition *partition, struct partition_deleti
 void partition_delete(struct partition *partition, struct partition_deletion *deletion, int32_t timeout_ms)
 {
     deletion->_partition = partition;
-    deletion->_timer = (struct io_timer){.fire = time_is_up};
+    deletion->_timer = (struct io_timer){.fire = deletion_time_out};
     deletion->_timeout_ms = timeout_ms;
-    deletion->_shown = (struct partition_append){.acks = -1};
+    deletion->_commit = (struct partition_append){.acks = -1};
     list_init(&deletion->_link);
-    if (!waits_for_shown(partition, deletion))
+    if (!deletion_awaits_commit(partition, deletion))
         delete_now(partition, deletion);
 }

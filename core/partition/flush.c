@@ -2,7 +2,7 @@
  * that the rate of flushes follows the device and not the number of partitions.
  *
  * A partition with bytes that are not durable is in one of three lists of its shard: `unflushed`, by age, of which only
- * the oldest are looked at; `hasty`, whose flush.ms is shorter than the broker's interval, looked at one by one; or
+ * the oldest are looked at; `short_interval`, whose flush.ms is below the broker's interval, looked at one by one; or
  * `flushing`. */
 #include "core/partition/internal.h"
 
@@ -57,7 +57,8 @@ static void enter(struct partition *partition)
 {
     struct partition_context *context = partition->_context;
     leave(partition);
-    list_push_back(is_hasty(partition) ? &context->flush.hasty : &context->flush.unflushed, &partition->_flush.link);
+    list_push_back(is_hasty(partition) ? &context->flush.short_interval : &context->flush.unflushed,
+                   &partition->_flush.link);
 }
 
 /* Without memory for the timer: the checkpoints flush too. */
@@ -154,7 +155,7 @@ void flush_fire(struct io_timer *timer)
     struct partition_context *context = CONTAINER_OF(timer, struct partition_context, flush.timer);
     int64_t now_ns = io_now_ns(context->io), next_ns = INT64_MAX;
     int room = FLUSHES_MAX - context->flush.flushing_count, left = room < AT_A_TURN ? room : AT_A_TURN;
-    LIST_EACH(link, &context->flush.hasty)
+    LIST_EACH(link, &context->flush.short_interval)
     {
         struct partition *partition = CONTAINER_OF(link, struct partition, _flush.link);
         if (!visit(partition, now_ns, &left) && deadline_ns(partition) < next_ns)

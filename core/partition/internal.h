@@ -20,14 +20,14 @@ bool partition_may_be_elected(const struct partition *partition);
 /* append.c */
 size_t partition_group_bytes(void);
 void partition_run_later(struct partition *partition);        /* writes its queue at the end of this iteration */
-void partition_answer_confirmed(struct partition *partition); /* completes the appends that acks=all now allows */
+void partition_complete_appends(struct partition *partition); /* completes the appends that acks=all now allows */
 void partition_resign(struct partition *partition);           /* fails what waits: this broker is no longer leader */
 bool partition_writes_earlier_epoch(const struct partition *partition); /* a thread does, as leader */
 int64_t partition_appended_end(const struct partition *partition);      /* the log end offset before a running write */
 void partition_expire_producers(struct partition *partition, int64_t now_ms);
 void partition_time_out_write(struct partition *partition); /* responds to the clients of a blocked write */
 void partition_log_moved(struct log_listener *listener);
-void partition_log_damaged(struct log_listener *listener, const struct log_damage *damage);
+void partition_log_corrupt(struct log_listener *listener, const struct log_damage *corruption);
 
 /* write.c */
 /* log_append(), on the event loop. */
@@ -57,8 +57,8 @@ void partition_flush(struct partition *partition);   /* now, because a request w
 void flush_fire(struct io_timer *timer);
 
 /* delete_records.c */
-void partition_answer_deletions(struct partition *partition); /* those whose offset every replica starts at by now */
-void partition_refuse_deletions(struct partition *partition, int16_t error);
+void partition_complete_deletions(struct partition *partition); /* those whose offset every replica starts at by now */
+void partition_fail_deletions(struct partition *partition, int16_t error);
 
 /* leadership_check.c */
 int64_t leadership_check_begin(struct partition *partition); /* returns its number; needs `replicas` */
@@ -79,16 +79,16 @@ void lead_advance(struct partition *partition); /* the high watermark, as far as
 int16_t lead_check_follower(struct partition *partition, const struct partition_read *read);
 void lead_note_fetch(struct partition *partition, struct partition_read *read);
 /* A follower outside the ISR gets nothing now, because leader.replication.throttled.rate is used up. */
-bool lead_holds_back(struct partition *partition, const struct partition_read *read);
+bool lead_is_throttled(struct partition *partition, const struct partition_read *read);
 
 /* follow.c */
-size_t follow_room_bytes(void);
-bool follow_is_calm(const struct partition *partition);  /* the producer state matches the log */
+size_t follow_scratch_bytes(void);
+bool follow_producers_match_log(const struct partition *partition); /* the producer state matches the log */
 bool follow_restarts(const struct partition *partition); /* the log is being emptied, to start at another offset */
 void follow_log_moved(struct partition *partition);      /* the durable offset has advanced */
 bool follow_resume_append(struct partition *partition);  /* false: no append of a follower waits for a thread */
-void follow_reported(struct partition_context *context, enum err err);     /* the checkpoint files were written */
-void partition_set_watermark(struct partition *partition, int64_t offset); /* of a follower; may go down */
+void follow_checkpoint_done(struct partition_context *context, enum err err); /* the checkpoint files were written */
+void partition_set_watermark(struct partition *partition, int64_t offset);    /* of a follower; may go down */
 
 /* refetch.c */
 /* True: refetch_is_needed might call stat in a stalled log directory. */

@@ -27,8 +27,8 @@ static void local_start_write_done(struct io_job *job);
 void local_start_advance(struct partition *partition, int64_t offset)
 {
     offset = log_expendable_below(partition->log, offset);
-    if (offset == log_local_start_offset(partition->log) || partition->_move != NULL || !follow_is_calm(partition) ||
-        partition->_snapshot_running || partition->_task != NULL)
+    if (offset == log_local_start_offset(partition->log) || partition->_move != NULL ||
+        !follow_producers_match_log(partition) || partition->_snapshot_running || partition->_task != NULL)
         return;
     /* A marker that is being written has ended its transaction in the producer state, but is not in the index yet. */
     if (partition->_write != NULL && partition_last_stable(partition) < offset)

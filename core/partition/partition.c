@@ -259,7 +259,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     read->high_watermark = partition->high_watermark;
     read->last_stable_offset = partition_last_stable(partition);
     read->log_start_offset = start;
-    if (read->diverging_epoch >= 0 || (read->replica_id >= 0 && lead_holds_back(partition, read)))
+    if (read->diverging_epoch >= 0 || (read->replica_id >= 0 && lead_is_throttled(partition, read)))
         return true;
     int64_t below = read->replica_id >= 0                         ? end
                     : read->isolation == PARTITION_READ_COMMITTED ? read->last_stable_offset

@@ -152,7 +152,7 @@ struct partition {
 
 /* ---- append ----------------------------------------------------------------------------------------------------- */
 
-/* Of partition_call_roll (lead.h). */
+/* Of partition_check_leadership (lead.h). */
 struct partition_roll_call {
     void (*done)(struct partition_roll_call *call); /* perhaps inside the call */
     int16_t error;
@@ -191,7 +191,7 @@ struct partition_append {
     bool _waits;              /* in the log: may be cancelled */
     struct metrics *_metrics; /* of its shard, while it waits */
     struct partition_roll_call _roll_call; /* while it waits with an error */
-    int64_t _last_call;                    /* of partition_strand; 0 at first */
+    int64_t _last_call;                    /* of partition_fail_if_isolated; 0 at first */
 };
 
 /* Everything about a batch that needs no state: sizes, CRC, magic, counts, deltas, timestamps (LogValidator's checks,
@@ -269,7 +269,8 @@ struct partition_read {
     int aborted_count; /* above aborted_capacity: there was no room for all, the read has to be made again */
     int16_t error;
     bool hot;
-    bool is_called; /* a follower is to be answered at once: its next fetch is waited for (partition_call_roll) */
+    /* A follower is to be answered at once: its next fetch is waited for (partition_check_leadership). */
+    bool is_called;
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */
     int32_t leader_epoch;
     int32_t diverging_epoch; /* -1: none */

@@ -381,7 +381,7 @@ static void write_done(struct io_job *job)
 /* While a write is on its way the producers are ahead of the log. */
 bool snapshot_can_begin(const struct partition *partition)
 {
-    return partition->_write == NULL && follow_is_calm(partition) && !partition->_snapshot_running &&
+    return partition->_write == NULL && follow_producers_match_log(partition) && !partition->_snapshot_running &&
            partition->_task == NULL;
 }
 

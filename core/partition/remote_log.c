@@ -7,12 +7,12 @@ struct remote_lineage {
     const struct log *log;
 };
 
-static int64_t remote_lineage_epoch_end(const struct catalog_lineage *base, int32_t asked)
+static int64_t remote_lineage_epoch_end(const struct catalog_lineage *base, int32_t requested)
 {
     int32_t epoch;
     int64_t end_offset;
-    log_epoch_end(CONTAINER_OF(base, const struct remote_lineage, base)->log, asked, &epoch, &end_offset);
-    return epoch == asked ? end_offset : -1;
+    log_epoch_end(CONTAINER_OF(base, const struct remote_lineage, base)->log, requested, &epoch, &end_offset);
+    return epoch == requested ? end_offset : -1;
 }
 
 const struct catalog_position *remote_shard_position(const struct remote_shard *remote, struct uuid topic_id,

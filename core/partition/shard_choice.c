@@ -126,7 +126,7 @@ static void choice_take(struct plan *plan, struct shard_choice_replica *replica,
     plan->added[replica->shard].leader_count -= replica->is_leader;
 }
 
-int32_t shard_choice_make(const struct shard_choice *choice)
+int32_t shard_choice_assign(const struct shard_choice *choice)
 {
     struct plan plan = {.choice = choice};
     int32_t leader_count = choice_read_replicas(&plan), far_count = 0;

@@ -34,6 +34,6 @@ struct shard_choice {
 };
 
 /* Returns how many replicas are not near their drives. */
-int32_t shard_choice_make(const struct shard_choice *choice);
+int32_t shard_choice_assign(const struct shard_choice *choice);
 
 #endif

@@ -268,7 +268,7 @@ static void map_choose(struct map_pass *pass, struct map_topic *topic, const str
                                           .near_shard_count = (uint8_t)near.count};
     }
     /* After other topics, the shards with the fewest replicas may be those near the drives of a small topic. */
-    if (shard_choice_make(&choice) > 0 && !pass->is_last && choice.replica_count < map->shard_count) {
+    if (shard_choice_assign(&choice) > 0 && !pass->is_last && choice.replica_count < map->shard_count) {
         pass->has_waiting = true;
         return;
     }

@@ -6,8 +6,8 @@
 enum { SECOND_NS = 1000000000, RESERVE_INTERVAL_NS = 10000000, RESERVE_MIN_NS = 1000000 };
 #define DEBT_MAX_NS INT64_C(1000000000000000000)
 
-const char *const throttle_keys[] = {[THROTTLE_GIVES] = "leader.replication.throttled.replicas",
-                                     [THROTTLE_TAKES] = "follower.replication.throttled.replicas"};
+const char *const throttle_keys[] = {[THROTTLE_LEADER] = "leader.replication.throttled.replicas",
+                                     [THROTTLE_FOLLOWER] = "follower.replication.throttled.replicas"};
 
 static int64_t throttle_cost_ns(const struct throttle *throttle, uint64_t bytes)
 {
@@ -78,8 +78,8 @@ void throttle_count(struct throttle *throttle, int64_t rate, int64_t now_ns, uin
     throttle_reserve(throttle, now_ns);
 }
 
-/* The list was checked when it was set. */
-static bool names(const char *list, int32_t partition, int32_t broker)
+/* The list was validated when it was set. */
+static bool throttle_list_contains(const char *list, int32_t partition, int32_t broker)
 {
     while (*list == ' ')
         list++;
@@ -97,10 +97,11 @@ static bool names(const char *list, int32_t partition, int32_t broker)
     return false;
 }
 
-bool throttle_names(const struct image_topic *topic, const char *key, int32_t partition, int32_t broker)
+bool throttle_lists_replica(const struct image_topic *topic, const char *key, int32_t partition, int32_t broker)
 {
     for (int32_t i = 0; i < topic->override_count; i++)
         if (strcmp(topic->overrides[i].name, key) == 0)
-            return topic->overrides[i].value != NULL && names(topic->overrides[i].value, partition, broker);
+            return topic->overrides[i].value != NULL &&
+                   throttle_list_contains(topic->overrides[i].value, partition, broker);
     return false;
 }

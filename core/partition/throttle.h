@@ -1,7 +1,7 @@
-/* core/partition/throttle.h -- replicas that are copied no faster than an owner wants (replication throttles, KIP-73).
+/* core/partition/throttle.h -- replication throttles (KIP-73).
  *
- * A topic names the replicas, as partition:broker or *, for those who give (leader.replication.throttled.replicas) and
- * for those who take (follower...); a broker has a rate for each. Moves between log directories use the same mechanism.
+ * A topic lists its throttled replicas, as partition:broker or *, for leaders (leader.replication.throttled.replicas)
+ * and for followers (follower...); a broker has a rate for each. Moves between log directories use the same mechanism.
  *
  * A shard counts bytes after they have passed, so that large batches pass whole. It reserves the time that they take at
  * the rate after what all shards have reserved before, and waits until its own reservation ends. So one shard can use
@@ -29,15 +29,15 @@ struct throttle { /* zero-initialize, and set `shared` */
     uint64_t _behind_bytes, _in_sync_bytes; /* for which no time is reserved yet */
 };
 
-enum throttle_side { THROTTLE_GIVES, THROTTLE_TAKES };
+enum throttle_side { THROTTLE_LEADER, THROTTLE_FOLLOWER };
 extern const char *const throttle_keys[]; /* by side: the topic's setting */
 
-/* 0: go on; else so long until it may. The rate may be another one each time. */
+/* How long to wait before more bytes may pass; 0: not at all. The rate may differ between calls. */
 int64_t throttle_wait_ns(struct throttle *throttle, int64_t rate, int64_t now_ns);
-/* is_behind: the replica that takes them. Those in sync use up what may pass, and owe a second's worth at most: who
- * falls behind later does not wait for what they took. */
+/* is_behind: the receiving replica is out of sync. In-sync replicas use up the rate too, but reserve at most one
+ * second, so that a replica that falls behind later does not wait for their bytes. */
 void throttle_count(struct throttle *throttle, int64_t rate, int64_t now_ns, uint64_t bytes, bool is_behind);
-/* key: one of the topic's two. */
-bool throttle_names(const struct image_topic *topic, const char *key, int32_t partition, int32_t broker);
+/* Whether the topic's setting `key`, one of throttle_keys, lists this replica. */
+bool throttle_lists_replica(const struct image_topic *topic, const char *key, int32_t partition, int32_t broker);
 
 #endif

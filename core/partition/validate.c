@@ -1,4 +1,4 @@
-/* What a batch must be before a partition sees it: checked without state, on any shard. */
+/* Validates a batch before it reaches its partition. This needs no state and runs on any shard. */
 #include "core/partition/validate.h"
 #include "core/wire/error.h"
 
@@ -13,20 +13,20 @@ static int level_of(const struct topic_config *config, enum compress_codec codec
         return config->compression_zstd_level;
     case COMPRESS_NONE:
     case COMPRESS_SNAPPY:
-        break; /* have none */
+        break; /* these have no levels */
     }
     return INT32_MIN;
 }
 
-/* Where the topic asks for it, the records of a compressed batch are looked at, and stored in the topic's codec. */
-static bool plan_convert(const struct topic_config *config, const struct batch_rules *rules, bool look_inside,
+/* Plans a job if the topic requires the records of a compressed batch to be validated or recompressed. */
+static bool plan_convert(const struct topic_config *config, const struct batch_rules *rules, bool checks_records,
                          struct arena *arena, struct partition_append *append)
 {
     enum compress_codec own = (enum compress_codec)(append->header.attributes & BATCH_CODEC_MASK), wanted = own;
     append->convert = NULL;
     if (config->compression_type != CONFIG_COMPRESSION_PRODUCER)
         wanted = (enum compress_codec)config->compression_type;
-    if (wanted == own && !look_inside)
+    if (wanted == own && !checks_records)
         return true;
     append->convert = ARENA_NEW(arena, struct partition_convert);
     if (append->convert == NULL) {
@@ -37,7 +37,7 @@ static bool plan_convert(const struct topic_config *config, const struct batch_r
     return true;
 }
 
-static void clear_answer(struct partition_append *append)
+static void validate_reset_result(struct partition_append *append)
 {
     append->base_offset = append->log_append_time_ms = append->log_start_offset = -1;
     append->leader_epoch = -1;
@@ -47,13 +47,13 @@ static void clear_answer(struct partition_append *append)
     append->convert = NULL;
     append->_waits = false;
     append->error = KAFKA_ERROR_NONE;
-    append->header.size = 0; /* of none that could be read */
+    append->header.size = 0; /* no header has been read */
     list_init(&append->link);
 }
 
 void partition_prepare(struct partition_append *append, uint8_t *records, size_t length)
 {
-    clear_answer(append);
+    validate_reset_result(append);
     append->records = records;
     append->length = length;
     enum err err = batch_read_header(records, length, &append->header);
@@ -74,9 +74,9 @@ bool partition_validate(const struct topic_config *config, int64_t wall_ms, stru
         .unpack = config->produce_validation == CONFIG_VALIDATION_RECORDS,
     };
     struct batch_verdict verdict;
-    clear_answer(append);
+    validate_reset_result(append);
     bool accepted = batch_check(slice_of(append->records, append->length), &rules, arena, &append->header, &verdict);
-    if (verdict.is_one) /* what is behind it, and is no batch, is left out */
+    if (verdict.is_one) /* trailing bytes that are not a batch are dropped */
         append->length = append->header.size;
     if (!accepted)
         return partition_refuse_batch(append, &verdict);

@@ -18,7 +18,8 @@ static bool snapshot_is_usable(const struct partition *partition)
 static void checkpoint_take_snapshot(struct partition *partition)
 {
     partition->_snapshot_waits = partition->_write != NULL;
-    if (snapshot_is_usable(partition)) /* else the one that is would go, and a start would read all of the log */
+    /* Otherwise the only usable one would be deleted, and recovery would read the whole log. */
+    if (snapshot_is_usable(partition))
         snapshot_checkpoint(partition);
 }
 
@@ -29,14 +30,15 @@ void checkpoint_write_ended(struct partition *partition)
         checkpoint_take_snapshot(partition);
 }
 
-/* False: it has not grown since the last round. */
-static bool write_down(struct shard_data *data, struct partition *partition)
+/* False: it has not grown since the last sweep. */
+static bool checkpoint_partition(struct shard_data *data, struct partition *partition)
 {
     if (partition->state != PARTITION_ONLINE || log_dirs_is_stalled(data->context.dirs, partition->_dir))
         return false;
     bool has_grown = log_end_offset(partition->log) != partition->_snapshots.newest;
-    log_flush_unjournaled(partition->log); /* the recovery point moves by flushing */
-    /* What is left is for the metadata. The rest only speeds up a start, unless uploaded segments wait for it. */
+    log_flush_unjournaled(partition->log); /* only an fsync advances the recovery point */
+    /* The remaining space is for the metadata. These files only speed up a start, unless uploaded segments wait for
+     * them. */
     if (log_dirs_is_exhausted(data->context.dirs, partition->_dir) &&
         log_expendable_end(partition->log) == log_local_start_offset(partition->log))
         return false;
@@ -64,35 +66,35 @@ void checkpoint_log_moved(struct partition *partition)
             shard_data_checkpoint_at_leisure(data);
     } else if (has_grown_much(partition) && data->context.jobs < JOBS_MAX && !data->report.is_running &&
                (snapshot_can_begin(partition) || waits_only_for_write)) {
-        write_down(data, partition);
+        checkpoint_partition(data, partition);
     }
 }
 
-/* Without memory for the timer the next checkpoint goes on where this one is. */
-static void go_on(struct shard_data *data, int count)
+/* Without memory for the timer, the next checkpoint continues this sweep. */
+static void checkpoint_sweep(struct shard_data *data, int count)
 {
     while (count > 0 && data->sweep.next != &data->in_order) {
         struct partition *partition = PARTITION_OF(data->sweep.next);
         data->sweep.next = data->sweep.next->next;
-        count -= write_down(data, partition);
+        count -= checkpoint_partition(data, partition);
     }
     if (data->sweep.next != &data->in_order)
         (void)!io_timer_start(data->io, &data->sweep.timer, io_now_ns(data->io) + data->sweep.pause_ns);
 }
 
-static void pause_is_over(struct io_timer *timer)
+static void checkpoint_sweep_fire(struct io_timer *timer)
 {
-    go_on(CONTAINER_OF(timer, struct shard_data, sweep.timer), 1);
+    checkpoint_sweep(CONTAINER_OF(timer, struct shard_data, sweep.timer), 1);
 }
 
 void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms)
 {
     int64_t pause_ns = interval_ms * 1000000 / 4 * 3 / ((int64_t)data->partitions.count + 1);
     data->sweep.pause_ns = pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS;
-    data->sweep.timer.fire = pause_is_over;
+    data->sweep.timer.fire = checkpoint_sweep_fire;
     if (data->sweep.next == NULL || data->sweep.next == &data->in_order)
         data->sweep.next = data->in_order.next;
-    go_on(data, AT_ONCE);
+    checkpoint_sweep(data, AT_ONCE);
 }
 
 /* ---- local retention of tiered partitions ------------------------------------------------------------------------ */
@@ -116,7 +118,7 @@ static void checkpoint_prepare_drop(struct shard_data *data, struct partition *p
     if (data->stop != NULL || end_offset == log_local_start_offset(partition->log))
         return;
     if (partition->_snapshots.newest < end_offset && data->context.jobs < AT_ONCE)
-        write_down(data, partition);
+        checkpoint_partition(data, partition);
     if (partition->_snapshot_running || log_recovery_point(partition->log) < partition->_snapshots.newest) {
         log_flush(partition->log);
         log_save_aborted(partition->log);

@@ -4,9 +4,9 @@
 #include "core/log/log.h"
 #include "core/shard/internal.h"
 
-enum { TOGETHER_MIN = 16, TOGETHER_MAX = 256 };
+enum { BATCH_DIRS_MIN = 16, BATCH_DIRS_MAX = 256 };
 
-struct making {
+struct create_batch {
     struct io_job job;
     struct shard_data *data;
     int dir;
@@ -20,10 +20,10 @@ static struct partition_task *task_of(struct list *link)
     return CONTAINER_OF(link, struct partition_task, link);
 }
 
-/* Their flush may have failed for another file's sake. */
-static void make_alone(struct making *making, struct fs *fs)
+/* syncfs may have failed because of an unrelated file, so each directory is fsynced separately. */
+static void create_dirs_separately(struct create_batch *batch, struct fs *fs)
 {
-    LIST_EACH(link, &making->tasks)
+    LIST_EACH(link, &batch->tasks)
     {
         struct partition_task *task = task_of(link);
         if (task->err == ERR_OK)
@@ -31,34 +31,34 @@ static void make_alone(struct making *making, struct fs *fs)
     }
 }
 
-static void making_work(struct io_job *job, struct fs *fs)
+static void create_dirs_work(struct io_job *job, struct fs *fs)
 {
-    struct making *making = CONTAINER_OF(job, struct making, job);
-    struct log_dirs *dirs = making->data->context.dirs;
-    LIST_EACH(link, &making->tasks)
+    struct create_batch *batch = CONTAINER_OF(job, struct create_batch, job);
+    struct log_dirs *dirs = batch->data->context.dirs;
+    LIST_EACH(link, &batch->tasks)
     {
         struct partition_task *task = task_of(link);
-        log_dirs_begin_io(dirs, making->dir);
+        log_dirs_begin_io(dirs, batch->dir);
         task->err = log_prepare(fs, task->path, task->partition->topic_id, false);
-        log_dirs_end_io(dirs, making->dir);
+        log_dirs_end_io(dirs, batch->dir);
     }
-    log_dirs_begin_io(dirs, making->dir);
-    if (fs_sync_all(fs, log_dirs_path(dirs, making->dir)) != ERR_OK)
-        make_alone(making, fs);
-    log_dirs_end_io(dirs, making->dir);
+    log_dirs_begin_io(dirs, batch->dir);
+    if (fs_sync_all(fs, log_dirs_path(dirs, batch->dir)) != ERR_OK)
+        create_dirs_separately(batch, fs);
+    log_dirs_end_io(dirs, batch->dir);
 }
 
-static void making_done(struct io_job *job)
+static void create_dirs_done(struct io_job *job)
 {
-    struct making *making = CONTAINER_OF(job, struct making, job);
-    struct shard_data *data = making->data;
+    struct create_batch *batch = CONTAINER_OF(job, struct create_batch, job);
+    struct shard_data *data = batch->data;
     struct list tasks;
     list_init(&tasks);
-    list_splice(&tasks, &making->tasks);
-    int dir = making->dir;
-    MEM_DELETE(data->mem, making);
+    list_splice(&tasks, &batch->tasks);
+    int dir = batch->dir;
+    MEM_DELETE(data->mem, batch);
     data->creating.busy_dirs &= ~log_dirs_bit(dir);
-    start_in_dir(data, dir, data->creating.count >= TOGETHER_MIN ? TOGETHER_MAX : 0);
+    start_in_dir(data, dir, data->creating.count >= BATCH_DIRS_MIN ? BATCH_DIRS_MAX : 0);
     for (struct list *link; (link = list_pop_front(&tasks)) != NULL;)
         task_of(link)->job.done(&task_of(link)->job);
 }
@@ -79,7 +79,7 @@ void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err)
 /* batch_max 0: each task is a job of its own, as it is without memory for a batch. */
 static void start_in_dir(struct shard_data *data, int dir, int batch_max)
 {
-    struct making *making = NULL;
+    struct create_batch *batch = NULL;
     int count = 0;
     LIST_EACH(link, &data->creating.tasks)
     {
@@ -89,26 +89,27 @@ static void start_in_dir(struct shard_data *data, int dir, int batch_max)
         list_remove(link);
         data->creating.count--;
         bool is_alone = batch_max == 0 || task->put_aside || task->is_newest;
-        if (!is_alone && making == NULL && (making = MEM_NEW(data->mem, struct making)) != NULL) {
-            *making = (struct making){.job = {.work = making_work, .done = making_done}, .data = data, .dir = dir};
-            list_init(&making->tasks);
+        if (!is_alone && batch == NULL && (batch = MEM_NEW(data->mem, struct create_batch)) != NULL) {
+            *batch = (struct create_batch){
+                .job = {.work = create_dirs_work, .done = create_dirs_done}, .data = data, .dir = dir};
+            list_init(&batch->tasks);
         }
-        if (is_alone || making == NULL)
+        if (is_alone || batch == NULL)
             io_job_start(data->io, &task->job);
         else
-            list_push_back(&making->tasks, link);
-        if (making != NULL && ++count == batch_max)
+            list_push_back(&batch->tasks, link);
+        if (batch != NULL && ++count == batch_max)
             break;
     }
-    if (making == NULL)
+    if (batch == NULL)
         return;
     data->creating.busy_dirs |= log_dirs_bit(dir);
-    io_job_start(data->io, &making->job);
+    io_job_start(data->io, &batch->job);
 }
 
 void create_dirs_start(struct shard_data *data)
 {
-    int batch_max = data->creating.count >= TOGETHER_MIN ? TOGETHER_MAX : 0;
+    int batch_max = data->creating.count >= BATCH_DIRS_MIN ? BATCH_DIRS_MAX : 0;
     for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
         if ((data->creating.busy_dirs & log_dirs_bit(dir)) == 0)
             start_in_dir(data, dir, batch_max);

@@ -21,7 +21,7 @@ void dirty_limit_open(struct shard_data *data)
     }
 }
 
-static void dirty_limit_take_rest(struct budget_account *account)
+static void dirty_limit_take_available(struct budget_account *account)
 {
     bool is_taken = budget_take(account, budget_available(account));
     MAYBE(!is_taken); /* another shard was faster */
@@ -40,6 +40,6 @@ void dirty_limit_adjust(struct shard_data *data)
     if (missing < 0)
         budget_give(account, -missing);
     else if (!budget_take(account, missing))
-        dirty_limit_take_rest(account);
+        dirty_limit_take_available(account);
     data->budget.limit_bytes = account->used;
 }

@@ -4,7 +4,7 @@
 
 enum {
     MS = 1000000,
-    DELAY_MS = 100, /* writing the space takes longer than all else that a start does */
+    DELAY_MS = 100, /* zero-filling the file takes longer than the whole startup */
 };
 
 /* A journal keeps its file open. With a low limit, those of many shards would leave no descriptors for the logs. */
@@ -21,14 +21,14 @@ static bool journals_fit_descriptors(const struct shard_data *data)
     return false;
 }
 
-/* In the shard's first turn, before it has a log. What lies in the journal lies in the page cache, too. */
+/* Runs before the shard has a log. Journaled bytes are also dirty in the page cache, so that limit bounds the size. */
 void journals_open(struct io_hook *hook)
 {
     struct shard_data *data = CONTAINER_OF(hook, struct shard_data, journal_hook);
     struct log_dirs *dirs = data->context.dirs;
     const struct broker_config *config = data->context.config;
-    int64_t room = dirty_limit_share(data) / 2,
-            bytes = config->ringmain_journal_bytes < room ? config->ringmain_journal_bytes : room;
+    int64_t limit = dirty_limit_share(data) / 2,
+            bytes = config->ringmain_journal_bytes < limit ? config->ringmain_journal_bytes : limit;
     if (bytes == 0 || !journals_fit_descriptors(data))
         return;
     data->budget.write_buffer_bytes = config->ringmain_write_buffer_bytes;
@@ -52,7 +52,7 @@ void journals_forgo(struct shard_data *data)
 {
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
         if (data->context.journals[dir] != NULL)
-            journal_forgo(data->context.journals[dir]);
+            journal_cancel_open(data->context.journals[dir]);
 }
 
 uint64_t journals_busy_dirs(const struct shard_data *data)
@@ -121,7 +121,7 @@ static void flushed(struct journal_replay *journal, struct uuid topic_id, int32_
     log_dirs_note_flushed(replay->dirs, replay->dir, topic_id, partition, offset, replayed_offset);
 }
 
-static void tell(struct io *io, const struct replay *replay)
+static void journals_log_replay(struct io *io, const struct replay *replay)
 {
     const struct journal_replay *journal = &replay->journal;
     if (journal->had_any && journal->forget)
@@ -130,12 +130,12 @@ static void tell(struct io *io, const struct replay *replay)
     else if (journal->had_any)
         DIAG(io, DIAG_INFO, "replayed the journal into the log segments", "directory=\"%s\" partitions=%lld bytes=%lld",
              journal->directory, (long long)journal->partitions, (long long)journal->bytes);
-    if (journal->damaged_blocks > 0)
+    if (journal->corrupt_blocks > 0)
         DIAG(io, DIAG_ERROR, "part of the journal is corrupt; the newest records may be missing",
-             "directory=\"%s\" blocks=%lld", journal->directory, (long long)journal->damaged_blocks);
+             "directory=\"%s\" blocks=%lld", journal->directory, (long long)journal->corrupt_blocks);
 }
 
-static enum err replay_all(struct io *io, struct fs *fs, struct log_dirs *dirs, bool goes_on)
+static enum err replay_all(struct io *io, struct fs *fs, struct log_dirs *dirs, bool keeps_journals)
 {
     for (int dir = 0; dir < log_dirs_count(dirs); dir++) {
         struct replay replay = {.journal = {.find = find,
@@ -151,9 +151,9 @@ static enum err replay_all(struct io *io, struct fs *fs, struct log_dirs *dirs, 
         if (log_dirs_is_offline(dirs, dir))
             continue;
         enum err err = journal_replay(&replay.journal);
-        tell(io, &replay);
+        journals_log_replay(io, &replay);
         if (err == ERR_OK)
-            err = log_dirs_mark_journal(dirs, fs, dir, goes_on);
+            err = log_dirs_mark_journal(dirs, fs, dir, keeps_journals);
         if (err == ERR_NO_MEMORY)
             return err;
         if (err == ERR_OK)
@@ -165,11 +165,11 @@ static enum err replay_all(struct io *io, struct fs *fs, struct log_dirs *dirs, 
     return ERR_OK;
 }
 
-enum err shard_data_replay_journals(struct io *io, struct fs *fs, struct log_dirs *dirs, bool goes_on)
+enum err shard_data_replay_journals(struct io *io, struct fs *fs, struct log_dirs *dirs, bool keeps_journals)
 {
     enum err err = log_dirs_sort_ids(dirs);
     if (err == ERR_OK)
-        err = replay_all(io, fs, dirs, goes_on);
+        err = replay_all(io, fs, dirs, keeps_journals);
     log_dirs_forget_ids(dirs);
     return err;
 }

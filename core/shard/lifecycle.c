@@ -224,7 +224,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
         apply->failed_count++;
         return;
     }
-    partition->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_damaged};
+    partition->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_corrupt};
     log_listen(partition->log, &partition->_listener);
     log_watch_stall(partition->log, log_dirs_blocked_flag(partition->_context->dirs, partition->_dir));
     startup_check_log(partition);
@@ -502,10 +502,10 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     partition->_is_leaderless = now->leader < 0 || has_stepped_down;
     partition->replica_count = now->replica_count;
     partition->isr_count = is_outrun ? partition->isr_count : now->isr_count;
-    partition->_is_leader_throttled = throttle_names(topic, throttle_keys[THROTTLE_GIVES], partition->index,
+    partition->_is_leader_throttled = throttle_lists_replica(topic, throttle_keys[THROTTLE_LEADER], partition->index,
                                               data->context.broker_id);
-    partition->_is_follower_throttled = throttle_names(topic, throttle_keys[THROTTLE_TAKES], partition->index,
-                                              data->context.broker_id);
+    partition->_is_follower_throttled =
+        throttle_lists_replica(topic, throttle_keys[THROTTLE_FOLLOWER], partition->index, data->context.broker_id);
     if (partition->log != NULL)
         log_configure(partition->log, partition->config);
     partition_flush_configured(partition);

@@ -26,11 +26,11 @@ static void listener_checkpoint_needed(struct partition *partition)
     shard_data_checkpoint(shard_of(partition));
 }
 
-static void listener_corruption_found(struct partition *partition, const struct log_damage *damage)
+static void listener_corruption_found(struct partition *partition, const struct log_damage *corruption)
 {
     struct shard_data_events *events = shard_of(partition)->events;
     if (events != NULL)
-        events->damaged(events, partition, damage);
+        events->damaged(events, partition, corruption);
 }
 
 static void listener_role_changed(struct partition *partition)

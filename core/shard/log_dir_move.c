@@ -1,9 +1,8 @@
 /* Copies a partition into its future replica in another log directory (log_dir_move.h). One operation is in progress
  * for a move at a time (is_busy), and its completion schedules the next step:
  *
- *   make -> moves_look: at most two run at once -> step: move_next() decides -> ... -> move_name -> move_leave
- *                                                                     cancelled at any time: drop -> move_leave
- */
+ *   move_create_dir -> moves_look (two run at once) -> move_step: move_next() decides -> move_rename -> move_leave
+ *   canceled at any time: move_cancel -> move_leave */
 #include "core/shard/log_dir_move.h"
 
 #include "core/log/log_move.h"
@@ -16,21 +15,21 @@
 #include <stdio.h>
 
 enum { PIECE_BYTES = 1 << 20, AT_ONCE = 2 };
-enum { SOON_NS = 1000000, REPORT_NS = 5000000, PREDECESSOR_NS = 10000000 };
+enum { POLL_NS = 1000000, CHECKPOINT_POLL_NS = 5000000, PREDECESSOR_NS = 10000000 };
 
-static void step(struct partition_move *move);
-static void make(struct partition_move *move);
+static void move_step(struct partition_move *move);
+static void move_create_dir(struct partition_move *move);
 
 /* ---- begin and end ----------------------------------------------------------------------------------------------- */
 
 static void step_fire(struct io_timer *timer)
 {
-    step(CONTAINER_OF(timer, struct partition_move, timer));
+    move_step(CONTAINER_OF(timer, struct partition_move, timer));
 }
 
 static void step_run(struct io_hook *hook)
 {
-    step(CONTAINER_OF(hook, struct partition_move, hook));
+    move_step(CONTAINER_OF(hook, struct partition_move, hook));
 }
 
 void move_step_later(struct partition_move *move, int64_t delay_ns)
@@ -76,7 +75,8 @@ static bool start(struct partition *partition, int dir)
     struct partition_move *move = MEM_NEW(data->mem, struct partition_move);
     if (move == NULL)
         return false;
-    *move = (struct partition_move){.data = data, .partition = partition, .next_dir = -1, .cut_offset = INT64_MAX};
+    *move =
+        (struct partition_move){.data = data, .partition = partition, .next_dir = -1, .truncated_offset = INT64_MAX};
     list_init(&move->link);
     move->timer.fire = step_fire;
     move->hook.run = step_run;
@@ -91,13 +91,13 @@ static bool start(struct partition *partition, int dir)
     move->copy->_is_copy = true;
     move->copy->_dir = dir;
     move->copy->internal = partition->internal;
-    move->copy->replica_count = move->copy->isr_count = 2; /* it follows */
+    move->copy->replica_count = move->copy->isr_count = 2; /* so that it acts as a follower */
     partition->_move = move;
     move_configured(partition);
     cleaner_forget(data, partition);
     log_dirs_note(data->context.dirs, dir, 1);
     list_push_back(&data->moves.list, &move->link);
-    make(move);
+    move_create_dir(move);
     return true;
 }
 
@@ -110,26 +110,26 @@ void move_release(struct partition *partition)
         partition_run_later(partition);
 }
 
-/* The partition has nothing to do with it any more. */
-static void drop(struct partition_move *move)
+/* Detaches the move from its partition. */
+static void move_cancel(struct partition_move *move)
 {
     struct partition *partition = move->partition, *copy = move->copy;
-    ASSERT(!move->is_naming);
+    ASSERT(!move->is_renaming);
     move->partition = NULL;
     partition->_move = NULL;
     move_release(partition);
-    copy->config = &move->data->context.config->topic_defaults; /* the image may go */
+    copy->config = &move->data->context.config->topic_defaults; /* the image may be freed */
     if (copy->log != NULL)
         log_configure(copy->log, copy->config);
     move_step_later(move, 0);
 }
 
-void move_give_up(struct partition_move *move, const char *why)
+void move_fail(struct partition_move *move, const char *why)
 {
     DIAG(move->data->io, DIAG_ERROR, "cannot move a replica to another log directory; it stays where it is",
          "topic=%s partition=%d wanted=\"%s\" reason=\"%s\"", move->copy->topic, move->copy->index,
          log_dirs_path(move->data->context.dirs, move->copy->_dir), why);
-    drop(move);
+    move_cancel(move);
 }
 
 int16_t partition_move(struct partition *partition, int dir)
@@ -137,13 +137,13 @@ int16_t partition_move(struct partition *partition, int dir)
     struct partition_move *move = partition->_move;
     if (partition->state != PARTITION_ONLINE || shard_of(partition)->stop != NULL)
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
-    if (move != NULL && move->is_naming) { /* it goes on from there */
+    if (move != NULL && move->is_renaming) { /* a new move starts after the rename */
         move->next_dir = dir;
         return KAFKA_ERROR_NONE;
     }
     enum move_order order = move_decide(partition->_dir, move == NULL ? -1 : move->copy->_dir, dir);
-    if (order == MOVE_GIVE_UP || order == MOVE_REPLACE)
-        drop(move);
+    if (order == MOVE_CANCEL || order == MOVE_REPLACE)
+        move_cancel(move);
     if (order != MOVE_START && order != MOVE_REPLACE)
         return KAFKA_ERROR_NONE;
     return start(partition, dir) ? KAFKA_ERROR_NONE : KAFKA_ERROR_KAFKA_STORAGE_ERROR;
@@ -164,7 +164,7 @@ bool partition_copy_of(const struct partition *partition, struct partition_copy 
 
 /* ---- its directory ----------------------------------------------------------------------------------------------- */
 
-static void make_work(struct io_job *job, struct fs *fs)
+static void move_create_dir_work(struct io_job *job, struct fs *fs)
 {
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     move->err = log_prepare(fs, move->path, move->copy->topic_id, true);
@@ -191,7 +191,7 @@ static enum err open_copy(struct partition_move *move)
     enum err err = log_open(data->io, io_fs(data->io), &options, &copy->log);
     if (err != ERR_OK)
         return err;
-    copy->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_damaged};
+    copy->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_corrupt};
     log_listen(copy->log, &copy->_listener);
     log_watch_stall(copy->log, log_dirs_blocked_flag(data->context.dirs, copy->_dir));
     copy->_snapshots_known = true;
@@ -199,7 +199,7 @@ static enum err open_copy(struct partition_move *move)
     return ERR_OK;
 }
 
-static void make_done(struct io_job *job)
+static void move_create_dir_done(struct io_job *job)
 {
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     struct shard_data *data = move->data;
@@ -207,13 +207,13 @@ static void make_done(struct io_job *job)
     move->is_busy = false;
     if (data->stop == NULL && move->err == ERR_OK)
         move->err = open_copy(move);
-    move->is_made = move->copy->log != NULL;
+    move->is_created = move->copy->log != NULL;
     if (move->err == ERR_IO)
         log_dirs_fail(data->context.dirs, move->copy->_dir);
     if (move->partition != NULL && move->err != ERR_OK && !err_is_shortage(move->err))
-        move_give_up(move, err_text(move->err));
+        move_fail(move, err_text(move->err));
     else
-        move_step_later(move, move->err == ERR_OK ? 0 : MOVE_PAUSE_NS);
+        move_step_later(move, move->err == ERR_OK ? 0 : MOVE_RETRY_NS);
     moves_look(data);
 }
 
@@ -232,7 +232,7 @@ static bool has_predecessor(const struct partition_move *move)
     return replaced_logs_have(move->data, copy);
 }
 
-static void make(struct partition_move *move)
+static void move_create_dir(struct partition_move *move)
 {
     if (has_predecessor(move)) {
         move_step_later(move, PREDECESSOR_NS);
@@ -241,7 +241,7 @@ static void make(struct partition_move *move)
     move->is_busy = true;
     move->wall_ms = io_wall_ms(move->data->io);
     move->data->context.jobs++;
-    move->job = (struct io_job){.work = make_work, .done = make_done};
+    move->job = (struct io_job){.work = move_create_dir_work, .done = move_create_dir_done};
     io_job_start(move->data->io, &move->job);
 }
 
@@ -253,7 +253,8 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
     if (move->bytes != NULL)
         mem_free(move->data->mem, move->bytes, move->length);
     move->bytes = NULL;
-    if (pause_ns >= MOVE_PAUSE_NS && move->partition != NULL && !move->partition->_is_held) { /* others may have room */
+    /* Other destinations may have space. */
+    if (pause_ns >= MOVE_RETRY_NS && move->partition != NULL && !move->partition->_is_held) {
         move->is_running = false;
         move->not_before_ns = io_now_ns(move->data->io) + pause_ns;
         list_remove(&move->link);
@@ -269,14 +270,14 @@ static void appended(struct partition_follow *follow)
     throttle_count(&move->data->moves.throttle,
                    move->data->context.config->replica_alter_log_dirs_io_max_bytes_per_second,
                    io_now_ns(move->data->io), move->length, true);
-    move->is_near = log_end_offset(move->copy->log) >= move->read.below;
-    if (log_segment_count(move->copy->log) != move->segment_count) /* whole ones need no descriptor */
+    move->is_caught_up = log_end_offset(move->copy->log) >= move->read.below;
+    if (log_segment_count(move->copy->log) != move->segment_count) /* rolled segments need no descriptor */
         log_spare_descriptors(move->copy->log);
     move->segment_count = log_segment_count(move->copy->log);
     bool is_bad = follow->error == KAFKA_ERROR_CORRUPT_MESSAGE || follow->error == KAFKA_ERROR_INVALID_TXN_STATE;
-    if (is_bad && move->partition != NULL && move->cut_offset == INT64_MAX)
-        move_give_up(move, "its log has corrupt records");
-    busy_ended(move, follow->error == KAFKA_ERROR_KAFKA_STORAGE_ERROR ? MOVE_PAUSE_NS : 0);
+    if (is_bad && move->partition != NULL && move->truncated_offset == INT64_MAX)
+        move_fail(move, "its log has corrupt records");
+    busy_ended(move, follow->error == KAFKA_ERROR_KAFKA_STORAGE_ERROR ? MOVE_RETRY_NS : 0);
 }
 
 static void piece_read(struct io_op *op)
@@ -285,7 +286,7 @@ static void piece_read(struct io_op *op)
     const struct partition *partition = move->partition;
     log_ref_release(move->read.ref);
     if (partition == NULL || op->err != ERR_OK || op->result != (int64_t)move->length) {
-        busy_ended(move, MOVE_PAUSE_NS);
+        busy_ended(move, MOVE_RETRY_NS);
         return;
     }
     move->follow = (struct partition_follow){.done = appended,
@@ -297,16 +298,16 @@ static void piece_read(struct io_op *op)
     partition_follow_append(move->copy, &move->follow);
 }
 
-/* Nothing is between the copy's end and the log's: a compaction has left it out. */
+/* Compaction has left no record between the end of the copy and the end of the log. */
 static void skip(struct partition_move *move)
 {
     struct partition *partition = move->partition;
     enum err err = ERR_OK;
-    if (partition != NULL && move->cut_offset == INT64_MAX && log_end_offset(partition->log) == move->read.below &&
-        move->copy->state == PARTITION_ONLINE)
+    if (partition != NULL && move->truncated_offset == INT64_MAX &&
+        log_end_offset(partition->log) == move->read.below && move->copy->state == PARTITION_ONLINE)
         err = log_skip_to(move->copy->log, move->read.below);
-    move->is_told = move->is_to_tell = move->is_telling = false;
-    busy_ended(move, err == ERR_OK ? 0 : MOVE_PAUSE_NS);
+    move->is_checkpointed = move->needs_checkpoint = move->is_checkpointing = false;
+    busy_ended(move, err == ERR_OK ? 0 : MOVE_RETRY_NS);
 }
 
 static void piece_found(struct log_read *read)
@@ -314,8 +315,8 @@ static void piece_found(struct log_read *read)
     struct partition_move *move = CONTAINER_OF(read, struct partition_move, read);
     if (read->err != ERR_OK) {
         if (read->err == ERR_CORRUPT && move->partition != NULL)
-            move_give_up(move, "its log has corrupt records");
-        busy_ended(move, MOVE_PAUSE_NS);
+            move_fail(move, "its log has corrupt records");
+        busy_ended(move, MOVE_RETRY_NS);
         return;
     }
     if (read->ref == NULL || read->length == 0) {
@@ -328,7 +329,7 @@ static void piece_found(struct log_read *read)
     move->bytes = mem_alloc(move->data->mem, move->length);
     if (move->bytes == NULL) {
         log_ref_release(read->ref);
-        busy_ended(move, MOVE_PAUSE_NS);
+        busy_ended(move, MOVE_RETRY_NS);
         return;
     }
     move->op = (struct io_op){.done = piece_read};
@@ -354,30 +355,30 @@ static void copy_piece(struct partition_move *move)
         piece_found(&move->read);
 }
 
-/* ---- behind a cut ------------------------------------------------------------------------------------------------ */
+/* ---- truncation -------------------------------------------------------------------------------------------------- */
 
 void move_note_cut(struct partition *partition, int64_t offset)
 {
     struct partition_move *move = partition->_move;
-    if (move != NULL && offset < move->cut_offset)
-        move->cut_offset = offset;
+    if (move != NULL && offset < move->truncated_offset)
+        move->truncated_offset = offset;
 }
 
-static void cut_done(struct partition_follow *follow)
+static void move_truncate_done(struct partition_follow *follow)
 {
     struct partition_move *move = CONTAINER_OF(follow, struct partition_move, follow);
-    if (follow->error != KAFKA_ERROR_NONE && follow->offset < move->cut_offset)
-        move->cut_offset = follow->offset;
-    busy_ended(move, follow->error == KAFKA_ERROR_NONE ? 0 : MOVE_PAUSE_NS);
+    if (follow->error != KAFKA_ERROR_NONE && follow->offset < move->truncated_offset)
+        move->truncated_offset = follow->offset;
+    busy_ended(move, follow->error == KAFKA_ERROR_NONE ? 0 : MOVE_RETRY_NS);
 }
 
-static void begun(struct partition_follow *follow)
+static void move_restart_done(struct partition_follow *follow)
 {
     struct partition_move *move = CONTAINER_OF(follow, struct partition_move, follow);
     log_history_free(move->data->mem, move->history);
     move->history = NULL;
     move->is_begun = follow->error == KAFKA_ERROR_NONE;
-    busy_ended(move, move->is_begun ? 0 : MOVE_PAUSE_NS);
+    busy_ended(move, move->is_begun ? 0 : MOVE_RETRY_NS);
 }
 
 /* The copy of a tiered log begins where a remote segment ends, because only there the state of the producers is known,
@@ -391,7 +392,7 @@ static bool move_load_history(struct partition_move *move)
         return true;
     enum err err = partition_load_history(partition, last_offset, log_epoch_of(partition->log, last_offset), &history);
     if (err != ERR_OK && err != ERR_AGAIN) {
-        move_give_up(move, "its producer state cannot be loaded from remote storage");
+        move_fail(move, "its producer state cannot be loaded from remote storage");
         return false;
     }
     if (err == ERR_OK && history->end_offset <= partition->high_watermark &&
@@ -401,20 +402,20 @@ static bool move_load_history(struct partition_move *move)
     }
     if (err == ERR_OK) /* this replica is behind that segment */
         log_history_free(move->data->mem, history);
-    busy_ended(move, MOVE_PAUSE_NS);
+    busy_ended(move, MOVE_RETRY_NS);
     return false;
 }
 
-static void cut_copy(struct partition_move *move, bool begins)
+static void move_truncate(struct partition_move *move, bool begins)
 {
     if (begins && !move_load_history(move))
         return;
-    int64_t offset = begins ? log_start_offset(move->partition->log) : move->cut_offset;
-    move->cut_offset = INT64_MAX;
+    int64_t offset = begins ? log_start_offset(move->partition->log) : move->truncated_offset;
+    move->truncated_offset = INT64_MAX;
     move->is_busy = true;
     move->is_begun = move->is_begun && !begins;
-    move->is_near = move->is_told = move->is_to_tell = move->is_telling = false;
-    move->follow = (struct partition_follow){.done = begins ? begun : cut_done,
+    move->is_caught_up = move->is_checkpointed = move->needs_checkpoint = move->is_checkpointing = false;
+    move->follow = (struct partition_follow){.done = begins ? move_restart_done : move_truncate_done,
                                              .leader_epoch = move->copy->leader_epoch,
                                              .offset = offset,
                                              .history = move->history};
@@ -441,9 +442,9 @@ int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         const struct partition *partition = move->partition, *copy = move->copy;
-        if (partition == NULL || (!move->is_to_tell && !move->is_told) || data->stop != NULL)
+        if (partition == NULL || (!move->needs_checkpoint && !move->is_checkpointed) || data->stop != NULL)
             continue;
-        move->is_telling = true;
+        move->is_checkpointing = true;
         entries[count++] = (struct log_dirs_entry){.topic = slice_from_string(copy->topic),
                                                    .partition = copy->index,
                                                    .dir = copy->_dir,
@@ -461,28 +462,30 @@ void moves_described(struct shard_data *data)
     LIST_EACH(link, &data->moves.list)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
-        bool is_told = move->is_told;
-        move->is_told |= move->is_telling && move->copy != NULL && checkpoint_is_written(data, move->copy->_dir);
-        move->is_near = move->is_near && is_told == move->is_told; /* once more what came meanwhile */
-        move->is_telling = false;
+        bool is_checkpointed = move->is_checkpointed;
+        move->is_checkpointed |=
+            move->is_checkpointing && move->copy != NULL && checkpoint_is_written(data, move->copy->_dir);
+        /* First copy what was appended meanwhile. */
+        move->is_caught_up = move->is_caught_up && is_checkpointed == move->is_checkpointed;
+        move->is_checkpointing = false;
     }
 }
 
-static void tell(struct partition_move *move)
+static void move_checkpoint(struct partition_move *move)
 {
-    move->is_to_tell = true;
-    if (!move->is_telling)
+    move->needs_checkpoint = true;
+    if (!move->is_checkpointing)
         shard_data_report(move->data, NULL);
-    move_step_later(move, REPORT_NS);
+    move_step_later(move, CHECKPOINT_POLL_NS);
 }
 
-/* ---- what is left goes ------------------------------------------------------------------------------------------- */
+/* ---- cleanup ----------------------------------------------------------------------------------------------------- */
 
 void move_leave(struct partition_move *move)
 {
     struct shard_data *data = move->data;
     struct partition *copy = move->copy;
-    char *newest = move->is_over ? move->path : NULL;
+    char *newest = move->is_complete ? move->path : NULL;
     bool is_kept = move->is_kept;
     struct partition_task *deletion = copy->_task; /* see move_end */
     struct shard_data_apply *apply = deletion != NULL ? deletion->apply : move->apply;
@@ -493,7 +496,7 @@ void move_leave(struct partition_move *move)
     MEM_DELETE(data->mem, deletion);
     copy->_task = NULL;
     if (!is_kept && !shard_prepare_discard(data, copy) && apply == NULL && !is_deferred && data->stop == NULL) {
-        move_step_later(move, MOVE_PAUSE_NS / 10);
+        move_step_later(move, MOVE_RETRY_NS / 10);
         return;
     }
     if (newest != NULL)
@@ -501,13 +504,14 @@ void move_leave(struct partition_move *move)
     move_free(move);
     if (copy->log == NULL || is_kept)
         log_dirs_note(data->context.dirs, copy->_dir, -1);
-    if (is_kept && copy->log != NULL) { /* closed when nothing is under way, and left as it is */
+    if (is_kept && copy->log != NULL) { /* it is closed once idle, and its files stay */
         copy->state = PARTITION_DELETING;
         partition_offline(copy);
         log_retire(copy->log);
         list_push_back(&data->deleting, &copy->_in_shard);
         shard_sweep_deleted(data);
-    } else if (shard_discard_partition(data, apply, copy, newest) && is_deferred) { /* a start removes what stays */
+    } else if (shard_discard_partition(data, apply, copy, newest) && is_deferred) {
+        /* The next start removes any leftover. */
         copy->_task->is_deferred = true; /* the directory remains stalled until the partition's name is free there */
         copy->_task->may_retry = false;
         is_deferred = false;
@@ -520,10 +524,10 @@ void move_leave(struct partition_move *move)
         shard_data_apply_part_done(data, apply);
 }
 
-/* Reads that began before know the old log's files by their names. */
+/* Reads that began before the switch use the paths of the old log's files. */
 static bool is_still_read(const struct partition_move *move)
 {
-    return move->is_over && move->data->stop == NULL && log_is_busy(move->copy->log) &&
+    return move->is_complete && move->data->stop == NULL && log_is_busy(move->copy->log) &&
            io_now_ns(move->data->io) < move->not_before_ns;
 }
 
@@ -534,7 +538,7 @@ static void move_remove_old_logs(const struct partition *partition, struct shard
     LIST_EACH(link, moves)
     {
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
-        if (!move->is_over || move->copy->index != partition->index ||
+        if (!move->is_complete || move->copy->index != partition->index ||
             !uuid_equal(move->copy->topic_id, partition->topic_id))
             continue;
         move->apply = apply;
@@ -549,11 +553,11 @@ void move_end(struct partition *partition, struct shard_data_apply *apply)
     move_remove_old_logs(partition, apply);
     if (move == NULL)
         return;
-    if (!move->is_naming) {
-        drop(move);
+    if (!move->is_renaming) {
+        move_cancel(move);
         return;
     }
-    move->partition = NULL; /* the topic may come again under its name */
+    move->partition = NULL; /* the topic may be recreated with the same name */
     partition->_move = NULL;
     move_release(partition);
     struct partition_task *deletion = move->copy->_task = MEM_NEW(move->data->mem, struct partition_task);
@@ -589,10 +593,10 @@ void move_resume(struct partition *partition)
          "topic=%s partition=%d directory=\"%s\"", partition->topic, partition->index,
          log_dirs_path(partition->_context->dirs, dir));
     int16_t ignored = partition_move(partition, dir);
-    MAYBE(ignored == KAFKA_ERROR_NONE); /* it may be asked for again */
+    MAYBE(ignored == KAFKA_ERROR_NONE); /* the operator can request it again */
 }
 
-/* ---- whose turn, and what is to be done -------------------------------------------------------------------------- */
+/* ---- scheduling -------------------------------------------------------------------------------------------------- */
 
 void moves_look(struct shard_data *data)
 {
@@ -607,7 +611,8 @@ void moves_look(struct shard_data *data)
         struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
         if (running >= AT_ONCE || data->stop != NULL)
             return;
-        if (move->is_running || !move->is_made || move->partition == NULL || move->not_before_ns > io_now_ns(data->io))
+        if (move->is_running || !move->is_created || move->partition == NULL ||
+            move->not_before_ns > io_now_ns(data->io))
             continue;
         move->is_running = true;
         running++;
@@ -615,7 +620,7 @@ void moves_look(struct shard_data *data)
     }
 }
 
-static bool is_quiet(const struct partition_move *move)
+static bool is_idle(const struct partition_move *move)
 {
     const struct partition *partition = move->partition, *copy = move->copy;
     return partition->_write == NULL && !partition->_waits_for_index && !partition->_snapshot_running &&
@@ -630,13 +635,14 @@ static struct move_view view_of(const struct partition_move *move)
                               .end = log_end_offset(log),
                               .copy_start = log_local_start_offset(copy),
                               .copy_end = log_end_offset(copy),
-                              .copy_durable = move->is_told ? log_durable_offset(copy) : log_recovery_point(copy),
-                              .cut_offset = move->cut_offset,
+                              .copy_durable =
+                                  move->is_checkpointed ? log_durable_offset(copy) : log_recovery_point(copy),
+                              .truncated_offset = move->truncated_offset,
                               .is_begun = move->is_begun,
-                              .is_near = move->is_near,
-                              .is_told = move->is_told,
-                              .is_held = move->partition->_is_held,
-                              .is_quiet = is_quiet(move)};
+                              .is_caught_up = move->is_caught_up,
+                              .is_checkpointed = move->is_checkpointed,
+                              .is_paused = move->partition->_is_held,
+                              .is_idle = is_idle(move)};
 }
 
 static void flush(struct partition_move *move)
@@ -646,7 +652,7 @@ static void flush(struct partition_move *move)
         log_flush(log);
         log_save_aborted(log);
     }
-    move_step_later(move, SOON_NS);
+    move_step_later(move, POLL_NS);
 }
 
 static void take_step(struct partition_move *move)
@@ -654,8 +660,8 @@ static void take_step(struct partition_move *move)
     const struct move_view view = view_of(move);
     switch (move_next(&view)) {
     case MOVE_BEGIN:
-    case MOVE_CUT:
-        cut_copy(move, move_next(&view) == MOVE_BEGIN);
+    case MOVE_TRUNCATE:
+        move_truncate(move, move_next(&view) == MOVE_BEGIN);
         return;
     case MOVE_COPY:
         copy_piece(move);
@@ -663,18 +669,18 @@ static void take_step(struct partition_move *move)
     case MOVE_FLUSH:
         flush(move);
         return;
-    case MOVE_TELL:
-        tell(move);
+    case MOVE_CHECKPOINT:
+        move_checkpoint(move);
         return;
-    case MOVE_HOLD:
+    case MOVE_PAUSE:
         move->partition->_is_held = true;
         move_step_later(move, 0);
         return;
     case MOVE_WAIT:
-        move_step_later(move, SOON_NS);
+        move_step_later(move, POLL_NS);
         return;
-    case MOVE_NAME:
-        move_name(move);
+    case MOVE_RENAME:
+        move_rename(move);
         return;
     }
 }
@@ -684,10 +690,10 @@ static bool is_offline(const struct partition *partition)
     return partition->state != PARTITION_ONLINE || log_dirs_is_offline(partition->_context->dirs, partition->_dir);
 }
 
-/* A copy is begun anew at the next start. What is under way for it comes to its end first. */
-static void put_down(struct partition_move *move)
+/* The next start copies the partition again. An operation in progress finishes first. */
+static void move_stop(struct partition_move *move)
 {
-    if (move->is_busy || move->is_over)
+    if (move->is_busy || move->is_complete)
         return;
     if (move->partition != NULL)
         move_release(move->partition);
@@ -695,24 +701,24 @@ static void put_down(struct partition_move *move)
         log_retire(move->copy->log);
 }
 
-static void step(struct partition_move *move)
+static void move_step(struct partition_move *move)
 {
     struct shard_data *data = move->data;
-    if (data->stop != NULL && !move->is_over)
-        put_down(move);
-    if (move->is_busy || (data->stop != NULL && !move->is_over))
+    if (data->stop != NULL && !move->is_complete)
+        move_stop(move);
+    if (move->is_busy || (data->stop != NULL && !move->is_complete))
         return;
     if (move->partition != NULL && is_offline(move->partition)) {
         move->is_kept = true;
-        drop(move);
-    } else if (move->partition != NULL && move->is_made && is_offline(move->copy)) {
-        move_give_up(move, "the destination log directory is offline");
+        move_cancel(move);
+    } else if (move->partition != NULL && move->is_created && is_offline(move->copy)) {
+        move_fail(move, "the destination log directory is offline");
     } else if (move->partition == NULL && is_still_read(move)) {
-        move_step_later(move, SOON_NS);
+        move_step_later(move, POLL_NS);
     } else if (move->partition == NULL) {
         move_leave(move);
-    } else if (!move->is_made) {
-        make(move);
+    } else if (!move->is_created) {
+        move_create_dir(move);
     } else if (move->is_running) {
         take_step(move);
     } else {
@@ -725,19 +731,19 @@ void moves_tick(struct shard_data *data, int64_t now_ms)
     LIST_EACH(link, &data->moves.list)
     {
         const struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
-        if (move->copy->log != NULL && !move->is_naming)
+        if (move->copy->log != NULL && !move->is_renaming)
             log_tick(move->copy->log, now_ms);
     }
     replaced_logs_retry(data);
 }
 
-/* ---- the shard's end --------------------------------------------------------------------------------------------- */
+/* ---- shutdown ---------------------------------------------------------------------------------------------------- */
 
-/* One that gets its name now does so before the partition is stopped. */
+/* A rename in progress completes before the partition is stopped. */
 void moves_stop(struct shard_data *data)
 {
     LIST_EACH(link, &data->moves.list)
-    put_down(CONTAINER_OF(link, struct partition_move, link));
+    move_stop(CONTAINER_OF(link, struct partition_move, link));
     replaced_logs_retry(data); /* for the last time */
 }
 
@@ -747,9 +753,9 @@ uint64_t moves_busy_dirs(const struct shard_data *data)
     LIST_EACH(link, &data->moves.list)
     {
         const struct partition_move *move = CONTAINER_OF(link, struct partition_move, link);
-        if (move->is_busy || move->is_over || (move->copy->log != NULL && log_is_busy(move->copy->log)))
+        if (move->is_busy || move->is_complete || (move->copy->log != NULL && log_is_busy(move->copy->log)))
             dirs |= log_dirs_bit(move->copy->_dir);
-        if (move->is_naming && move->partition != NULL) /* the old log is deleted afterwards */
+        if (move->is_renaming && move->partition != NULL) /* the old log is deleted afterwards */
             dirs |= log_dirs_bit(move->partition->_dir);
     }
     return dirs;

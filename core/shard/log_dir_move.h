@@ -25,16 +25,16 @@
 
 #include "core/shard/shard_data.h"
 
-/* To directory `dir` of log_dirs; to the one where it lies: it stays there. A Kafka error code. */
+/* Moves the partition to log directory `dir`; naming its current one cancels a move. Returns a Kafka error code. */
 int16_t partition_move(struct partition *partition, int dir);
 
-/* A partition that is not here, or not yet: should it come, it is made there. False: no memory. */
-bool shard_data_wish(struct shard_data *data, struct slice topic, int32_t partition, int dir) MUST_CHECK;
+/* Sets the log directory for a partition that this broker does not host yet. False: no memory. */
+bool shard_data_prefer_dir(struct shard_data *data, struct slice topic, int32_t partition, int dir) MUST_CHECK;
 
 struct partition_copy {
     int dir;
     int64_t size_bytes;
-    int64_t lag; /* records that it has not yet */
+    int64_t lag; /* records that are not copied yet */
 };
 /* False: there is none. */
 bool partition_copy_of(const struct partition *partition, struct partition_copy *copy);

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-/* Without it all batches are read after a crash: its CRC says whether all of it is there. */
+/* The snapshot saves reading all batches after a crash. It needs no fsync, because its CRC reveals a torn write. */
 static void write_producers(struct partition_move *move, struct fs *fs)
 {
     char path[FS_PATH_MAX];
@@ -21,7 +21,7 @@ static void write_producers(struct partition_move *move, struct fs *fs)
     fs_close(fs, file);
 }
 
-static enum err sync_place(const struct partition_move *move, struct fs *fs)
+static enum err rename_sync_parent(const struct partition_move *move, struct fs *fs)
 {
     char parent[FS_PATH_MAX];
     snprintf(parent, sizeof(parent), "%s", move->place);
@@ -29,7 +29,7 @@ static enum err sync_place(const struct partition_move *move, struct fs *fs)
     return fs_sync_directory(fs, parent);
 }
 
-static enum err give_name(struct partition_move *move, struct fs *fs)
+static enum err rename_copy(struct partition_move *move, struct fs *fs)
 {
     struct fs_info info;
     char stray[FS_PATH_MAX];
@@ -37,65 +37,65 @@ static enum err give_name(struct partition_move *move, struct fs *fs)
     if (err != ERR_OK)
         return err;
     err = fs_info(fs, move->place, &info);
-    if (err == ERR_OK) /* it came from there a moment ago */
+    if (err == ERR_OK) /* the old log of a recent move is still there */
         return ERR_EXISTS;
     write_producers(move, fs);
     err = fs_rename(fs, move->path, move->place);
-    move->is_named = err == ERR_OK;
+    move->is_renamed = err == ERR_OK;
     return err;
 }
 
-static void name_durably(struct partition_move *move, struct fs *fs)
+static void rename_durably(struct partition_move *move, struct fs *fs)
 {
-    move->err = move->is_named ? ERR_OK : give_name(move, fs);
-    if (move->err != ERR_OK || (move->err = sync_place(move, fs)) == ERR_OK || err_is_shortage(move->err))
+    move->err = move->is_renamed ? ERR_OK : rename_copy(move, fs);
+    if (move->err != ERR_OK || (move->err = rename_sync_parent(move, fs)) == ERR_OK || err_is_shortage(move->err))
         return;
-    /* Nobody knows which name a start will find: the old log goes on, and has to count. */
+    /* A start may find either name. The old log stays in use, so it must be marked as the newer one. */
     move->err = log_dirs_mark_newest(fs, move->from, move->place, move->wall_ms) == ERR_OK ? ERR_IO : ERR_SEALED;
     if (fs_rename(fs, move->place, move->path) != ERR_OK)
         move->err = ERR_SEALED;
-    move->is_named = false;
+    move->is_renamed = false;
 }
 
-static void name_work(struct io_job *job, struct fs *fs)
+static void rename_work(struct io_job *job, struct fs *fs)
 {
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     log_dirs_begin_io(move->data->context.dirs, move->copy->_dir);
-    name_durably(move, fs);
+    rename_durably(move, fs);
     log_dirs_end_io(move->data->context.dirs, move->copy->_dir);
 }
 
-static void take_place(struct partition_move *move);
+static void move_switch_logs(struct partition_move *move);
 
-static void name_again(struct io_timer *timer)
+static void rename_retry(struct io_timer *timer)
 {
-    struct partition_move *move = CONTAINER_OF(timer, struct partition_move, name_timer);
+    struct partition_move *move = CONTAINER_OF(timer, struct partition_move, rename_timer);
     io_job_start(move->data->io, &move->job);
 }
 
-/* It has the name, and something was short to make that last: there is no way but on, and appends wait. */
-static bool must_go_on(struct partition_move *move)
+/* The rename has succeeded, but its fsync met a shortage. It cannot be undone, so it is retried while appends wait. */
+static bool rename_must_retry(struct partition_move *move)
 {
     struct io *io = move->data->io;
-    if (!move->is_named || !err_is_shortage(move->err))
+    if (!move->is_renamed || !err_is_shortage(move->err))
         return false;
-    move->name_timer.fire = name_again;
-    if (io_timer_start(io, &move->name_timer, io_now_ns(io) + MOVE_PAUSE_NS / 10) != ERR_OK)
+    move->rename_timer.fire = rename_retry;
+    if (io_timer_start(io, &move->rename_timer, io_now_ns(io) + MOVE_RETRY_NS / 10) != ERR_OK)
         io_job_start(io, &move->job);
     return true;
 }
 
-static void name_done(struct io_job *job)
+static void rename_done(struct io_job *job)
 {
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
     struct shard_data *data = move->data;
     struct partition *partition = move->partition, *copy = move->copy;
-    if (must_go_on(move))
+    if (rename_must_retry(move))
         return;
     data->context.jobs--;
-    move->is_busy = move->is_naming = false;
+    move->is_busy = move->is_renaming = false;
     mem_free(data->mem, move->producers, move->producers_size);
-    log_take_name(copy->log, move->err == ERR_OK ? move->place : NULL);
+    log_end_rename(copy->log, move->err == ERR_OK ? move->place : NULL);
     if (move->err == ERR_OK)
         move->place = NULL;
     if (partition == NULL) { /* deleted meanwhile */
@@ -103,20 +103,20 @@ static void name_done(struct io_job *job)
         return;
     }
     if (move->err == ERR_OK) {
-        take_place(move);
+        move_switch_logs(move);
         return;
     }
     bool again = move->err == ERR_EXISTS || err_is_shortage(move->err);
     if (!again)
         log_dirs_fail(data->context.dirs, copy->_dir);
-    if (move->err == ERR_SEALED) /* both would be taken for the newest */
+    if (move->err == ERR_SEALED) /* a start could take either log for the newer one */
         log_dirs_fail(data->context.dirs, partition->_dir);
-    move->is_near = false;
+    move->is_caught_up = false;
     move_release(partition);
     if (again)
-        move_step_later(move, MOVE_PAUSE_NS / 10);
+        move_step_later(move, MOVE_RETRY_NS / 10);
     else
-        move_give_up(move, err_text(ERR_IO));
+        move_fail(move, err_text(ERR_IO));
 }
 
 /* In a stalled directory, the deletion of an earlier replica of this name may still be pending. */
@@ -130,7 +130,7 @@ static void move_check_leftovers(struct partition_move *move)
         move->random[i] = io_random(move->data->io);
 }
 
-void move_name(struct partition_move *move)
+void move_rename(struct partition_move *move)
 {
     struct shard_data *data = move->data;
     const struct producer_state *producers = &move->partition->producers;
@@ -139,13 +139,13 @@ void move_name(struct partition_move *move)
     move->producers = move->end_offset == 0 ? NULL : mem_alloc(data->mem, move->producers_size);
     if (move->producers != NULL)
         producer_snapshot_write(producers, move->producers);
-    log_hold_names(move->copy->log);
+    log_begin_rename(move->copy->log);
     move_check_leftovers(move);
-    move->is_busy = move->is_naming = true;
-    move->is_named = move->has_producers = false;
+    move->is_busy = move->is_renaming = true;
+    move->is_renamed = move->has_producers = false;
     move->wall_ms = io_wall_ms(data->io);
     data->context.jobs++;
-    move->job = (struct io_job){.work = name_work, .done = name_done};
+    move->job = (struct io_job){.work = rename_work, .done = rename_done};
     io_job_start(data->io, &move->job);
 }
 
@@ -164,8 +164,8 @@ static void exchange_logs(struct partition *partition, struct partition *copy)
     log_listen(copy->log, &copy->_listener);
 }
 
-/* Between two turns the partition has another log, with the same records. */
-static void take_place(struct partition_move *move)
+/* Switches the partition to the copy, which has the same records. */
+static void move_switch_logs(struct partition_move *move)
 {
     struct partition *partition = move->partition, *copy = move->copy;
     struct shard_data *data = move->data;
@@ -174,7 +174,7 @@ static void take_place(struct partition_move *move)
     exchange_logs(partition, copy);
     if (start > log_start_offset(partition->log)) {
         enum err err = log_advance_start(partition->log, start);
-        MAYBE(err != ERR_OK); /* it has moved; files go later */
+        MAYBE(err != ERR_OK); /* the start has advanced; the files are deleted later */
     }
     partition->_snapshots.newest = move->has_producers ? move->end_offset : 0;
     partition->_snapshots.previous = 0;
@@ -183,14 +183,14 @@ static void take_place(struct partition_move *move)
     partition->_index_failed = false;
     partition->_move = NULL;
     move->partition = NULL;
-    move->is_over = true;
-    move->not_before_ns = io_now_ns(data->io) + MOVE_PAUSE_NS;
+    move->is_complete = true;
+    move->not_before_ns = io_now_ns(data->io) + MOVE_RETRY_NS;
     mem_free_string(data->mem, move->path);
     move->path = mem_copy_string(data->mem, log_directory(partition->log), strlen(log_directory(partition->log)));
     DIAG(data->io, DIAG_INFO, "moved a replica to another log directory", "topic=%s partition=%d directory=\"%s\"",
          partition->topic, partition->index, log_directory(partition->log));
     move_release(partition);
-    log_flush(partition->log); /* its epochs */
+    log_flush(partition->log); /* writes its leader epochs */
     partition_log_moved(&partition->_listener);
     shard_data_checkpoint_later(data);
     if (events != NULL && events->moved != NULL)

@@ -3,9 +3,9 @@
 #include "core/shard/log_dir_move.h"
 #include "core/shard/internal.h"
 
-enum { WISHES_MAX = 10000 }; /* of anybody's; the oldest is forgotten then */
+enum { PREFERENCES_MAX = 10000 }; /* beyond that, the oldest is dropped */
 
-struct wish {
+struct preference {
     struct list link;
     int32_t partition;
     int dir;
@@ -13,63 +13,63 @@ struct wish {
     char topic[];
 };
 
-static struct wish *wish_find(const struct shard_data *data, struct slice topic, int32_t partition)
+static struct preference *preference_find(const struct shard_data *data, struct slice topic, int32_t partition)
 {
     LIST_EACH(link, &data->preferred_dirs.list)
     {
-        struct wish *wish = CONTAINER_OF(link, struct wish, link);
-        if (wish->partition == partition && slice_equal(slice_of(wish->topic, wish->length), topic))
-            return wish;
+        struct preference *entry = CONTAINER_OF(link, struct preference, link);
+        if (entry->partition == partition && slice_equal(slice_of(entry->topic, entry->length), topic))
+            return entry;
     }
     return NULL;
 }
 
-static void wish_free(struct shard_data *data, struct wish *wish)
+static void preference_free(struct shard_data *data, struct preference *entry)
 {
-    list_remove(&wish->link);
+    list_remove(&entry->link);
     data->preferred_dirs.count--;
-    mem_free(data->mem, wish, sizeof(*wish) + wish->length);
+    mem_free(data->mem, entry, sizeof(*entry) + entry->length);
 }
 
-bool shard_data_wish(struct shard_data *data, struct slice topic, int32_t partition, int dir)
+bool shard_data_prefer_dir(struct shard_data *data, struct slice topic, int32_t partition, int dir)
 {
-    struct wish *wish = wish_find(data, topic, partition);
-    if (wish == NULL) {
-        wish = mem_alloc(data->mem, sizeof(*wish) + topic.length);
-        if (wish == NULL)
+    struct preference *entry = preference_find(data, topic, partition);
+    if (entry == NULL) {
+        entry = mem_alloc(data->mem, sizeof(*entry) + topic.length);
+        if (entry == NULL)
             return false;
-        wish->partition = partition;
-        wish->length = topic.length;
-        memcpy(wish->topic, topic.data, topic.length);
-        list_push_back(&data->preferred_dirs.list, &wish->link);
-        if (++data->preferred_dirs.count > WISHES_MAX)
-            wish_free(data, CONTAINER_OF(data->preferred_dirs.list.next, struct wish, link));
+        entry->partition = partition;
+        entry->length = topic.length;
+        memcpy(entry->topic, topic.data, topic.length);
+        list_push_back(&data->preferred_dirs.list, &entry->link);
+        if (++data->preferred_dirs.count > PREFERENCES_MAX)
+            preference_free(data, CONTAINER_OF(data->preferred_dirs.list.next, struct preference, link));
     }
-    wish->dir = dir;
+    entry->dir = dir;
     return true;
 }
 
 int preferred_dirs_find(const struct shard_data *data, const struct partition *partition)
 {
-    const struct wish *wish = wish_find(data, slice_from_string(partition->topic), partition->index);
-    return wish == NULL || log_dirs_is_offline(data->context.dirs, wish->dir) ? -1 : wish->dir;
+    const struct preference *entry = preference_find(data, slice_from_string(partition->topic), partition->index);
+    return entry == NULL || log_dirs_is_offline(data->context.dirs, entry->dir) ? -1 : entry->dir;
 }
 
 /* Every shard keeps the preference until this broker has a replica, because only then is its shard known. */
 void preferred_dirs_settle(struct shard_data *data, const struct image_topic *topic, int32_t index)
 {
-    struct wish *wish = list_empty(&data->preferred_dirs.list)
-                            ? NULL
-                            : wish_find(data, slice_of(topic->name, topic->name_length), index);
-    if (wish == NULL || !image_partition_has_replica(image_partition_at(topic, index), data->context.broker_id))
+    struct preference *entry = list_empty(&data->preferred_dirs.list)
+                                   ? NULL
+                                   : preference_find(data, slice_of(topic->name, topic->name_length), index);
+    if (entry == NULL || !image_partition_has_replica(image_partition_at(topic, index), data->context.broker_id))
         return;
     if (shard_data_owner(data, topic->id, index) != io_shard(data->io) ||
         shard_data_find(data, topic->id, index) != NULL)
-        wish_free(data, wish);
+        preference_free(data, entry);
 }
 
 void preferred_dirs_close(struct shard_data *data)
 {
     while (!list_empty(&data->preferred_dirs.list))
-        wish_free(data, CONTAINER_OF(data->preferred_dirs.list.next, struct wish, link));
+        preference_free(data, CONTAINER_OF(data->preferred_dirs.list.next, struct preference, link));
 }

@@ -258,7 +258,7 @@ static void repair(struct shard_data *data)
 /* A truncation needs only the checkpoint of its own log directory. */
 static void report_resume_truncations(struct shard_data *data)
 {
-    struct list *reported = &data->context.follows.reported, unwritten;
+    struct list *reported = &data->context.follows.running_checkpoint, unwritten;
     list_init(&unwritten);
     LIST_EACH(link, reported)
     {
@@ -267,9 +267,9 @@ static void report_resume_truncations(struct shard_data *data)
         list_remove(link);
         list_push_back(&unwritten, link);
     }
-    follow_reported(&data->context, ERR_OK);
+    follow_checkpoint_done(&data->context, ERR_OK);
     list_splice(reported, &unwritten);
-    follow_reported(&data->context, data->report.err);
+    follow_checkpoint_done(&data->context, data->report.err);
 }
 
 static void report_done(struct log_dirs_report *report)
@@ -286,7 +286,7 @@ static void report_done(struct log_dirs_report *report)
     moves_described(data);
     checkpoint_written(data);
     tiered_answer_deletions(data);
-    if (!list_empty(&data->context.follows.unreported) && reported == NULL)
+    if (!list_empty(&data->context.follows.next_checkpoint) && reported == NULL)
         shard_data_report(data, NULL);
     if (reported != NULL)
         reported(data);
@@ -326,7 +326,7 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         data->report.capacity = needed;
     }
     *count = 0;
-    list_splice(&data->context.follows.reported, &data->context.follows.unreported);
+    list_splice(&data->context.follows.running_checkpoint, &data->context.follows.next_checkpoint);
     size_t described = 0;
     LIST_EACH(link, &data->in_order)
     {

@@ -38,7 +38,7 @@ struct shard_data_events {
     /* A partition with followers, or that follows: it has come online or gone, or an image has changed it. For who
      * fetches for it (follow.h) and asks for its ISR (lead.h). */
     void (*role)(struct shard_data_events *events, struct partition *partition);
-    /* A follower may join the ISR, or must leave it: partition_isr_open. */
+    /* A follower may join the ISR, or must leave it: partition_isr_propose. */
     void (*isr_change_due)(struct shard_data_events *events, struct partition *partition);
     /* Asked: has the cluster gone on without this node, as far as that can be known here? */
     bool (*is_left_out)(struct shard_data_events *events);

@@ -3,9 +3,9 @@
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
 
-enum { LOOK_AFTER_NS = 300000000 }; /* clients come first */
+enum { DELAY_NS = 300000000 }; /* clients come first */
 
-static void look_done(struct log_holes *holes)
+static void startup_check_done(struct log_holes *holes)
 {
     struct shard_data *data = CONTAINER_OF(holes, struct shard_data, holes.search);
     data->context.jobs--;
@@ -16,9 +16,9 @@ static void look_done(struct log_holes *holes)
 void startup_check_next(struct shard_data *data)
 {
     struct list *link = NULL;
-    if (data->holes.is_searching) /* its end goes on with the next */
+    if (data->holes.is_searching) /* its completion starts the next search */
         return;
-    data->holes.search.done = look_done;
+    data->holes.search.done = startup_check_done;
     while (data->stop == NULL && (link = list_pop_front(&data->holes.queue)) != NULL) {
         struct partition *partition = CONTAINER_OF(link, struct partition, _unlooked);
         if (partition->state == PARTITION_ONLINE && log_look_for_holes(partition->log, &data->holes.search)) {
@@ -34,8 +34,8 @@ void startup_check_fire(struct io_timer *timer)
     startup_check_next(CONTAINER_OF(timer, struct shard_data, holes.timer));
 }
 
-/* Compaction leaves offsets out. */
-static void look_later(struct shard_data *data, struct partition *partition)
+/* Compacted logs are skipped, because gaps are normal there. */
+static void startup_check_enqueue(struct shard_data *data, struct partition *partition)
 {
     if ((partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) || partition->_cleaned_offset > 0 ||
         log_segment_count(partition->log) < 2)
@@ -43,7 +43,7 @@ static void look_later(struct shard_data *data, struct partition *partition)
     bool is_first = list_empty(&data->holes.queue);
     list_push_back(&data->holes.queue, &partition->_unlooked);
     if (is_first)
-        (void)!io_timer_start(data->io, &data->holes.timer, io_now_ns(data->io) + LOOK_AFTER_NS);
+        (void)!io_timer_start(data->io, &data->holes.timer, io_now_ns(data->io) + DELAY_NS);
 }
 
 void startup_check_log(struct partition *partition)
@@ -51,7 +51,7 @@ void startup_check_log(struct partition *partition)
     struct shard_data *data = shard_of(partition);
     struct log *log = partition->log;
     for (int i = 0; i < log_damage_count(log); i++)
-        partition_log_damaged(&partition->_listener, log_damage_at(log, i));
+        partition_log_corrupt(&partition->_listener, log_damage_at(log, i));
     if (log_cut_bytes(log) > 0)
         DIAG(data->io, DIAG_WARN, "log recovery truncated an incomplete write that was never fsynced",
              "topic=%s partition=%d end_offset=%lld bytes=%lld", partition->topic, partition->index,
@@ -61,8 +61,8 @@ void startup_check_log(struct partition *partition)
              "the log start offset has advanced because the oldest segments were deleted or are lost",
              "topic=%s partition=%d from=%lld below=%lld", partition->topic, partition->index,
              (long long)log_missing_front(log), (long long)log_start_offset(log));
-    if (log_damage_count(log) > 0) /* the next crash must not make it look like a torn end */
+    if (log_damage_count(log) > 0) /* after another crash, it must not be taken for a torn write */
         log_flush(log);
     if (!log_was_described(log))
-        look_later(data, partition);
+        startup_check_enqueue(data, partition);
 }

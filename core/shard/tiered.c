@@ -81,7 +81,7 @@ void tiered_answer_deletions(struct shard_data *data)
     if (data->context.checkpoints.awaited == 0) /* no deletion has ever waited for one */
         return;
     LIST_EACH(link, &data->in_order)
-    partition_answer_deletions(PARTITION_OF(link));
+    partition_complete_deletions(PARTITION_OF(link));
 }
 
 void tiered_checkpoint_pursue(struct shard_data *data)

@@ -65,7 +65,7 @@ bool alter_partition_resign(struct alter_partition_manager *manager, struct part
 
 void alter_partition_propose(struct alter_partition_manager *manager, struct partition *partition)
 {
-    if (!manager->is_stopping && partition_isr_open(partition, false))
+    if (!manager->is_stopping && partition_isr_propose(partition, false))
         isr_enqueue(manager, partition);
 }
 
@@ -93,7 +93,7 @@ static bool isr_add_partition(struct alter_partition_manager *manager, struct is
     const struct partition *partition = isr_partition_of(manager, change);
     const struct replica *members[MEMBERS_MAX];
     struct arena *arena = &manager->arena;
-    int32_t count = replicas_wanted_isr(partition->replicas, members, MEMBERS_MAX);
+    int32_t count = replicas_proposed_isr(partition->replicas, members, MEMBERS_MAX);
     struct isr_result *result = &manager->results[manager->result_count];
     request_partition *item = ARENA_NEW(arena, request_partition);
     int32_t *ids = ARENA_ARRAY(arena, int32_t, (size_t)count + 1);
@@ -249,8 +249,8 @@ static void isr_apply_result(struct alter_partition_manager *manager, const stru
     switch (result->error) {
     case KAFKA_ERROR_NONE:
         if (partition != NULL)
-            partition_isr_taken(partition, result->leader_epoch, result->partition_epoch, result->isr,
-                                result->isr_count);
+            partition_isr_commit(partition, result->leader_epoch, result->partition_epoch, result->isr,
+                                 result->isr_count);
         break;
     case KAFKA_ERROR_INELIGIBLE_REPLICA:
     case KAFKA_ERROR_OPERATION_NOT_ATTEMPTED:
@@ -330,7 +330,7 @@ static void isr_check_lag(struct io_timer *timer)
     {
         struct partition *partition = PARTITION_OF(link);
         has_followers |= partition->replicas != NULL;
-        if (partition->replicas != NULL && partition_isr_open(partition, true))
+        if (partition->replicas != NULL && partition_isr_propose(partition, true))
             isr_enqueue(manager, partition);
     }
     isr_send_soon(manager);

@@ -1,8 +1,8 @@
 /* replication/cluster/alter_partition.h -- sends the ISR changes of one data shard's leaders to the controller.
  *
- *   a follower has caught up, or has fallen behind -> partition_isr_open
+ *   a follower has caught up, or has fallen behind -> partition_isr_propose
  *      -> one AlterPartition request for all partitions, through the control shard
- *      -> partition_isr_taken, or partition_isr_drop
+ *      -> partition_isr_commit, or partition_isr_drop
  *
  * Any other response leaves the change pending: the next image settles it, or the request is retried.
  *

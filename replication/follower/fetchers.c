@@ -70,7 +70,7 @@ static void leader_set_target(struct leader *leader)
 
 static void leader_backoff_done(struct io_timer *timer)
 {
-    leader_look(CONTAINER_OF(timer, struct leader, timer));
+    leader_schedule(CONTAINER_OF(timer, struct leader, timer));
 }
 
 static void leader_send_fetch(struct io_hook *hook);
@@ -85,9 +85,9 @@ static void leader_free(struct leader *leader)
     LIST_EACH(at, &leader->due)
     free_following(CONTAINER_OF(at, struct following, link));
     node_link_fini(&leader->node);
-    arena_fini(&leader->asked);
+    arena_fini(&leader->request_arena);
     fetch_memory_release(fetchers->mem, &leader->memory);
-    arena_fini(&leader->nudged);
+    arena_fini(&leader->interrupt_arena);
     MEM_DELETE(fetchers->mem, leader);
 }
 
@@ -119,9 +119,9 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     leader->hook.run = leader_send_fetch;
     list_init(&leader->due);
     list_init(&leader->settled);
-    list_init(&leader->seeks);
-    arena_init(&leader->asked, fetchers->mem, FETCHERS_ARENA_BYTES);
-    arena_init(&leader->nudged, fetchers->mem, FETCHERS_ARENA_BYTES);
+    list_init(&leader->queries);
+    arena_init(&leader->request_arena, fetchers->mem, FETCHERS_ARENA_BYTES);
+    arena_init(&leader->interrupt_arena, fetchers->mem, FETCHERS_ARENA_BYTES);
     node_link_init(&leader->node, fetchers->io);
     snprintf(leader->client_id, sizeof leader->client_id, "broker-%d-fetcher-%d", fetchers->options.node_id,
              io_shard(fetchers->io));
@@ -132,11 +132,11 @@ static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
     return leader;
 }
 
-static void following_look(struct following *following)
+static void following_schedule(struct following *following)
 {
     list_remove(&following->link);
     list_push_back(&following->leader->due, &following->link);
-    leader_look(following->leader);
+    leader_schedule(following->leader);
 }
 
 static void fetchers_follow(struct fetchers *fetchers, struct partition *partition, int32_t id)
@@ -164,24 +164,24 @@ static void fetchers_follow(struct fetchers *fetchers, struct partition *partiti
         following->leader_epoch != partition->leader_epoch) {
         following->pause_until_ns = following->pause_ms = 0;
         following->error = KAFKA_ERROR_NONE;
-        leader->has_news = true;
+        leader->has_new_partition = true;
     }
     following->partition = partition;
     following->leader_epoch = partition->leader_epoch;
     if (following->leader != leader) {
         if (following->leader != NULL)
-            seek_give_up(following);
-        if (following->leader != NULL && following->is_busy) { /* it is counted there */
+            offset_query_cancel(following);
+        if (following->leader != NULL && following->is_busy) { /* the old leader still counts it */
             following->leader->busy_count--;
-            following->leader->left_out_count -= following->is_left_out;
-            leader_look(following->leader);
+            following->leader->overdue_count -= following->is_overdue;
+            leader_schedule(following->leader);
             leader->busy_count++;
-            leader->left_out_count += following->is_left_out;
+            leader->overdue_count += following->is_overdue;
         }
         following->leader = leader;
-        following->in_session = following->is_asked = false;
+        following->in_session = following->is_requested = false;
     }
-    following_look(following);
+    following_schedule(following);
 }
 
 void fetchers_role(struct fetchers *fetchers, struct partition *partition)
@@ -199,7 +199,7 @@ void fetchers_role(struct fetchers *fetchers, struct partition *partition)
     if (following == NULL)
         return;
     following->partition = NULL;
-    following_look(following); /* the next fetch removes it from the session */
+    following_schedule(following); /* the next fetch removes it from the session */
 }
 
 /* ---- responses -------------------------------------------------------------------------------------------------- */
@@ -221,15 +221,15 @@ void following_done(struct following *following, bool pauses)
 {
     struct leader *leader = following->leader;
     leader->busy_count--;
-    leader->left_out_count -= following->is_left_out;
-    leader->has_news |= following->is_left_out;
-    following->is_busy = following->is_left_out = false;
+    leader->overdue_count -= following->is_overdue;
+    leader->has_new_partition |= following->is_overdue;
+    following->is_busy = following->is_overdue = false;
     fetch_memory_release(leader->fetchers->mem, &following->memory);
     if (pauses)
         following_pause(following, INT32_MAX);
     else
         following->pause_ms = 0;
-    following_look(following);
+    following_schedule(following);
 }
 
 /* A session reports each high watermark only once, so a response that was not fully applied requires a new session. */
@@ -253,10 +253,10 @@ static void following_append_done(struct partition_follow *follow)
     following_done(following, follow->error != KAFKA_ERROR_NONE && follow->error != KAFKA_ERROR_FENCED_LEADER_EPOCH);
 }
 
-bool following_mends(struct following *following, const struct partition_position *position)
+bool following_start_repair(struct following *following, const struct partition_position *position)
 {
     struct partition *partition = following->partition;
-    int64_t offset = partition_follow_mend_offset(partition);
+    int64_t offset = partition_follow_repair_offset(partition);
     if (offset < 0)
         return false;
     DIAG(following->leader->fetchers->io, DIAG_WARN, "truncating a corrupt replica to fetch it again from its leader",
@@ -316,8 +316,8 @@ static void following_apply_response(struct following *following, const struct f
         return;
     }
     following->follow.offset =
-        partition_follow_common(partition, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
-    if (following->follow.offset < following->sent.fetch_offset) /* else only an epoch without records goes */
+        partition_follow_common_offset(partition, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
+    if (following->follow.offset < following->sent.fetch_offset) /* otherwise only an empty epoch is removed */
         DIAG(following->leader->fetchers->io, DIAG_INFO, "truncating a replica whose log diverges from its leader",
              "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
              (long long)following->follow.offset, following->leader->id);
@@ -344,13 +344,13 @@ static void leader_fetch_done(struct node_call *call)
 {
     struct leader *leader = CONTAINER_OF(call, struct leader, call);
     struct fetch_response response;
-    leader->is_asking = false;
+    leader->is_fetching = false;
     leader->response_ns = io_now_ns(leader->fetchers->io);
     if (call->err != ERR_OK || peer_decode(&call->got, &response) != ERR_OK) {
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
-        if (call->err != ERR_CANCELED) /* at another address: at once */
+        if (call->err != ERR_CANCELED) /* a new address is tried at once */
             leader_pause_all(leader, RECONNECT_PAUSE_MAX_MS);
-        leader_look(leader);
+        leader_schedule(leader);
         return;
     }
     leader_update_session(leader, response.error_code, response.session_id);
@@ -362,17 +362,17 @@ static void leader_fetch_done(struct node_call *call)
         for (int32_t i = 0; i < topic->partitions.count; i++) {
             const struct fetch_response_partition_data *data = &topic->partitions.items[i];
             struct following *following = following_find(leader->fetchers, topic->topic_id, data->partition_index);
-            if (following != NULL && following->leader == leader && following->is_asked && !following->is_busy &&
+            if (following != NULL && following->leader == leader && following->is_requested && !following->is_busy &&
                 following->partition != NULL)
                 following_apply_response(following, data);
-            else /* it has another leader now: an error of it would end every wait of this session */
+            else /* its leader has changed, and its error would end every long poll of this session */
                 leader_reset_session(leader);
         }
     }
-    leader_look(leader);
+    leader_schedule(leader);
 }
 
-/* ---- requests--------------------------------------------------------------------------------------------------- */
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
 
 /* A follower's versions follow from the cluster's metadata.version, not from what the leader could do. */
 static int16_t fetch_version(const struct image *image)
@@ -399,9 +399,9 @@ static void leader_free_removed(struct leader *leader)
 
 static void leader_interrupt_done(struct node_call *call)
 {
-    struct leader *leader = CONTAINER_OF(call, struct leader, nudge);
-    leader->is_nudging = false;
-    leader_look(leader);
+    struct leader *leader = CONTAINER_OF(call, struct leader, interrupt);
+    leader->is_interrupting = false;
+    leader_schedule(leader);
 }
 
 /* The fetch in flight may wait for replica.fetch.wait.max.ms, and the producers of a new partition would wait with it.
@@ -410,16 +410,16 @@ static void leader_interrupt_fetch(struct leader *leader)
 {
     enum { WITHOUT_FIELDS = 2 };
     static const struct api_versions_request hello;
-    leader->has_news = false;
-    leader->is_nudging = true;
-    arena_reset(&leader->nudged);
-    leader->nudge = (struct node_call){.done = leader_interrupt_done,
-                                       .api_key = API_VERSIONS,
-                                       .version_max = WITHOUT_FIELDS,
-                                       .timeout_ms = leader->call.timeout_ms,
-                                       .request = &hello,
-                                       .arena = &leader->nudged};
-    node_link_request(&leader->node, &leader->nudge);
+    leader->has_new_partition = false;
+    leader->is_interrupting = true;
+    arena_reset(&leader->interrupt_arena);
+    leader->interrupt = (struct node_call){.done = leader_interrupt_done,
+                                           .api_key = API_VERSIONS,
+                                           .version_max = WITHOUT_FIELDS,
+                                           .timeout_ms = leader->call.timeout_ms,
+                                           .request = &hello,
+                                           .arena = &leader->interrupt_arena};
+    node_link_request(&leader->node, &leader->interrupt);
 }
 
 /* The next fetch waits until all partitions have stored the last response. With several log directories it does so
@@ -429,7 +429,7 @@ static bool leader_waits_for_partitions(struct leader *leader)
     enum { WAIT_MAX_MS = 500 };
     struct fetchers *fetchers = leader->fetchers;
     int64_t until_ns = leader->response_ns + WAIT_MAX_MS * MS;
-    if (leader->busy_count == leader->left_out_count)
+    if (leader->busy_count == leader->overdue_count)
         return false;
     if (log_dirs_count(shard_data_context(fetchers->options.data)->dirs) == 1)
         return true;
@@ -442,9 +442,9 @@ static bool leader_waits_for_partitions(struct leader *leader)
     LIST_EACH(link, &leader->due)
     {
         struct following *following = CONTAINER_OF(link, struct following, link);
-        following->is_left_out = following->is_busy;
+        following->is_overdue = following->is_busy;
     }
-    leader->left_out_count = leader->busy_count;
+    leader->overdue_count = leader->busy_count;
     return false;
 }
 
@@ -472,13 +472,13 @@ static void leader_send_fetch(struct io_hook *hook)
     if (fetchers->is_stopping || fetchers_image(fetchers) == NULL)
         return;
     leader_set_target(leader);
-    if (leader->is_asking && leader->has_news && !leader->is_nudging)
+    if (leader->is_fetching && leader->has_new_partition && !leader->is_interrupting)
         leader_interrupt_fetch(leader);
-    if (leader->is_asking || leader_waits_for_partitions(leader))
+    if (leader->is_fetching || leader_waits_for_partitions(leader))
         return;
     if (leader->wants_session)
         leader->session_epoch = 0;
-    leader->has_news = leader->wants_session = false;
+    leader->has_new_partition = leader->wants_session = false;
     int ready = leader_prepare_memory(leader) ? plan_fetch(leader, &pause_until_ns) : -1;
     leader_free_removed(leader);
     if (ready < 0) {
@@ -494,7 +494,7 @@ static void leader_send_fetch(struct io_hook *hook)
     }
     if (pause_until_ns != INT64_MAX && io_timer_start(fetchers->io, &leader->timer, pause_until_ns) != ERR_OK)
         MAYBE(false);
-    leader->is_asking = true;
+    leader->is_fetching = true;
     leader->call = (struct node_call){.done = leader_fetch_done,
                                       .api_key = API_FETCH,
                                       .version_min = 13,
@@ -505,7 +505,7 @@ static void leader_send_fetch(struct io_hook *hook)
     node_link_request(&leader->node, &leader->call);
 }
 
-void leader_look(struct leader *leader)
+void leader_schedule(struct leader *leader)
 {
     struct fetchers *fetchers = leader->fetchers;
     if (fetchers->is_stopping)
@@ -518,7 +518,7 @@ void leader_look(struct leader *leader)
 
 bool leader_is_idle(const struct leader *leader)
 {
-    return !leader->is_asking && !leader->is_nudging && leader->busy_count == 0 && leader->seek_count == 0 &&
+    return !leader->is_fetching && !leader->is_interrupting && leader->busy_count == 0 && leader->query_count == 0 &&
            node_link_is_off(&leader->node);
 }
 
@@ -537,7 +537,7 @@ static void fetchers_check_stopped(struct io_hook *hook)
 
 static void leader_link_closed(struct node_link *node)
 {
-    leader_look(CONTAINER_OF(node, struct leader, node));
+    leader_schedule(CONTAINER_OF(node, struct leader, node));
 }
 
 void fetchers_stop(struct fetchers *fetchers, void (*stopped)(void *context), void *context)
@@ -555,10 +555,10 @@ void fetchers_stop(struct fetchers *fetchers, void (*stopped)(void *context), vo
     io_at_turn_end(fetchers->io, &fetchers->hook);
 }
 
-/* The first few of each leader: a simulation has no more. */
+/* Checks only the first partitions of each leader; a simulation has no more than that. */
 static void fetchers_check(const struct io_check *check)
 {
-    enum { AT_A_TURN = 64 };
+    enum { CHECKED_MAX = 64 };
     const struct fetchers *fetchers = CONTAINER_OF(check, const struct fetchers, check);
     LIST_EACH(link, &fetchers->leaders)
     {
@@ -566,7 +566,7 @@ static void fetchers_check(const struct io_check *check)
         LIST_EACH(at, &CONTAINER_OF(link, struct leader, link)->settled)
         {
             const struct following *following = CONTAINER_OF(at, struct following, link);
-            if (fetchers->is_stopping || count++ == AT_A_TURN)
+            if (fetchers->is_stopping || count++ == CHECKED_MAX)
                 break;
             ASSERT(following->in_session && following->partition != NULL);
             ASSERT(following->is_busy || following->partition->state != PARTITION_ONLINE ||

@@ -1,8 +1,7 @@
 /* replication/follower/fetchers.h -- the replica fetchers of one data shard: they copy the partitions that other
  * brokers lead.
  *
- *   fetchers_role (a new image) -> one Fetch in flight to each leader -> core/partition/follower/follow.h appends the
- *   records
+ *   fetchers_role (a new image) -> one Fetch in flight to each leader -> follow.h appends the records
  *                                           ^                                         |
  *                                           +---- all partitions of the response <----+
  *                                                 are appended, and fsynced
@@ -30,7 +29,7 @@ struct fetchers;
 struct fetchers_options {
     struct shard_data *data;
     int32_t node_id;
-    const int64_t *broker_epoch; /* of this process, once it has logs; the image may know of one that has replaced it */
+    const int64_t *broker_epoch; /* of this process, once it has logs; the image may already have a successor's */
     const char *cluster_id;
     const struct peer_security *security; /* of the connections to leaders */
 };

@@ -21,18 +21,18 @@ struct fetch_memory {
 struct following {
     struct list link; /* in one of the leader's lists */
     struct leader *leader;
-    struct partition *partition; /* NULL: it is gone; freed when nothing is under way */
+    struct partition *partition; /* NULL: no longer followed; this is freed once it is not busy */
     struct uuid topic_id;
     int32_t index;
     int64_t pause_until_ns;
-    int32_t pause_ms; /* the last one; 0: it has gone well since */
+    int32_t pause_ms; /* the last backoff; 0: a fetch has succeeded since */
     int16_t error;    /* of the fetches since failing_since_ns; NONE: the last one succeeded */
     int64_t failing_since_ns;
-    int32_t leader_epoch;           /* as the last image said */
+    int32_t leader_epoch;           /* from the last image */
     struct partition_position sent; /* as the session knows it */
-    bool in_session, is_asked;      /* is_asked: the request that is open names it */
-    bool is_busy;                   /* `follow` or `seek` is under way */
-    bool is_left_out;               /* it has been busy for so long that fetches do not wait for it */
+    bool in_session, is_requested;  /* is_requested: the fetch in flight covers it */
+    bool is_busy;                   /* `follow` or an offset query is in progress */
+    bool is_overdue;                /* it has been busy for so long that fetches do not wait for it */
     struct fetch_memory *memory;    /* of the records in `follow`; NULL: none */
     struct partition_follow follow;
     struct {                               /* remote_restart.c */
@@ -40,7 +40,7 @@ struct following {
         int32_t epoch;                     /* of the last of them */
         int32_t leader_epoch;              /* in which the leader said so */
         int64_t until_ns;                  /* they are not used after that */
-        bool has_asked, has_restarted;
+        bool has_queried, has_restarted;
         struct log_history *history; /* during the restart */
     } remote;
 };
@@ -50,24 +50,24 @@ struct leader {
     struct list link;
     struct fetchers *fetchers;
     int32_t id;
-    struct list due;     /* followings that the next fetch looks at */
-    struct list settled; /* the session knows where they are, and nothing has happened to them since */
+    struct list due;     /* followings that the next fetch must examine */
+    struct list settled; /* followings whose position in the session is up to date */
     struct node_link node;
     struct io_timer timer;
     struct io_hook hook;
-    int32_t session_id, session_epoch; /* 0, 0: a new one is asked for */
-    bool is_asking, wants_session;
-    bool has_news, is_nudging; /* the fetch that is open lacks a partition; `nudge` is on its way */
-    int busy_count;            /* partitions that have not done with the answer */
-    int left_out_count;        /* of those */
-    int64_t response_ns;       /* when the last response came */
-    struct arena asked;        /* the request */
+    int32_t session_id, session_epoch; /* 0, 0: requests a new session */
+    bool is_fetching, wants_session;
+    bool has_new_partition, is_interrupting; /* the fetch in flight lacks a partition; `interrupt` is in flight */
+    int busy_count;                          /* partitions that are still processing the response */
+    int overdue_count;                       /* of those */
+    int64_t response_ns;                     /* when the last response came */
+    struct arena request_arena;
     struct fetch_memory *memory;
-    struct node_call call, nudge;
-    struct arena nudged; /* its answer */
+    struct node_call call, interrupt;
+    struct arena interrupt_arena;
     struct fetch_request request;
-    struct list seeks; /* seek.h */
-    int seek_count;
+    struct list queries; /* offset_query.h */
+    int query_count;
     char client_id[48];
 };
 
@@ -97,14 +97,14 @@ static inline uint64_t following_hash(struct uuid topic_id, int32_t index)
     return hash_u64(get_u64(topic_id.bytes) ^ get_u64(topic_id.bytes + 8), (uint64_t)index);
 }
 struct following *following_find(const struct fetchers *fetchers, struct uuid topic_id, int32_t index);
-void leader_look(struct leader *leader); /* at the end of this turn: is there something to ask? */
+void leader_schedule(struct leader *leader); /* sends a fetch at the end of this iteration, if one is due */
 bool leader_is_idle(const struct leader *leader);
-/* What is under way for a partition is over. `pauses`: the next question waits, up to replica.fetch.backoff.ms. */
+/* Ends the partition's operation. `pauses`: its next fetch backs off, for up to replica.fetch.backoff.ms. */
 void following_done(struct following *following, bool pauses);
-/* True: its log is damaged, and is being cut back now in place of a fetch. */
-bool following_mends(struct following *following, const struct partition_position *position);
+/* True: its log is corrupt, and is now being truncated instead of fetched. */
+bool following_start_repair(struct following *following, const struct partition_position *position);
 
-/* plan.c: the next Fetch. 0: there is nothing to ask now; below 0: no memory. */
+/* plan.c: builds the next Fetch request. 0: there is nothing to fetch now; below 0: no memory. */
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 
 /* offset_reset.c: after OFFSET_OUT_OF_RANGE. */
@@ -112,7 +112,8 @@ void offset_reset_start(struct following *following);
 /* remote_restart.c: the response is not appended, because the replica is to skip the records in remote storage. */
 bool remote_restart_is_due(const struct following *following, const struct fetch_response_partition_data *data);
 void remote_restart_start(struct following *following);
-/* seek.c. Before it gets another leader, whose partitions would all wait for the answer of one that may be dead. */
-void seek_give_up(struct following *following);
+/* offset_query.c. Called before a change of leader, or the new leader's partitions would all wait for a response from
+ * the old one, which may be dead. */
+void offset_query_cancel(struct following *following);
 
 #endif

@@ -1,5 +1,5 @@
-/* What a Fetch asks for: every partition that is ready, or within a session those that differ from what the leader
- * remembers, and those that it shall forget. Rules: Kafka's FetchSessionHandler. */
+/* Builds a Fetch request, like Kafka's FetchSessionHandler. A full request lists every partition that is ready. An
+ * incremental one lists those whose position has changed, and those that the session must forget. */
 #include "replication/follower/internal.h"
 
 #include "core/partition/leader/stalled_disk.h"
@@ -10,25 +10,25 @@ static bool is_same(const struct partition_position *a, const struct partition_p
            a->last_fetched_epoch == b->last_fetched_epoch && a->log_start_offset == b->log_start_offset;
 }
 
-typedef struct fetch_request_fetch_topic asked_topic;
-typedef struct fetch_request_fetch_partition asked_partition;
+typedef struct fetch_request_fetch_topic request_topic;
+typedef struct fetch_request_fetch_partition request_partition;
 typedef struct fetch_request_forgotten_topic forgotten_topic;
 
 struct plan {
     struct leader *leader;
     struct arena *arena;
-    asked_partition *partitions; /* one block, taken from the front */
+    request_partition *partitions; /* one block, taken from the front */
     int32_t *forgotten;
     int taken, forgotten_taken;
     bool is_ready;
     int64_t pause_until_ns;
 };
 
-static void ask_for(struct plan *plan, struct following *following, const struct partition_position *position)
+static void plan_add(struct plan *plan, struct following *following, const struct partition_position *position)
 {
     struct fetch_request *request = &plan->leader->request;
-    asked_partition *part = &plan->partitions[plan->taken++];
-    asked_topic *topic = request->topics.count > 0 ? &request->topics.items[request->topics.count - 1] : NULL;
+    request_partition *part = &plan->partitions[plan->taken++];
+    request_topic *topic = request->topics.count > 0 ? &request->topics.items[request->topics.count - 1] : NULL;
     if (topic == NULL || !uuid_equal(topic->topic_id, following->topic_id)) {
         topic = &request->topics.items[request->topics.count++];
         wire_set_defaults(&fetch_request_fetch_topic_struct, topic);
@@ -47,7 +47,7 @@ static void ask_for(struct plan *plan, struct following *following, const struct
     following->sent = *position;
 }
 
-static void forget(struct plan *plan, const struct following *following)
+static void plan_forget(struct plan *plan, const struct following *following)
 {
     struct fetch_request *request = &plan->leader->request;
     int32_t *index = &plan->forgotten[plan->forgotten_taken++];
@@ -64,51 +64,51 @@ static void forget(struct plan *plan, const struct following *following)
     *index = following->index;
 }
 
-enum { NOT_YET_NS = 50000000 }; /* until a log that is being opened or flushed is looked at again */
+enum { RETRY_NS = 50000000 }; /* until a log that is being opened or flushed is checked again */
 
-static void look_at(struct plan *plan, struct following *following)
+static void plan_visit(struct plan *plan, struct following *following)
 {
     int64_t now_ns = io_now_ns(plan->leader->fetchers->io);
     struct partition_position position;
-    bool may = following->partition != NULL && !following->is_busy;
-    if (may && following->pause_until_ns > now_ns) {
-        may = false;
+    bool is_ready = following->partition != NULL && !following->is_busy;
+    if (is_ready && following->pause_until_ns > now_ns) {
+        is_ready = false;
         if (following->pause_until_ns < plan->pause_until_ns)
             plan->pause_until_ns = following->pause_until_ns;
     }
-    int64_t wait_ns = may ? partition_follow_wait_ns(following->partition) : 0;
-    if (may && wait_ns == 0)
+    int64_t wait_ns = is_ready ? partition_follow_wait_ns(following->partition) : 0;
+    if (is_ready && wait_ns == 0)
         wait_ns = partition_rejoin_wait_ns(following->partition);
     if (wait_ns > 0) {
-        may = false;
+        is_ready = false;
         if (now_ns + wait_ns < plan->pause_until_ns)
             plan->pause_until_ns = now_ns + wait_ns;
     }
-    if (may && !partition_follow_position(following->partition, &position)) {
-        may = false;
-        if (now_ns + NOT_YET_NS < plan->pause_until_ns)
-            plan->pause_until_ns = now_ns + NOT_YET_NS;
+    if (is_ready && !partition_follow_position(following->partition, &position)) {
+        is_ready = false;
+        if (now_ns + RETRY_NS < plan->pause_until_ns)
+            plan->pause_until_ns = now_ns + RETRY_NS;
     }
-    if (may && following_mends(following, &position)) {
-        may = false;
+    if (is_ready && following_start_repair(following, &position)) {
+        is_ready = false;
         plan->pause_until_ns = now_ns;
     }
-    following->is_asked = may;
-    if (may) {
+    following->is_requested = is_ready;
+    if (is_ready) {
         plan->is_ready = true;
         if (!following->in_session || !is_same(&position, &following->sent))
-            ask_for(plan, following, &position);
+            plan_add(plan, following, &position);
     } else if (following->in_session) {
-        forget(plan, following);
+        plan_forget(plan, following);
     }
-    following->in_session = may;
-    if (may && !partition_follow_is_throttled(following->partition)) {
+    following->in_session = is_ready;
+    if (is_ready && !partition_follow_is_throttled(following->partition)) {
         list_remove(&following->link);
         list_push_back(&plan->leader->settled, &following->link);
     }
 }
 
-/* No longer than until a partition that pauses wants to be asked for. */
+/* The fetch must return when the first backoff of a partition ends. */
 static int32_t plan_wait_ms(const struct plan *plan, int32_t most_ms)
 {
     int64_t pause_ms = (plan->pause_until_ns - io_now_ns(plan->leader->fetchers->io)) / 1000000 + 1;
@@ -124,12 +124,12 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
         list_splice(&leader->due, &leader->settled);
     LIST_EACH(link, &leader->due)
     count++;
-    arena_reset(&leader->asked);
+    arena_reset(&leader->request_arena);
     WIRE_DEFAULTS(fetch_request_schema, request);
-    struct plan plan = {.leader = leader, .arena = &leader->asked, .pause_until_ns = INT64_MAX};
-    plan.partitions = ARENA_ARRAY(plan.arena, asked_partition, count + 1);
+    struct plan plan = {.leader = leader, .arena = &leader->request_arena, .pause_until_ns = INT64_MAX};
+    plan.partitions = ARENA_ARRAY(plan.arena, request_partition, count + 1);
     plan.forgotten = ARENA_ARRAY(plan.arena, int32_t, count + 1);
-    request->topics.items = ARENA_ARRAY(plan.arena, asked_topic, count + 1);
+    request->topics.items = ARENA_ARRAY(plan.arena, request_topic, count + 1);
     request->forgotten_topics_data.items = ARENA_ARRAY(plan.arena, forgotten_topic, count + 1);
     if (plan.partitions == NULL || plan.forgotten == NULL || request->topics.items == NULL ||
         request->forgotten_topics_data.items == NULL)
@@ -138,7 +138,7 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     {
         struct following *following = CONTAINER_OF(link, struct following, link);
         following->in_session = following->in_session && leader->session_epoch > 0;
-        look_at(&plan, following);
+        plan_visit(&plan, following);
     }
     request->cluster_id = slice_from_string(leader->fetchers->options.cluster_id);
     request->replica_id = request->replica_state.replica_id = leader->fetchers->options.node_id;

@@ -15,7 +15,7 @@
 #include "core/partition/remote_log.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
-#include "replication/follower/seek.h"
+#include "replication/follower/offset_query.h"
 
 #define TARGET_NS INT64_C(30000000000) /* after that the leader is asked again, or an empty replica copies all */
 
@@ -56,7 +56,7 @@ bool remote_restart_is_due(const struct following *following, const struct fetch
         return data->error_code == KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
     return data->records.data.length > 0 && remote_restart_may_skip_uploaded(following) &&
            !remote_restart_is_in_sync(following) &&
-           (!following->remote.has_asked || remote_restart_has_target(following));
+           (!following->remote.has_queried || remote_restart_has_target(following));
 }
 
 static void remote_restart_done(struct partition_follow *follow)
@@ -96,11 +96,11 @@ static void remote_restart_load(struct following *following)
     partition_follow_restart(partition, &following->follow);
 }
 
-static void remote_restart_found(struct seek *seek, int64_t last_offset, int32_t epoch)
+static void remote_restart_found(struct offset_query *query, int64_t last_offset, int32_t epoch)
 {
-    struct following *following = seek->following;
-    following->remote.leader_epoch = seek->leader_epoch;
-    seek_close(seek);
+    struct following *following = query->following;
+    following->remote.leader_epoch = query->leader_epoch;
+    offset_query_close(query);
     if (last_offset < following->remote.start_offset || last_offset < partition_log_end(following->partition) ||
         epoch < 0) {
         following->remote.until_ns = 0;
@@ -114,39 +114,39 @@ static void remote_restart_found(struct seek *seek, int64_t last_offset, int32_t
     remote_restart_load(following);
 }
 
-static void remote_restart_got_epoch_end(struct seek *seek, int64_t end_offset, int32_t epoch)
+static void remote_restart_got_epoch_end(struct offset_query *query, int64_t end_offset, int32_t epoch)
 {
-    const struct following *following = seek->following;
+    const struct following *following = query->following;
     bool is_earlier = end_offset > following->remote.last_offset;
-    remote_restart_found(seek, following->remote.last_offset, is_earlier ? epoch : following->remote.epoch);
+    remote_restart_found(query, following->remote.last_offset, is_earlier ? epoch : following->remote.epoch);
 }
 
-static void remote_restart_got_local_start(struct seek *seek, int64_t offset, int32_t epoch)
+static void remote_restart_got_local_start(struct offset_query *query, int64_t offset, int32_t epoch)
 {
     if (offset <= 0 || epoch <= 0) {
-        remote_restart_found(seek, offset <= 0 ? -1 : offset - 1, epoch);
+        remote_restart_found(query, offset <= 0 ? -1 : offset - 1, epoch);
         return;
     }
-    seek->following->remote.last_offset = offset - 1;
-    seek->following->remote.epoch = epoch;
-    seek_ask_epoch_end(seek, epoch - 1, remote_restart_got_epoch_end);
+    query->following->remote.last_offset = offset - 1;
+    query->following->remote.epoch = epoch;
+    offset_query_epoch_end(query, epoch - 1, remote_restart_got_epoch_end);
 }
 
-static void remote_restart_got_tiered_end(struct seek *seek, int64_t offset, int32_t epoch)
+static void remote_restart_got_tiered_end(struct offset_query *query, int64_t offset, int32_t epoch)
 {
-    if (offset >= seek->following->remote.start_offset && epoch >= 0)
-        remote_restart_found(seek, offset, epoch);
+    if (offset >= query->following->remote.start_offset && epoch >= 0)
+        remote_restart_found(query, offset, epoch);
     else
-        seek_ask_offset(seek, SEEK_EARLIEST_LOCAL, remote_restart_got_local_start);
+        offset_query_list(query, QUERY_EARLIEST_LOCAL, remote_restart_got_local_start);
 }
 
-static void remote_restart_got_start(struct seek *seek, int64_t offset, int32_t epoch)
+static void remote_restart_got_start(struct offset_query *query, int64_t offset, int32_t epoch)
 {
-    seek->following->remote.start_offset = offset;
-    if (remote_restart_may_skip_uploaded(seek->following))
-        seek_ask_offset(seek, SEEK_LATEST_TIERED, remote_restart_got_tiered_end);
+    query->following->remote.start_offset = offset;
+    if (remote_restart_may_skip_uploaded(query->following))
+        offset_query_list(query, QUERY_LATEST_TIERED, remote_restart_got_tiered_end);
     else
-        seek_ask_offset(seek, SEEK_EARLIEST_LOCAL, remote_restart_got_local_start);
+        offset_query_list(query, QUERY_EARLIEST_LOCAL, remote_restart_got_local_start);
 }
 
 void remote_restart_start(struct following *following)
@@ -164,9 +164,9 @@ void remote_restart_start(struct following *following)
         remote_restart_load(following);
         return;
     }
-    struct seek *seek = seek_open(following);
-    if (seek == NULL)
+    struct offset_query *query = offset_query_open(following);
+    if (query == NULL)
         return;
-    following->remote.has_asked = true;
-    seek_ask_offset(seek, SEEK_EARLIEST, remote_restart_got_start);
+    following->remote.has_queried = true;
+    offset_query_list(query, QUERY_EARLIEST, remote_restart_got_start);
 }

@@ -79,7 +79,7 @@ void quorum_take_records(struct quorum *quorum, struct slice records)
 
 /* ---- truncation ------------------------------------------------------------------------------------------------- */
 
-static void truncated(struct log_cut *cut)
+static void truncated(struct log_truncation *cut)
 {
     struct quorum *quorum = CONTAINER_OF(cut, struct quorum, cut);
     quorum->is_cutting = false;
@@ -109,7 +109,7 @@ void quorum_truncate(struct quorum *quorum)
     }
     quorum_forget_voters(quorum, to);
     quorum->is_cutting = true;
-    quorum->cut = (struct log_cut){.done = truncated, .offset = to};
+    quorum->cut = (struct log_truncation){.done = truncated, .offset = to};
     log_truncate(quorum->log, &quorum->cut);
 }
 
@@ -121,7 +121,7 @@ struct quorum_load {
     struct quorum_kept *kept; /* what is known of its file when that is there */
     struct wire_writer bytes;
     struct io_job job;
-    struct log_cut cut;
+    struct log_truncation cut;
     enum err err;
     char path[FS_PATH_MAX];
     bool is_busy;
@@ -153,7 +153,7 @@ static void load_failed(struct quorum *quorum, const char *why)
 }
 
 /* The log is empty and begins behind the snapshot: what it says takes the place of all that was told. */
-static void log_is_restarted(struct log_cut *cut)
+static void log_is_restarted(struct log_truncation *cut)
 {
     struct quorum_load *load = CONTAINER_OF(cut, struct quorum_load, cut);
     struct quorum *quorum = load->quorum;
@@ -201,7 +201,7 @@ static void snapshot_is_written(struct io_job *job)
         load_failed(load->quorum, err_text(load->err));
         return;
     }
-    load->cut = (struct log_cut){.done = log_is_restarted, .offset = load->id.offset};
+    load->cut = (struct log_truncation){.done = log_is_restarted, .offset = load->id.offset};
     log_restart_at(load->quorum->log, &load->cut);
 }
 

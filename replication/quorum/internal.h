@@ -158,7 +158,7 @@ struct quorum {
     struct io_job clearing;
     enum err clearing_err;
 
-    struct log_cut cut;
+    struct log_truncation cut;
     bool is_cutting;
     struct quorum_load *load; /* a snapshot that comes in pieces; NULL: none */
 

@@ -1,4 +1,4 @@
-/* Group commit: one flush in flight for a log, what comes meanwhile goes with the next. */
+/* Group commit: a log has one fsync in flight. What is appended meanwhile is covered by the next one. */
 #include "core/log/log_internal.h"
 #include "io/reactor/diag.h"
 
@@ -13,30 +13,30 @@ static void names_are_durable(struct log *log, int64_t to)
     log_drop_waiting(log);
 }
 
-static void flush_again(struct io_timer *timer)
+static void flush_retry(struct io_timer *timer)
 {
     struct log *log = CONTAINER_OF(timer, struct log, flush.again);
     io_at_turn_end(log->io, &log->flush.hook);
 }
 
-/* No bytes were lost: what it took to flush them (a descriptor, memory, room for a small file) was not there. */
-static void flush_put_off(struct log *log)
+/* No data was lost. The flush only lacked a descriptor, memory, or space for a small file. */
+static void flush_retry_later(struct log *log)
 {
-    enum { AGAIN_NS = 100000000 };
+    enum { RETRY_NS = 100000000 };
     struct log_flush_job *flush = &log->flush;
     DIAG(log->io, DIAG_WARN, "cannot fsync a log; retrying while acks=all requests wait", "directory=%s reason=\"%s\"",
          log->directory, err_text(flush->err));
     for (int i = 0; i < flush->count; i++)
         flush->segments[i]->dirty = true;
     log->directory_dirty |= flush->directory;
-    flush->again.fire = flush_again;
-    flush->wanted = io_timer_start(log->io, &flush->again, io_now_ns(log->io) + AGAIN_NS) == ERR_OK;
+    flush->again.fire = flush_retry;
+    flush->wanted = io_timer_start(log->io, &flush->again, io_now_ns(log->io) + RETRY_NS) == ERR_OK;
 }
 
 static void flush_finish(struct log *log)
 {
     struct log_flush_job *flush = &log->flush;
-    bool is_put_off = err_is_shortage(flush->err);
+    bool must_retry = err_is_shortage(flush->err);
     flush->running = false;
     for (int i = 0; i < flush->count; i++) {
         if (flush->err == ERR_OK) {
@@ -46,8 +46,8 @@ static void flush_finish(struct log *log)
         log_ref_release(&flush->segments[i]->ref);
     }
     log_close_removed(log);
-    if (is_put_off) {
-        flush_put_off(log);
+    if (must_retry) {
+        flush_retry_later(log);
     } else if (flush->err != ERR_OK) {
         log->sealed = true;
         flush->wanted = false;
@@ -60,7 +60,7 @@ static void flush_finish(struct log *log)
     log_journal_flush_ended(log, flush->err == ERR_OK && flush->whole);
     if (flush->has_synced_directory)
         names_are_durable(log, flush->named_to);
-    if (flush->wanted && !is_put_off)
+    if (flush->wanted && !must_retry)
         io_at_turn_end(log->io, &flush->hook);
     if (log->listener != NULL)
         log->listener->moved(log->listener);
@@ -69,7 +69,7 @@ static void flush_finish(struct log *log)
 static void flush_op_done(struct io_op *op)
 {
     struct log *log = CONTAINER_OF(op, struct log, flush.op);
-    log->flush.err = op->err == ERR_OK ? ERR_OK : ERR_IO; /* whatever it says: the bytes are not where they should be */
+    log->flush.err = op->err == ERR_OK ? ERR_OK : ERR_IO; /* after any error, the bytes may be lost */
     flush_finish(log);
 }
 
@@ -84,7 +84,7 @@ static void flush_work(struct io_job *job, struct fs *fs)
         flush->err = fs_sync(fs, flush->segments[i]->file) == ERR_OK ? ERR_OK : ERR_IO; /* as above */
     if (flush->err == ERR_OK && flush->directory && flush->epochs == NULL)
         flush->err = fs_sync_directory(fs, log->directory);
-    if (flush->err == ERR_OK && flush->epochs != NULL) { /* which flushes the directory */
+    if (flush->err == ERR_OK && flush->epochs != NULL) { /* this also fsyncs the directory */
         snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", log->directory);
         flush->err = fs_write_file(fs, path, flush->epochs, flush->epochs_length);
         /* Deleting segments waits for the directory, and must not need the space that it is going to free. */
@@ -133,7 +133,7 @@ static enum err flush_collect(struct log *log)
     }
     if (log->epochs_dirty) {
         flush->epochs = log_epochs_text(log, &flush->epochs_size, &flush->epochs_length);
-        log->epochs_dirty = flush->epochs == NULL; /* without memory: with a later flush */
+        log->epochs_dirty = flush->epochs == NULL; /* without memory, a later flush writes them */
     }
     return ERR_OK;
 }
@@ -143,7 +143,7 @@ static void flush_start(struct io_hook *hook)
     struct log *log = CONTAINER_OF(hook, struct log, flush.hook);
     struct log_flush_job *flush = &log->flush;
     ASSERT(!flush->running);
-    if (log_is_held(log) || log->is_renamed) /* its end comes here again */
+    if (log_is_held(log) || log->is_renamed) /* the end of the truncation or rename restarts the flush */
         return;
     flush->wanted = false;
     if (log->sealed || log->retired)
@@ -160,7 +160,7 @@ static void flush_start(struct io_hook *hook)
     flush->err = err;
     log->directory_dirty = false;
     bool has_names = flush->directory || flush->epochs != NULL;
-    if (err == ERR_OK && flush->count == 0 && !has_names) { /* the one before has taken it all */
+    if (err == ERR_OK && flush->count == 0 && !has_names) { /* the previous flush covered everything */
         flush_finish(log);
         return;
     }

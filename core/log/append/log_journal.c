@@ -1,15 +1,12 @@
-/* What a log has to do with its shard's journal (core/journal): bytes that were appended are durable when they are in
- * it without a gap behind what was durable before. A log that is not in it is flushed.
+/* Connects a log to its shard's journal (core/journal). Appended bytes are durable once the journal has written them
+ * and everything before them is durable. A log that bypasses the journal is fsynced instead.
  *
- *                           flushed_offset     written_offset   journaled_offset
- *   [ flushed                       | a flush is under way |              |                  | ... end_offset ]
- *                                                          [ on the device| on its way there ] in the journal
- *                                                     journal_offset
+ *         flushed_offset     start_offset  written_offset  end_offset      (the last three of log->journaled)
+ *   [ fsynced | fsync in flight |  written    |  in flight  | bypassed ]
+ *                               [      in the journal       ]
  *
- * What is on the device from journal_offset on is durable as soon as everything before is. The log is in the journal
- * while journaled_offset is its end; one that fell out comes back when a flush takes what was left out.
- * replay_offset: after a crash a replay writes nothing below, so that compaction may change what lies there
- */
+ * A log is journaled while that range reaches the log end offset. After a bypass it enters the journal again when an
+ * fsync covers the bypassed bytes. */
 #include "core/log/log_internal.h"
 
 enum { WINDOW_NS = 1000000000 };
@@ -20,10 +17,10 @@ void log_journal_join(struct log *log)
         log->durable_offset = log->written_offset;
 }
 
-static void written(struct journal_source *source, int64_t end_offset, int64_t flushed_offset, enum err err)
+static void log_journal_written(struct journal_source *source, int64_t end_offset, int64_t flushed_offset, enum err err)
 {
     struct log *log = CONTAINER_OF(source, struct log, journal_source);
-    if (err == ERR_OK && end_offset > log->written_offset) /* not of before it fell out */
+    if (err == ERR_OK && end_offset > log->written_offset) /* ignores blocks from before a bypass */
         log->written_offset = end_offset;
     log_journal_join(log);
     if (err == ERR_OK && flushed_offset > log->replay_offset)
@@ -38,7 +35,7 @@ static void written(struct journal_source *source, int64_t end_offset, int64_t f
         log->listener->moved(log->listener);
 }
 
-static bool wanted(struct journal_source *source)
+static bool log_journal_request_flush(struct journal_source *source)
 {
     struct log *log = CONTAINER_OF(source, struct log, journal_source);
     if (log->sealed || log->retired)
@@ -56,16 +53,16 @@ void log_journal_open(struct log *log, const struct log_options *options)
     log->replay_offset =
         options->may_be_journaled && log->journal != NULL && journal_is_ready(log->journal) ? 0 : INT64_MAX;
     journal_source_init(&log->journal_source, options->topic_id, options->partition);
-    log->journal_source.written = written;
-    log->journal_source.wanted = wanted;
+    log->journal_source.written = log_journal_written;
+    log->journal_source.request_flush = log_journal_request_flush;
 }
 
 void log_journal_forget(struct log *log)
 {
     if (log->journal == NULL || log->replay_offset == INT64_MAX)
         return;
-    journal_mark(log->journal, &log->journal_source, JOURNAL_VOID);
-    journal_hurry(log->journal);
+    journal_mark(log->journal, &log->journal_source, JOURNAL_INVALIDATE);
+    journal_commit(log->journal);
 }
 
 void log_journal_leave(struct log *log)
@@ -75,11 +72,11 @@ void log_journal_leave(struct log *log)
     log->journal = NULL;
 }
 
-static bool may_enter(const struct log *log, int64_t offset)
+static bool log_journal_may_enter(const struct log *log, int64_t offset)
 {
     const struct log_flush_job *flush = &log->flush;
     return log->durable_offset == offset ||
-           (flush->running && flush->whole && flush->target == offset && !journal_is_pressed(log->journal));
+           (flush->running && flush->whole && flush->target == offset && !journal_is_saturated(log->journal));
 }
 
 void log_await(struct log *log)
@@ -102,7 +99,7 @@ static bool log_journal_enter(struct log *log, const struct log_piece *pieces, i
 {
     struct slice slices[LOG_RUN];
     bool is_in = log->journaled_offset == from;
-    if (!is_in && !may_enter(log, from))
+    if (!is_in && !log_journal_may_enter(log, from))
         return false;
     for (int i = 0; i < count; i++)
         slices[i] = slice_of(pieces[i].data, pieces[i].header->size);
@@ -162,7 +159,7 @@ void log_commit(struct log *log)
     if (log->durable_offset == log->end_offset)
         return;
     if (log_is_journaled(log))
-        journal_hurry(log->journal);
+        journal_commit(log->journal);
     else
         log_flush(log);
 }
@@ -172,7 +169,7 @@ void log_commit_soon(struct log *log)
     if (log->durable_offset == log->end_offset)
         return;
     if (log_is_journaled(log))
-        journal_soon(log->journal);
+        journal_commit_soon(log->journal);
 }
 
 void log_journal_flush_begins(struct log *log)
@@ -193,7 +190,7 @@ void log_journal_flush_ended(struct log *log, bool whole)
     log_journal_mark(log);
 }
 
-/* Also when one that was made before found no room. */
+/* This also repeats a mark for which the journal had no space. */
 void log_journal_mark(struct log *log)
 {
     if (log->journal != NULL && log->replay_offset < log->flushed_offset)

@@ -350,7 +350,7 @@ void write_buffer_close_by_job(struct log *log)
     struct write_buffer *buffer = log->buffer;
     if (!log_has_buffered_bytes(log)) {
         write_buffer_discard(log);
-    } else if (log->sealed) { /* perhaps by a write for a reader, of which the listener has not heard */
+    } else if (log->sealed) { /* perhaps by a write for a reader, without notifying the listener */
         io_timer_stop(log->io, &buffer->idle_timer);
         if (log->listener != NULL && !log->retired)
             log->listener->moved(log->listener);

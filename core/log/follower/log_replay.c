@@ -1,4 +1,4 @@
-/* An open log's batches told again: jobs read some headers, the shard tells of them, until the end is reached. */
+/* Replays the batches of an open log. Jobs read the headers in parts, and the shard passes them to the observer. */
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 #include "core/log/walk.h"
@@ -18,7 +18,7 @@ struct log_replay_part {
     size_t marker_bytes[PART_BATCHES];
 };
 
-static void finish(struct log_replay *replay, enum err err)
+static void replay_finish(struct log_replay *replay, enum err err)
 {
     struct log *log = replay->_log;
     if (replay->_part->segment != NULL)
@@ -58,7 +58,7 @@ static void replay_work(struct io_job *job, struct fs *fs)
     replay->err = part->err == ERR_OK && part->walk.bytes == NULL ? ERR_NO_MEMORY : part->err;
     while (replay->err == ERR_OK && part->count < PART_BATCHES) {
         replay->err = walk_next(&part->walk, &part->headers[part->count], &pos);
-        if (replay->err == ERR_CORRUPT) { /* what cannot be read was told of nobody */
+        if (replay->err == ERR_CORRUPT) { /* unreadable batches were never observed, so they are skipped */
             replay->err = walk_resync(&part->walk, part->end_offset);
             continue;
         }
@@ -82,15 +82,15 @@ static void replay_done(struct io_job *job)
                                           slice_of(part->markers[i], part->marker_bytes[i]), &ignored);
     if (part->walk.next_offset > replay->from)
         replay->from = part->walk.next_offset;
-    /* Compaction or retention may have taken it out meanwhile: then what has the next offset now. */
+    /* If compaction or retention has removed the segment meanwhile, look up the next offset again. */
     struct list *next =
         part->segment->remove_ms != 0 ? &log_segment_of(replay->_log, replay->from)->link : part->segment->link.next;
     if (replay->err == ERR_OK)
         io_job_start(replay->_log->io, &replay->_job);
     else if (replay->err != ERR_NOT_FOUND)
-        finish(replay, replay->err);
+        replay_finish(replay, replay->err);
     else if (next == &replay->_log->segments)
-        finish(replay, ERR_OK);
+        replay_finish(replay, ERR_OK);
     else
         replay_segment(replay, SEGMENT_OF(next));
 }
@@ -130,14 +130,14 @@ static void replay_segment(struct log_replay *replay, struct segment *segment)
     io_job_start(log->io, &replay->_job);
 }
 
-static void replay_ends(struct io_job *job)
+static void replay_empty_done(struct io_job *job)
 {
     struct log_replay *replay = CONTAINER_OF(job, struct log_replay, _job);
     replay->_log->surveys--;
     replay->done(replay);
 }
 
-static void nothing(struct io_job *job, struct fs *fs)
+static void replay_empty_work(struct io_job *job, struct fs *fs)
 {
 }
 
@@ -151,6 +151,6 @@ void log_replay(struct log *log, struct log_replay *replay)
         return;
     }
     replay->err = replay->from < log->end_offset ? ERR_NO_MEMORY : ERR_OK;
-    replay->_job = (struct io_job){.work = nothing, .done = replay_ends};
+    replay->_job = (struct io_job){.work = replay_empty_work, .done = replay_empty_done};
     io_job_start(log->io, &replay->_job);
 }

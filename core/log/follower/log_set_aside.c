@@ -50,7 +50,7 @@ enum err log_set_aside_tail(const char *directory, struct fs *fs, struct mem *me
         err = fs_sync_directory(fs, directory);
     if (err != ERR_OK) {
         enum err ignored = fs_unlink(fs, path);
-        MAYBE(ignored != ERR_OK); /* the log is still whole */
+        MAYBE(ignored != ERR_OK); /* the log still has the records */
     }
     return err;
 }

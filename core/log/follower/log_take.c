@@ -1,4 +1,4 @@
-/* The bytes that a leader has sent, as pieces to append: checked, and not touched. */
+/* Validates the batches of a fetch response and turns them into pieces to append, without changing them. */
 #include "core/log/follower/log_follow.h"
 
 static bool crc_matches(const uint8_t *data, const struct batch_header *header)
@@ -7,7 +7,7 @@ static bool crc_matches(const uint8_t *data, const struct batch_header *header)
     return batch_crc_add(header, 0, data + from, header->size - from) == header->crc;
 }
 
-/* What begins at the records' front. ERR_AGAIN: not all of it is there. */
+/* Validates the first batch. ERR_AGAIN: it is incomplete. */
 static enum err take_one(const struct slice *records, int64_t next_offset, struct batch_header *header)
 {
     enum err err = batch_read_stored(records->data, records->length, header);
@@ -21,13 +21,13 @@ static enum err take_one(const struct slice *records, int64_t next_offset, struc
     return header->base_offset < next_offset ? ERR_INVALID : ERR_OK;
 }
 
-enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t most_epoch, struct log_batches *batches)
+enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t max_epoch, struct log_batches *batches)
 {
     batches->count = 0;
     while (batches->count < LOG_TAKE_MAX && records->length > 0) {
         struct batch_header *header = &batches->headers[batches->count];
         enum err err = take_one(records, next_offset, header);
-        if (err == ERR_AGAIN || (err == ERR_OK && header->leader_epoch > most_epoch))
+        if (err == ERR_AGAIN || (err == ERR_OK && header->leader_epoch > max_epoch))
             return ERR_OK;
         if (err != ERR_OK)
             return err;

@@ -1,79 +1,80 @@
-/* Truncates a log, or empties it and restarts it at another offset. Identifiers call this a "cut".
+/* Truncates a log, or empties it and restarts it at another offset. The stages are:
  *
- *   QUIET    waits for fsyncs, index jobs and compaction. The log's part of the journal is flushed and then declared
- *            void, or a crash would bring the truncated records back
- *   PLACE    a job finds the last batch that stays                                      until here nothing has changed
- *   ASIDE    only with sets_aside: a job copies what goes of the segment that stays; later ones are renamed
- *   CLEAR    when nothing stays: no leader epoch is known to the next start but those of the batches it reads
- *   SHORTEN  later segments are named .deleted, the newest first; the log is shorter for everybody
- *   KEEP     a job: names and the shorter file go to the device, then it is over
- *   HISTORY  only with a history: a job writes it and renames the empty segment (log_tiered.c)
+ *   DRAIN         waits for fsyncs, index jobs and compaction. The log is fsynced and its journal entries are
+ *                 invalidated, or a crash would bring the truncated records back
+ *   FIND_END      a job finds the last batch that stays; nothing has changed so far
+ *   SET_ASIDE     only with sets_aside: a job copies the removed part of the last segment that stays
+ *   CLEAR_EPOCHS  only if no record stays: a job empties leader-epoch-checkpoint
+ *   APPLY         renames the later segments, the newest first, and lowers the log end offset
+ *   SYNC          a job makes the renames durable, and truncates and fsyncs the file
+ *   HISTORY       only with a history: a job writes it and renames the empty segment (log_tiered.c)
  *
- * When somebody still reads the bytes behind the end (a fetch on its way to a slow client), the file keeps them as a
- * `tail` and a new segment follows it. The recovery point stays below until log_drop_tails has cut the file: a start
- * leaves out what lies behind the beginning of the next segment (log_recover.c). */
+ * While the removed bytes are still being read, as by a fetch to a slow client, the file keeps them as a "tail" and a
+ * new segment follows it. The recovery point stays below the tail until log_drop_tails has truncated the file. Recovery
+ * ignores the batches of a segment from the next segment's base offset on (log_recover.c). */
 #include "core/log/clean/log_clean_internal.h"
 #include "core/log/follower/log_follow.h"
 #include "core/log/walk.h"
 
-enum { CUT_QUIET, CUT_PLACE, CUT_ASIDE, CUT_CLEAR, CUT_SHORTEN, CUT_KEEP, CUT_HISTORY };
-enum { SOON_NS = 1000000, LATER_NS = 100000000, MARK_AGAIN = 50, LOOKS_MAX = 1000 };
+enum { STAGE_DRAIN, STAGE_FIND_END, STAGE_SET_ASIDE, STAGE_CLEAR_EPOCHS, STAGE_APPLY, STAGE_SYNC, STAGE_HISTORY };
+enum { POLL_NS = 1000000, RETRY_NS = 100000000, POLLS_PER_MARK = 50, POLLS_MAX = 1000 };
 
-static void cut_step(struct log_cut *cut);
+static void truncate_step(struct log_truncation *truncation);
 
-static void cut_fire(struct io_timer *timer)
+static void truncate_fire(struct io_timer *timer)
 {
-    cut_step(CONTAINER_OF(timer, struct log_cut, _timer));
+    truncate_step(CONTAINER_OF(timer, struct log_truncation, _timer));
 }
 
-static void cut_run(struct io_hook *hook)
+static void truncate_run(struct io_hook *hook)
 {
-    cut_step(CONTAINER_OF(hook, struct log_cut, _hook));
+    truncate_step(CONTAINER_OF(hook, struct log_truncation, _hook));
 }
 
-/* Without memory for the timer: in the next turn. */
-static void cut_again(struct log_cut *cut, int64_t delay_ns)
+/* Without memory for the timer, the step runs without the delay. */
+static void truncate_schedule(struct log_truncation *truncation, int64_t delay_ns)
 {
-    struct io *io = cut->_log->io;
-    cut->_timer.fire = cut_fire;
-    cut->_hook.run = cut_run;
-    if (delay_ns == 0 || io_timer_start(io, &cut->_timer, io_now_ns(io) + delay_ns) != ERR_OK)
-        io_at_turn_end(io, &cut->_hook);
+    struct io *io = truncation->_log->io;
+    truncation->_timer.fire = truncate_fire;
+    truncation->_hook.run = truncate_run;
+    if (delay_ns == 0 || io_timer_start(io, &truncation->_timer, io_now_ns(io) + delay_ns) != ERR_OK)
+        io_at_turn_end(io, &truncation->_hook);
 }
 
-static void cut_begin(struct log *log, struct log_cut *cut, bool restarts)
+static void truncate_begin(struct log *log, struct log_truncation *truncation, bool restarts)
 {
-    ASSERT(log->cut == NULL && log->writing == NULL && cut->offset >= 0);
-    log->cut = cut;
-    cut->_log = log;
-    cut->_segment = cut->_made = NULL;
-    cut->_looks = 0;
-    cut->_begun_ms = io_wall_ms(log->io);
-    cut->_stage = CUT_QUIET;
-    cut->_restarts = restarts;
-    cut->_shortens = cut->_is_named = cut->_keeps_start = false;
-    cut->_epochs = NULL;
+    ASSERT(log->cut == NULL && log->writing == NULL && truncation->offset >= 0);
+    log->cut = truncation;
+    truncation->_log = log;
+    truncation->_segment = truncation->_empty = NULL;
+    truncation->_polls = 0;
+    truncation->_begun_ms = io_wall_ms(log->io);
+    truncation->_stage = STAGE_DRAIN;
+    truncation->_restarts = restarts;
+    truncation->_truncates_file = truncation->_is_renamed = truncation->_keeps_start = false;
+    truncation->_epochs = NULL;
     log->expendable_offset = 0;
-    cut->_timer = (struct io_timer){0};
-    cut->_hook = (struct io_hook){0};
-    cut->err = ERR_OK;
-    cut_again(cut, 0);
+    truncation->_timer = (struct io_timer){0};
+    truncation->_hook = (struct io_hook){0};
+    truncation->err = ERR_OK;
+    truncate_schedule(truncation, 0);
 }
 
-void log_truncate(struct log *log, struct log_cut *cut)
+void log_truncate(struct log *log, struct log_truncation *truncation)
 {
-    cut_begin(log, cut, cut->offset <= log->local_start_offset && cut->offset < log->end_offset);
-    cut->_keeps_start = cut->offset > log->start_offset;
+    truncate_begin(log, truncation,
+                   truncation->offset <= log->local_start_offset && truncation->offset < log->end_offset);
+    truncation->_keeps_start = truncation->offset > log->start_offset;
 }
 
-void log_restart_at(struct log *log, struct log_cut *cut)
+void log_restart_at(struct log *log, struct log_truncation *truncation)
 {
-    cut_begin(log, cut, true);
+    truncate_begin(log, truncation, true);
 }
 
 bool log_is_held(const struct log *log)
 {
-    return log->cut != NULL && log->cut->_stage != CUT_QUIET;
+    return log->cut != NULL && log->cut->_stage != STAGE_DRAIN;
 }
 
 /* The last batch that stays lies below the offset. */
@@ -82,7 +83,7 @@ static struct segment *segment_below(const struct log *log, int64_t offset)
     return log_segment_of(log, offset - 1);
 }
 
-int64_t log_cut_floor(const struct log *log, int64_t offset, bool restarts)
+int64_t log_truncation_floor(const struct log *log, int64_t offset, bool restarts)
 {
     int64_t first = SEGMENT_OF(log->segments.next)->base_offset;
     if (!restarts && offset > log->local_start_offset)
@@ -90,21 +91,21 @@ int64_t log_cut_floor(const struct log *log, int64_t offset, bool restarts)
     return first < offset ? first : offset;
 }
 
-static void cut_finish(struct log_cut *cut, enum err err)
+static void truncate_finish(struct log_truncation *truncation, enum err err)
 {
-    struct log *log = cut->_log;
-    if (cut->_segment != NULL)
-        log_ref_release(&cut->_segment->ref);
-    if (cut->_made != NULL) {
-        if (cut->_made->file != IO_NONE)
-            io_close_now(log->io, cut->_made->file);
-        cut->_made->file = IO_NONE;
-        segment_free(log->mem, cut->_made);
+    struct log *log = truncation->_log;
+    if (truncation->_segment != NULL)
+        log_ref_release(&truncation->_segment->ref);
+    if (truncation->_empty != NULL) {
+        if (truncation->_empty->file != IO_NONE)
+            io_close_now(log->io, truncation->_empty->file);
+        truncation->_empty->file = IO_NONE;
+        segment_free(log->mem, truncation->_empty);
     }
     log->cut = NULL;
-    cut->err = err;
+    truncation->err = err;
     if (err == ERR_OK && !log->retired)
-        log_unmark_behind(log, cut->_restarts ? 0 : log->end_offset);
+        log_unmark_behind(log, truncation->_restarts ? 0 : log->end_offset);
     if (err != ERR_OK && !err_is_shortage(err) && err != ERR_CORRUPT && !log->retired)
         log->sealed = true;
     if (log->flush.wanted && !log->flush.running && !log->sealed && !log->retired)
@@ -113,12 +114,12 @@ static void cut_finish(struct log_cut *cut, enum err err)
         log->flush.wanted = false;
     if ((log->sealed || log->retired) && log->listener != NULL)
         log->listener->moved(log->listener);
-    cut->done(cut);
+    truncation->done(truncation);
 }
 
-/* ---- before anything changes ------------------------------------------------------------------------------------- */
+/* ---- draining ---------------------------------------------------------------------------------------------------- */
 
-static bool is_quiet(const struct log *log)
+static bool truncate_is_drained(const struct log *log)
 {
     if (log->flush.running || log->flush.wanted || log->index_jobs > 0 || log->saves > 0 || log->surveys > 0 ||
         log->cleaning != NULL)
@@ -129,92 +130,92 @@ static bool is_quiet(const struct log *log)
     return true;
 }
 
-/* True: a replay of the journal would write nothing of this log. A mark may find no room: it is made again. */
-static bool is_void(struct log_cut *cut, enum err *err)
+/* True: a journal replay would write nothing to this log. The mark is repeated, because a full journal drops it. */
+static bool truncate_invalidate_journal(struct log_truncation *truncation, enum err *err)
 {
-    struct log *log = cut->_log;
+    struct log *log = truncation->_log;
     if ((log->journal == NULL || log->replay_offset == INT64_MAX) && !log_has_buffered_bytes(log))
         return true;
     if (log->flushed_offset < log->end_offset) {
         log_flush(log);
         return false;
     }
-    if (!journal_is_ready(log->journal)) { /* it is made void, if its device lets it */
-        if (!journal_is_void(log->journal) && cut->_looks++ > LOOKS_MAX)
+    if (!journal_is_ready(log->journal)) { /* a failed journal clears itself if the disk allows */
+        if (!journal_is_cleared(log->journal) && truncation->_polls++ > POLLS_MAX)
             *err = ERR_NO_SPACE;
-        return journal_is_void(log->journal);
+        return journal_is_cleared(log->journal);
     }
-    if (cut->_looks++ % MARK_AGAIN == 0)
-        journal_mark(log->journal, &log->journal_source, JOURNAL_VOID);
-    journal_hurry(log->journal);
+    if (truncation->_polls++ % POLLS_PER_MARK == 0)
+        journal_mark(log->journal, &log->journal_source, JOURNAL_INVALIDATE);
+    journal_commit(log->journal);
     return false;
 }
 
-static void index_ready(struct log_index_waiter *waiter, enum err err)
+static void truncate_index_ready(struct log_index_waiter *waiter, enum err err)
 {
-    struct log_cut *cut = CONTAINER_OF(waiter, struct log_cut, _index);
+    struct log_truncation *truncation = CONTAINER_OF(waiter, struct log_truncation, _index);
     if (err != ERR_OK)
-        cut_finish(cut, err);
+        truncate_finish(truncation, err);
     else
-        cut_again(cut, 0);
+        truncate_schedule(truncation, 0);
 }
 
-static void find_place(struct log_cut *cut);
-static void set_aside(struct log_cut *cut);
-static void clear_epochs(struct log_cut *cut);
+static void truncate_find_end(struct log_truncation *truncation);
+static void truncate_set_aside(struct log_truncation *truncation);
+static void truncate_clear_epochs(struct log_truncation *truncation);
 
-static void quiet_step(struct log_cut *cut)
+static void truncate_drain(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
+    struct log *log = truncation->_log;
     enum err err = ERR_OK;
-    if (!cut->_restarts && cut->offset >= log->end_offset) {
-        log_cut_epochs(log, cut->offset);
-        cut_finish(cut, ERR_OK);
+    if (!truncation->_restarts && truncation->offset >= log->end_offset) {
+        log_cut_epochs(log, truncation->offset);
+        truncate_finish(truncation, ERR_OK);
         return;
     }
     if (log->cleaning != NULL)
         log_clean_stop(log->cleaning);
-    if (!is_quiet(log) || !is_void(cut, &err)) {
+    if (!truncate_is_drained(log) || !truncate_invalidate_journal(truncation, &err)) {
         if (err != ERR_OK)
-            cut_finish(cut, err);
+            truncate_finish(truncation, err);
         else
-            cut_again(cut, SOON_NS);
+            truncate_schedule(truncation, POLL_NS);
         return;
     }
-    ASSERT(!log_has_buffered_bytes(log)); /* is_void has flushed them */
+    ASSERT(!log_has_buffered_bytes(log)); /* they were flushed above */
     write_buffer_discard(log);
     if (log->journal != NULL)
         journal_leave(log->journal, &log->journal_source);
-    if (cut->_restarts) {
-        set_aside(cut);
+    if (truncation->_restarts) {
+        truncate_set_aside(truncation);
         return;
     }
-    struct segment *segment = segment_below(log, cut->offset);
+    struct segment *segment = segment_below(log, truncation->offset);
     err = log_segment_file(log, segment);
     if (err == ERR_OK && !segment->index_loaded) {
-        cut->_index.ready = index_ready;
-        err = log_want_index(log, segment, &cut->_index);
+        truncation->_index.ready = truncate_index_ready;
+        err = log_want_index(log, segment, &truncation->_index);
         if (err == ERR_OK)
             return;
     }
     if (err == ERR_OK)
         err = log_load_aborted(log, io_fs(log->io), segment);
     if (err != ERR_OK) {
-        cut_finish(cut, err);
+        truncate_finish(truncation, err);
         return;
     }
     log_hold(segment);
-    cut->_segment = segment;
-    cut->_stage = CUT_PLACE;
-    find_place(cut);
+    truncation->_segment = segment;
+    truncation->_stage = STAGE_FIND_END;
+    truncate_find_end(truncation);
 }
 
-/* ---- the place --------------------------------------------------------------------------------------------------- */
+/* ---- finding the new end ----------------------------------------------------------------------------------------- */
 
-/* From an index entry, or from the beginning when there is no batch where it says. */
-static enum err walk_to(struct log_cut *cut, struct fs *fs, uint8_t *bytes, int64_t from_pos)
+/* Scans from an index entry. ERR_CORRUPT: no batch that stays begins there, so the caller scans the whole segment. */
+static enum err truncate_scan(struct log_truncation *truncation, struct fs *fs, uint8_t *bytes, int64_t from_pos)
 {
-    const struct segment *segment = cut->_segment;
+    const struct segment *segment = truncation->_segment;
     struct batch_header header;
     int64_t pos;
     struct walk walk = {.fs = fs,
@@ -224,178 +225,181 @@ static enum err walk_to(struct log_cut *cut, struct fs *fs, uint8_t *bytes, int6
                         .next_offset = segment->base_offset,
                         .bytes = bytes,
                         .capacity = WALK_BYTES};
-    cut->_pos = from_pos;
-    cut->_end_offset = segment->base_offset;
+    truncation->_pos = from_pos;
+    truncation->_end_offset = segment->base_offset;
     for (;;) {
         enum err err = walk_next(&walk, &header, &pos);
         if (err == ERR_CORRUPT && walk.pos == from_pos && from_pos > 0)
             return err;
-        if (err == ERR_CORRUPT) { /* damage at the end goes too: the leader has what was there */
+        if (err == ERR_CORRUPT) { /* corruption at the end is truncated too; the leader has those records */
             err = walk_resync(&walk, segment->end_offset);
             if (err == ERR_OK)
                 continue;
         }
         if (err != ERR_OK)
             return err == ERR_NOT_FOUND ? ERR_OK : err;
-        if (batch_last_offset(&header) >= cut->offset)
+        if (batch_last_offset(&header) >= truncation->offset)
             return from_pos > 0 && pos == from_pos ? ERR_CORRUPT : ERR_OK;
-        cut->_end_offset = walk.next_offset;
-        cut->_pos = walk.pos;
+        truncation->_end_offset = walk.next_offset;
+        truncation->_pos = walk.pos;
     }
 }
 
-static void place_work(struct io_job *job, struct fs *fs)
+static void truncate_find_end_work(struct io_job *job, struct fs *fs)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
     uint8_t *bytes = mem_alloc(io_job_mem(job), WALK_BYTES);
-    if (cut->_pos == 0) { /* nothing changes the segment or its index during this stage */
-        struct index_file index = index_file_of(cut->_log->directory, cut->_segment);
-        cut->_pos = index_file_floor(fs, &index, cut->offset - 1);
+    if (truncation->_pos == 0) { /* nothing changes the segment or its index during this stage */
+        struct index_file index = index_file_of(truncation->_log->directory, truncation->_segment);
+        truncation->_pos = index_file_floor(fs, &index, truncation->offset - 1);
     }
-    cut->err = bytes == NULL ? ERR_NO_MEMORY : walk_to(cut, fs, bytes, cut->_pos);
-    if (cut->err == ERR_CORRUPT)
-        cut->err = walk_to(cut, fs, bytes, 0);
+    truncation->err = bytes == NULL ? ERR_NO_MEMORY : truncate_scan(truncation, fs, bytes, truncation->_pos);
+    if (truncation->err == ERR_CORRUPT)
+        truncation->err = truncate_scan(truncation, fs, bytes, 0);
     mem_free(io_job_mem(job), bytes, WALK_BYTES);
 }
 
-/* Which segment is the last one from now on. */
-static void choose_last(struct log_cut *cut, const struct segment *segment)
+/* Chooses the last segment that stays. */
+static void truncate_choose_last(struct log_truncation *truncation, const struct segment *segment)
 {
-    const struct log *log = cut->_log;
+    const struct log *log = truncation->_log;
     bool is_first = segment == SEGMENT_OF(log->segments.next);
-    if (cut->_end_offset < log->local_start_offset || (cut->_pos == 0 && is_first)) { /* nothing readable stays */
-        cut->_restarts = true;
-        cut->offset = log->local_start_offset;
-        cut->_keeps_start = cut->offset > log->start_offset;
+    /* Nothing readable stays. */
+    if (truncation->_end_offset < log->local_start_offset || (truncation->_pos == 0 && is_first)) {
+        truncation->_restarts = true;
+        truncation->offset = log->local_start_offset;
+        truncation->_keeps_start = truncation->offset > log->start_offset;
         return;
     }
-    if (cut->_pos == 0) {
+    if (truncation->_pos == 0) {
         segment = SEGMENT_OF(segment->link.prev);
-        cut->_pos = segment->size;
-        cut->_end_offset = segment->end_offset;
+        truncation->_pos = segment->size;
+        truncation->_end_offset = segment->end_offset;
     }
-    cut->_last_offset = segment->base_offset;
+    truncation->_last_offset = segment->base_offset;
 }
 
-static void place_done(struct io_job *job)
+static void truncate_find_end_done(struct io_job *job)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    if (cut->err != ERR_OK) {
-        cut_finish(cut, cut->err);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    if (truncation->err != ERR_OK) {
+        truncate_finish(truncation, truncation->err);
         return;
     }
-    choose_last(cut, cut->_segment);
-    log_ref_release(&cut->_segment->ref);
-    cut->_segment = NULL;
-    set_aside(cut);
+    truncate_choose_last(truncation, truncation->_segment);
+    log_ref_release(&truncation->_segment->ref);
+    truncation->_segment = NULL;
+    truncate_set_aside(truncation);
 }
 
-static void find_place(struct log_cut *cut)
+static void truncate_find_end(struct log_truncation *truncation)
 {
-    cut->_pos = segment_floor(cut->_segment, cut->offset - 1);
-    cut->_job = (struct io_job){.work = place_work, .done = place_done};
-    io_job_start(cut->_log->io, &cut->_job);
+    truncation->_pos = segment_floor(truncation->_segment, truncation->offset - 1);
+    truncation->_job = (struct io_job){.work = truncate_find_end_work, .done = truncate_find_end_done};
+    io_job_start(truncation->_log->io, &truncation->_job);
 }
 
-static void begin_shortening(struct log_cut *cut)
+static void truncate_begin_apply(struct log_truncation *truncation)
 {
-    cut->_stage = CUT_SHORTEN;
-    if (cut->_restarts && !cut->_keeps_start)
-        clear_epochs(cut);
+    truncation->_stage = STAGE_APPLY;
+    if (truncation->_restarts && !truncation->_keeps_start)
+        truncate_clear_epochs(truncation);
     else
-        cut_step(cut);
+        truncate_step(truncation);
 }
 
-static void set_aside_work(struct io_job *job, struct fs *fs)
+static void truncate_set_aside_work(struct io_job *job, struct fs *fs)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    cut->err = log_set_aside_tail(cut->_log->directory, fs, io_job_mem(job), cut->_segment,
-                                  cut->_restarts ? 0 : cut->_pos, cut->_begun_ms);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    truncation->err = log_set_aside_tail(truncation->_log->directory, fs, io_job_mem(job), truncation->_segment,
+                                         truncation->_restarts ? 0 : truncation->_pos, truncation->_begun_ms);
 }
 
-static void set_aside_done(struct io_job *job)
+static void truncate_set_aside_done(struct io_job *job)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    if (cut->err != ERR_OK) {
-        cut_finish(cut, cut->err);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    if (truncation->err != ERR_OK) {
+        truncate_finish(truncation, truncation->err);
         return;
     }
-    log_ref_release(&cut->_segment->ref);
-    cut->_segment = NULL;
-    begin_shortening(cut);
+    log_ref_release(&truncation->_segment->ref);
+    truncation->_segment = NULL;
+    truncate_begin_apply(truncation);
 }
 
-static void set_aside(struct log_cut *cut)
+static void truncate_set_aside(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
-    struct segment *segment = cut->_restarts ? SEGMENT_OF(log->segments.next) : log_segment_of(log, cut->_last_offset);
-    if (!cut->sets_aside || segment->size <= (cut->_restarts ? 0 : cut->_pos)) {
-        begin_shortening(cut);
+    struct log *log = truncation->_log;
+    struct segment *segment =
+        truncation->_restarts ? SEGMENT_OF(log->segments.next) : log_segment_of(log, truncation->_last_offset);
+    if (!truncation->sets_aside || segment->size <= (truncation->_restarts ? 0 : truncation->_pos)) {
+        truncate_begin_apply(truncation);
         return;
     }
     enum err err = log_segment_file(log, segment);
     if (err != ERR_OK) {
-        cut_finish(cut, err);
+        truncate_finish(truncation, err);
         return;
     }
     log_hold(segment);
-    cut->_segment = segment;
-    cut->_stage = CUT_ASIDE;
-    cut->_job = (struct io_job){.work = set_aside_work, .done = set_aside_done};
-    io_job_start(log->io, &cut->_job);
+    truncation->_segment = segment;
+    truncation->_stage = STAGE_SET_ASIDE;
+    truncation->_job = (struct io_job){.work = truncate_set_aside_work, .done = truncate_set_aside_done};
+    io_job_start(log->io, &truncation->_job);
 }
 
-/* Of the old log they would say that an empty one has a last epoch. */
-static void clear_work(struct io_job *job, struct fs *fs)
+/* Otherwise the empty log would have the old log's last epoch after a restart. */
+static void truncate_clear_epochs_work(struct io_job *job, struct fs *fs)
 {
     static const char none[] = "0\n0\n";
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
     char path[FS_PATH_MAX];
-    cut->err = log_epochs_path(cut->_log, "", path) ? fs_write_file(fs, path, none, sizeof(none) - 1) : ERR_INVALID;
+    truncation->err =
+        log_epochs_path(truncation->_log, "", path) ? fs_write_file(fs, path, none, sizeof(none) - 1) : ERR_INVALID;
 }
 
-static void clear_done(struct io_job *job)
+static void truncate_clear_epochs_done(struct io_job *job)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    cut->_log->epochs_dirty = true;
-    cut->_stage = CUT_SHORTEN;
-    if (cut->err != ERR_OK)
-        cut_finish(cut, cut->err);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    truncation->_log->epochs_dirty = true;
+    truncation->_stage = STAGE_APPLY;
+    if (truncation->err != ERR_OK)
+        truncate_finish(truncation, truncation->err);
     else
-        cut_step(cut);
+        truncate_step(truncation);
 }
 
-static void clear_epochs(struct log_cut *cut)
+static void truncate_clear_epochs(struct log_truncation *truncation)
 {
-    cut->_stage = CUT_CLEAR;
-    cut->_job = (struct io_job){.work = clear_work, .done = clear_done};
-    io_job_start(cut->_log->io, &cut->_job);
+    truncation->_stage = STAGE_CLEAR_EPOCHS;
+    truncation->_job = (struct io_job){.work = truncate_clear_epochs_work, .done = truncate_clear_epochs_done};
+    io_job_start(truncation->_log->io, &truncation->_job);
 }
 
-/* ---- shorter ----------------------------------------------------------------------------------------------------- */
+/* ---- applying ---------------------------------------------------------------------------------------------------- */
 
-/* What was damaged or missing there is the leader's to send again. */
-static void forget_damage_behind(struct log *log, struct segment *segment, int64_t pos)
+/* Forgets corruption and holes in the truncated range, which is fetched from the leader again. */
+static void truncate_corruption(struct log *log, struct segment *segment, int64_t pos)
 {
     int32_t kept = 0;
     for (int32_t i = 0; i < log->damage_count; i++) {
-        struct log_damage damage = log->damages[i];
-        if (damage.segment_offset == segment->base_offset && damage.pos >= pos)
+        struct log_damage range = log->damages[i];
+        if (range.segment_offset == segment->base_offset && range.pos >= pos)
             continue;
-        if (damage.segment_offset == segment->base_offset && damage.end_pos > pos)
-            damage.end_pos = pos;
-        log->damages[kept++] = damage;
+        if (range.segment_offset == segment->base_offset && range.end_pos > pos)
+            range.end_pos = pos;
+        log->damages[kept++] = range;
     }
     log->damage_count = kept;
     segment->hole_told = false;
 }
 
-/* Its end goes, in memory. */
-static void shorten(struct log *log, struct segment *segment, int64_t pos, int64_t end_offset)
+/* Truncates the segment in memory only. */
+static void truncate_segment(struct log *log, struct segment *segment, int64_t pos, int64_t end_offset)
 {
-    int64_t untold = segment->settled_pos > pos ? segment->size - segment->settled_pos : segment->size - pos;
+    int64_t dirty = segment->settled_pos > pos ? segment->size - segment->settled_pos : segment->size - pos;
     if (log->budget != NULL)
-        log->budget->dirty_bytes -= untold;
+        log->budget->dirty_bytes -= dirty;
     if (segment->settled_pos > pos)
         segment->settled_pos = pos;
     log->size_bytes -= segment->size - pos;
@@ -406,8 +410,8 @@ static void shorten(struct log *log, struct segment *segment, int64_t pos, int64
     log_forget_blocks(segment);
 }
 
-/* Both indexes say nothing of what is gone. */
-static enum err shorten_indexes(struct log *log, struct segment *segment)
+/* Removes the truncated records from the segment's indexes. */
+static enum err truncate_indexes(struct log *log, struct segment *segment)
 {
     int32_t aborted = segment->aborted_count;
     enum err err = log_cut_aborted(log, io_fs(log->io), segment, segment->end_offset);
@@ -418,7 +422,7 @@ static enum err shorten_indexes(struct log *log, struct segment *segment)
     return err == ERR_IO ? err : ERR_OK;
 }
 
-static void end_at(struct log *log, int64_t end_offset)
+static void truncate_offsets(struct log *log, int64_t end_offset)
 {
     log->end_offset = end_offset;
     log->durable_offset = log->durable_offset < end_offset ? log->durable_offset : end_offset;
@@ -431,8 +435,8 @@ static void end_at(struct log *log, int64_t end_offset)
         log->recent[i] = (struct log_recent){.base_offset = -1};
 }
 
-/* The newest first: whatever a crash keeps of it, no gap has old records behind it. */
-static enum err drop_behind(struct log *log, const struct segment *last)
+/* The newest segment goes first, so that a crash cannot leave old records after a gap. */
+static enum err truncate_delete_after(struct log *log, const struct segment *last)
 {
     enum err err = ERR_OK;
     while (err == ERR_OK && log_active(log) != last) {
@@ -443,62 +447,62 @@ static enum err drop_behind(struct log *log, const struct segment *last)
             err = log_rename_deleted(log, newest);
         if (err != ERR_OK)
             break;
-        newest->replaced = true; /* its name may be given again */
+        newest->replaced = true; /* a new segment may reuse its name */
         log_take_out(log, newest);
-        end_at(log, log_active(log)->end_offset);
+        truncate_offsets(log, log_active(log)->end_offset);
     }
     return err;
 }
 
-static enum err truncate_step(struct log_cut *cut)
+static enum err truncate_apply_end(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
-    struct segment *last = log_segment_of(log, cut->_last_offset);
-    enum err err = drop_behind(log, last);
+    struct log *log = truncation->_log;
+    struct segment *last = log_segment_of(log, truncation->_last_offset);
+    enum err err = truncate_delete_after(log, last);
     if (err == ERR_OK)
-        forget_damage_behind(log, last, cut->_pos);
-    if (err == ERR_OK && last->size > cut->_pos) {
+        truncate_corruption(log, last, truncation->_pos);
+    if (err == ERR_OK && last->size > truncation->_pos) {
         last->has_tail = log->has_traces = true;
-        shorten(log, last, cut->_pos, cut->_end_offset);
-        end_at(log, cut->_end_offset);
-        err = shorten_indexes(log, last);
+        truncate_segment(log, last, truncation->_pos, truncation->_end_offset);
+        truncate_offsets(log, truncation->_end_offset);
+        err = truncate_indexes(log, last);
     }
     if (err != ERR_OK)
         return err;
-    last->end_offset = cut->_end_offset;
-    end_at(log, cut->_end_offset);
-    if (last->has_tail && last->ref.count > 0) /* somebody reads it */
+    last->end_offset = truncation->_end_offset;
+    truncate_offsets(log, truncation->_end_offset);
+    if (last->has_tail && last->ref.count > 0) /* a reader still needs the tail */
         return log_add_segment(log, log->end_offset);
-    cut->_shortens = last->has_tail;
+    truncation->_truncates_file = last->has_tail;
     return ERR_OK;
 }
 
-/* An empty segment gets its name in one step, also where that is the name of the one that goes. */
-static enum err make_empty(struct log_cut *cut)
+/* Creates the empty segment under a temporary name, so that one rename can replace an old segment of the same name. */
+static enum err truncate_create_empty(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
+    struct log *log = truncation->_log;
     struct fs *fs = io_fs(log->io);
-    char path[SEGMENT_PATH_MAX], made[SEGMENT_PATH_MAX];
+    char path[SEGMENT_PATH_MAX], temporary[SEGMENT_PATH_MAX];
     io_file file;
-    if (cut->_made != NULL)
+    if (truncation->_empty != NULL)
         return ERR_OK;
-    if (!segment_path(log->directory, cut->offset, ".log", path) ||
-        !log_marked_path(log->directory, cut->offset, ".log", ".cleaned", made))
+    if (!segment_path(log->directory, truncation->offset, ".log", path) ||
+        !log_marked_path(log->directory, truncation->offset, ".log", ".cleaned", temporary))
         return ERR_INVALID;
-    struct segment *segment = segment_new(log->mem, log, cut->offset);
+    struct segment *segment = segment_new(log->mem, log, truncation->offset);
     if (segment == NULL)
         return ERR_NO_MEMORY;
-    enum err err = fs_open(fs, made, FS_READ | FS_WRITE | FS_CREATE | FS_TRUNCATE, &file);
+    enum err err = fs_open(fs, temporary, FS_READ | FS_WRITE | FS_CREATE | FS_TRUNCATE, &file);
     if (err != ERR_OK) {
         segment_free(log->mem, segment);
         return err;
     }
     segment->file = file;
-    cut->_made = segment;
+    truncation->_empty = segment;
     return ERR_OK;
 }
 
-static void unlink_indexes(struct log *log, int64_t base_offset)
+static void truncate_unlink_indexes(struct log *log, int64_t base_offset)
 {
     char path[SEGMENT_PATH_MAX];
     for (int i = 0; i < LOG_SEGMENT_FILES; i++) {
@@ -510,166 +514,166 @@ static void unlink_indexes(struct log *log, int64_t base_offset)
     }
 }
 
-static enum err restart_step(struct log_cut *cut)
+static enum err truncate_apply_restart(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
+    struct log *log = truncation->_log;
     struct segment *first = SEGMENT_OF(log->segments.next);
-    char path[SEGMENT_PATH_MAX], made[SEGMENT_PATH_MAX];
-    enum err err = drop_behind(log, first);
+    char path[SEGMENT_PATH_MAX], temporary[SEGMENT_PATH_MAX];
+    enum err err = truncate_delete_after(log, first);
     if (err == ERR_OK)
-        err = make_empty(cut);
+        err = truncate_create_empty(truncation);
     if (err != ERR_OK)
         return err;
-    if (!segment_path(log->directory, cut->offset, ".log", path) ||
-        !log_marked_path(log->directory, cut->offset, ".log", ".cleaned", made))
+    if (!segment_path(log->directory, truncation->offset, ".log", path) ||
+        !log_marked_path(log->directory, truncation->offset, ".log", ".cleaned", temporary))
         return ERR_INVALID;
-    /* Who reads the one that goes has it open. */
-    if (!cut->_is_named)
-        err = fs_rename(io_fs(log->io), made, path);
-    cut->_is_named = err == ERR_OK;
-    if (err == ERR_OK && first->base_offset != cut->offset)
+    /* Readers of the old segment have it open, so the rename does not affect them. */
+    if (!truncation->_is_renamed)
+        err = fs_rename(io_fs(log->io), temporary, path);
+    truncation->_is_renamed = err == ERR_OK;
+    if (err == ERR_OK && first->base_offset != truncation->offset)
         err = log_rename_deleted(log, first);
     if (err != ERR_OK)
         return err;
-    if (first->base_offset == cut->offset)
-        unlink_indexes(log, cut->offset);
+    if (first->base_offset == truncation->offset)
+        truncate_unlink_indexes(log, truncation->offset);
     first->replaced = true;
     log_take_out(log, first);
-    list_push_back(&log->segments, &cut->_made->link);
+    list_push_back(&log->segments, &truncation->_empty->link);
     log->segment_count++;
-    cut->_made = NULL;
-    end_at(log, cut->offset);
-    log->local_start_offset = log->durable_offset = log->flushed_offset = cut->offset;
-    if (!cut->_keeps_start || log->start_offset > cut->offset)
-        log->start_offset = cut->offset;
+    truncation->_empty = NULL;
+    truncate_offsets(log, truncation->offset);
+    log->local_start_offset = log->durable_offset = log->flushed_offset = truncation->offset;
+    if (!truncation->_keeps_start || log->start_offset > truncation->offset)
+        log->start_offset = truncation->offset;
     log_draw_jitter(log);
     return ERR_OK;
 }
 
-static void keep(struct log_cut *cut);
+static void truncate_sync(struct log_truncation *truncation);
 
-static void shorten_step(struct log_cut *cut)
+static void truncate_apply(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
+    struct log *log = truncation->_log;
     log->cuts++;
-    enum err err = cut->_restarts ? restart_step(cut) : truncate_step(cut);
+    enum err err = truncation->_restarts ? truncate_apply_restart(truncation) : truncate_apply_end(truncation);
     if (err_is_shortage(err)) {
-        cut_again(cut, LATER_NS);
+        truncate_schedule(truncation, RETRY_NS);
         return;
     }
     if (err != ERR_OK) {
-        cut_finish(cut, ERR_IO);
+        truncate_finish(truncation, ERR_IO);
         return;
     }
-    log_cut_epochs(log, cut->_restarts && !cut->_keeps_start ? 0 : log->end_offset);
+    log_cut_epochs(log, truncation->_restarts && !truncation->_keeps_start ? 0 : log->end_offset);
     log->directory_dirty = true;
-    cut->_stage = CUT_KEEP;
-    keep(cut);
+    truncation->_stage = STAGE_SYNC;
+    truncate_sync(truncation);
 }
 
-/* ---- on the device ----------------------------------------------------------------------------------------------- */
+/* ---- making it durable ------------------------------------------------------------------------------------------- */
 
-static void keep_work(struct io_job *job, struct fs *fs)
+static void truncate_sync_work(struct io_job *job, struct fs *fs)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    cut->err = fs_sync_directory(fs, cut->_log->directory);
-    if (cut->err == ERR_OK && cut->_shortens)
-        cut->err = fs_truncate(fs, cut->_segment->file, cut->_segment->size);
-    if (cut->err == ERR_OK && cut->_shortens)
-        cut->err = fs_sync(fs, cut->_segment->file);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    truncation->err = fs_sync_directory(fs, truncation->_log->directory);
+    if (truncation->err == ERR_OK && truncation->_truncates_file)
+        truncation->err = fs_truncate(fs, truncation->_segment->file, truncation->_segment->size);
+    if (truncation->err == ERR_OK && truncation->_truncates_file)
+        truncation->err = fs_sync(fs, truncation->_segment->file);
 }
 
-static void history_done(struct io_job *job)
+static void truncate_history_done(struct io_job *job)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    log_history_finish(cut);
-    if (err_is_shortage(cut->err))
-        cut_again(cut, LATER_NS);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    log_history_finish(truncation);
+    if (err_is_shortage(truncation->err))
+        truncate_schedule(truncation, RETRY_NS);
     else
-        cut_finish(cut, cut->err);
+        truncate_finish(truncation, truncation->err);
 }
 
-static void history_step(struct log_cut *cut)
+static void truncate_history(struct log_truncation *truncation)
 {
-    if (log_history_prepare(cut) != ERR_OK) {
-        cut_again(cut, LATER_NS);
+    if (log_history_prepare(truncation) != ERR_OK) {
+        truncate_schedule(truncation, RETRY_NS);
         return;
     }
-    cut->_job = (struct io_job){.work = log_history_write, .done = history_done};
-    io_job_start(cut->_log->io, &cut->_job);
+    truncation->_job = (struct io_job){.work = log_history_write, .done = truncate_history_done};
+    io_job_start(truncation->_log->io, &truncation->_job);
 }
 
 /* After an error the index is loaded when it is next needed, which is before the next append. */
-static void reload_index_done(struct log_index_waiter *waiter, enum err err)
+static void truncate_reload_index_done(struct log_index_waiter *waiter, enum err err)
 {
-    cut_finish(CONTAINER_OF(waiter, struct log_cut, _index), ERR_OK);
+    truncate_finish(CONTAINER_OF(waiter, struct log_truncation, _index), ERR_OK);
 }
 
 /* True: a job truncates the index files of the last segment that stays. */
-static bool reload_index(struct log_cut *cut)
+static bool truncate_reload_index(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
-    struct segment *last = cut->_restarts ? log_active(log) : log_segment_of(log, cut->_last_offset);
-    cut->_index.ready = reload_index_done;
-    return !last->index_loaded && !log->retired && log_want_index(log, last, &cut->_index) == ERR_OK;
+    struct log *log = truncation->_log;
+    struct segment *last = truncation->_restarts ? log_active(log) : log_segment_of(log, truncation->_last_offset);
+    truncation->_index.ready = truncate_reload_index_done;
+    return !last->index_loaded && !log->retired && log_want_index(log, last, &truncation->_index) == ERR_OK;
 }
 
-static void keep_done(struct io_job *job)
+static void truncate_sync_done(struct io_job *job)
 {
-    struct log_cut *cut = CONTAINER_OF(job, struct log_cut, _job);
-    struct log *log = cut->_log;
-    if (err_is_shortage(cut->err)) {
-        cut_again(cut, LATER_NS);
+    struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
+    struct log *log = truncation->_log;
+    if (err_is_shortage(truncation->err)) {
+        truncate_schedule(truncation, RETRY_NS);
         return;
     }
-    if (cut->err == ERR_OK) {
-        if (cut->_shortens)
-            cut->_segment->has_tail = false;
+    if (truncation->err == ERR_OK) {
+        if (truncation->_truncates_file)
+            truncation->_segment->has_tail = false;
         log->directory_dirty = false;
         LIST_EACH(link, &log->segments)
         SEGMENT_OF(link)->named = true;
     }
-    if (cut->err == ERR_OK && cut->history != NULL) {
-        cut->_stage = CUT_HISTORY;
-        cut->_is_named = false;
-        cut_step(cut);
+    if (truncation->err == ERR_OK && truncation->history != NULL) {
+        truncation->_stage = STAGE_HISTORY;
+        truncation->_is_renamed = false;
+        truncate_step(truncation);
         return;
     }
-    if (cut->err != ERR_OK || !reload_index(cut))
-        cut_finish(cut, cut->err);
+    if (truncation->err != ERR_OK || !truncate_reload_index(truncation))
+        truncate_finish(truncation, truncation->err);
 }
 
-static void keep(struct log_cut *cut)
+static void truncate_sync(struct log_truncation *truncation)
 {
-    struct log *log = cut->_log;
-    if (cut->_shortens && cut->_segment == NULL) {
+    struct log *log = truncation->_log;
+    if (truncation->_truncates_file && truncation->_segment == NULL) {
         enum err err = log_segment_file(log, log_active(log));
         if (err != ERR_OK) {
-            cut_again(cut, LATER_NS);
+            truncate_schedule(truncation, RETRY_NS);
             return;
         }
-        cut->_segment = log_active(log);
-        log_hold(cut->_segment);
+        truncation->_segment = log_active(log);
+        log_hold(truncation->_segment);
     }
-    cut->_job = (struct io_job){.work = keep_work, .done = keep_done};
-    io_job_start(log->io, &cut->_job);
+    truncation->_job = (struct io_job){.work = truncate_sync_work, .done = truncate_sync_done};
+    io_job_start(log->io, &truncation->_job);
 }
 
-static void cut_step(struct log_cut *cut)
+static void truncate_step(struct log_truncation *truncation)
 {
-    const struct log *log = cut->_log;
+    const struct log *log = truncation->_log;
     if (log->sealed || log->retired)
-        cut_finish(cut, ERR_SEALED);
+        truncate_finish(truncation, ERR_SEALED);
     else if (log_is_stalled(log))
-        cut_again(cut, LATER_NS);
-    else if (cut->_stage == CUT_QUIET)
-        quiet_step(cut);
-    else if (cut->_stage == CUT_SHORTEN)
-        shorten_step(cut);
-    else if (cut->_stage == CUT_HISTORY)
-        history_step(cut);
+        truncate_schedule(truncation, RETRY_NS);
+    else if (truncation->_stage == STAGE_DRAIN)
+        truncate_drain(truncation);
+    else if (truncation->_stage == STAGE_APPLY)
+        truncate_apply(truncation);
+    else if (truncation->_stage == STAGE_HISTORY)
+        truncate_history(truncation);
     else
-        keep(cut);
+        truncate_sync(truncation);
 }
 
 /* ---- tails ------------------------------------------------------------------------------------------------------- */
@@ -706,13 +710,13 @@ static void tail_done(struct io_job *job)
 
 void log_drop_tails(struct log *log)
 {
-    bool traces = false;
+    bool has_leftovers = false;
     if (!log->has_traces || log->sealed || log->retired || log->cut != NULL)
         return;
     LIST_EACH(link, &log->segments)
     {
         struct segment *segment = SEGMENT_OF(link);
-        traces |= segment->has_tail || segment->aborted_is_stale;
+        has_leftovers |= segment->has_tail || segment->aborted_is_stale;
         if (!segment->has_tail || segment->ref.count > 0 || log_segment_file(log, segment) != ERR_OK)
             continue;
         struct tail *tail = MEM_NEW(log->mem, struct tail);
@@ -724,7 +728,7 @@ void log_drop_tails(struct log *log)
         log->surveys++;
         io_job_start(log->io, &tail->job);
     }
-    log->has_traces = traces;
+    log->has_traces = has_leftovers;
 }
 
 enum err log_stop_tails(struct log *log, struct fs *fs)

@@ -1,6 +1,6 @@
 /* Tells corruption from a torn write, for a bad batch above the recovery point. A crash during an append that was not
  * fsynced leaves a file that ends early, or sectors that are still zero from where the append began. A bad batch with
- * neither sign was intact once and is corrupt. Identifiers call that "rot". */
+ * neither sign was intact once and is corrupt. */
 #include "core/log/log_internal.h"
 #include "core/log/walk.h"
 
@@ -11,7 +11,7 @@ static bool is_zeros(const uint8_t *bytes, size_t length)
     return length == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0);
 }
 
-/* Among those that [pos, end) lies in, from pos on. What cannot be read counts as none. */
+/* Checks the sectors that [pos, end) touches, from pos on. An unreadable sector does not count as blank. */
 static bool has_blank_sector(struct fs *fs, io_file file, int64_t pos, int64_t end)
 {
     uint8_t bytes[SECTOR];
@@ -29,8 +29,8 @@ bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos
         return false;
     int64_t end = pos + LENGTH_END + get_i32(window + OFFSET_BYTES);
     bool fits = end >= pos + BATCH_HEADER_BYTES && end <= segment->size;
-    int64_t rest = SECTOR - pos % SECTOR; /* an offset begins with zeros of its own */
-    int64_t from = rest < OFFSET_BYTES && get_i64(window) == offset ? pos + rest : pos;
+    int64_t left = SECTOR - pos % SECTOR; /* the high bytes of a valid offset are zero too */
+    int64_t from = left < OFFSET_BYTES && get_i64(window) == offset ? pos + left : pos;
     if (has_blank_sector(fs, segment->file, from, fits ? end : pos + BATCH_HEADER_BYTES))
         return false;
     struct walk walk = {.fs = fs,
@@ -41,6 +41,6 @@ bool log_end_is_rotten(struct fs *fs, const struct segment *segment, int64_t pos
                         .crc = true,
                         .bytes = window,
                         .capacity = sizeof window};
-    /* Of one that does not fit the length was hit, if good ones follow. */
+    /* If the batch does not fit but valid ones follow, its length field is corrupt. */
     return (fits && !if_followed) || walk_resync(&walk, INT64_MAX) == ERR_OK;
 }

@@ -1,8 +1,8 @@
-/* Segments that do not follow each other: one between them was removed by hand, or the end of one is gone. */
+/* Finds missing offsets between segments: a segment was deleted by hand, or has lost its end. */
 #include "core/log/log_internal.h"
 #include "core/log/walk.h"
 
-enum { BEHIND_INDEX_MAX = 16 << 20 }; /* that is gone through, from header to header, to find the end of a segment */
+enum { SCAN_MAX_BYTES = 16 << 20 }; /* the most that is scanned after the last index entry */
 
 void log_tell_hole(struct log *log, struct segment *segment, int64_t offset, int64_t end_offset)
 {
@@ -15,11 +15,11 @@ void log_tell_hole(struct log *log, struct segment *segment, int64_t offset, int
     if (segment->hole_told || log->listener == NULL || log->listener->damaged == NULL)
         return;
     segment->hole_told = true;
-    (void)log_note_damage(log, &hole); /* without memory it is said and not counted */
+    (void)log_note_damage(log, &hole); /* without memory it is reported but not counted */
     log->listener->damaged(log->listener, &hole);
 }
 
-/* ---- looking for them -------------------------------------------------------------------------------------------- */
+/* ---- searching --------------------------------------------------------------------------------------------------- */
 
 struct log_holes_span {
     int64_t base_offset, size, next_base;
@@ -56,8 +56,8 @@ static void find_end(const struct log_holes *holes, struct fs *fs, struct mem *m
                         .next_offset = span->base_offset,
                         .below_offset = span->next_base,
                         .capacity = WALK_BYTES_MIN};
-    if (span->next_base - span->base_offset > INT32_MAX || /* as a follower takes over what was compacted */
-        span->size - walk.pos > BEHIND_INDEX_MAX ||
+    if (span->next_base - span->base_offset > INT32_MAX || /* a follower has copied a compacted range */
+        span->size - walk.pos > SCAN_MAX_BYTES ||
         !segment_path(holes->_log->directory, span->base_offset, ".log", path))
         return;
     walk.bytes = mem_alloc(mem, WALK_BYTES_MIN);
@@ -68,21 +68,21 @@ static void find_end(const struct log_holes *holes, struct fs *fs, struct mem *m
     enum err err;
     while ((err = walk_next(&walk, &header, &pos)) == ERR_OK)
         ;
-    if (err == ERR_NOT_FOUND) /* else there is damage, which is left to readers */
+    if (err == ERR_NOT_FOUND) /* otherwise it is corrupt, which a read will report */
         span->end_offset = walk.next_offset;
     fs_close(fs, walk.file);
     mem_free(mem, walk.bytes, WALK_BYTES_MIN);
 }
 
-static void look_work(struct io_job *job, struct fs *fs)
+static void holes_search_work(struct io_job *job, struct fs *fs)
 {
     struct log_holes *holes = CONTAINER_OF(job, struct log_holes, _job);
     for (int32_t i = 0; i < holes->_count; i++)
         find_end(holes, fs, io_job_mem(job), &holes->_spans[i]);
 }
 
-/* The log may have lost segments meanwhile, to retention. */
-static void tell(struct log *log, const struct log_holes_span *span)
+/* Retention may have deleted segments meanwhile. */
+static void holes_report(struct log *log, const struct log_holes_span *span)
 {
     LIST_EACH(link, &log->segments)
     {
@@ -93,13 +93,13 @@ static void tell(struct log *log, const struct log_holes_span *span)
     }
 }
 
-static void look_done(struct io_job *job)
+static void holes_search_done(struct io_job *job)
 {
     struct log_holes *holes = CONTAINER_OF(job, struct log_holes, _job);
     struct log *log = holes->_log;
     for (int32_t i = 0; i < holes->_count; i++)
         if (holes->_spans[i].end_offset >= 0 && holes->_spans[i].end_offset < holes->_spans[i].next_base)
-            tell(log, &holes->_spans[i]);
+            holes_report(log, &holes->_spans[i]);
     mem_free(log->mem, holes->_spans, (size_t)holes->_count * sizeof(*holes->_spans));
     log->surveys--;
     holes->done(holes);
@@ -108,7 +108,7 @@ static void look_done(struct io_job *job)
 bool log_look_for_holes(struct log *log, struct log_holes *holes)
 {
     holes->_log = log;
-    holes->_count = log->segment_count - 1; /* nothing follows the growing one */
+    holes->_count = log->segment_count - 1; /* all but the active segment */
     if (holes->_count == 0 || log->retired || log->cut != NULL)
         return false;
     holes->_spans = mem_alloc(log->mem, (size_t)holes->_count * sizeof(*holes->_spans));
@@ -120,8 +120,8 @@ bool log_look_for_holes(struct log *log, struct log_holes *holes)
                                           .size = SEGMENT_OF(link)->size,
                                           .next_base = SEGMENT_OF(link->next)->base_offset,
                                           .end_offset = -1};
-    log->surveys++; /* and so it counts as busy */
-    holes->_job = (struct io_job){.work = look_work, .done = look_done};
+    log->surveys++; /* makes log_is_busy true */
+    holes->_job = (struct io_job){.work = holes_search_work, .done = holes_search_done};
     io_job_start(log->io, &holes->_job);
     return true;
 }

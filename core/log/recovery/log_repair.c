@@ -1,10 +1,10 @@
 /* Marks a replica's log for repair, which truncates it at the corruption and fetches the rest from the leader again.
  * The mark is an empty file, <offset>.damaged, that stays until the truncation. It is needed because a later start does
- * not read those bytes and would take the log for intact. Identifiers call the repair "mending". */
+ * not read those bytes and would take the log for intact. */
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 
-/* One that stays costs a cut more. */
+/* A failure is harmless: a leftover mark only causes one more truncation after the next start. */
 static void remove_mark(struct log *log, struct fs *fs)
 {
     char path[SEGMENT_PATH_MAX];
@@ -27,7 +27,7 @@ enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset)
     return ERR_OK;
 }
 
-bool log_mark_for_mending(struct log *log, int64_t offset)
+bool log_mark_for_repair(struct log *log, int64_t offset)
 {
     int64_t before = log->mend_offset;
     if (log->sealed || log->retired || log->is_renamed || log->cut != NULL)
@@ -43,12 +43,12 @@ void log_unmark_behind(struct log *log, int64_t offset)
     log->mend_offset = -1;
 }
 
-int64_t log_mend_offset(const struct log *log)
+int64_t log_repair_offset(const struct log *log)
 {
     return log->mend_offset;
 }
 
-bool log_mends_without_loss(const struct log *log)
+bool log_repair_is_lossless(const struct log *log)
 {
     return log->size_bytes == 0 || (log->damage_count > 0 && log->damages[0].offset == log->mend_offset &&
                                     log->damages[0].end_offset == log->end_offset);

@@ -2,19 +2,18 @@
  * caught up.
  *
  * A fetch session (KIP-227) keeps unchanged partitions off the network. This also keeps them off the leader's CPU: a
- * fetch of 10,000 partitions costs only as much as those that changed. Identifiers say that an idle replica "rests" and
- * is "stirred" when it is woken; `struct rest` is the set of a session's idle replicas on one shard.
+ * fetch of 10,000 partitions costs only as much as those that changed.
  *
- *            rest_lay, after a read          an append, a leadership check, an image, a new log start offset
+ *            idle_set_add, after a read      an append, a leadership check, an image, a new log start offset
  *   active -------------------------> idle ------------------------------------------------------------------> woken
  *      ^                                                                                                         |
- *      +------------------------------------ rest_take, by the session's next fetch -----------------------------+
+ *      +-------------------------------- idle_set_take, by the session's next fetch -----------------------------+
  *
  * Invariants (idle_followers_check):
  *   1. An idle replica is in the ISR, is at the log end offset, which equals the high watermark, and has responded to
  *      every leadership check.
  *   2. It is idle in one session. If another session marks it idle, the first session's whole set is dropped.
- *   3. A session whose set is gone (rest_find) cannot know what it has missed and must be closed.
+ *   3. A session whose set is gone (idle_set_find) cannot know what it has missed and must be closed.
  *
  * Core: the partitions' shard; the session may belong to any shard and is known by a number. Memory: that shard's;
  * without memory the partition stays active. A set that no fetch uses expires after two minutes.
@@ -24,10 +23,10 @@
 
 #include "core/partition/partition.h"
 
-struct rest; /* of one session on one shard */
+struct idle_set; /* the idle and woken replicas of one session on one shard */
 
-struct rest_owner {
-    uint64_t session; /* no other one of this process has had it */
+struct idle_owner {
+    uint64_t session; /* unique within this process */
     int64_t replica_epoch;
     int32_t replica_id;
 };
@@ -37,14 +36,14 @@ struct rest_key {
     int32_t index;
 };
 
-/* For each fetch, which counts as one of all that rest. NULL: there is none, or not any more. */
-struct rest *rest_find(struct partition_context *context, const struct rest_owner *owner);
-/* Behind the follower's read, whose answer it is going to get. False: it has to be read again next time. */
-bool rest_lay(struct partition *partition, const struct rest_owner *owner, const struct partition_read *read);
-/* Up to `room` of those that were stirred; how many. They are the session's to look at from then on. */
-int32_t rest_take(struct rest *rest, struct rest_key *keys, int32_t room);
-int32_t rest_stirred_count(const struct rest *rest);
-/* As wait_start: the group is woken when something is stirred, or the rest goes. */
-void rest_wait(struct rest *rest, struct wait_group *group, int32_t index);
+/* Called for each fetch, which counts as a fetch of every idle replica. NULL: the session has no set. */
+struct idle_set *idle_set_find(struct partition_context *context, const struct idle_owner *owner);
+/* Marks the replica as idle, after a read whose result the follower will get. False: the next fetch must read it. */
+bool idle_set_add(struct partition *partition, const struct idle_owner *owner, const struct partition_read *read);
+/* Removes up to `capacity` woken partitions, which the session must read from now on, and returns their number. */
+int32_t idle_set_take(struct idle_set *set, struct rest_key *keys, int32_t capacity);
+int32_t idle_set_woken_count(const struct idle_set *set);
+/* Like wait_start. The group is woken when a replica is woken or the set is freed. */
+void idle_set_wait(struct idle_set *set, struct wait_group *group, int32_t index);
 
 #endif

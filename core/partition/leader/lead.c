@@ -23,8 +23,8 @@ struct replicas_leader lead_position(const struct partition *partition)
                                     .min_in_sync = partition->config->min_insync_replicas};
 }
 
-/* Whom the image lets into an ISR: Partition.isReplicaIsrEligible. */
-static void look_at_brokers(const struct partition *partition)
+/* Which replicas the image allows into the ISR, like Kafka's Partition.isReplicaIsrEligible. */
+static void lead_update_eligibility(const struct partition *partition)
 {
     const struct image *image = partition->_context->image;
     for (int32_t i = 0; i < partition->replicas->count; i++) {
@@ -35,10 +35,10 @@ static void look_at_brokers(const struct partition *partition)
     }
 }
 
-static void answer_waiting(struct partition *partition)
+static void lead_complete_waiting(struct partition *partition)
 {
-    partition_answer_confirmed(partition);
-    partition_answer_deletions(partition);
+    partition_complete_appends(partition);
+    partition_complete_deletions(partition);
     partition_complete_leadership_checks(partition);
 }
 
@@ -46,14 +46,14 @@ void lead_advance(struct partition *partition)
 {
     if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_write != NULL)
         return;
-    look_at_brokers(partition);
+    lead_update_eligibility(partition);
     const struct replicas_leader leader = lead_position(partition);
     int64_t offset = replicas_high_watermark(partition->replicas, &leader);
     if (offset > partition->high_watermark) {
         partition_advance_high_watermark(partition, offset);
         partition->_context->listener->high_watermark_moved(partition);
     }
-    answer_waiting(partition);
+    lead_complete_waiting(partition);
 }
 
 bool partition_knows_its_end(const struct partition *partition)
@@ -72,7 +72,7 @@ static void forget_replicas(struct partition *partition)
     partition->replicas = NULL;
 }
 
-static bool has_room(struct partition *partition, int32_t count)
+static bool lead_reserve_replicas(struct partition *partition, int32_t count)
 {
     struct mem *mem = partition->_context->mem;
     struct replicas *before = partition->replicas;
@@ -93,7 +93,7 @@ static bool has_room(struct partition *partition, int32_t count)
     return true;
 }
 
-/* Before its first append the epoch begins in the log's cache (KAFKA-7415). */
+/* The epoch enters the leader epoch cache before its first append (KAFKA-7415). */
 static enum err begin_epoch(struct partition *partition, const struct image_partition *now)
 {
     enum err err = log_begin_epoch(partition->log, partition->leader_epoch);
@@ -107,8 +107,8 @@ static enum err begin_epoch(struct partition *partition, const struct image_part
     return ERR_OK;
 }
 
-/* Only a new partition epoch ends a change that is open: until then the controller may still carry it out. */
-static void take_isr(struct partition *partition, int32_t partition_epoch, const int32_t *isr, int32_t isr_count)
+/* Only a new partition epoch ends a pending change, because until then the controller may still apply it. */
+static void lead_set_isr(struct partition *partition, int32_t partition_epoch, const int32_t *isr, int32_t isr_count)
 {
     struct metrics *metrics = partition->_context->metrics;
     int32_t before = replicas_committed_count(partition->replicas);
@@ -118,13 +118,13 @@ static void take_isr(struct partition *partition, int32_t partition_epoch, const
     replicas_take_isr(partition->replicas, isr, isr_count);
 }
 
-static void lead_others(struct partition *partition)
+static void lead_apply_image(struct partition *partition)
 {
     const struct image_partition *now = partition->image;
     if (partition_writes_earlier_epoch(partition)) /* the new epoch begins after those batches, when they are written */
         return;
     bool is_new = partition->replicas == NULL || partition->_role_epoch != partition->leader_epoch;
-    bool ready = has_room(partition, now->replica_count);
+    bool ready = lead_reserve_replicas(partition, now->replica_count);
     if (ready && is_new)
         ready = begin_epoch(partition, now) == ERR_OK;
     else if (ready)
@@ -138,7 +138,7 @@ static void lead_others(struct partition *partition)
     if (!is_new && now->partition_epoch > partition->replicas->isr_epoch)
         isr_log_change(partition, now->isr, now->isr_count);
     if (is_new || now->partition_epoch > partition->replicas->isr_epoch)
-        take_isr(partition, now->partition_epoch, now->isr, now->isr_count);
+        lead_set_isr(partition, now->partition_epoch, now->isr, now->isr_count);
     lead_advance(partition);
 }
 
@@ -146,18 +146,20 @@ void partition_take_role(struct partition *partition)
 {
     idle_followers_wake(partition);
     bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);
-    if (partition->state == PARTITION_ONLINE && partition->_follow == NULL) { /* the end of what is under way calls */
+    /* Otherwise follow.c calls again when it has finished. */
+    if (partition->state == PARTITION_ONLINE && partition->_follow == NULL) {
         if (!partition->leads || partition->replica_count == 1)
             forget_replicas(partition);
         if (!partition->leads)
             partition_resign(partition);
         else if (partition->replica_count > 1)
-            lead_others(partition);
+            lead_apply_image(partition);
         else
-            answer_waiting(partition);
+            lead_complete_waiting(partition);
     }
     if (has_role && partition_counted_end(partition) < log_end_offset(partition->log))
-        log_flush(partition->log); /* what a kill has left in the page cache counts when it is on the device */
+        /* Records that a killed process left in the page cache count once they are durable. */
+        log_flush(partition->log);
     if (has_role || partition->_has_role)
         partition->_context->listener->role_changed(partition);
     partition->_has_role = has_role;
@@ -189,14 +191,14 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
         idle_followers_wake(partition);
     replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
                      &leader);
-    read->is_called = replicas_meet_call(partition->replicas, replica, !read->_was_noted);
+    read->is_called = replicas_note_check(partition->replicas, replica, !read->_was_noted);
     read->_was_noted = true;
     lead_advance(partition);
     if (!replica->in_isr && !partition->replicas->is_changing && replicas_catches_up(partition->replicas, replica))
         partition->_context->listener->isr_change_due(partition);
 }
 
-static bool is_in(const struct image_broker *broker, struct slice rack)
+static bool lead_is_in_rack(const struct image_broker *broker, struct slice rack)
 {
     return broker != NULL && !broker->fenced && broker->rack != NULL && slice_equal_string(rack, broker->rack);
 }
@@ -206,13 +208,13 @@ int32_t partition_near_replica(const struct partition *partition, struct slice r
     const struct replicas *replicas = partition->replicas;
     const struct image *image = partition->_context->image;
     const struct replica *best = NULL;
-    if (replicas == NULL || rack.length == 0 || is_in(image_broker_by_id(image, replicas->own_id), rack))
+    if (replicas == NULL || rack.length == 0 || lead_is_in_rack(image_broker_by_id(image, replicas->own_id), rack))
         return -1;
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
         bool has_it = replica->start_offset >= 0 && replica->start_offset <= offset && offset <= replica->end_offset;
         if (replica->id == replicas->own_id || !replica->in_isr || !has_it ||
-            !is_in(image_broker_by_id(image, replica->id), rack))
+            !lead_is_in_rack(image_broker_by_id(image, replica->id), rack))
             continue;
         if (best == NULL || replica->end_offset > best->end_offset ||
             (replica->end_offset == best->end_offset && replica->caught_up_ns > best->caught_up_ns))
@@ -221,7 +223,7 @@ int32_t partition_near_replica(const struct partition *partition, struct slice r
     return best == NULL ? -1 : best->id;
 }
 
-bool lead_holds_back(struct partition *partition, const struct partition_read *read)
+bool lead_is_throttled(struct partition *partition, const struct partition_read *read)
 {
     struct partition_context *context = partition->_context;
     const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
@@ -233,11 +235,11 @@ bool lead_holds_back(struct partition *partition, const struct partition_read *r
 
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */
 
-bool partition_isr_open(struct partition *partition, bool shrinks)
+bool partition_isr_propose(struct partition *partition, bool shrinks)
 {
     if (partition->replicas == NULL || partition->state != PARTITION_ONLINE)
         return false;
-    look_at_brokers(partition);
+    lead_update_eligibility(partition);
     const struct replicas_leader leader = lead_position(partition);
     return replicas_open_change(partition->replicas, &leader, shrinks);
 }
@@ -250,8 +252,8 @@ void partition_isr_drop(struct partition *partition)
     lead_advance(partition);
 }
 
-void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int32_t partition_epoch, const int32_t *isr,
-                         int32_t isr_count)
+void partition_isr_commit(struct partition *partition, int32_t leader_epoch, int32_t partition_epoch,
+                          const int32_t *isr, int32_t isr_count)
 {
     struct replicas *replicas = partition->replicas;
     if (replicas == NULL || leader_epoch != partition->leader_epoch || partition_epoch < partition->partition_epoch)
@@ -260,6 +262,6 @@ void partition_isr_taken(struct partition *partition, int32_t leader_epoch, int3
     partition->isr_count = isr_count;
     idle_followers_wake(partition);
     isr_log_change(partition, isr, isr_count);
-    take_isr(partition, partition_epoch, isr, isr_count);
+    lead_set_isr(partition, partition_epoch, isr, isr_count);
     lead_advance(partition);
 }

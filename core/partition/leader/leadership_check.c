@@ -1,7 +1,7 @@
 /* Confirms that this broker is still the leader without writing to the log, like Raft's ReadIndex: every in-sync
- * follower must send a fetch after the check began (rule 6 of replicas.h). Identifiers call the check a roll call.
+ * follower must send a fetch after the check began (rule 6 of replicas.h).
  *
- *   partition_call_roll -> the followers' waiting fetches are completed -> each sends its next fetch -> done()
+ *   partition_check_leadership -> the followers' waiting fetches are completed -> each fetches again -> done()
  */
 #include "core/partition/leader/leadership_check.h"
 
@@ -10,33 +10,33 @@
 #include "core/partition/leader/stalled_followers.h"
 #include "core/wire/error.h"
 
-#define ROLL_CALL_OF(link) CONTAINER_OF(link, struct partition_roll_call, _link)
+#define WAITER_OF(link) CONTAINER_OF(link, struct partition_roll_call, _link)
 
 int64_t leadership_check_begin(struct partition *partition)
 {
     wait_queue_move(&partition->replica_waits);
     idle_followers_wake(partition);
     stalled_followers_watch(partition);
-    return ++partition->replicas->call;
+    return ++partition->replicas->last_check;
 }
 
-void partition_call_roll(struct partition *partition, struct partition_roll_call *call)
+void partition_check_leadership(struct partition *partition, struct partition_roll_call *waiter)
 {
-    list_push_back(&partition->_waiting.leadership_checks, &call->_link);
+    list_push_back(&partition->_waiting.leadership_checks, &waiter->_link);
     if (partition->replicas != NULL)
-        call->_number = leadership_check_begin(partition);
+        waiter->_number = leadership_check_begin(partition);
     partition_complete_leadership_checks(partition);
 }
 
-static void roll_call_end(struct partition_roll_call *call, int16_t error)
+static void leadership_check_complete(struct partition_roll_call *waiter, int16_t error)
 {
-    list_remove(&call->_link);
-    call->error = error;
-    call->done(call);
+    list_remove(&waiter->_link);
+    waiter->error = error;
+    waiter->done(waiter);
 }
 
-/* Too few in sync prove nothing: eligible replicas outside of the ISR may have been elected. */
-static int16_t roll_call_refusal(const struct partition *partition)
+/* An ISR below min.insync.replicas proves nothing, because an eligible replica outside it may have been elected. */
+static int16_t leadership_check_error(const struct partition *partition)
 {
     bool has_role = partition->replica_count == 1 || (partition->replicas != NULL && !partition->_context->resigned);
     return has_role ? partition_check_append(partition) : KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
@@ -45,19 +45,19 @@ static int16_t roll_call_refusal(const struct partition *partition)
 void partition_complete_leadership_checks(struct partition *partition)
 {
     while (!list_empty(&partition->_waiting.leadership_checks)) {
-        struct partition_roll_call *call = ROLL_CALL_OF(partition->_waiting.leadership_checks.next);
-        int16_t error = roll_call_refusal(partition);
+        struct partition_roll_call *waiter = WAITER_OF(partition->_waiting.leadership_checks.next);
+        int16_t error = leadership_check_error(partition);
         if (error == KAFKA_ERROR_NONE && partition->replicas != NULL &&
-            !replicas_have_answered(partition->replicas, call->_number))
+            !replicas_all_confirmed(partition->replicas, waiter->_number))
             return;
-        roll_call_end(call, error);
+        leadership_check_complete(waiter, error);
     }
 }
 
 void partition_fail_leadership_checks(struct partition *partition, int16_t error)
 {
     while (!list_empty(&partition->_waiting.leadership_checks))
-        roll_call_end(ROLL_CALL_OF(partition->_waiting.leadership_checks.next), error);
+        leadership_check_complete(WAITER_OF(partition->_waiting.leadership_checks.next), error);
 }
 
 /* ---- with a time limit ------------------------------------------------------------------------------------------- */
@@ -65,15 +65,15 @@ void partition_fail_leadership_checks(struct partition *partition, int16_t error
 static void leadership_check_finish(struct io_timer *timer)
 {
     struct leadership_check *check = CONTAINER_OF(timer, struct leadership_check, _timer);
-    list_remove(&check->_call._link);
+    list_remove(&check->_waiter._link);
     check->done(check);
 }
 
 /* Called in the middle of a follower's fetch or a change of role, where the caller's continuation must not run. */
-static void leadership_check_ended(struct partition_roll_call *call)
+static void leadership_check_ended(struct partition_roll_call *waiter)
 {
-    struct leadership_check *check = CONTAINER_OF(call, struct leadership_check, _call);
-    check->error = call->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS ? KAFKA_ERROR_NONE : call->error;
+    struct leadership_check *check = CONTAINER_OF(waiter, struct leadership_check, _waiter);
+    check->error = waiter->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS ? KAFKA_ERROR_NONE : waiter->error;
     enum err err = io_timer_start(check->io, &check->_timer, io_now_ns(check->io));
     ASSERT(err == ERR_OK); /* it is running, so moving it takes no memory */
 }
@@ -85,10 +85,10 @@ bool leadership_check_start(struct partition *partition, struct leadership_check
     *check = (struct leadership_check){.done = check->done,
                                        .error = KAFKA_ERROR_REQUEST_TIMED_OUT,
                                        .io = io,
-                                       ._call.done = leadership_check_ended,
+                                       ._waiter.done = leadership_check_ended,
                                        ._timer.fire = leadership_check_finish};
     if (partition->replicas == NULL || io_timer_start(io, &check->_timer, io_now_ns(io) + limit_ns) != ERR_OK)
         return false;
-    partition_call_roll(partition, &check->_call);
+    partition_check_leadership(partition, &check->_waiter);
     return true;
 }

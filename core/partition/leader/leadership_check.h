@@ -1,5 +1,5 @@
 /* core/partition/leader/leadership_check.h -- a leadership check with a time limit, for reads that a replaced leader
- * would get wrong. See partition_call_roll in lead.h, and docs/decisions/early-fencing.md.
+ * would get wrong. See partition_check_leadership in lead.h, and docs/decisions/early-fencing.md.
  *
  * Core: the partition's shard. Memory: the struct is the caller's until done(). Errors: Kafka's codes.
  */
@@ -14,7 +14,7 @@ struct leadership_check {
      * half of ringmain.session.timeout.ms. Any other code: this broker no longer serves the partition. */
     int16_t error;
     struct io *io;
-    struct partition_roll_call _call;
+    struct partition_roll_call _waiter;
     struct io_timer _timer;
 };
 

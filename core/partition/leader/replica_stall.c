@@ -1,18 +1,18 @@
 #include "core/partition/leader/replica_stall.h"
 
-/* The others must be ahead at this many checks in a row. A silent follower gets less time, so that a producer which
- * writes to one partition after another does not wait the full time for each. */
-enum { STALL_SLOW_CHECKS = 4, STALL_SILENT_CHECKS = 2 };
+/* The others must be ahead at this many checks in a row. A follower without progress gets less time, so that a producer
+ * which writes to one partition after another does not wait the full time for each. */
+enum { STALL_SLOW_CHECKS = 4, STALL_UNRESPONSIVE_CHECKS = 2 };
 
 static bool stall_has_reached(const struct replica *replica, const struct replica_target *target)
 {
-    return replica->end_offset >= target->offset && replica->call_answered >= target->call;
+    return replica->end_offset >= target->offset && replica->check_confirmed >= target->check;
 }
 
 static bool stall_is_pending(const struct replicas *replicas)
 {
     const struct replica_target *target = &replicas->stall.target;
-    return replicas->high_watermark < target->offset || !replicas_have_answered(replicas, target->call);
+    return replicas->high_watermark < target->offset || !replicas_all_confirmed(replicas, target->check);
 }
 
 /* Members of the ISR that have reached the target, the leader among them; 0 while the leader has not. */
@@ -34,8 +34,8 @@ static bool stall_is_stalled(const struct replicas *replicas, const struct repli
 {
     int32_t checks = replicas->stall.checks;
     bool is_overdue = leader->now_ns - replicas->stall.target.since_ns >= leader->stall_ns;
-    bool is_silent = replica->progress_ns <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
-    if (is_silent && checks >= (has_follower_ahead ? STALL_SILENT_CHECKS : STALL_SLOW_CHECKS))
+    bool is_unresponsive = replica->progress_ns <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
+    if (is_unresponsive && checks >= (has_follower_ahead ? STALL_UNRESPONSIVE_CHECKS : STALL_SLOW_CHECKS))
         return true;
     return is_overdue && checks >= STALL_SLOW_CHECKS && (has_follower_ahead || !replica->in_isr);
 }

@@ -7,7 +7,7 @@
  * follower that lacks it is then stalled in these cases:
  *
  *   the request has waited T, and another follower has been ahead for 3T/8   it is slow, and the load is not the cause
- *   it has made no progress for T + replica.fetch.wait.max.ms                it is silent
+ *   it has made no progress for T + replica.fetch.wait.max.ms                it is unresponsive
  *   it is outside the ISR, and the request has waited T                      it is still catching up
  *
  * Load that delays all replicas alike therefore never changes the ISR, and neither does a slow leader. The lead of the

@@ -30,7 +30,7 @@ static struct replica unknown(int32_t id)
                             .caught_up_ns = INT64_MIN,
                             .fetched_ns = INT64_MIN,
                             .progress_ns = INT64_MIN,
-                            .leader_end_then = INT64_MAX};
+                            .last_leader_end = INT64_MAX};
 }
 
 void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids, int32_t count, const int32_t *isr,
@@ -41,7 +41,7 @@ void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids
     replicas->count = count;
     replicas->epoch_start = epoch_start;
     replicas->high_watermark = high_watermark;
-    replicas->stranded_call = 0;
+    replicas->timed_out_check = 0;
     replicas->is_changing = false;
     replicas->stall.target = (struct replica_target){0};
     for (int32_t i = 0; i < count; i++) {
@@ -85,18 +85,18 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
     ASSERT(replica->id != replicas->own_id);
     if (offset >= leader->end_offset)
         replica->caught_up_ns = leader->now_ns;
-    else if (offset >= replica->leader_end_then && replica->fetched_ns > replica->caught_up_ns)
+    else if (offset >= replica->last_leader_end && replica->fetched_ns > replica->caught_up_ns)
         replica->caught_up_ns = replica->fetched_ns;
     if (offset >= leader->end_offset || offset != replica->end_offset)
         replica->progress_ns = leader->now_ns;
     replica->fetched_ns = leader->now_ns;
-    replica->leader_end_then = leader->end_offset;
+    replica->last_leader_end = leader->end_offset;
     replica->end_offset = offset;
     replica->start_offset = start_offset;
     replica->broker_epoch = broker_epoch;
 }
 
-void replicas_stayed(struct replica *replica, int64_t until_ns)
+void replicas_note_idle(struct replica *replica, int64_t until_ns)
 {
     if (until_ns > replica->fetched_ns)
         replica->caught_up_ns = replica->fetched_ns = replica->progress_ns = until_ns;
@@ -147,30 +147,30 @@ int64_t replicas_lowest_start(const struct replicas *replicas, int64_t own_start
     return lowest;
 }
 
-bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new)
+bool replicas_note_check(const struct replicas *replicas, struct replica *replica, bool is_new)
 {
     if (is_new)
-        replica->call_answered = replica->call_met;
-    replica->call_met = replicas->call;
-    return replica->call_answered < replicas->call;
+        replica->check_confirmed = replica->check_seen;
+    replica->check_seen = replicas->last_check;
+    return replica->check_confirmed < replicas->last_check;
 }
 
-bool replicas_have_answered(const struct replicas *replicas, int64_t call)
+bool replicas_all_confirmed(const struct replicas *replicas, int64_t check)
 {
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
-        if (replica->id != replicas->own_id && (replica->in_isr || replica->joins) && replica->call_answered < call)
+        if (replica->id != replicas->own_id && (replica->in_isr || replica->joins) && replica->check_confirmed < check)
             return false;
     }
     return true;
 }
 
-bool replicas_most_have_answered(const struct replicas *replicas, int64_t call)
+bool replicas_majority_confirmed(const struct replicas *replicas, int64_t check)
 {
     int32_t count = 0;
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
-        count += replica->in_isr && (replica->id == replicas->own_id || replica->call_answered >= call);
+        count += replica->in_isr && (replica->id == replicas->own_id || replica->check_confirmed >= check);
     }
     return count * 2 > replicas_committed_count(replicas);
 }
@@ -231,7 +231,7 @@ bool replicas_open_change(struct replicas *replicas, const struct replicas_leade
     return replicas->is_changing;
 }
 
-int32_t replicas_wanted_isr(const struct replicas *replicas, const struct replica **members, int32_t capacity)
+int32_t replicas_proposed_isr(const struct replicas *replicas, const struct replica **members, int32_t capacity)
 {
     int32_t count = 0;
     for (int32_t i = 0; i < replicas->count && count < capacity; i++)

@@ -12,15 +12,14 @@
  *   3. It leaves the ISR when it is behind and has not been caught up for replica.lag.time.max.ms.
  *   4. It joins the ISR when X has reached the high watermark and the start of the leader epoch, and it is eligible.
  *   5. The high watermark never decreases, and stays while the committed ISR is smaller than min.insync.replicas.
- *   6. A follower confirms a leadership check (a "call") with a fetch that it sent after the check began: the one
+ *   6. A follower confirms a leadership check with a fetch that it sent after the check began: the one
  *      that follows a fetch which has seen the check. When the maximal ISR has confirmed, none of them was leader then.
  *   7. A stalled follower (replica_stall.h) leaves the ISR at once. Until it has joined again, the high watermark waits
  *      for it only while it is almost caught up.
  *
- * Invariants: the leader is a member of both ISRs; at most one change is open.
- * Core: (pure) nothing but the struct is touched; time and offsets are arguments. Memory: one block from the caller's
- * mem, replicas_bytes() long. Errors: none; ids that are not replicas are found by replicas_find() == NULL.
- */
+ * Invariants: the leader is a member of both ISRs; at most one change is pending. Core: (pure) nothing but the struct
+ * is touched; time and offsets are arguments. Memory: one block from the caller's mem, replicas_bytes() long. Errors:
+ * none; ids that are not replicas are found by replicas_find() == NULL. */
 #ifndef RINGMAIN_CORE_PARTITION_LEADER_REPLICAS_H
 #define RINGMAIN_CORE_PARTITION_LEADER_REPLICAS_H
 
@@ -29,40 +28,40 @@
 #include "io/base/list.h"
 
 struct partition;
-struct resting;
+struct idle_replica;
 
 struct replica {
     int32_t id;
-    bool in_isr;                     /* committed */
-    bool joins, leaves;              /* by the change that is open */
-    bool may_join;                   /* unfenced, not shutting down, fetches with the broker epoch of the image */
-    bool is_stalled;                 /* rule 7 */
-    int64_t broker_epoch;            /* of its last fetch; -1: not said */
-    int64_t end_offset;              /* -1: has not fetched in this leader epoch */
-    int64_t start_offset;            /* -1: likewise */
-    int64_t caught_up_ns;            /* INT64_MIN: never */
-    int64_t fetched_ns;              /* last fetch */
-    int64_t progress_ns;             /* last fetch that moved its offset or was at the leader's end */
-    int64_t leader_end_then;         /* the leader's end at that time */
-    int64_t call_met, call_answered; /* roll calls, by their numbers */
-    struct resting *resting;         /* the caller's (idle_followers.h); NULL: its fetches look at the partition */
+    bool in_isr;                         /* committed */
+    bool joins, leaves;                  /* in the pending change */
+    bool may_join;                       /* unfenced, not shutting down, fetches with the broker epoch of the image */
+    bool is_stalled;                     /* rule 7 */
+    int64_t broker_epoch;                /* of its last fetch; -1: not sent */
+    int64_t end_offset;                  /* -1: has not fetched in this leader epoch */
+    int64_t start_offset;                /* -1: likewise */
+    int64_t caught_up_ns;                /* INT64_MIN: never */
+    int64_t fetched_ns;                  /* last fetch */
+    int64_t progress_ns;                 /* last fetch that moved its offset or was at the leader's end */
+    int64_t last_leader_end;             /* the leader's log end offset at the last fetch */
+    int64_t check_seen, check_confirmed; /* numbers of leadership checks (rule 6) */
+    struct idle_replica *idle;           /* the caller's (idle_followers.h); NULL: its fetches read the partition */
 };
 
 /* What a request waits for from the followers (replica_stall.h). */
 struct replica_target {
     int64_t offset;   /* acks=all: the end of its batch; 0: none */
-    int64_t call;     /* a leadership check; 0: none */
+    int64_t check;    /* a leadership check; 0: none */
     int64_t since_ns; /* when it began to wait */
 };
 
 struct replicas {
     int32_t own_id, count, capacity;
-    int32_t isr_epoch;      /* the partition epoch of the committed ISR; kept by the caller */
-    int64_t epoch_start;    /* first offset of this leader epoch */
-    int64_t high_watermark; /* as told last */
-    int64_t call;           /* the number of the last roll call */
-    int64_t stranded_call;  /* one that was waited for in vain (isolated_leader.c); 0: none in this leader epoch */
-    bool is_changing;       /* a change of the ISR is open */
+    int32_t isr_epoch;       /* the partition epoch of the committed ISR; kept by the caller */
+    int64_t epoch_start;     /* first offset of this leader epoch */
+    int64_t high_watermark;  /* the last result of replicas_high_watermark */
+    int64_t last_check;      /* the number of the last leadership check */
+    int64_t timed_out_check; /* one that timed out (isolated_leader.c); 0: none in this leader epoch */
+    bool is_changing;        /* a change of the ISR is pending */
     struct {
         struct replica_target target;
         int32_t checks;              /* in a row, at which min.insync.replicas replicas had reached the target */
@@ -72,10 +71,10 @@ struct replicas {
     struct replica items[];
 };
 
-/* What the leader is itself, at the time of the question. */
+/* The leader's own state at the time of a call. */
 struct replicas_leader {
     int64_t end_offset;     /* of the log */
-    int64_t counted_offset; /* of it, what counts for the high watermark: at level `flushed` what is on the device */
+    int64_t counted_offset; /* the limit of the high watermark: at durability `flushed`, the durable offset */
     int64_t now_ns, lag_ns; /* lag: replica.lag.time.max.ms */
     int64_t stall_ns;       /* ringmain.replica.stall.time.max.ms */
     int64_t fetch_wait_ns;  /* replica.fetch.wait.max.ms */
@@ -86,26 +85,27 @@ size_t replicas_bytes(int32_t capacity);
 /* A new leader epoch: positions are forgotten, members of the ISR count as caught up. */
 void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids, int32_t count, const int32_t *isr,
                    int32_t isr_count, int64_t epoch_start, int64_t high_watermark, int64_t now_ns);
-/* The same epoch with other replicas. Who stays keeps its position and its place in both ISRs. False: more replicas
- * than there is room for. */
+/* Changes the replicas within an epoch. Those that stay keep their positions and ISR membership. False: the capacity is
+ * too small. */
 bool replicas_assign(struct replicas *replicas, const int32_t *ids, int32_t count) MUST_CHECK;
-/* The committed ISR is another one; ends an open change. */
+/* Sets the committed ISR, and ends a pending change. */
 void replicas_take_isr(struct replicas *replicas, const int32_t *isr, int32_t isr_count);
 struct replica *replicas_find(struct replicas *replicas, int32_t id); /* NULL: not a replica */
 
-/* A good fetch has come: position, its log start, its broker epoch. Then ask for the high watermark. */
+/* Records a valid fetch. Call replicas_high_watermark afterwards. */
 void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_t offset, int64_t start_offset,
                       int64_t broker_epoch, const struct replicas_leader *leader);
-/* At the log's end it has fetched until then, and nobody has told these rules. */
-void replicas_stayed(struct replica *replica, int64_t until_ns);
+/* The replica has fetched at the log end offset until that time, without calls of replicas_fetched. */
+void replicas_note_idle(struct replica *replica, int64_t until_ns);
 /* Advances the high watermark as far as the followers that hold it allow, and returns it. */
 int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader);
 bool replicas_holds_watermark(const struct replica *replica, const struct replicas_leader *leader);
 
-/* Rule 6, for each read of a follower; is_new: the first one of its fetch. True: its next fetch is waited for. */
-bool replicas_meet_call(const struct replicas *replicas, struct replica *replica, bool is_new);
-bool replicas_have_answered(const struct replicas *replicas, int64_t call);
-bool replicas_most_have_answered(const struct replicas *replicas, int64_t call); /* of the committed ISR; 0: yes */
+/* Rule 6, for each read of a follower; is_new: the first read of its fetch. True: a check waits for its next fetch. */
+bool replicas_note_check(const struct replicas *replicas, struct replica *replica, bool is_new);
+bool replicas_all_confirmed(const struct replicas *replicas, int64_t check);
+/* A majority of the committed ISR. Check 0 is always confirmed. */
+bool replicas_majority_confirmed(const struct replicas *replicas, int64_t check);
 
 /* ---- the ISR ----------------------------------------------------------------------------------------------------- */
 
@@ -114,16 +114,16 @@ int32_t replicas_maximal_count(const struct replicas *replicas);
 /* Enough to begin an append with acks=all (else NOT_ENOUGH_REPLICAS), and to confirm it (else .._AFTER_APPEND). */
 bool replicas_may_append(const struct replicas *replicas, int32_t min_in_sync);
 bool replicas_may_confirm(const struct replicas *replicas, int32_t min_in_sync);
-/* Has to leave by rule 3, may join by rule 4. */
+/* Whether the replica must leave the ISR by rule 3, and whether it may join by rule 4. */
 bool replicas_lags(const struct replicas *replicas, const struct replica *replica,
                    const struct replicas_leader *leader);
 bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica);
 /* Opens a change if none is pending and one is due, and marks who leaves or joins. Stalled followers always leave.
  * Otherwise `shrinks` chooses between rule 3 and rule 4. True: a change was opened. */
 bool replicas_open_change(struct replicas *replicas, const struct replicas_leader *leader, bool shrinks) MUST_CHECK;
-/* The ISR that the open change asks for. How many. */
-int32_t replicas_wanted_isr(const struct replicas *replicas, const struct replica **members, int32_t capacity);
-/* Not carried out: the committed ISR counts again. */
+/* Fills in the ISR that the pending change proposes, and returns its size. */
+int32_t replicas_proposed_isr(const struct replicas *replicas, const struct replica **members, int32_t capacity);
+/* Abandons the pending change, so that the committed ISR counts again. */
 void replicas_drop_change(struct replicas *replicas);
 
 /* The lowest log start of this node and all replicas that may_join or are in the ISR: DeleteRecords waits for it. */

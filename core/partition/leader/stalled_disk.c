@@ -59,7 +59,8 @@ static void stalled_disk_visit(const struct partition *partition, struct stalled
 
 bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *disks, int count)
 {
-    const struct list *const lists[] = {&context->flush.unflushed, &context->flush.hasty, &context->flush.flushing};
+    const struct list *const lists[] = {&context->flush.unflushed, &context->flush.short_interval,
+                                        &context->flush.flushing};
     int64_t limit_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS;
     bool has_dirty = false;
     atomic_fetch_add_explicit(&context->progress.polls, 1, memory_order_relaxed);

@@ -40,7 +40,7 @@ static struct replica_target stalled_followers_oldest(const struct partition *pa
     }
     if (!list_empty(checks)) {
         const struct partition_roll_call *check = CONTAINER_OF(checks->next, struct partition_roll_call, _link);
-        return (struct replica_target){.call = check->_number, .since_ns = now_ns};
+        return (struct replica_target){.check = check->_number, .since_ns = now_ns};
     }
     return (struct replica_target){0};
 }

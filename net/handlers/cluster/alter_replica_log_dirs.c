@@ -176,7 +176,7 @@ static void wishes_run(struct io_call *call)
     struct shard_data *data = broker_shard(broker, call->io)->data;
     for (int32_t i = 0; i < state->count; i++) {
         const struct move *move = state->moves[i];
-        if (move->is_wished && !shard_data_wish(data, move->topic, move->index, move->dir))
+        if (move->is_wished && !shard_data_prefer_dir(data, move->topic, move->index, move->dir))
             break; /* without memory it is made where there are the fewest, as ever */
     }
     io_call_release(call);

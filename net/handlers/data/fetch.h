@@ -82,7 +82,7 @@ struct fetch {
     struct fetch_slice *slices;  /* by shard */
     struct wait_waiter *waiters; /* of all slices */
     int32_t waiter_capacity;
-    struct rest_owner rest_owner;
+    struct idle_owner rest_owner;
     struct io_scatter scatter;
     void (*all_home)(struct fetch *fetch);
     struct io_timer timer;
@@ -107,8 +107,8 @@ void fetch_release_all(struct fetch *fetch); /* now or by message; the fetch may
 /* fetch_idle.c */
 void fetch_rest_begin(struct fetch *fetch); /* of an incremental request, when its slices are made */
 bool fetch_rest_make_room(struct fetch *fetch) MUST_CHECK;
-struct rest *fetch_rest_find(struct fetch_slice *slice, struct shard *shard); /* on the owner's shard; NULL: none */
-void fetch_rest_take(struct fetch_slice *slice, struct rest *rest);           /* likewise */
+struct idle_set *fetch_rest_find(struct fetch_slice *slice, struct shard *shard); /* on the owner's shard; NULL: none */
+void fetch_rest_take(struct fetch_slice *slice, struct idle_set *rest);           /* likewise */
 /* Behind each phase. LOST: the session cannot go on. */
 enum fetch_news { FETCH_NEWS_NONE, FETCH_NEWS_PARTS, FETCH_NEWS_LOST };
 enum fetch_news fetch_rest_collect(struct fetch *fetch);

@@ -8,7 +8,7 @@ enum { FETCH_STIRRED_MIN = 16 };
 void fetch_rest_begin(struct fetch *fetch)
 {
     const struct shard *shard = fetch->request->shard;
-    fetch->rest_owner = (struct rest_owner){.session = fetch->session->number * (uint64_t)shard->broker->data_shards +
+    fetch->rest_owner = (struct idle_owner){.session = fetch->session->number * (uint64_t)shard->broker->data_shards +
                                                        (uint64_t)shard->index,
                                             .replica_id = fetch->replica_id,
                                             .replica_epoch = fetch->message.replica_state.replica_epoch};
@@ -31,19 +31,20 @@ bool fetch_rest_make_room(struct fetch *fetch)
     return true;
 }
 
-struct rest *fetch_rest_find(struct fetch_slice *slice, struct shard *shard)
+struct idle_set *fetch_rest_find(struct fetch_slice *slice, struct shard *shard)
 {
-    struct rest *rest = slice->has_rest ? rest_find(shard_data_context(shard->data), &slice->fetch->rest_owner) : NULL;
+    struct idle_set *rest =
+        slice->has_rest ? idle_set_find(shard_data_context(shard->data), &slice->fetch->rest_owner) : NULL;
     slice->has_lost_rest |= slice->has_rest && rest == NULL;
     return rest;
 }
 
-void fetch_rest_take(struct fetch_slice *slice, struct rest *rest)
+void fetch_rest_take(struct fetch_slice *slice, struct idle_set *rest)
 {
     if (rest == NULL)
         return;
-    slice->stirred_count = rest_stirred_count(rest);
-    slice->taken_count = rest_take(rest, slice->stirred, slice->stirred_room);
+    slice->stirred_count = idle_set_woken_count(rest);
+    slice->taken_count = idle_set_take(rest, slice->stirred, slice->stirred_room);
 }
 
 /* False: no memory. */

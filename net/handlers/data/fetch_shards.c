@@ -197,7 +197,7 @@ static void fetch_slice_read(struct io_call *call)
     struct fetch_slice *slice = CONTAINER_OF(call, struct fetch_slice, call);
     struct shard *shard = broker_shard(slice->fetch->request->shard->broker, call->io);
     bool may_go = fetch_may_go_elsewhere(slice->fetch, shard);
-    struct rest *rest = fetch_rest_find(slice, shard);
+    struct idle_set *rest = fetch_rest_find(slice, shard);
     if (!slice->fetch->has_read) /* later ones do not, or a fetch would never be done with reading */
         fetch_rest_take(slice, rest);
     for (struct fetch_part *part = slice->parts; part != NULL; part = part->next) {
@@ -212,7 +212,7 @@ static void fetch_slice_read(struct io_call *call)
             is_answered = fetch_check_range(part, partition, may_go);
         if (!is_answered)
             io_call_hold(call);
-        part->rests = part->may_rest && is_answered && rest_lay(partition, &slice->fetch->rest_owner, &part->read);
+        part->rests = part->may_rest && is_answered && idle_set_add(partition, &slice->fetch->rest_owner, &part->read);
         slice->has_rest |= part->rests;
     }
     io_call_release_here(call);
@@ -259,9 +259,9 @@ static void fetch_slice_wait(struct io_call *call)
     slice->group.wake = fetch_slice_woken;
     wait_group_init(&slice->group, slice->waiters, slice->count + 1, slice->missing_bytes);
     slice->waiting = true;
-    struct rest *rest = fetch_rest_find(slice, shard);
+    struct idle_set *rest = fetch_rest_find(slice, shard);
     if (rest != NULL)
-        rest_wait(rest, &slice->group, slice->count);
+        idle_set_wait(rest, &slice->group, slice->count);
     else if (slice->has_lost_rest)
         wait_group_wake(&slice->group, shard_data_waker(shard->data));
     for (struct fetch_part *part = slice->parts; part != NULL; part = part->next, index++) {

@@ -411,7 +411,8 @@ static void produce_slice_timeout(struct io_timer *timer)
     for (struct produce_part *part = slice->parts; part != NULL; part = part->next)
         if (!part->answered &&
             (is_over ? partition_cancel_append(&part->append)
-                     : partition_strand(shard_data_find(shard->data, part->topic_id, part->index), &part->append)))
+                     : partition_fail_if_isolated(shard_data_find(shard->data, part->topic_id, part->index),
+                                                  &part->append)))
             produce_part_done(part);
     if (is_over) /* an append that is still being written can be canceled only afterwards */
         slice->until_ns = io_now_ns(shard->io) + CANCEL_AGAIN_NS;

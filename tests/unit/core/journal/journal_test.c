@@ -241,7 +241,7 @@ static void cut_and_check(struct world *world)
     struct sim_disk *after = sim_disk_after_cut(sim_node_disk(world->node), sim_prng(world->sim));
     struct mem *mem = test_mem();
     struct journal_replay first = replay_on(world, sim_disk_fs(after), mem);
-    assert_int_equal(first.damaged_blocks, 0);
+    assert_int_equal(first.corrupt_blocks, 0);
     for (int i = 0; i < world->log_count; i++)
         check_log(sim_disk_fs(after), &world->logs[i], i);
     assert_false(replay_on(world, sim_disk_fs(after), mem).had_any); /* it is empty now */
@@ -268,7 +268,7 @@ static void open_many(struct world *world, uint64_t seed, int64_t journal_bytes,
         assert_int_equal(fs_make_directories(fs, log->path), ERR_OK);
         journal_source_init(&log->source, (struct uuid){{(uint8_t)(i + 1), (uint8_t)((i + 1) / 256)}}, i);
         log->source.written = written;
-        log->source.wanted = wanted;
+        log->source.request_flush = wanted;
         begin_segment(log);
         assert_int_equal(fs_sync_directory(fs, log->path), ERR_OK);
     }
@@ -311,7 +311,7 @@ static void live(struct world *world, int steps)
         if (!log->deleted)
             append(world, log, prng_between(prng, 1, prng_chance(prng, 100000) ? ENTRY_MAX : 300));
         if (prng_chance(prng, 500000))
-            journal_hurry(world->journal);
+            journal_commit(world->journal);
         if (prng_chance(prng, 50000) && !log->deleted)
             roll(world, log);
         if (prng_chance(prng, 50000))
@@ -390,7 +390,7 @@ static void a_replay_needs_few_descriptors(void **state)
     open_many(&world, 1, 8 << 20, 20);
     for (int i = 0; i < world.log_count; i++)
         append(&world, &world.logs[i], 100);
-    journal_hurry(world.journal);
+    journal_commit(world.journal);
     sim_node_wake(world.node);
     sim_run_for(world.sim, 100000000);
     struct sim_disk *after = sim_disk_after_cut(sim_node_disk(world.node), sim_prng(world.sim));
@@ -423,7 +423,7 @@ static void what_a_replay_has_written_survives_a_power_cut_behind_it(void **stat
             append(&world, log, prng_between(prng, 1, 300));
             if (prng_chance(prng, 200000))
                 roll(&world, log);
-            journal_hurry(world.journal);
+            journal_commit(world.journal);
             sim_node_wake(world.node);
             sim_run_for(world.sim, 1000000);
         }
@@ -449,7 +449,7 @@ static void many_logs_get_more_room_before_they_have_to_be_flushed(void **state)
     journal_read_stats(world.journal, &before);
     for (int i = 0; i < 500; i++) { /* a quarter of what it may grow to */
         append(&world, &world.logs[i % world.log_count], 2500);
-        journal_hurry(world.journal);
+        journal_commit(world.journal);
         sim_node_wake(world.node);
         sim_run_for(world.sim, 10000);
     }
@@ -473,7 +473,7 @@ static void a_full_ring_refuses_and_takes_again_when_logs_were_flushed(void **st
     struct fake *log = &world.logs[0];
     for (int i = 0; i < 400 && world.refused == 0; i++) {
         append(&world, log, ENTRY_MAX);
-        journal_hurry(world.journal);
+        journal_commit(world.journal);
         sim_node_wake(world.node);
         sim_run_for(world.sim, 3000000);
     }
@@ -483,7 +483,7 @@ static void a_full_ring_refuses_and_takes_again_when_logs_were_flushed(void **st
     assert_in_range(world.bytes, (128 << 10) * 3 / 5, 128 << 10); /* that far without a flush */
     for (int i = 0; i < 2; i++) {                                 /* the first block says that the others are free */
         append(&world, log, 10);
-        journal_hurry(world.journal);
+        journal_commit(world.journal);
         sim_node_wake(world.node);
         sim_run_for(world.sim, 3000000);
     }
@@ -499,7 +499,7 @@ static void damage_is_said_and_costs_only_what_it_hit(void **state)
     open_world(&world, 1, 1 << 20);
     for (int i = 0; i < LOGS; i++) { /* a block each */
         append(&world, &world.logs[i], 1000);
-        journal_hurry(world.journal);
+        journal_commit(world.journal);
         sim_node_wake(world.node);
         sim_run_for(world.sim, 3000000);
         assert_int_equal(world.logs[i].durable, 1000);
@@ -508,7 +508,7 @@ static void damage_is_said_and_costs_only_what_it_hit(void **state)
         struct sim_disk *after = sim_disk_after_cut(sim_node_disk(world.node), sim_prng(world.sim));
         assert_true(sim_disk_rot(after, "/d/ringmain-journal.0", JOURNAL_PAGE * (2 + i) + (i == 0 ? 30 : 200), 4));
         struct journal_replay replay = replay_on(&world, sim_disk_fs(after), test_mem());
-        assert_int_equal(replay.damaged_blocks, 1);
+        assert_int_equal(replay.corrupt_blocks, 1);
         assert_int_equal(replay.partitions, LOGS - 1);
         for (int k = 0; k < LOGS; k++)
             if (k != 1 + i)
@@ -523,7 +523,7 @@ static void a_write_that_fails_ends_it_and_everybody_hears_of_it(void **state)
     struct world world;
     open_world(&world, 1, 1 << 20);
     append(&world, &world.logs[0], 1000);
-    journal_hurry(world.journal);
+    journal_commit(world.journal);
     sim_node_wake(world.node);
     sim_disk_fail(sim_node_disk(world.node), 1, ERR_IO, false);
     sim_run_for(world.sim, 3000000);
@@ -541,18 +541,18 @@ static void one_that_ends_for_want_of_room_is_void_when_all_is_flushed(void **st
     open_world(&world, 1, 1 << 20);
     for (int i = 0; i < LOGS; i++)
         append(&world, &world.logs[i], 700);
-    journal_hurry(world.journal);
+    journal_commit(world.journal);
     sim_node_wake(world.node);
     sim_run_for(world.sim, 3000000);
     assert_int_equal(world.logs[0].durable, 700);
     assert_int_equal(world.logs[0].flushed, 0);
     append(&world, &world.logs[0], 50);
-    journal_hurry(world.journal);
+    journal_commit(world.journal);
     sim_node_wake(world.node);
     sim_disk_fail(sim_node_disk(world.node), 1, ERR_NO_SPACE, false);
     sim_run_for(world.sim, 100000000);
     assert_false(journal_is_ready(world.journal));
-    assert_true(journal_is_void(world.journal));
+    assert_true(journal_is_cleared(world.journal));
     for (int i = 0; i < LOGS; i++)
         assert_int_equal(world.logs[i].flushed, i == 0 ? 750 : 700);
     struct sim_disk *after = sim_disk_after_cut(sim_node_disk(world.node), sim_prng(world.sim));
@@ -579,13 +579,13 @@ static void its_file_is_made_when_it_is_told_to_and_not_before(void **state)
         assert_int_equal(fs_make_directories(io_fs(io), "/d"), ERR_OK);
         assert_int_equal(journal_open(io, &options, &journal), ERR_OK);
         sim_run_for(sim, 99000000);
-        assert_true(journal_is_coming(journal) && !journal_is_busy(journal) && !journal_is_ready(journal));
+        assert_true(journal_is_opening(journal) && !journal_is_busy(journal) && !journal_is_ready(journal));
         assert_int_equal(fs_info(io_fs(io), "/d/ringmain-journal.0", &info), ERR_NOT_FOUND);
         if (stops == 1)
-            journal_forgo(journal);
+            journal_cancel_open(journal);
         sim_run_for(sim, 100000000);
         assert_int_equal(journal_is_ready(journal), stops == 0);
-        assert_false(journal_is_coming(journal));
+        assert_false(journal_is_opening(journal));
         assert_int_equal(fs_info(io_fs(io), "/d/ringmain-journal.0", &info), stops == 0 ? ERR_OK : ERR_NOT_FOUND);
         assert_int_equal(journal_clear(journal, io_fs(io)), ERR_OK);
         journal_close(journal);
@@ -602,7 +602,7 @@ static void logs_that_came_together_are_flushed_one_by_one(void **state)
     open_many(&world, 1, 8 << 20, COUNT);
     for (int i = 0; i < BLOCKS; i++) {
         append(&world, &world.logs[i % COUNT], 2500);
-        journal_hurry(world.journal);
+        journal_commit(world.journal);
         sim_node_wake(world.node);
         sim_run_for(world.sim, 5000000);
         for (int k = 0; k < COUNT; k++) {
@@ -621,7 +621,7 @@ static void logs_that_came_together_are_flushed_one_by_one(void **state)
 
 static void write_now(struct world *world)
 {
-    journal_hurry(world->journal);
+    journal_commit(world->journal);
     sim_node_wake(world->node);
     while (journal_is_busy(world->journal))
         assert_true(sim_step(world->sim));

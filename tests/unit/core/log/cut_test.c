@@ -231,7 +231,7 @@ static void when_the_power_goes_there_is_no_gap(void **state)
         struct log *log = filled(&end);
         struct slice old = whole(log, copy, sizeof copy);
         struct log_read read = {.done = read_done, .offset = to[i / 2], .below = end, .max_bytes = 4096};
-        int64_t floor = log_cut_floor(log, to[i / 2], false);
+        int64_t floor = log_truncation_floor(log, to[i / 2], false);
         bool is_held = i % 2 == 1 && log_read(log, &read);
         image_count = 0;
         sim_disk_set_watch(sim_node_disk(node), &watch);
@@ -253,7 +253,7 @@ static void when_the_power_goes_there_is_no_gap(void **state)
 static void a_log_that_is_deleted_while_it_is_cut_has_not_failed(void **state)
 {
     int64_t end;
-    struct log_cut begun = {.done = cut_done, .offset = 33};
+    struct log_truncation begun = {.done = cut_done, .offset = 33};
     room_open(3);
     struct log *log = filled(&end);
     is_cut = false;
@@ -336,7 +336,7 @@ static void a_truncation_can_set_aside_every_byte_that_it_removes(void **state)
         room_open((uint64_t)offset + 1);
         struct log *log = filled(&end);
         int64_t size = log_size_bytes(log), kept_bytes = 0;
-        struct log_cut change = {.done = cut_done, .offset = offset, .sets_aside = true};
+        struct log_truncation change = {.done = cut_done, .offset = offset, .sets_aside = true};
         is_cut = false;
         log_truncate(log, &change);
         while (!is_cut)

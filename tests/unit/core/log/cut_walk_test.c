@@ -40,7 +40,7 @@ static bool fail_at(uint64_t n, enum failure failure, bool restarts)
     struct log *log = open_on(node, 0, NULL);
     int64_t end = fill(log, 1, BATCHES), offset = 33;
     flush(node, log);
-    int64_t floor = log_cut_floor(log, offset, restarts);
+    int64_t floor = log_truncation_floor(log, offset, restarts);
     uint64_t before = sim_disk_operations(sim_node_disk(node));
     if (failure == FAIL_MEMORY)
         sim_node_fail_allocation(node, n, false);
@@ -159,7 +159,7 @@ static void the_journal_does_not_bring_back_what_was_cut(void **state)
         while (log_durable_offset(log) < log_end_offset(log))
             step(node);
         assert_true(log_recovery_point(log) < log_end_offset(log)); /* the rest is in the journal alone */
-        int64_t floor = log_cut_floor(log, to[i], false);
+        int64_t floor = log_truncation_floor(log, to[i], false);
         image_count = 0;
         cut_end = 0;
         sim_disk_set_watch(sim_node_disk(node), &watch);
@@ -241,7 +241,7 @@ static void a_log_that_is_made_anew_has_nothing_of_the_one_before(void **state)
     const struct slice piece = SLICE_LITERAL("bytes");
     journal_source_init(&other_log, (struct uuid){{OTHER}}, 0);
     other_log.written = ignore_written;
-    other_log.wanted = never_flushes;
+    other_log.request_flush = never_flushes;
     assert_true(journal_add(journal, &other_log, &entry, &piece, 1));
     for (int epoch = 1; epoch <= 2; epoch++) {
         struct log *log = watched = open_on(node, 0, journal);

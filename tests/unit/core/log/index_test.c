@@ -150,7 +150,7 @@ static void a_checkpoint_writes_only_the_new_entries(void **state)
     close_log(log);
 }
 
-static void cut_done(struct log_cut *cut)
+static void cut_done(struct log_truncation *cut)
 {
     is_done = true;
 }
@@ -158,7 +158,7 @@ static void cut_done(struct log_cut *cut)
 static void a_truncation_removes_entries_from_the_files(void **state)
 {
     struct log *log = open_filled();
-    struct log_cut cut = {.done = cut_done, .offset = END / 2};
+    struct log_truncation cut = {.done = cut_done, .offset = END / 2};
     struct fs_info info;
     assert_all_is_found(log, BATCHES);
     is_done = false;

@@ -14,7 +14,7 @@ static int bypass_set_up(void **state)
     const struct journal_options options = {.directory = "/data", .bytes = 128 << 20};
     assert_int_equal(fs_make_directory(io_fs(io), options.directory), ERR_OK);
     assert_int_equal(journal_open(io, &options, &journal), ERR_OK);
-    while (journal_is_coming(journal))
+    while (journal_is_opening(journal))
         step(node);
     assert_true(journal_is_ready(journal));
     tested = open_on(node, 0, journal);

@@ -117,14 +117,14 @@ static inline size_t read_bytes(struct sim_node *at, struct log *log, int64_t of
 }
 
 static bool is_cut;
-static inline void cut_done(struct log_cut *cut)
+static inline void cut_done(struct log_truncation *cut)
 {
     is_cut = true;
 }
 
 static inline enum err cut(struct sim_node *at, struct log *log, int64_t offset, bool restarts)
 {
-    struct log_cut change = {.done = cut_done, .offset = offset};
+    struct log_truncation change = {.done = cut_done, .offset = offset};
     is_cut = false;
     if (restarts)
         log_restart_at(log, &change);

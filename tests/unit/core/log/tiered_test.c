@@ -103,7 +103,7 @@ static void a_restart_with_a_history_is_whole_or_absent_after_a_power_cut(void *
     static struct sim_disk_watch watch = {.before = take_images};
     const struct log_history history = {end, epochs, 3, SLICE_LITERAL("producers")};
     struct log *log = open_filled(3);
-    struct log_cut change = {.done = cut_done, .offset = 0, .history = &history};
+    struct log_truncation change = {.done = cut_done, .offset = 0, .history = &history};
     int whole = 0;
     is_cut = false;
     sim_disk_set_watch(sim_node_disk(node), &watch);

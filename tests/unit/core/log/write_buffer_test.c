@@ -23,7 +23,7 @@ static void buffer_open(uint64_t seed)
     const struct journal_options options = {.directory = "/data", .bytes = 64 << 20, .linger_ns = MS};
     assert_int_equal(fs_make_directory(io_fs(io), options.directory), ERR_OK);
     assert_int_equal(journal_open(io, &options, &journal), ERR_OK);
-    while (journal_is_coming(journal))
+    while (journal_is_opening(journal))
         step(node);
     const struct log_options log_options = {
         .directory = "/log", .topic_id = {{1}}, .journal = journal, .config = &config, .budget = &budget};

@@ -158,7 +158,7 @@ static void what_the_new_leader_has_not_is_given_up(void **state)
     assert_int_equal(partition_last_stable(first()), 0);
     shard_data_checkpoint(data);
     led_by(3, 6, 3, 3);
-    assert_int_equal(partition_follow_common(first(), 5, 2), 2);
+    assert_int_equal(partition_follow_common_offset(first(), 5, 2), 2);
     assert_int_equal(cut_to(2, 6, false), KAFKA_ERROR_NONE);
     assert_int_equal(partition_log_end(first()), 2);
     assert_int_equal(first()->high_watermark, 2);
@@ -254,7 +254,7 @@ static void a_lost_log_comes_again_from_the_leader(void **state)
 /* Its first fetch passes and counts, also where nobody has asked for a rate before. */
 static void a_new_replica_is_throttled_from_its_second_fetch_on(void **state)
 {
-    const struct config_setting setting = {.name = throttle_keys[THROTTLE_TAKES], .value = "0:1"};
+    const struct config_setting setting = {.name = throttle_keys[THROTTLE_FOLLOWER], .value = "0:1"};
     const struct broker_config *config = data->context.config;
     struct broker_config slow = *config;
     struct sent_batches sent = {.length = 0};

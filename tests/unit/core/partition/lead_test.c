@@ -93,11 +93,11 @@ static void too_few_in_sync_refuse_acks_all(void **state)
     until_durable();
     assert_int_equal(fetched(2, 1), KAFKA_ERROR_NONE);
     assert_int_equal(first()->high_watermark, 0); /* stored, and not to be read */
-    assert_true(partition_isr_open(first(), false));
+    assert_true(partition_isr_propose(first(), false));
     const struct replica *wanted[3];
-    assert_int_equal(replicas_wanted_isr(first()->replicas, wanted, 3), 2);
+    assert_int_equal(replicas_proposed_isr(first()->replicas, wanted, 3), 2);
     int32_t isr[] = {1, 2};
-    partition_isr_taken(first(), 5, first()->partition_epoch + 1, isr, 2);
+    partition_isr_commit(first(), 5, first()->partition_epoch + 1, isr, 2);
     assert_int_equal(first()->high_watermark, 1);
 }
 
@@ -274,7 +274,7 @@ static void who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic(
 {
     led_by(1, 5, 3, 2);
     assert_int_equal(fetched(3, 0), KAFKA_ERROR_NONE);
-    assert_true(partition_isr_open(first(), false));
+    assert_true(partition_isr_propose(first(), false));
     partition_take_role(first()); /* as with an image in which another partition has changed */
     assert_int_equal(replicas_maximal_count(first()->replicas), 3);
     led_by(1, 5, 3, 2); /* a new partition epoch: the controller will refuse what was asked in the old one */
@@ -294,7 +294,7 @@ static void a_roll_call_is_answered_by_fetches_that_were_sent_after_it(void **st
     struct partition_read read;
     roll_calls_done = 0;
     led_by(1, 5, 3, 3);
-    partition_call_roll(first(), &call);
+    partition_check_leadership(first(), &call);
     fetched(3, 0);
     fetched(3, 0);
     fetch_as(2, 0, &read); /* it may have been on its way for long */
@@ -313,11 +313,11 @@ static void a_roll_call_fails_with_too_few_in_sync_and_under_another_leader(void
     roll_calls_done = 0;
     topic.config.min_insync_replicas = 2;
     led_by(1, 5, 3, 2);
-    partition_call_roll(first(), &call);
+    partition_check_leadership(first(), &call);
     led_by(1, 5, 3, 1);
     assert_int_equal(call.error, KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
     led_by(1, 5, 3, 2);
-    partition_call_roll(first(), &call);
+    partition_check_leadership(first(), &call);
     led_by(2, 6, 3, 2);
     assert_int_equal(call.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(roll_calls_done, 2);
@@ -365,11 +365,11 @@ static void a_leader_that_hears_nobody_sends_producers_away(void **state)
     turns(5);
     fetched(2, 1); /* one follower was cut off a moment later than the other */
     is_alone = true;
-    assert_false(partition_strand(first(), &waits.append));
+    assert_false(partition_fail_if_isolated(first(), &waits.append));
     is_alone = false;
-    assert_false(partition_strand(first(), &waits.append)); /* its followers will be taken out of the ISR */
+    assert_false(partition_fail_if_isolated(first(), &waits.append)); /* its followers will be taken out of the ISR */
     is_alone = true;
-    assert_true(partition_strand(first(), &waits.append));
+    assert_true(partition_fail_if_isolated(first(), &waits.append));
     assert_true(waits.append.is_stranded);
     send_batch(&refused, -1, -1, -1, 1);
     await(&refused);
@@ -384,7 +384,7 @@ static void a_leader_that_hears_nobody_sends_producers_away(void **state)
     turns(5);
     until_durable();
     for (int look = 0; look < 3; look++) { /* the third one is away, not this one */
-        assert_false(partition_strand(first(), &again.append));
+        assert_false(partition_fail_if_isolated(first(), &again.append));
         fetched(2, 3);
         fetched(2, 3);
     }
@@ -513,7 +513,7 @@ static void a_leader_without_memory_for_its_replicas_acknowledges_nothing_alone(
     send_batch(&sent, -1, 9, 0, 2);
     until_durable();
     partition_forget_role(first());
-    partition_answer_confirmed(first());
+    partition_complete_appends(first());
     assert_int_equal(sent.answers, 0);
     led_by(2, 2, 3, 3);
     assert_int_equal(sent.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);

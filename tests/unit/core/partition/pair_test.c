@@ -148,7 +148,7 @@ static bool fetch_once(struct host *from, struct host *to)
                                       .log_start_offset = read.log_start_offset};
     followed = false;
     if (read.diverging_epoch >= 0) {
-        follow.offset = partition_follow_common(to->partition, read.diverging_epoch, read.diverging_end_offset);
+        follow.offset = partition_follow_common_offset(to->partition, read.diverging_epoch, read.diverging_end_offset);
         partition_follow_truncate(to->partition, &follow);
     } else {
         partition_follow_append(to->partition, &follow);

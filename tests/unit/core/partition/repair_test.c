@@ -57,10 +57,10 @@ static void a_lost_log_comes_again_when_there_is_a_leader(void **state)
 
 static void assert_mended_from(int64_t offset)
 {
-    assert_int_equal(partition_follow_mend_offset(first()), offset);
+    assert_int_equal(partition_follow_repair_offset(first()), offset);
     assert_int_equal(cut_to(offset, EPOCH, false), KAFKA_ERROR_NONE);
     assert_int_equal(partition_log_end(first()), offset);
-    assert_int_equal(partition_follow_mend_offset(first()), -1);
+    assert_int_equal(partition_follow_repair_offset(first()), -1);
     fetch_the_rest();
     assert_int_equal(log_damage_count(first()->log), 0);
     assert_int_equal(run_there("test $(stat -c %s " SEGMENT ") = 276 && test ! -e orders-0/*.damaged"), 0);
@@ -98,9 +98,9 @@ static void good_records_behind_damage_stay_while_somebody_may_count_on_them(voi
 {
     restart_after("dd if=/dev/zero of=" SEGMENT " bs=1 seek=77 count=9 conv=notrunc status=none && rm .kafka_clean*");
     led_by(2, EPOCH, 3, 3);
-    assert_int_equal(partition_follow_mend_offset(first()), -1);
+    assert_int_equal(partition_follow_repair_offset(first()), -1);
     be_out_of_sync(2);
-    assert_int_equal(partition_follow_mend_offset(first()), -1);
+    assert_int_equal(partition_follow_repair_offset(first()), -1);
     close_all();
     open_all();
     be_out_of_sync(2);
@@ -125,7 +125,7 @@ static void damage_that_a_reader_has_met_is_mended_at_the_next_start(void **stat
     assert_int_equal(read.error, KAFKA_ERROR_CORRUPT_MESSAGE);
     assert_int_equal(run_there("test -e orders-0/00000000000000000001.damaged"), 0);
     be_out_of_sync(2);
-    assert_int_equal(partition_follow_mend_offset(first()), -1);
+    assert_int_equal(partition_follow_repair_offset(first()), -1);
     close_all();
     open_all();
     be_out_of_sync(2);

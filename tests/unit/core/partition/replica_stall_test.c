@@ -57,7 +57,7 @@ static void shrink_to_two(void)
 {
     const struct replica *members[3];
     assert_true(replicas_open_change(replicas, &leader, false));
-    assert_int_equal(replicas_wanted_isr(replicas, members, 3), 2);
+    assert_int_equal(replicas_proposed_isr(replicas, members, 3), 2);
     assert_int_equal(members[1]->id, 2);
     replicas_take_isr(replicas, ids, 2);
 }
@@ -123,12 +123,12 @@ static void a_silent_follower_does_not_hold_up_a_leadership_check(void **state)
 {
     fetch(2, 1000);
     fetch(3, 1000);
-    waiting = (struct replica_target){.call = ++replicas->call};
-    replicas_meet_call(replicas, replicas_find(replicas, 2), true);
-    replicas_meet_call(replicas, replicas_find(replicas, 2), true);
+    waiting = (struct replica_target){.check = ++replicas->last_check};
+    replicas_note_check(replicas, replicas_find(replicas, 2), true);
+    replicas_note_check(replicas, replicas_find(replicas, 2), true);
     assert_int_equal(ms_until_shrink(0), STALL_MS);
     shrink_to_two();
-    assert_true(replicas_have_answered(replicas, waiting.call));
+    assert_true(replicas_all_confirmed(replicas, waiting.check));
 }
 
 static void a_follower_that_catches_up_outside_the_isr_delays_acks_for_a_limited_time(void **state)

@@ -110,7 +110,7 @@ static void who_lags_too_long_leaves(void **state)
     leader.now_ns = 30001;
     assert_true(replicas_open_change(replicas, &leader, true));
     const struct replica *wanted[4];
-    assert_int_equal(replicas_wanted_isr(replicas, wanted, 4), 1);
+    assert_int_equal(replicas_proposed_isr(replicas, wanted, 4), 1);
     assert_int_equal(wanted[0]->id, 1);
     /* Until the controller has said so it counts as a member. */
     assert_int_equal(replicas_maximal_count(replicas), 2);

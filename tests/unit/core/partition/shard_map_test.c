@@ -252,7 +252,7 @@ static void replicas_go_near_their_drives_as_far_as_the_counts_stay_even(void **
         for (int i = 0; i < 8; i++)
             replicas[i] =
                 (struct shard_choice_replica){.near_first_shard = i < on_first ? 0 : 2, .near_shard_count = 2};
-        assert_int_equal(shard_choice_make(&choice), abs(on_first - 4));
+        assert_int_equal(shard_choice_assign(&choice), abs(on_first - 4));
         for (int i = 0; i < 8; i++) {
             assert_in_range(++counts[replicas[i].shard], 1, 2);
             far_count += replicas[i].shard / 2 != replicas[i].near_first_shard / 2;

@@ -50,8 +50,8 @@ static bool is_named(const char *list, int32_t partition, int32_t broker)
 {
     const struct config_setting setting = {.name = "leader.replication.throttled.replicas", .value = list};
     const struct image_topic topic = {.overrides = &setting, .override_count = 1};
-    assert_false(throttle_names(&topic, "follower.replication.throttled.replicas", partition, broker));
-    return throttle_names(&topic, setting.name, partition, broker);
+    assert_false(throttle_lists_replica(&topic, "follower.replication.throttled.replicas", partition, broker));
+    return throttle_lists_replica(&topic, setting.name, partition, broker);
 }
 
 static void a_topic_names_replicas_by_partition_and_broker(void **state)

@@ -131,7 +131,7 @@ static void move_to(int dir)
 
 static void prefer(int dir)
 {
-    assert_true(shard_data_wish(data, SLICE_LITERAL("orders"), 0, dir));
+    assert_true(shard_data_prefer_dir(data, SLICE_LITERAL("orders"), 0, dir));
 }
 
 static void restart(void)
@@ -192,7 +192,7 @@ static struct partition_move *move_and_keep_old_log(void)
 {
     assert_int_equal(partition_move(replica_of(&topic), 1), KAFKA_ERROR_NONE);
     struct partition_move *move = replica_of(&topic)->_move;
-    while (!move->is_naming)
+    while (!move->is_renaming)
         machine_turn(machine, true);
     void (*step)(struct io_hook *) = move->hook.run;
     move->hook.run = ignore_step;

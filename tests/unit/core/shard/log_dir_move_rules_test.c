@@ -6,9 +6,9 @@ static void the_last_wish_counts(void **state)
 {
     assert_int_equal(move_decide(0, -1, 0), MOVE_STAY);
     assert_int_equal(move_decide(0, -1, 1), MOVE_START);
-    assert_int_equal(move_decide(0, 1, 1), MOVE_GO_ON);
+    assert_int_equal(move_decide(0, 1, 1), MOVE_CONTINUE);
     assert_int_equal(move_decide(0, 1, 2), MOVE_REPLACE);
-    assert_int_equal(move_decide(0, 1, 0), MOVE_GIVE_UP);
+    assert_int_equal(move_decide(0, 1, 0), MOVE_CANCEL);
 }
 
 /* A log from 10 to 100, its copy whole and on the device. */
@@ -19,7 +19,7 @@ static struct move_view whole(void)
                               .copy_start = 10,
                               .copy_end = 100,
                               .copy_durable = 100,
-                              .cut_offset = INT64_MAX,
+                              .truncated_offset = INT64_MAX,
                               .is_begun = true};
 }
 
@@ -32,30 +32,30 @@ static void a_copy_takes_its_steps_in_order(void **state)
     view.copy_end = view.copy_durable = 50;
     assert_int_equal(move_next(&view), MOVE_COPY);
     view.copy_end = 90;
-    view.is_near = true; /* what came since is little */
+    view.is_caught_up = true; /* what came since is little */
     assert_int_equal(move_next(&view), MOVE_FLUSH);
     view.copy_durable = 90;
-    assert_int_equal(move_next(&view), MOVE_TELL);
-    view.is_told = true;
-    view.is_near = false;
+    assert_int_equal(move_next(&view), MOVE_CHECKPOINT);
+    view.is_checkpointed = true;
+    view.is_caught_up = false;
     assert_int_equal(move_next(&view), MOVE_COPY);
-    view.is_near = true;
-    assert_int_equal(move_next(&view), MOVE_HOLD);
-    view.is_held = true;
+    view.is_caught_up = true;
+    assert_int_equal(move_next(&view), MOVE_PAUSE);
+    view.is_paused = true;
     assert_int_equal(move_next(&view), MOVE_COPY);
     view.copy_end = 100;
     assert_int_equal(move_next(&view), MOVE_WAIT);
-    view.is_quiet = true;
+    view.is_idle = true;
     assert_int_equal(move_next(&view), MOVE_FLUSH);
     view.copy_durable = 100;
-    assert_int_equal(move_next(&view), MOVE_NAME);
+    assert_int_equal(move_next(&view), MOVE_RENAME);
 }
 
 static void nothing_gets_its_name_that_is_not_whole(void **state)
 {
     struct move_view ready = whole();
-    ready.is_told = ready.is_held = ready.is_quiet = true;
-    assert_int_equal(move_next(&ready), MOVE_NAME);
+    ready.is_checkpointed = ready.is_paused = ready.is_idle = true;
+    assert_int_equal(move_next(&ready), MOVE_RENAME);
     struct move_view view = ready;
     view.end = 101;
     assert_int_equal(move_next(&view), MOVE_COPY);
@@ -63,30 +63,30 @@ static void nothing_gets_its_name_that_is_not_whole(void **state)
     view.copy_durable = 99;
     assert_int_equal(move_next(&view), MOVE_FLUSH);
     view = ready;
-    view.is_told = false;
-    assert_int_equal(move_next(&view), MOVE_TELL);
+    view.is_checkpointed = false;
+    assert_int_equal(move_next(&view), MOVE_CHECKPOINT);
     view = ready;
-    view.is_quiet = false;
+    view.is_idle = false;
     assert_int_equal(move_next(&view), MOVE_WAIT);
     view = ready;
-    view.cut_offset = 99;
-    assert_int_equal(move_next(&view), MOVE_CUT);
+    view.truncated_offset = 99;
+    assert_int_equal(move_next(&view), MOVE_TRUNCATE);
 }
 
 static void a_copy_follows_a_log_that_is_cut_or_loses_its_beginning(void **state)
 {
     struct move_view view = whole();
-    view.cut_offset = 40;
+    view.truncated_offset = 40;
     view.end = 60; /* written anew behind the cut */
-    assert_int_equal(move_next(&view), MOVE_CUT);
-    view.cut_offset = 10;
+    assert_int_equal(move_next(&view), MOVE_TRUNCATE);
+    view.truncated_offset = 10;
     assert_int_equal(move_next(&view), MOVE_BEGIN);
     view = whole();
-    view.cut_offset = 100; /* above all that was copied */
-    assert_int_equal(move_next(&view), MOVE_TELL);
+    view.truncated_offset = 100; /* above all that was copied */
+    assert_int_equal(move_next(&view), MOVE_CHECKPOINT);
     view = whole();
     view.start = 100;
-    assert_int_equal(move_next(&view), MOVE_TELL);
+    assert_int_equal(move_next(&view), MOVE_CHECKPOINT);
     view.start = 101;
     view.end = 200;
     assert_int_equal(move_next(&view), MOVE_BEGIN);

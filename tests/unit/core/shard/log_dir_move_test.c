@@ -175,7 +175,7 @@ static void who_waits_for_the_new_name_hears_that_the_partition_has_gone(void **
     struct shard_data_apply removal = {.done = apply_done, .image = &empty};
     assert_int_equal(partition_move(first(), other_dir()), KAFKA_ERROR_NONE);
     const struct partition_move *move = first()->_move;
-    while (!move->is_naming)
+    while (!move->is_renaming)
         machine_turn(machine, true);
     send_batch(&sent, 1, -1, -1, 1);
     data->context.appends.hook.run(&data->context.appends.hook); /* without a turn, in which the job might end */
@@ -197,14 +197,14 @@ static void a_copy_waits_until_a_canceled_one_has_left_its_directory(void **stat
     int wanted = other_dir();
     assert_int_equal(partition_move(first(), wanted), KAFKA_ERROR_NONE);
     struct partition_move *canceled = first()->_move;
-    while (!canceled->is_made || canceled->is_busy)
+    while (!canceled->is_created || canceled->is_busy)
         machine_turn(machine, true);
     canceled->is_busy = true; /* as during a slow read */
     assert_int_equal(partition_move(first(), first()->_dir), KAFKA_ERROR_NONE);
     assert_int_equal(partition_move(first(), wanted), KAFKA_ERROR_NONE);
     for (int64_t until_ns = io_now_ns(io) + 100000000; io_now_ns(io) < until_ns;) {
         machine_turn(machine, false);
-        assert_false(first()->_move->is_busy || first()->_move->is_made);
+        assert_false(first()->_move->is_busy || first()->_move->is_created);
     }
     canceled->is_busy = false;
     move_step_later(canceled, 0);

@@ -1,11 +1,11 @@
-/* Space kept for the day when a drive is full: `ringmain-room.0` to `.7`, blocks that nobody writes into, and inodes.
- * They are given back when nothing else is left, so that the metadata log and this node's own small files can still be
- * written: the broker starts, and its owner can delete topics. They are made again when there is room for them twice.
+/* Reserves blocks and inodes for a full disk, in the files `ringmain-room.0` to `.7`. They are deleted when no other
+ * space is left, so that the metadata log and the node's small files can still be written: the broker starts, and the
+ * operator can delete topics. They are recreated when twice their size is free.
  *
- *   free bytes:   ... | reserve: what producers send is refused | LEAST: the room is given back | 0
+ *   free bytes:   ... | reserve_bytes: produce requests are rejected | LEAST_BYTES: the files are deleted | 0
  *
- * What a file system says is free is not all. A quota, or inodes that have run out, show only when a write fails: such
- * a write counts as well, until the room could be made again. */
+ * An exhausted quota or a lack of inodes does not show in the free space, but only when a write fails. After such a
+ * write the disk counts as full until the files have been recreated. */
 #include "core/dirs/log_dirs_internal.h"
 
 #include <stdio.h>
@@ -28,7 +28,7 @@ static void remove_files(struct fs *fs, const struct log_dir *dir, int from, int
     }
 }
 
-static void give_back(struct fs *fs, struct log_dir *dir)
+static void reserve_release(struct fs *fs, struct log_dir *dir)
 {
     remove_files(fs, dir, 0, FILES);
     enum err ignored = fs_sync_directory(fs, dir->path); /* some file systems free the blocks only then */
@@ -38,7 +38,7 @@ static void give_back(struct fs *fs, struct log_dir *dir)
     atomic_store_explicit(&dir->exhausted, true, memory_order_relaxed);
 }
 
-/* Where blocks cannot be had in advance they are written. */
+/* Writes zeros if the file system lacks fallocate. */
 static enum err fill(struct fs *fs, io_file file, int64_t bytes)
 {
     static const uint8_t zeros[PROBE_BYTES] = {0};
@@ -51,7 +51,7 @@ static enum err fill(struct fs *fs, io_file file, int64_t bytes)
     return err == ERR_OK ? fs_sync(fs, file) : err;
 }
 
-static enum err make_file(struct fs *fs, const struct log_dir *dir, int number, int64_t bytes)
+static enum err reserve_create_file(struct fs *fs, const struct log_dir *dir, int number, int64_t bytes)
 {
     char path[FS_PATH_MAX];
     struct fs_info info;
@@ -68,14 +68,14 @@ static enum err make_file(struct fs *fs, const struct log_dir *dir, int number, 
     return err;
 }
 
-/* Twice as many, and half of them go again: what was given back a moment ago, maybe by the process before, is not yet
- * room, and the last inodes are for what needs them. */
-static enum err make_room(struct fs *fs, const struct log_dir *dir)
+/* Creates twice as many files and deletes half. Space that was just released, perhaps by the previous process, must not
+ * be taken back at once, and neither must the last inodes. */
+static enum err reserve_create(struct fs *fs, const struct log_dir *dir)
 {
     enum { COUNT = 2 * FILES };
     enum err err = ERR_OK;
     for (int i = 0; i < COUNT && err == ERR_OK; i++)
-        err = make_file(fs, dir, i, FILE_BYTES);
+        err = reserve_create_file(fs, dir, i, FILE_BYTES);
     remove_files(fs, dir, err == ERR_OK ? FILES : 0, COUNT);
     return err;
 }
@@ -85,12 +85,12 @@ void log_dirs_tend_room(struct fs *fs, struct log_dir *dir, int64_t free_bytes)
     bool was_refused = atomic_exchange_explicit(&dir->was_refused, false, memory_order_relaxed);
     if (free_bytes < LEAST_BYTES || was_refused) {
         if (!dir->gave_room)
-            give_back(fs, dir);
+            reserve_release(fs, dir);
         return;
     }
     if (dir->has_room || free_bytes < 2 * FILES * FILE_BYTES + LEAST_BYTES)
         return;
-    enum err err = make_room(fs, dir);
+    enum err err = reserve_create(fs, dir);
     dir->has_room = err == ERR_OK;
     dir->gave_room = err == ERR_NO_SPACE || (dir->gave_room && err != ERR_OK);
     atomic_store_explicit(&dir->exhausted, dir->gave_room, memory_order_relaxed);
@@ -101,16 +101,16 @@ void log_dirs_make_way(struct fs *fs, struct log_dir *dir)
     int64_t total_bytes, free_bytes;
     enum err err = fs_space(fs, dir->path, &total_bytes, &free_bytes);
     if (err == ERR_OK && free_bytes >= LEAST_BYTES) {
-        err = make_file(fs, dir, FILES, PROBE_BYTES);
+        err = reserve_create_file(fs, dir, FILES, PROBE_BYTES);
         remove_files(fs, dir, FILES, FILES + 1);
     } else if (err == ERR_OK) {
         err = ERR_NO_SPACE;
     }
     if (err == ERR_NO_SPACE)
-        give_back(fs, dir);
+        reserve_release(fs, dir);
 }
 
-/* ---- by the byte, from any shard --------------------------------------------------------------------------------- */
+/* ---- accounting, on any shard ------------------------------------------------------------------------------------ */
 
 bool log_dirs_is_exhausted(const struct log_dirs *dirs, int dir)
 {
@@ -120,7 +120,7 @@ bool log_dirs_is_exhausted(const struct log_dirs *dirs, int dir)
 void log_dirs_count_written(struct log_dirs *dirs, int dir, int64_t bytes)
 {
     struct log_dir *of = &dirs->dirs[dir];
-    if (atomic_load_explicit(&of->total_bytes, memory_order_acquire) < 0) /* nobody has measured yet */
+    if (atomic_load_explicit(&of->total_bytes, memory_order_acquire) < 0) /* not measured yet */
         return;
     int64_t left = atomic_fetch_sub_explicit(&of->free_bytes, bytes, memory_order_relaxed) - bytes;
     if (left < dirs->watch.reserve_bytes)
@@ -134,6 +134,6 @@ void log_dirs_note_no_space(struct log_dirs *dirs, int dir)
         if (dirs->dirs[i].path == dirs->metadata_path)
             of = &dirs->dirs[i];
     atomic_store_explicit(&of->was_refused, true, memory_order_relaxed);
-    if (dirs->watch.interval_ms > 0) /* somebody looks whether it still is */
+    if (dirs->watch.interval_ms > 0) /* only the periodic check would clear the flag */
         atomic_store_explicit(&of->full, true, memory_order_relaxed);
 }
