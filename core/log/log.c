@@ -27,15 +27,15 @@ int log_segment_count(const struct log *log)
 }
 int64_t log_cut_bytes(const struct log *log)
 {
-    return log->cut_bytes;
+    return log->recovery.truncated_bytes;
 }
 int64_t log_missing_front(const struct log *log)
 {
-    return log->missing_front_offset;
+    return log->recovery.missing_front_offset;
 }
 bool log_was_described(const struct log *log)
 {
-    return log->described;
+    return log->recovery.used_manifest;
 }
 const char *log_directory(const struct log *log)
 {
@@ -55,7 +55,7 @@ void log_retire(struct log *log)
 
 bool log_writes_by_name(const struct log *log)
 {
-    return log->flush.running || log->index_jobs > 0 || log->index_loads > 0 || log->cut != NULL;
+    return log->flush.running || log->indexes.jobs > 0 || log->indexes.loads > 0 || log->truncation.running != NULL;
 }
 
 bool log_is_flushing(const struct log *log)
@@ -81,13 +81,13 @@ void log_listen(struct log *log, struct log_listener *listener)
 
 bool log_is_busy(const struct log *log)
 {
-    if (log_is_flushing(log) || log->removals > 0 || log->index_jobs > 0 || log->saves > 0 || log->surveys > 0 ||
-        log->writing != NULL || log->cleaning != NULL || log->cut != NULL)
+    if (log_is_flushing(log) || log->deletion.jobs > 0 || log->indexes.jobs > 0 || log->aborted.saves > 0 ||
+        log->surveys > 0 || log->writing != NULL || log->cleaning != NULL || log->truncation.running != NULL)
         return true;
     LIST_EACH(link, &log->segments)
     if (SEGMENT_OF(link)->ref.count > 0)
         return true;
-    LIST_EACH(link, &log->removed)
+    LIST_EACH(link, &log->deletion.segments)
     if (SEGMENT_OF(link)->ref.count > 0)
         return true;
     return false;

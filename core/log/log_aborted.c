@@ -127,7 +127,7 @@ static void aborted_image_finish(struct log *log, struct segment *segment, struc
     mem_free(log->mem, image->bytes, size_max(image->size, 1));
     segment->aborted_needs_rewrite = err != ERR_OK;
     if (err != ERR_OK) {
-        segment->aborted_dirty = log->aborted_dirty = true;
+        segment->aborted_dirty = log->aborted.is_dirty = true;
         return;
     }
     segment->aborted_saved_count = image->count < segment->aborted_count ? image->count : segment->aborted_count;
@@ -147,7 +147,7 @@ enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segmen
     if (!segment_path(log->directory, segment->base_offset, ".txnindex", path))
         return ERR_INVALID;
     enum err err = read_lines(fs, log->mem, path, segment->base_offset, &segment->aborted, &segment->aborted_count);
-    log->has_corrupt_aborted |= err == ERR_CORRUPT;
+    log->aborted.has_corrupt |= err == ERR_CORRUPT;
     if (err == ERR_OK || err == ERR_CORRUPT)
         segment->aborted_is_corrupt = err == ERR_CORRUPT;
     if (err != ERR_OK)
@@ -198,7 +198,7 @@ void log_note_aborted(struct log *log, struct segment *segment, const struct log
     ASSERT(segment->aborted_count == 0 || segment->aborted[segment->aborted_count - 1].last_offset < line->last_offset);
     segment->aborted[segment->aborted_count++] = *line;
     segment->aborted_dirty = true;
-    log->aborted_dirty = true;
+    log->aborted.is_dirty = true;
 }
 
 enum err log_replay_aborted(struct log *log, struct fs *fs, struct segment *segment, const struct log_aborted *line)
@@ -222,7 +222,7 @@ void log_replace_aborted(struct log *log, struct segment *segment, struct segmen
     segment->aborted = rebuilt->aborted;
     segment->aborted_capacity = rebuilt->aborted_capacity;
     segment->aborted_count = segment->aborted_saved_count = rebuilt->aborted_count;
-    segment->aborted_loaded = segment->aborted_dirty = log->aborted_dirty = true;
+    segment->aborted_loaded = segment->aborted_dirty = log->aborted.is_dirty = true;
     segment->aborted_needs_rewrite = true;
     segment->aborted_is_corrupt = false;
     rebuilt->aborted = NULL;
@@ -234,14 +234,14 @@ enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment
 {
     enum err err = log_load_aborted(log, fs, segment);
     if (err == ERR_CORRUPT && below_offset <= segment->base_offset) { /* all of it is made anew */
-        segment->aborted_loaded = segment->aborted_dirty = log->aborted_dirty = true;
+        segment->aborted_loaded = segment->aborted_dirty = log->aborted.is_dirty = true;
         return ERR_OK;
     }
     if (err != ERR_OK)
         return err;
     while (segment->aborted_count > 0 && segment->aborted[segment->aborted_count - 1].last_offset >= below_offset) {
         segment->aborted_count--;
-        segment->aborted_dirty = log->aborted_dirty = true;
+        segment->aborted_dirty = log->aborted.is_dirty = true;
     }
     if (segment->aborted_saved_count > segment->aborted_count) {
         segment->aborted_saved_count = segment->aborted_count;
@@ -254,10 +254,10 @@ enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment
 
 int64_t log_recovery_point(const struct log *log)
 {
-    int64_t point = log->flushed_offset, floor = log->has_traces ? log_traces_floor(log) : INT64_MAX;
+    int64_t point = log->flushed_offset, floor = log->truncation.has_leftovers ? log_traces_floor(log) : INT64_MAX;
     if (floor < point)
         point = floor;
-    if (!log->aborted_dirty)
+    if (!log->aborted.is_dirty)
         return point;
     LIST_EACH(link, &log->segments)
     {
@@ -301,7 +301,7 @@ static void save_done(struct io_job *job)
     int64_t saved_offset = segment->base_offset;
     log_ref_release(&segment->ref);
     MEM_DELETE(log->mem, save);
-    log->saves--;
+    log->aborted.saves--;
     save_next(log, saved_offset);
 }
 
@@ -310,7 +310,7 @@ static void save_next(struct log *log, int64_t above_offset)
 {
     struct segment *segment = find_dirty(log, above_offset);
     if (segment == NULL) {
-        log->aborted_dirty = above_offset >= 0 || find_dirty(log, -1) != NULL;
+        log->aborted.is_dirty = above_offset >= 0 || find_dirty(log, -1) != NULL;
         return;
     }
     struct save *save = MEM_NEW(log->mem, struct save);
@@ -323,14 +323,14 @@ static void save_next(struct log *log, int64_t above_offset)
     save->segment = segment;
     segment->aborted_dirty = false;
     log_hold(segment);
-    log->saves++;
+    log->aborted.saves++;
     save->job = (struct io_job){.work = save_work, .done = save_done};
     io_job_start(log->io, &save->job);
 }
 
 void log_save_aborted(struct log *log)
 {
-    if (log->aborted_dirty && log->saves == 0 && log->cut == NULL)
+    if (log->aborted.is_dirty && log->aborted.saves == 0 && log->truncation.running == NULL)
         save_next(log, -1);
 }
 

@@ -15,15 +15,16 @@ static void check_segment(const struct log *log, const struct segment *segment)
 
 static void check_epochs(const struct log *log)
 {
-    for (int32_t i = 1; i < log->epoch_count; i++)
-        ASSERT(log->epochs[i - 1].epoch < log->epochs[i].epoch &&
-               log->epochs[i - 1].start_offset < log->epochs[i].start_offset);
+    for (int32_t i = 1; i < log->epochs.count; i++)
+        ASSERT(log->epochs.items[i - 1].epoch < log->epochs.items[i].epoch &&
+               log->epochs.items[i - 1].start_offset < log->epochs.items[i].start_offset);
 }
 
 static void check_corruption(const struct log *log)
 {
-    for (int32_t i = 0; i < log->damage_count; i++) {
-        const struct log_damage *range = &log->damages[i], *next = i + 1 == log->damage_count ? NULL : range + 1;
+    for (int32_t i = 0; i < log->corruption.count; i++) {
+        const struct log_damage *range = &log->corruption.ranges[i],
+                                *next = i + 1 == log->corruption.count ? NULL : range + 1;
         ASSERT(range->offset <= range->end_offset && range->pos <= range->end_pos);
         ASSERT(next == NULL || range->segment_offset < next->segment_offset ||
                (range->segment_offset == next->segment_offset && range->end_pos <= next->pos));
@@ -37,7 +38,7 @@ void log_check(const struct log *log)
     ASSERT(0 <= log->start_offset && log->start_offset <= log->local_start_offset);
     ASSERT(log->local_start_offset <= log->end_offset);
     ASSERT(0 <= log->flushed_offset && log->flushed_offset <= log->durable_offset);
-    ASSERT(log->durable_offset <= log->end_offset && log->journaled_offset <= log->end_offset);
+    ASSERT(log->durable_offset <= log->end_offset && log->journaled.end_offset <= log->end_offset);
     LIST_EACH(link, &log->segments)
     {
         const struct segment *segment = SEGMENT_OF(link);
@@ -47,7 +48,7 @@ void log_check(const struct log *log)
     }
     ASSERT(segments > 0 && segments == log->segment_count && bytes == log->size_bytes);
     ASSERT(log_active(log)->end_offset == log->end_offset);
-    LIST_EACH(link, &log->removed)
+    LIST_EACH(link, &log->deletion.segments)
     ASSERT(SEGMENT_OF(link)->ref.log == log && SEGMENT_OF(link)->remove_ms != 0);
     check_epochs(log);
     check_corruption(log);

@@ -7,23 +7,23 @@
 
 int32_t log_last_epoch(const struct log *log)
 {
-    return log->epoch_count == 0 ? -1 : log->epochs[log->epoch_count - 1].epoch;
+    return log->epochs.count == 0 ? -1 : log->epochs.items[log->epochs.count - 1].epoch;
 }
 
 /* The index of the last epoch that began at or below `offset`; 0 if none did. */
 static int32_t epoch_at(const struct log *log, int64_t offset)
 {
     int32_t at = 0;
-    while (at + 1 < log->epoch_count && log->epochs[at + 1].start_offset <= offset)
+    while (at + 1 < log->epochs.count && log->epochs.items[at + 1].start_offset <= offset)
         at++;
     return at;
 }
 
 int32_t log_epoch_of(const struct log *log, int64_t offset)
 {
-    if (log->epoch_count == 0 || log->epochs[0].start_offset > offset)
+    if (log->epochs.count == 0 || log->epochs.items[0].start_offset > offset)
         return -1;
-    return log->epochs[epoch_at(log, offset)].epoch;
+    return log->epochs.items[epoch_at(log, offset)].epoch;
 }
 
 int32_t log_start_epoch(const struct log *log)
@@ -33,28 +33,28 @@ int32_t log_start_epoch(const struct log *log)
 
 const struct log_epoch *log_epochs(const struct log *log, int32_t *count)
 {
-    *count = log->epoch_count;
-    return log->epochs;
+    *count = log->epochs.count;
+    return log->epochs.items;
 }
 
 int64_t log_last_epoch_start(const struct log *log)
 {
-    return log->epoch_count == 0 ? -1 : log->epochs[log->epoch_count - 1].start_offset;
+    return log->epochs.count == 0 ? -1 : log->epochs.items[log->epochs.count - 1].start_offset;
 }
 
 enum err log_reserve_epochs(struct log *log, int32_t more)
 {
-    int32_t larger = log->epoch_capacity == 0 ? 2 : log->epoch_capacity;
-    if (log->epoch_capacity - log->epoch_count >= more)
+    int32_t larger = log->epochs.capacity == 0 ? 2 : log->epochs.capacity;
+    if (log->epochs.capacity - log->epochs.count >= more)
         return ERR_OK;
-    while (larger - log->epoch_count < more)
+    while (larger - log->epochs.count < more)
         larger *= 2;
-    void *moved = mem_resize(log->mem, log->epochs, (size_t)log->epoch_capacity * sizeof(*log->epochs),
-                             (size_t)larger * sizeof(*log->epochs));
+    void *moved = mem_resize(log->mem, log->epochs.items, (size_t)log->epochs.capacity * sizeof(*log->epochs.items),
+                             (size_t)larger * sizeof(*log->epochs.items));
     if (moved == NULL)
         return ERR_NO_MEMORY;
-    log->epochs = moved;
-    log->epoch_capacity = larger;
+    log->epochs.items = moved;
+    log->epochs.capacity = larger;
     return ERR_OK;
 }
 
@@ -66,10 +66,10 @@ enum err log_note_epoch(struct log *log, int32_t epoch, int64_t start_offset)
     if (err != ERR_OK)
         return err;
     /* An epoch without records is replaced, because no follower can have a batch of it. */
-    while (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].start_offset >= start_offset)
-        log->epoch_count--;
-    log->epochs[log->epoch_count++] = (struct log_epoch){epoch, start_offset};
-    log->epochs_dirty = true;
+    while (log->epochs.count > 0 && log->epochs.items[log->epochs.count - 1].start_offset >= start_offset)
+        log->epochs.count--;
+    log->epochs.items[log->epochs.count++] = (struct log_epoch){epoch, start_offset};
+    log->epochs.is_dirty = true;
     return ERR_OK;
 }
 
@@ -78,12 +78,12 @@ void log_take_epoch(struct log *log, int32_t epoch, int64_t start_offset)
 {
     if (epoch < 0 || epoch == log_last_epoch(log))
         return;
-    while (log->epoch_count > 0 && (log->epochs[log->epoch_count - 1].epoch >= epoch ||
-                                    log->epochs[log->epoch_count - 1].start_offset >= start_offset))
-        log->epoch_count--;
-    ASSERT(log->epoch_count < log->epoch_capacity);
-    log->epochs[log->epoch_count++] = (struct log_epoch){epoch, start_offset};
-    log->epochs_dirty = true;
+    while (log->epochs.count > 0 && (log->epochs.items[log->epochs.count - 1].epoch >= epoch ||
+                                     log->epochs.items[log->epochs.count - 1].start_offset >= start_offset))
+        log->epochs.count--;
+    ASSERT(log->epochs.count < log->epochs.capacity);
+    log->epochs.items[log->epochs.count++] = (struct log_epoch){epoch, start_offset};
+    log->epochs.is_dirty = true;
 }
 
 enum err log_begin_epoch(struct log *log, int32_t leader_epoch)
@@ -95,7 +95,7 @@ void log_epoch_end(const struct log *log, int32_t requested, int32_t *epoch, int
 {
     *epoch = -1;
     *end_offset = -1;
-    if (requested == -1 || requested > log_last_epoch(log) || log->epoch_count == 0)
+    if (requested == -1 || requested > log_last_epoch(log) || log->epochs.count == 0)
         return;
     if (requested == log_last_epoch(log)) {
         *epoch = requested;
@@ -103,11 +103,11 @@ void log_epoch_end(const struct log *log, int32_t requested, int32_t *epoch, int
         return;
     }
     int32_t first = epoch_at(log, log->start_offset), higher = first;
-    while (log->epochs[higher].epoch <= requested)
+    while (log->epochs.items[higher].epoch <= requested)
         higher++;
     /* If the requested epoch is older than all that are kept, the follower continues at our log start offset. */
-    *epoch = higher == first ? requested : log->epochs[higher - 1].epoch;
-    *end_offset = log->epochs[higher].start_offset;
+    *epoch = higher == first ? requested : log->epochs.items[higher - 1].epoch;
+    *end_offset = log->epochs.items[higher].start_offset;
     if (*end_offset < log->start_offset)
         *end_offset = log->start_offset;
 }
@@ -115,23 +115,23 @@ void log_epoch_end(const struct log *log, int32_t requested, int32_t *epoch, int
 uint8_t *log_epochs_text(const struct log *log, size_t *size, size_t *length)
 {
     enum { LINE_MAX_BYTES = 34 };
-    *size = (size_t)(log->epoch_count + 1) * LINE_MAX_BYTES;
+    *size = (size_t)(log->epochs.count + 1) * LINE_MAX_BYTES;
     char *text = mem_alloc(log->mem, *size);
     if (text == NULL)
         return NULL;
-    int used = snprintf(text, *size, "0\n%d\n", log->epoch_count);
-    for (int32_t i = 0; i < log->epoch_count; i++)
-        used += snprintf(text + used, *size - (size_t)used, "%d %lld\n", log->epochs[i].epoch,
-                         (long long)log->epochs[i].start_offset);
+    int used = snprintf(text, *size, "0\n%d\n", log->epochs.count);
+    for (int32_t i = 0; i < log->epochs.count; i++)
+        used += snprintf(text + used, *size - (size_t)used, "%d %lld\n", log->epochs.items[i].epoch,
+                         (long long)log->epochs.items[i].start_offset);
     *length = (size_t)used;
     return (uint8_t *)text;
 }
 
 void log_cut_epochs(struct log *log, int64_t offset)
 {
-    while (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].start_offset >= offset) {
-        log->epoch_count--;
-        log->epochs_dirty = true;
+    while (log->epochs.count > 0 && log->epochs.items[log->epochs.count - 1].start_offset >= offset) {
+        log->epochs.count--;
+        log->epochs.is_dirty = true;
     }
 }
 
@@ -141,13 +141,14 @@ void log_trim_epochs(struct log *log)
 {
     int64_t kept = SEGMENT_OF(log->segments.next)->base_offset;
     kept = kept < log->start_offset ? kept : log->start_offset;
-    if (log->epoch_count == 0 || log->epochs[0].start_offset >= kept)
+    if (log->epochs.count == 0 || log->epochs.items[0].start_offset >= kept)
         return;
     int32_t first = epoch_at(log, kept);
-    memmove(log->epochs, log->epochs + first, (size_t)(log->epoch_count - first) * sizeof(*log->epochs));
-    log->epoch_count -= first;
-    log->epochs[0].start_offset = kept;
-    log->epochs_dirty = true;
+    memmove(log->epochs.items, log->epochs.items + first,
+            (size_t)(log->epochs.count - first) * sizeof(*log->epochs.items));
+    log->epochs.count -= first;
+    log->epochs.items[0].start_offset = kept;
+    log->epochs.is_dirty = true;
 }
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
@@ -176,7 +177,7 @@ enum err log_read_epochs(struct log *log, struct fs *fs)
     enum err read = checkpoint_begin(&reader, slice_of(data, length));
     while (err == ERR_OK && read == ERR_OK && (read = checkpoint_next_epoch(&reader, &epoch, &start_offset)) == ERR_OK)
         err = log_note_epoch(log, epoch, start_offset);
-    log->epochs_dirty = false;
+    log->epochs.is_dirty = false;
     mem_free(log->mem, data, length + 1);
     return err;
 }
@@ -192,7 +193,7 @@ enum err log_write_epochs(struct log *log, struct fs *fs)
         return ERR_NO_MEMORY;
     enum err err = fs_write_file(fs, path, text, length);
     mem_free(log->mem, text, size);
-    log->epochs_dirty = err != ERR_OK;
+    log->epochs.is_dirty = err != ERR_OK;
     log->directory_dirty = log->directory_dirty && err != ERR_OK; /* fs_write_file has fsynced the directory */
     return err;
 }

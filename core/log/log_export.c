@@ -36,7 +36,7 @@ static void export_work_done(struct io_job *job);
 
 int64_t log_last_corrupt_txn_index(const struct log *log)
 {
-    for (struct list *link = log->segments.prev; log->has_corrupt_aborted && link != &log->segments; link = link->prev)
+    for (struct list *link = log->segments.prev; log->aborted.has_corrupt && link != &log->segments; link = link->prev)
         if (SEGMENT_OF(link)->aborted_is_corrupt && !SEGMENT_OF(link)->aborted_loaded)
             return SEGMENT_OF(link)->base_offset;
     return -1;
@@ -44,7 +44,7 @@ int64_t log_last_corrupt_txn_index(const struct log *log)
 
 bool log_may_export(const struct log *log)
 {
-    return log->cut == NULL && !log->retired && !log->is_renamed;
+    return log->truncation.running == NULL && !log->retired && !log->is_renamed;
 }
 
 enum err log_export_start(struct log *log, int64_t offset, struct log_export *export)
@@ -66,7 +66,7 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
                                .next_offset = segment->base_offset,
                                .below_offset = SEGMENT_OF(segment->link.next)->base_offset,
                                .crc = true};
-    scan->truncations = log->cuts;
+    scan->truncations = log->truncation.count;
     if (!segment->aborted_loaded &&
         !segment_path(log->directory, segment->base_offset, ".txnindex", scan->txn_index_path))
         scan->txn_index_path[0] = '\0';
@@ -221,8 +221,8 @@ static enum err export_build_indexes(struct log_export_scan *scan, struct log *l
 
 static void export_report_corruption(const struct log_export_scan *scan, struct log *log)
 {
-    int32_t before = log->damage_count;
-    if (log_note_damage(log, &scan->corruption) && log->damage_count > before && log->listener != NULL &&
+    int32_t before = log->corruption.count;
+    if (log_note_damage(log, &scan->corruption) && log->corruption.count > before && log->listener != NULL &&
         log->listener->damaged != NULL)
         log->listener->damaged(log->listener, &scan->corruption);
 }
@@ -231,7 +231,7 @@ static void export_report_corruption(const struct log_export_scan *scan, struct 
 static enum err export_take_step(struct log_export_scan *scan, struct log *log)
 {
     /* In all these cases the transaction index may have been renamed or deleted, and would seem to be empty. */
-    if (scan->is_canceled || scan->truncations != log->cuts || !log_may_export(log) ||
+    if (scan->is_canceled || scan->truncations != log->truncation.count || !log_may_export(log) ||
         scan->export->_segment->remove_ms != 0)
         return ERR_CANCELED;
     if (scan->err == ERR_CORRUPT)

@@ -120,7 +120,7 @@ static void close_removed(struct log *log, struct segment *segment)
 
 void log_close_removed(struct log *log)
 {
-    LIST_EACH(link, &log->removed)
+    LIST_EACH(link, &log->deletion.segments)
     close_removed(log, SEGMENT_OF(link));
 }
 
@@ -129,7 +129,7 @@ void log_take_out(struct log *log, struct segment *segment)
     ASSERT(log->buffer == NULL || log->buffer->segment != segment);
     log_forget_damage(log, segment);
     list_remove(&segment->link);
-    list_push_back(&log->removed, &segment->link);
+    list_push_back(&log->deletion.segments, &segment->link);
     segment->remove_ms = io_wall_ms(log->io) + interval_bound_ms(log->config->file_delete_delay_ms);
     segment->dirty = false;
     close_removed(log, segment);
@@ -169,7 +169,7 @@ static void removal_done(struct io_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
     struct log *log = removal->log;
-    log->removals--;
+    log->deletion.jobs--;
     segment_free(log->mem, removal->segment);
     MEM_DELETE(log->mem, removal);
 }
@@ -208,7 +208,7 @@ static int64_t open_for_ns(const struct log *log)
 
 bool log_has_removed(const struct log *log)
 {
-    return !list_empty(&log->removed);
+    return !list_empty(&log->deletion.segments);
 }
 
 void log_tick(struct log *log, int64_t now_ms)
@@ -216,9 +216,9 @@ void log_tick(struct log *log, int64_t now_ms)
     enum { IDLE_NS = 60 * 1000000000LL };
     bool is_idle = true;
     log_drop_tails(log);
-    if (log->has_deferred_drop)
+    if (log->deletion.is_deferred)
         log_drop_waiting(log);
-    LIST_EACH(link, &log->removed)
+    LIST_EACH(link, &log->deletion.segments)
     {
         struct segment *segment = SEGMENT_OF(link);
         close_removed(log, segment);
@@ -230,7 +230,7 @@ void log_tick(struct log *log, int64_t now_ms)
         *removal = (struct removal){
             .job = {.kind = IO_JOB_DELETE, .work = removal_work, .done = removal_done}, .log = log, .segment = segment};
         list_remove(&segment->link);
-        log->removals++;
+        log->deletion.jobs++;
         io_job_start(log->io, &removal->job);
     }
     LIST_EACH(link, &log->segments)
@@ -239,7 +239,7 @@ void log_tick(struct log *log, int64_t now_ms)
         if (may_close(segment) && io_now_ns(log->io) - segment->used_ns > open_for_ns(log))
             close_file(log, segment);
         if (io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS && segment != log_active(log) &&
-            segment->aborted_loaded && !segment->aborted_dirty && log->saves == 0 &&
+            segment->aborted_loaded && !segment->aborted_dirty && log->aborted.saves == 0 &&
             segment->aborted_saved_count == segment->aborted_count && segment->aborted_count > 0)
             segment_drop_aborted(log->mem, segment);
         if (io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS && segment != log_active(log) &&

@@ -92,7 +92,8 @@ void log_unload_index(struct log *log, struct segment *segment)
 void log_discard_index(struct log *log, struct segment *segment)
 {
     segment->index_is_corrupt = true;
-    if (log->index_jobs == 0 && log->cut == NULL && !log->retired && !log->is_renamed && segment->remove_ms == 0)
+    if (log->indexes.jobs == 0 && log->truncation.running == NULL && !log->retired && !log->is_renamed &&
+        segment->remove_ms == 0)
         log_unload_index(log, segment);
 }
 
@@ -185,7 +186,7 @@ static void load_done(struct io_job *job)
     list_splice(&waiters, &load->waiters);
     log_ref_release(&segment->ref);
     MEM_DELETE(log->mem, load);
-    log->index_loads--;
+    log->indexes.loads--;
     if (log->retired && log->listener != NULL)
         log->listener->moved(log->listener);
     for (struct list *link; (link = list_pop_front(&waiters)) != NULL;) {
@@ -212,7 +213,7 @@ enum err log_want_index(struct log *log, struct segment *segment, struct log_ind
         list_init(&load->waiters);
         log_hold(segment); /* and so it counts as busy */
         segment->index_load = load;
-        log->index_loads++;
+        log->indexes.loads++;
         load_start(load);
     }
     if (waiter != NULL)
@@ -262,7 +263,7 @@ static void save_done(struct io_job *job)
     segment->index_dirty |= err != ERR_OK;
     mem_free(log->mem, save->image.bytes, save->image.size);
     MEM_DELETE(log->mem, save);
-    log->index_jobs--;
+    log->indexes.jobs--;
     if (err == ERR_CORRUPT)
         log_discard_index(log, segment);
     discard_successor(log, segment);
@@ -287,7 +288,7 @@ static bool save_index(struct log *log, struct segment *segment)
     }
     segment->index_dirty = segment == log_active(log); /* its largest timestamp is written last */
     log_hold(segment);
-    log->index_jobs++;
+    log->indexes.jobs++;
     save->job = (struct io_job){.work = save_work, .done = save_done};
     io_job_start(log->io, &save->job);
     return true;
@@ -309,26 +310,26 @@ static bool save_sealed(struct log *log)
 static void save_next(struct log *log)
 {
     struct segment *active = log_active(log);
-    if (log->index_jobs > 0 || log->sealed || log->retired || log->is_renamed || log->cut != NULL)
+    if (log->indexes.jobs > 0 || log->sealed || log->retired || log->is_renamed || log->truncation.running != NULL)
         return;
-    if (log->has_unsaved_indexes && save_sealed(log))
+    if (log->indexes.has_unsaved && save_sealed(log))
         return;
-    if (log->is_active_index_due && active->index_loaded &&
+    if (log->indexes.is_active_due && active->index_loaded &&
         (segment_unsaved_entries(active) > 0 || (active->index_is_stale && active->index_saved > 0)))
         (void)save_index(log, active);
-    log->has_unsaved_indexes = log->is_active_index_due = false;
+    log->indexes.has_unsaved = log->indexes.is_active_due = false;
 }
 
 void log_save_indexes(struct log *log)
 {
-    log->has_unsaved_indexes = true;
+    log->indexes.has_unsaved = true;
     save_next(log);
 }
 
 void log_save_active_index(struct log *log)
 {
     log_reserve_index_blocks(log); /* so that the fetches of a busy partition allocate nothing */
-    log->is_active_index_due = true;
+    log->indexes.is_active_due = true;
     save_next(log);
 }
 
@@ -340,6 +341,6 @@ int64_t log_grown_bytes(const struct log *log)
 void log_checkpoint_index(struct log *log)
 {
     log->grown_bytes = 0;
-    log->is_active_index_due = true;
+    log->indexes.is_active_due = true;
     log_save_indexes(log);
 }

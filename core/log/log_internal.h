@@ -17,6 +17,7 @@
 
 #include "core/log/index_file.h"
 #include "core/log/log_stall.h"
+#include "core/log/log_state.h"
 #include "core/log/log_tiered.h"
 #include "core/log/append/write_buffer.h"
 
@@ -80,65 +81,39 @@ struct log {
     struct mem *mem;
     char *directory;
     const struct topic_config *config;
-    struct list segments; /* by base offset; the last one grows */
-    struct list removed;  /* out of the log, files still there */
-    int32_t segment_count, index_jobs, index_loads;
-    int64_t start_offset, local_start_offset, end_offset, durable_offset;
-    int64_t expendable_offset; /* segments that end at or below it are in remote storage and may be deleted */
-    int64_t saved_start_offset, saving_start_offset; /* in the checkpoint file; in the one that is being written */
-    /* Whether the journal is worth writing: log_journal.c */
-    int64_t awaited_ns;
-    int64_t window_bytes, window_ns; /* appended since that time, which is at most a second ago */
-    int64_t previous_window_bytes;
-    int64_t bypassed_bytes; /* that only the next fsync makes durable */
-    bool has_large_fsyncs;  /* the last one that had such bytes had many */
+    struct log_listener *listener;
+    struct log_budget *budget;
+    struct journal *journal;         /* NULL: none */
+    const _Atomic(bool) *is_stalled; /* log_stall.h; NULL: never */
+    struct list segments;            /* by base offset; the last one grows */
+    int32_t segment_count;
+    int32_t surveys; /* jobs in flight that look for damage */
+    int64_t start_offset, local_start_offset, end_offset, durable_offset, flushed_offset;
+    int64_t completed_offset; /* below it are segments that are whole and flushed */
     int64_t size_bytes, grown_bytes;
-    int64_t cut_bytes; /* by recovery */
-    int64_t epochs_offset;        /* at the open: where the checkpoint's first epoch began; 0: it has none */
-    int64_t missing_front_offset; /* -1: nothing is, or it is among the damages */
-    int64_t mend_offset;          /* -1: not marked as damaged (log_repair.c) */
-    int64_t completed_offset;     /* below it are segments that are whole and flushed */
-    bool described, met_deleted; /* at the open: from the manifest; retention had been at work */
     int64_t roll_jitter_ms; /* of the growing segment */
-    bool sealed;
+    bool sealed, directory_dirty;
     bool torn;    /* behind the growing segment's end are bytes of a write that failed: they go before the next one */
     bool retired; /* its directory goes */
     bool is_renamed; /* a job gives its directory another name (log_move.h) */
-    bool has_corrupt_aborted; /* a transaction index cannot be parsed; the next start rebuilds it */
-    bool retain_waits; /* for what an index says */
-    bool directory_dirty, epochs_dirty;
-    bool epochs_written; /* at a stop: as leader-epoch-checkpoint.tmp */
-    bool aborted_dirty;  /* some segment's may be */
-    bool has_traces;     /* some segment may have some of what was cut (log_truncate.c) */
-    int32_t saves;       /* jobs in flight that write them */
-    struct log_epoch *epochs;
-    int32_t epoch_count, epoch_capacity;
-    struct log_listener *listener;
-    struct log_budget *budget;
-    const _Atomic(bool) *is_stalled; /* log_stall.h; NULL: never */
-    bool has_deferred_drop;          /* segments below the start have stayed because of it */
-    struct log_write *writing;  /* through the ring; NULL: none */
+    struct log_write *writing;               /* through the ring; NULL: none */
     struct write_buffer_range writing_range; /* what that write begins with */
     struct write_buffer *buffer;             /* NULL: none */
-    bool follows;                            /* the last append came from a leader */
-    int64_t read_ns;                         /* of the last log_read; 0: never */
     int64_t unbuffered_until_ns;             /* a reader needs all bytes in the file */
-    struct log_damage *damages; /* by offset */
-    int32_t damage_count, damage_capacity;
-    int32_t surveys;            /* jobs in flight that look for damage */
-    struct log_clean *cleaning; /* NULL: none */
-    struct log_truncation *cut;        /* NULL: none is under way */
-    uint32_t cuts;              /* that have made the log shorter: what was found before counts no more */
-    struct log_recent *recent;  /* NULL: nothing was appended yet */
-    struct log_index_blocks *index_blocks; /* log_seek.c; NULL: none are cached */
-    bool has_unsaved_indexes, is_active_index_due; /* of sealed segments, and of the active one: log_index.c */
+    struct log_clean *cleaning;              /* NULL: none */
+    struct log_recent *recent;               /* NULL: nothing was appended yet */
     uint32_t recent_next, recent_count;
-    int32_t removals; /* jobs in flight that remove files */
+    struct log_load load;
+    struct log_epoch_cache epochs;
+    struct log_truncation_state truncation;
+    struct log_index_state indexes;
+    struct log_aborted_state aborted;
+    struct log_corruption corruption;
+    struct log_journal_state journaled;
     struct log_flush_job flush;
-    /* log_journal.c: */
-    struct journal *journal; /* NULL: none */
-    struct journal_source journal_source;
-    int64_t flushed_offset, journal_offset, written_offset, journaled_offset, replay_offset;
+    struct log_deletion_state deletion;
+    struct log_tiered_state tiered;
+    struct log_recovery_result recovery;
 };
 
 static inline struct segment *log_active(const struct log *log)
@@ -265,7 +240,6 @@ bool log_is_held(const struct log *log); /* a cut is at work: files stay as they
 void log_drop_tails(struct log *log);    /* behind segments that nobody reads any more */
 enum err log_stop_tails(struct log *log, struct fs *fs) MUST_CHECK; /* blocking: the stop */
 int64_t log_traces_floor(const struct log *log); /* the recovery point stays here or below */
-struct log_truncation;
 /* log_tiered.c: the last step of log_restart_at with a history. The second is the work of a job. */
 enum err log_history_prepare(struct log_truncation *cut) MUST_CHECK;
 void log_history_write(struct io_job *job, struct fs *fs);

@@ -22,21 +22,16 @@ void log_end_rename(struct log *log, char *directory)
 
 void log_exchange_epochs(struct log *log, struct log *other)
 {
-    struct log_epoch *epochs = log->epochs;
-    int32_t count = log->epoch_count, capacity = log->epoch_capacity;
+    struct log_epoch_cache epochs = log->epochs;
     ASSERT(log->mem == other->mem && log->end_offset == other->end_offset);
     log->epochs = other->epochs;
-    log->epoch_count = other->epoch_count;
-    log->epoch_capacity = other->epoch_capacity;
     other->epochs = epochs;
-    other->epoch_count = count;
-    other->epoch_capacity = capacity;
-    log->epochs_dirty = other->epochs_dirty = true;
+    log->epochs.is_dirty = other->epochs.is_dirty = true;
 }
 
 enum err log_skip_to(struct log *log, int64_t offset)
 {
-    ASSERT(offset > log->end_offset && log->writing == NULL && log->cut == NULL);
+    ASSERT(offset > log->end_offset && log->writing == NULL && log->truncation.running == NULL);
     enum err err = log->sealed ? ERR_SEALED : log_add_segment(log, offset);
     if (err == ERR_OK)
         log->end_offset = offset;

@@ -170,8 +170,8 @@ static enum err list_segments(struct log *log, struct fs *fs)
         err = ERR_NO_MEMORY;
     for (size_t i = 0; err == ERR_OK && i < listing.count; i++)
         err = add_segment(log, fs, listing.bases[i]);
-    log->mend_offset = listing.mend_offset;
-    log->met_deleted = listing.has_deleted;
+    log->corruption.repair_offset = listing.mend_offset;
+    log->recovery.found_deleted = listing.has_deleted;
     mem_free(log->mem, listing.bases, listing.capacity * 8);
     return err;
 }
@@ -197,8 +197,9 @@ static enum err make_segment(struct log *log, struct fs *fs, int64_t base_offset
 static bool ends_in_damage(const struct log *log)
 {
     const struct segment *active = log_active(log);
-    for (int32_t i = 0; i < log->damage_count; i++)
-        if (log->damages[i].segment_offset == active->base_offset && log->damages[i].end_pos == active->size)
+    for (int32_t i = 0; i < log->corruption.count; i++)
+        if (log->corruption.ranges[i].segment_offset == active->base_offset &&
+            log->corruption.ranges[i].end_pos == active->size)
             return true;
     return false;
 }
@@ -208,8 +209,8 @@ static bool ends_in_damage(const struct log *log)
 static bool hole_at_end(const struct log *log, int64_t *offset)
 {
     const struct segment *active = log_active(log);
-    for (int32_t i = 0; i < log->damage_count; i++) {
-        const struct log_damage *hole = &log->damages[i];
+    for (int32_t i = 0; i < log->corruption.count; i++) {
+        const struct log_damage *hole = &log->corruption.ranges[i];
         *offset = hole->offset;
         if (hole->is_hole && hole->segment_offset == active->base_offset && hole->end_pos == active->size)
             return hole->offset < hole->end_offset && hole->end_offset == active->end_offset &&
@@ -254,7 +255,7 @@ static enum err mark_for_mending(struct log *log, struct fs *fs, const struct lo
 {
     if (list_empty(&log->segments) && options->recovery_point > options->start_offset)
         return log_mark_damaged(log, fs, options->start_offset);
-    return log->damage_count > 0 ? log_mark_damaged(log, fs, log->damages[0].offset) : ERR_OK;
+    return log->corruption.count > 0 ? log_mark_damaged(log, fs, log->corruption.ranges[0].offset) : ERR_OK;
 }
 
 static enum err look_into_directory(struct log *log, struct fs *fs, const struct log_options *options)
@@ -267,7 +268,7 @@ static enum err look_into_directory(struct log *log, struct fs *fs, const struct
         err = list_segments(log, fs);
     if (err == ERR_OK)
         err = log_read_epochs(log, fs);
-    log->epochs_offset = log->epoch_count == 0 ? 0 : log->epochs[0].start_offset;
+    log->recovery.epochs_offset = log->epochs.count == 0 ? 0 : log->epochs.items[0].start_offset;
     if (err == ERR_OK)
         err = log_recover(log, fs, options);
     if (err == ERR_OK && options->has_replicas)
@@ -285,22 +286,23 @@ static enum err look_into_directory(struct log *log, struct fs *fs, const struct
 static void tell_missing_front(struct log *log, const struct log_options *options, int64_t first)
 {
     struct segment *segment = SEGMENT_OF(log->segments.next);
-    int64_t start = options->start_offset > log->epochs_offset ? options->start_offset : log->epochs_offset;
-    if (start >= first || options->description.length > 0 || log->epoch_count == 0) /* Kafka's old formats have none */
+    int64_t start =
+        options->start_offset > log->recovery.epochs_offset ? options->start_offset : log->recovery.epochs_offset;
+    if (start >= first || options->description.length > 0 || log->epochs.count == 0) /* Kafka's old formats have none */
         return;
     const struct log_damage hole = {
         .offset = start, .end_offset = first, .segment_offset = segment->base_offset, .is_hole = true};
     if (options->knows_start)
         (void)log_note_damage(log, &hole); /* without memory it is not counted */
-    else if (!log->met_deleted)
-        log->missing_front_offset = start;
+    else if (!log->recovery.found_deleted)
+        log->recovery.missing_front_offset = start;
 }
 
 /* Recovery has flushed what it found and read it from the device. With its names it is durable, and the journal can go
  * on from there: no partition has to be flushed before its first acknowledgement. */
 static bool is_recovered_durably(const struct log *log, struct fs *fs, const struct log_options *options)
 {
-    return options->journal != NULL && !options->clean && log->damage_count == 0 &&
+    return options->journal != NULL && !options->clean && log->corruption.count == 0 &&
            (options->flushed || fs_sync_directory(fs, log->directory) == ERR_OK);
 }
 
@@ -316,7 +318,7 @@ static enum err open_contents(struct log *log, struct fs *fs, const struct log_o
     log_cut_epochs(log, log->end_offset);
     log->start_offset = options->start_offset < log->end_offset ? options->start_offset : log->end_offset;
     log->local_start_offset = log->start_offset > first ? log->start_offset : first;
-    log->saved_start_offset = log->saving_start_offset = log->start_offset;
+    log->tiered.saved_start_offset = log->tiered.saving_start_offset = log->start_offset;
     if (!log->config->remote_storage_enable) {
         tell_missing_front(log, options, first);
         log->start_offset = log->local_start_offset;
@@ -339,7 +341,7 @@ static enum err open_contents(struct log *log, struct fs *fs, const struct log_o
     struct segment *active = log_active(log);
     if (active->first_timestamp >= 0 && active->first_timestamp < active->created_ms)
         active->created_ms = active->first_timestamp; /* A restart must not postpone the roll of an idle log. */
-    log->described = options->description.length > 0;
+    log->recovery.used_manifest = options->description.length > 0;
     log->completed_offset = options->recovery_point;
     log_journal_open(log, options);
     if (log->durable_offset < log->end_offset && log->size_bytes > 0 && is_recovered_durably(log, fs, options))
@@ -358,8 +360,8 @@ enum err log_open(struct io *io, struct fs *fs, const struct log_options *option
     log->config = options->config;
     log->budget = options->budget;
     list_init(&log->segments);
-    list_init(&log->removed);
-    log->missing_front_offset = log->mend_offset = -1;
+    list_init(&log->deletion.segments);
+    log->recovery.missing_front_offset = log->corruption.repair_offset = -1;
     log_draw_jitter(log);
     enum err err = ERR_NO_MEMORY;
     log->directory = mem_copy_string(mem, options->directory, strlen(options->directory));
@@ -398,11 +400,11 @@ void log_close(struct log *log)
     io_hook_stop(&log->flush.hook);
     io_timer_stop(log->io, &log->flush.again);
     close_segments(log, &log->segments);
-    close_segments(log, &log->removed);
+    close_segments(log, &log->deletion.segments);
     log_free_index_blocks(log);
     mem_free(log->mem, log->recent, log->recent_count * sizeof(*log->recent));
-    mem_free(log->mem, log->damages, (size_t)log->damage_capacity * sizeof(*log->damages));
-    mem_free(log->mem, log->epochs, (size_t)log->epoch_capacity * sizeof(*log->epochs));
+    mem_free(log->mem, log->corruption.ranges, (size_t)log->corruption.capacity * sizeof(*log->corruption.ranges));
+    mem_free(log->mem, log->epochs.items, (size_t)log->epochs.capacity * sizeof(*log->epochs.items));
     mem_free_string(log->mem, log->directory);
     MEM_DELETE(log->mem, log);
 }

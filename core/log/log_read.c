@@ -178,7 +178,7 @@ static bool is_possible(const struct log_read *read, const struct batch_header *
 static bool is_beyond_target(const struct log_read *read, const struct batch_header *header)
 {
     return header->base_offset > read->offset && read->_stage == STAGE_BEGIN && read->_scan_pos > 0 &&
-           read->_passed_offset == 0 && read->_log->damage_count == 0;
+           read->_passed_offset == 0 && read->_log->corruption.count == 0;
 }
 
 /* Goes through the headers in a buffer that begins at _scan_pos. True: the read is answered. */
@@ -232,7 +232,7 @@ static void restart(struct log_read *read)
 /* The log was cut while the device was asked: places that were found may not be there any more. */
 static bool begin_again(struct log_read *read)
 {
-    if (read->_cuts == read->_log->cuts)
+    if (read->_cuts == read->_log->truncation.count)
         return false;
     restart(read);
     return true;
@@ -424,7 +424,7 @@ bool log_read(struct log *log, struct log_read *read)
     read->_surveys = 0;
     read->_passed_offset = 0;
     read->_met_damage = false;
-    read->_cuts = log->cuts;
+    read->_cuts = log->truncation.count;
     if (read->offset >= read->below || read->offset == log->end_offset)
         return true;
     if (log_is_damaged_at(log, read->offset)) {
@@ -436,7 +436,7 @@ bool log_read(struct log *log, struct log_read *read)
     if (read->offset >= segment->end_offset && segment->link.next != &log->segments)
         segment = SEGMENT_OF(segment->link.next);
     read->_segment = segment;
-    log->read_ns = io_now_ns(log->io);
+    log->load.read_ns = io_now_ns(log->io);
     read->err = log_open_segment(log, segment);
     if (segment->index_is_corrupt && segment->index_loaded) /* it was in use when that was found */
         log_discard_index(log, segment);

@@ -6,8 +6,8 @@
  * still be there, or the log would have a gap. */
 static bool waits_for_checkpoint(const struct log *log, const struct segment *segment)
 {
-    return log->config->remote_storage_enable && log->start_offset > log->saved_start_offset &&
-           segment->end_offset > log->saved_start_offset;
+    return log->config->remote_storage_enable && log->start_offset > log->tiered.saved_start_offset &&
+           segment->end_offset > log->tiered.saved_start_offset;
 }
 
 /* Oldest first, and none when one before it stays: recovery would take the gap behind that one for a lost tail, and
@@ -17,12 +17,12 @@ static bool waits_for_checkpoint(const struct log *log, const struct segment *se
 static enum err drop_below_start(struct log *log)
 {
     enum err err = ERR_OK;
-    log->has_deferred_drop = false;
+    log->deletion.is_deferred = false;
     while (err == ERR_OK && log->segment_count > 1 &&
            SEGMENT_OF(log->segments.next)->end_offset <= log->local_start_offset) {
         struct segment *oldest = SEGMENT_OF(log->segments.next);
-        log->has_deferred_drop = log_is_stalled(log);
-        if (log->has_deferred_drop || log_clean_holds(log, oldest) || waits_for_checkpoint(log, oldest))
+        log->deletion.is_deferred = log_is_stalled(log);
+        if (log->deletion.is_deferred || log_clean_holds(log, oldest) || waits_for_checkpoint(log, oldest))
             break;
         if (!SEGMENT_OF(oldest->link.next)->named) {
             log->directory_dirty = true;
@@ -39,7 +39,7 @@ static enum err drop_below_start(struct log *log)
 
 void log_drop_waiting(struct log *log)
 {
-    enum err err = log->sealed || log->retired || log->cut != NULL ? ERR_OK : drop_below_start(log);
+    enum err err = log->sealed || log->retired || log->truncation.running != NULL ? ERR_OK : drop_below_start(log);
     MAYBE(err != ERR_OK); /* retention tries it again */
 }
 
@@ -60,7 +60,7 @@ static int64_t newest_ms(struct log *log, struct segment *segment)
     struct fs_info info;
     if (segment->max_timestamp < 0 && !segment->index_loaded) {
         /* Kept until it is known. */
-        log->retain_waits = log_want_index(log, segment, NULL) == ERR_OK;
+        log->deletion.retention_waits = log_want_index(log, segment, NULL) == ERR_OK;
         return INT64_MAX;
     }
     if (segment->max_timestamp >= 0)
@@ -99,7 +99,7 @@ static bool may_go(struct log *log, struct segment *segment, int64_t now_ms, int
 
 bool log_retain_waits(const struct log *log)
 {
-    return log->retain_waits;
+    return log->deletion.retention_waits;
 }
 
 int log_retain(struct log *log, int64_t now_ms, int64_t below)
@@ -107,8 +107,9 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
     const struct topic_config *config = log->config;
     int64_t start = log->start_offset, excess_bytes = log->size_bytes - config->retention_bytes;
     int passed = 0;
-    log->retain_waits = log_is_stalled(log);
-    if (log->retain_waits || log->sealed || log->cut != NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
+    log->deletion.retention_waits = log_is_stalled(log);
+    if (log->deletion.retention_waits || log->sealed || log->truncation.running != NULL ||
+        !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
         return 0;
     if (log->start_offset < log->local_start_offset) /* the oldest records are remote, and expire first */
         return 0;

@@ -62,7 +62,7 @@ int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below)
     int64_t limit_ms = sealed_local_limit(config, config->local_retention_ms, config->retention_ms);
     int64_t limit_bytes = sealed_local_limit(config, config->local_retention_bytes, config->retention_bytes);
     int64_t end_offset = log->local_start_offset, left_bytes = log->size_bytes;
-    if (log->sealed || log->retired || log->cut != NULL)
+    if (log->sealed || log->retired || log->truncation.running != NULL)
         return end_offset;
     LIST_EACH(link, &log->segments)
     {
@@ -94,7 +94,7 @@ bool log_segment_ms_has_passed(const struct log *log, int64_t now_ms)
 
 void log_seal_active(struct log *log)
 {
-    if (log->sealed || log->retired || log->torn || log->writing != NULL || log->cut != NULL ||
+    if (log->sealed || log->retired || log->torn || log->writing != NULL || log->truncation.running != NULL ||
         log_active(log)->size == 0 || log_roll(log) != ERR_OK)
         return;
     log_flush(log);

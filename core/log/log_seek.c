@@ -16,7 +16,7 @@ struct log_index_blocks {
 static bool log_seek_cached(struct log *log, const struct segment *segment, enum index_key key, int64_t target,
                             struct index_bounds *bounds)
 {
-    struct log_index_blocks *cache = log->index_blocks;
+    struct log_index_blocks *cache = log->indexes.blocks;
     for (int i = 0; cache != NULL && i < 2; i++) {
         const struct index_block *block = &cache->blocks[i];
         if (cache->segments[i] != segment)
@@ -32,21 +32,21 @@ static bool log_seek_cached(struct log *log, const struct segment *segment, enum
 
 void log_reserve_index_blocks(struct log *log)
 {
-    if (log->index_blocks == NULL)
-        log->index_blocks = MEM_NEW(log->mem, struct log_index_blocks);
+    if (log->indexes.blocks == NULL)
+        log->indexes.blocks = MEM_NEW(log->mem, struct log_index_blocks);
 }
 
 void log_free_index_blocks(struct log *log)
 {
-    if (log->index_blocks != NULL)
-        MEM_DELETE(log->mem, log->index_blocks);
-    log->index_blocks = NULL;
+    if (log->indexes.blocks != NULL)
+        MEM_DELETE(log->mem, log->indexes.blocks);
+    log->indexes.blocks = NULL;
 }
 
 static void log_seek_keep(struct log *log, const struct segment *segment, const struct index_block *block)
 {
     log_reserve_index_blocks(log);
-    struct log_index_blocks *cache = log->index_blocks;
+    struct log_index_blocks *cache = log->indexes.blocks;
     if (cache == NULL)
         return;
     cache->newest = 1 - cache->newest;
@@ -56,7 +56,7 @@ static void log_seek_keep(struct log *log, const struct segment *segment, const 
 
 void log_drop_index_blocks(struct log *log, const struct segment *segment)
 {
-    struct log_index_blocks *cache = log->index_blocks;
+    struct log_index_blocks *cache = log->indexes.blocks;
     for (int i = 0; cache != NULL && i < 2; i++)
         if (cache->segments[i] == segment)
             cache->segments[i] = NULL;
@@ -112,7 +112,7 @@ static void log_seek_done(struct io_job *job)
     struct segment *segment = read->_segment;
     enum err err = seek->err;
     struct index_bounds bounds = segment_bounds(seek->block.entries, seek->block.count, INDEX_BY_OFFSET, seek->target);
-    bool is_current = read->_cuts == log->cuts && segment->remove_ms == 0;
+    bool is_current = read->_cuts == log->truncation.count && segment->remove_ms == 0;
     if (err == ERR_OK && is_current && segment->index_loaded)
         log_seek_keep(log, segment, &seek->block);
     if (err == ERR_CORRUPT && is_current && !log->is_renamed && strcmp(seek->directory, log->directory) == 0)

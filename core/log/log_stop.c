@@ -47,7 +47,7 @@ enum err log_stop(struct log *log, struct fs *fs)
         if (err == ERR_OK)
             err = write_index(log, fs, SEGMENT_OF(link));
     }
-    if (err == ERR_OK && log->epochs_dirty)
+    if (err == ERR_OK && log->epochs.is_dirty)
         err = log_write_epochs(log, fs);
     if (err == ERR_OK && log->directory_dirty)
         err = fs_sync_directory(fs, log->directory);
@@ -62,7 +62,7 @@ enum err log_stop(struct log *log, struct fs *fs)
 
 bool log_has_unflushed(const struct log *log)
 {
-    bool dirty = log->directory_dirty || log->epochs_dirty;
+    bool dirty = log->directory_dirty || log->epochs.is_dirty;
     LIST_EACH(link, &log->segments)
     dirty = dirty || SEGMENT_OF(link)->dirty;
     return dirty && !log->sealed;
@@ -76,7 +76,7 @@ enum err log_stop_write(struct log *log, struct fs *fs)
     enum err err = stop_complete_files(log, fs);
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
         err = write_index(log, fs, SEGMENT_OF(link));
-    if (err != ERR_OK || !log->epochs_dirty)
+    if (err != ERR_OK || !log->epochs.is_dirty)
         return err;
     if (!log_epochs_path(log, ".tmp", path))
         return ERR_INVALID;
@@ -89,7 +89,7 @@ enum err log_stop_write(struct log *log, struct fs *fs)
         fs_close(fs, file);
     }
     mem_free(log->mem, text, size);
-    log->epochs_written = err == ERR_OK;
+    log->epochs.is_written = err == ERR_OK;
     return err;
 }
 
@@ -103,14 +103,14 @@ enum err log_stop_together(struct log *log, struct fs *fs)
         err = ERR_IO;
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
         err = finish_segment(log, fs, SEGMENT_OF(link), fs_check_written);
-    if (err == ERR_OK && log->epochs_dirty && !log->epochs_written)
+    if (err == ERR_OK && log->epochs.is_dirty && !log->epochs.is_written)
         err = log_write_epochs(log, fs);
-    else if (err == ERR_OK && log->epochs_dirty)
+    else if (err == ERR_OK && log->epochs.is_dirty)
         err =
             log_epochs_path(log, ".tmp", from) && log_epochs_path(log, "", to) ? fs_rename(fs, from, to) : ERR_INVALID;
     if (err != ERR_OK)
         return stop_failed(log, err);
-    log->epochs_dirty = log->epochs_written = log->directory_dirty = false;
+    log->epochs.is_dirty = log->epochs.is_written = log->directory_dirty = false;
     log->durable_offset = log->flushed_offset = log->end_offset;
     return ERR_OK;
 }

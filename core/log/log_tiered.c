@@ -6,7 +6,7 @@
 
 void log_mark_expendable(struct log *log, int64_t offset)
 {
-    log->expendable_offset = offset < log->end_offset ? offset : log->end_offset;
+    log->tiered.expendable_offset = offset < log->end_offset ? offset : log->end_offset;
 }
 
 static int64_t log_boundary_below(const struct log *log, int64_t offset)
@@ -19,7 +19,7 @@ static int64_t log_boundary_below(const struct log *log, int64_t offset)
 
 int64_t log_expendable_end(const struct log *log)
 {
-    return log_boundary_below(log, log->config->remote_storage_enable ? log->expendable_offset : 0);
+    return log_boundary_below(log, log->config->remote_storage_enable ? log->tiered.expendable_offset : 0);
 }
 
 int64_t log_expendable_below(const struct log *log, int64_t offset)
@@ -30,7 +30,7 @@ int64_t log_expendable_below(const struct log *log, int64_t offset)
 
 void log_drop_expendable(struct log *log, int64_t offset)
 {
-    if (log->sealed || log->retired || log->cut != NULL)
+    if (log->sealed || log->retired || log->truncation.running != NULL)
         return;
     log->local_start_offset = log_expendable_below(log, offset);
     log_drop_waiting(log);
@@ -38,15 +38,15 @@ void log_drop_expendable(struct log *log, int64_t offset)
 
 void log_saving_start(struct log *log, int64_t start_offset)
 {
-    log->saving_start_offset = start_offset;
-    if (start_offset < log->saved_start_offset)
-        log->saved_start_offset = start_offset;
+    log->tiered.saving_start_offset = start_offset;
+    if (start_offset < log->tiered.saved_start_offset)
+        log->tiered.saved_start_offset = start_offset;
 }
 
 void log_saved_start(struct log *log)
 {
-    bool has_moved = log->saved_start_offset != log->saving_start_offset;
-    log->saved_start_offset = log->saving_start_offset;
+    bool has_moved = log->tiered.saved_start_offset != log->tiered.saving_start_offset;
+    log->tiered.saved_start_offset = log->tiered.saving_start_offset;
     if (has_moved && log->config->remote_storage_enable)
         log_drop_waiting(log);
 }
@@ -170,5 +170,5 @@ void log_history_finish(struct log_truncation *truncation)
     int64_t offset = truncation->history->end_offset;
     log_active(log)->base_offset = log_active(log)->end_offset = offset;
     log->local_start_offset = log->end_offset = log->durable_offset = log->flushed_offset = offset;
-    log->epochs_dirty = false;
+    log->epochs.is_dirty = false;
 }

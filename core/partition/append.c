@@ -181,7 +181,7 @@ void partition_log_corrupt(struct log_listener *listener, const struct log_damag
     /* For the next start: only then is it sure that no leader counts on what this replica has fetched. A hole may
      * be of a compaction in earlier days, and the leader's too. */
     if (partition->replica_count > 1 && !damage->is_hole && log_mark_for_repair(partition->log, damage->offset))
-        partition->_has_fetched = true;
+        partition->_follower.has_fetched = true;
     partition->_context->listener->corruption_found(partition, damage);
 }
 
@@ -332,7 +332,7 @@ static void repeat(struct partition *partition, struct append_group *group, stru
         return;
     }
     write_group(partition, group);
-    if (partition->_write != NULL) {
+    if (partition->_appends.write != NULL) {
         list_push_front(&group->queued, &append->link);
         return;
     }
@@ -372,9 +372,9 @@ static void add_to_group(struct partition *partition, struct append_group *group
 static void count_appended(struct partition *partition, uint64_t bytes, uint64_t records, uint64_t batches)
 {
     struct metrics *metrics = partition->_context->metrics;
-    partition->bytes_in += bytes;
-    partition->records_in += records;
-    partition->produce_count += batches;
+    partition->counts.bytes_in += bytes;
+    partition->counts.records_in += records;
+    partition->counts.produce_count += batches;
     metrics_add(metrics, METRIC_BYTES_IN, bytes);
     metrics_add(metrics, METRIC_RECORDS_IN, records);
     metrics_add(metrics, METRIC_BATCHES_IN, batches);
@@ -407,12 +407,13 @@ static void finish_group(struct partition *partition, struct append_group *group
 
 bool partition_writes_earlier_epoch(const struct partition *partition)
 {
-    return partition->_write != NULL && partition->_write->write.leader_epoch != partition->leader_epoch;
+    return partition->_appends.write != NULL &&
+           partition->_appends.write->write.leader_epoch != partition->leader_epoch;
 }
 
 int64_t partition_appended_end(const struct partition *partition)
 {
-    return partition->_write != NULL ? partition->_write->group.appends[0]->base_offset
+    return partition->_appends.write != NULL ? partition->_appends.write->group.appends[0]->base_offset
                                      : log_end_offset(partition->log);
 }
 
@@ -420,9 +421,10 @@ int64_t partition_appended_end(const struct partition *partition)
  * timestamps of their batches, which may be old. */
 void partition_expire_producers(struct partition *partition, int64_t now_ms)
 {
-    if (partition->_follow != NULL && log_is_writing(partition->log))
+    if (partition->_follower.operation != NULL && log_is_writing(partition->log))
         return;
-    producer_state_expire(&partition->producers, partition->_write != NULL ? partition->_write->group.now_ms : now_ms,
+    producer_state_expire(&partition->producers,
+                          partition->_appends.write != NULL ? partition->_appends.write->group.now_ms : now_ms,
                           partition->_context->config->producer_id_expiration_ms);
 }
 
@@ -433,7 +435,7 @@ static void thread_write_done(struct log_write *log_write)
     struct partition_context *context = partition->_context;
     metrics_time(context->metrics, METRIC_TIME_APPEND, write_queue_end(context, partition->_dir));
     bool has_new_epoch = partition_writes_earlier_epoch(partition);
-    partition->_write = NULL;
+    partition->_appends.write = NULL;
     if (has_new_epoch || !partition->leads)
         partition_take_role(partition);
     /* Gone or lost meanwhile: what is in the log is not said to be, and comes again if its client wants it to. */
@@ -447,7 +449,7 @@ static void thread_write_done(struct log_write *log_write)
     }
     write_copy_fini(&write->copy, context->mem);
     MEM_DELETE(context->mem, write);
-    if (partition->_snapshot_waits)
+    if (partition->_snapshots.awaits_write)
         partition->_context->listener->write_ended(partition);
     if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
@@ -469,7 +471,7 @@ static bool write_by_thread(struct partition *partition, struct append_group *gr
     if (log_dirs_count(partition->_context->dirs) > 1)
         write_copy_init(&write->copy, partition->_context->mem, group->appends, write->group.pieces, group->count);
     group->count = 0;
-    partition->_write = write;
+    partition->_appends.write = write;
     write_queue_begin(partition);
     log_write(partition->log, &write->write);
     return true;
@@ -479,7 +481,7 @@ static bool write_by_thread(struct partition *partition, struct append_group *gr
  * an error it would load the log again, and miss the batch. */
 void partition_time_out_write(struct partition *partition)
 {
-    struct partition_write *write = partition->_write;
+    struct partition_write *write = partition->_appends.write;
     for (int i = 0; write != NULL && i < write->copy.count; i++) {
         struct partition_append *append = write->group.appends[i];
         if ((append->by_coordinator && !partition->_context->resigned) || append == &write->copy.appends[i])
@@ -506,22 +508,22 @@ static void write_group(struct partition *partition, struct append_group *group)
 
 static void index_ready(struct log_index_waiter *waiter, enum err err)
 {
-    struct partition *partition = CONTAINER_OF(waiter, struct partition, _index);
+    struct partition *partition = CONTAINER_OF(waiter, struct partition, _appends.index);
     MAYBE(err == ERR_OK); /* the append tries it again, and fails if it must */
-    partition->_waits_for_index = false;
-    partition->_index_failed = err != ERR_OK;
+    partition->_appends.waits_for_index = false;
+    partition->_appends.index_failed = err != ERR_OK;
     partition_run_later(partition);
 }
 
 /* The first append since the start, and the index is not in memory: it is read by a job. */
 static bool wait_for_index(struct partition *partition)
 {
-    if (!partition->_waits_for_index && partition->state == PARTITION_ONLINE && !partition->_index_failed &&
-        !log_can_append(partition->log)) {
-        partition->_index.ready = index_ready;
-        partition->_waits_for_index = log_prepare_append(partition->log, &partition->_index) == ERR_OK;
+    if (!partition->_appends.waits_for_index && partition->state == PARTITION_ONLINE &&
+        !partition->_appends.index_failed && !log_can_append(partition->log)) {
+        partition->_appends.index.ready = index_ready;
+        partition->_appends.waits_for_index = log_prepare_append(partition->log, &partition->_appends.index) == ERR_OK;
     }
-    return partition->_waits_for_index;
+    return partition->_appends.waits_for_index;
 }
 
 /* The reserve is there for groups and transactions, which have to go on while an owner makes room. */
@@ -556,7 +558,8 @@ static bool choose_path(struct partition *partition, enum write_path *path)
         return false;
     if (partition->_dir >= 0 && partition->_context->writes.dirs[partition->_dir].is_blocked)
         return true;
-    if (partition->_write != NULL || partition->_follow != NULL || partition->_is_held || wait_for_index(partition))
+    if (partition->_appends.write != NULL || partition->_follower.operation != NULL || partition->_appends.is_paused ||
+        wait_for_index(partition))
         return false;
     if (is_online)
         *path = write_queue_choose(partition);
@@ -574,7 +577,7 @@ void partition_append_queue(struct partition *partition)
     list_init(&group->queued);
     list_splice(&group->queued, &partition->_appends.queued);
     bool is_rejected = group->path == WRITE_REJECTED;
-    while (!list_empty(&group->queued) && (partition->_write == NULL || is_rejected)) {
+    while (!list_empty(&group->queued) && (partition->_appends.write == NULL || is_rejected)) {
         struct partition_append *append = CONTAINER_OF(list_pop_front(&group->queued), struct partition_append, link);
         int16_t error = partition_check_access(partition, -1);
         if (error == KAFKA_ERROR_NONE && partition->_context->is_stopping)

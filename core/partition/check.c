@@ -6,12 +6,12 @@ static void check_online(const struct partition *partition)
     int64_t start = partition_log_start(partition), end = partition_log_end(partition);
     int64_t stable = partition_last_stable(partition);
     ASSERT(!log_is_sealed(partition->log));
-    if (partition->_follow != NULL) /* its log may be getting shorter, and be ahead of what is known */
+    if (partition->_follower.operation != NULL) /* its log may be getting shorter, and be ahead of what is known */
         return;
     ASSERT(start <= stable && stable <= partition->high_watermark && partition->high_watermark <= end);
     /* While a write is on its way through the ring the log is ahead; what is hidden is on its way to the device, or in
      * the list of those that will be. */
-    ASSERT(partition->replica_count > 1 || !partition->leads || partition->_write != NULL ||
+    ASSERT(partition->replica_count > 1 || !partition->leads || partition->_appends.write != NULL ||
            partition->high_watermark == end || log_becomes_durable(partition->log, end - 1) ||
            !list_empty(&partition->_flush.link));
     int64_t before = log_durable_offset(partition->log) - 1;
@@ -28,15 +28,16 @@ static void check_online(const struct partition *partition)
 void partition_check(const struct partition *partition)
 {
     bool flushes = !list_empty(&partition->_flush.link);
-    ASSERT(flushes || !partition->_flushing);
+    ASSERT(flushes || !partition->_flush.is_running);
     if (partition->state == PARTITION_ONLINE)
         check_online(partition);
     else
         ASSERT(list_empty(&partition->_waiting.appends) && !flushes);
     ASSERT(partition->state != PARTITION_CREATING || partition->log == NULL);
     ASSERT(list_empty(&partition->_appends.queued) || !list_empty(&partition->_appends.link) ||
-           partition->_write != NULL || partition->_waits_for_index || partition->_follow != NULL ||
-           partition->_is_held || !list_empty(&partition->_write_link));
+           partition->_appends.write != NULL || partition->_appends.waits_for_index ||
+           partition->_follower.operation != NULL || partition->_appends.is_paused ||
+           !list_empty(&partition->_appends.write_link));
     idle_followers_check(partition);
     if (partition->log != NULL)
         log_check(partition->log);

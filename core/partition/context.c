@@ -48,34 +48,34 @@ struct partition *partition_new(struct partition_context *context, struct slice 
     }
     wait_queue_init(&partition->waits, &context->waker);
     wait_queue_init(&partition->replica_waits, &context->waker);
-    partition->_checkpoint.cut_floor = INT64_MAX;
-    partition->_role_epoch = -1;
+    partition->_checkpoint.truncation_floor = INT64_MAX;
+    partition->_role.epoch = -1;
     producer_state_init(&partition->producers, context->mem);
     list_init(&partition->_appends.queued);
     list_init(&partition->_appends.link);
-    list_init(&partition->_write_link);
+    list_init(&partition->_appends.write_link);
     list_init(&partition->_waiting.appends);
     list_init(&partition->_waiting.deletions);
     list_init(&partition->_waiting.leadership_checks);
     list_init(&partition->_flush.link);
-    list_init(&partition->_unlooked);
-    list_init(&partition->_in_shard);
+    list_init(&partition->_shard.holes_link);
+    list_init(&partition->_shard.link);
     return partition;
 }
 
 void partition_free(struct partition *partition)
 {
     struct mem *mem = partition->_context->mem;
-    ASSERT(partition->log == NULL && partition->_task == NULL);
-    list_remove(&partition->_in_shard);
+    ASSERT(partition->log == NULL && partition->_shard.task == NULL);
+    list_remove(&partition->_shard.link);
     list_remove(&partition->_appends.link);
-    list_remove(&partition->_write_link);
+    list_remove(&partition->_appends.write_link);
     partition_flush_forget(partition);
     partition_forget_role(partition);
-    list_remove(&partition->_unlooked);
+    list_remove(&partition->_shard.holes_link);
     producer_state_fini(&partition->producers);
-    if (partition->remote_counts != NULL)
-        MEM_DELETE(mem, partition->remote_counts);
+    if (partition->tiered.counts != NULL)
+        MEM_DELETE(mem, partition->tiered.counts);
     mem_free_string(mem, (char *)(uintptr_t)partition->topic);
     MEM_DELETE(mem, partition);
 }

@@ -39,7 +39,7 @@ struct partition_remote_reader {
 struct partition_listener {
     /* More of the log is durable, or a producer snapshot was written. */
     void (*persisted)(struct partition *partition);
-    /* A leader's write has ended while _snapshot_waits was set; the next one has not begun. */
+    /* A leader's write has ended while _snapshots.awaits_write was set; the next one has not begun. */
     void (*write_ended)(struct partition *partition);
     /* A follower's append or truncation has ended: it no longer uses the partition's directory. */
     void (*follow_ended)(struct partition *partition);

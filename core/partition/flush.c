@@ -46,9 +46,9 @@ static bool is_hasty(const struct partition *partition)
 
 static void leave(struct partition *partition)
 {
-    if (partition->_flushing)
+    if (partition->_flush.is_running)
         partition->_context->flush.flushing_count--;
-    partition->_flushing = false;
+    partition->_flush.is_running = false;
     list_remove(&partition->_flush.link);
 }
 
@@ -75,7 +75,7 @@ static void flush_now(struct partition *partition)
     leave(partition);
     list_push_back(&context->flush.flushing, &partition->_flush.link);
     context->flush.flushing_count++;
-    partition->_flushing = true;
+    partition->_flush.is_running = true;
     partition->_flush.dirty_since_ns = io_now_ns(context->io);
     partition->_flush.dirty_bytes = 0;
     flush_log(partition);
@@ -107,7 +107,7 @@ void partition_flush_configured(struct partition *partition)
 {
     if (list_empty(&partition->_flush.link) || partition->state != PARTITION_ONLINE)
         return;
-    if (!partition->_flushing)
+    if (!partition->_flush.is_running)
         enter(partition);
     arm(partition->_context, deadline_ns(partition));
     if (is_due_by_size(partition))
@@ -130,7 +130,7 @@ void partition_flushed(struct partition *partition)
     }
     if (log_durable_offset(partition->log) == log_end_offset(partition->log)) {
         partition_flush_forget(partition);
-    } else if (partition->_flushing && !log_is_flushing(partition->log)) {
+    } else if (partition->_flush.is_running && !log_is_flushing(partition->log)) {
         enter(partition);
         arm(context, deadline_ns(partition));
     }

@@ -22,13 +22,13 @@ void partition_advance_high_watermark(struct partition *partition, int64_t offse
     producer_state_replicated(&partition->producers, offset);
     partition->high_watermark = offset;
     /* All bytes above the old high watermark count, so a fetch may be woken early but is never missed. */
-    wait_queue_add(&partition->waits, partition->_hidden_bytes);
-    if (partition->_hides_marker) /* the last stable offset may have advanced over older records too */
+    wait_queue_add(&partition->waits, partition->_uncommitted.bytes);
+    if (partition->_uncommitted.has_marker) /* the last stable offset may have advanced over older records too */
         wait_queue_move(&partition->waits);
     if (offset < end)
         return;
-    partition->_hidden_bytes = 0;
-    partition->_hides_marker = false;
+    partition->_uncommitted.bytes = 0;
+    partition->_uncommitted.has_marker = false;
 }
 
 void partition_update_high_watermark(struct partition *partition)

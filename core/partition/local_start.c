@@ -27,11 +27,11 @@ static void local_start_write_done(struct io_job *job);
 void local_start_advance(struct partition *partition, int64_t offset)
 {
     offset = log_expendable_below(partition->log, offset);
-    if (offset == log_local_start_offset(partition->log) || partition->_move != NULL ||
-        !follow_producers_match_log(partition) || partition->_snapshot_running || partition->_task != NULL)
+    if (offset == log_local_start_offset(partition->log) || partition->_shard.move != NULL ||
+        !follow_producers_match_log(partition) || partition->_snapshots.is_running || partition->_shard.task != NULL)
         return;
     /* A marker that is being written has ended its transaction in the producer state, but is not in the index yet. */
-    if (partition->_write != NULL && partition_last_stable(partition) < offset)
+    if (partition->_appends.write != NULL && partition_last_stable(partition) < offset)
         return;
     if (offset == partition->_snapshots.newest || offset == partition->_snapshots.previous)
         local_start_drop(partition, offset);
@@ -42,7 +42,7 @@ void local_start_advance(struct partition *partition, int64_t offset)
 /* All segments or none, because there is no snapshot in between. */
 static void local_start_drop(struct partition *partition, int64_t offset)
 {
-    if (partition->state != PARTITION_ONLINE || partition->_move != NULL || partition->_context->is_stopping ||
+    if (partition->state != PARTITION_ONLINE || partition->_shard.move != NULL || partition->_context->is_stopping ||
         log_expendable_below(partition->log, offset) != offset)
         return;
     log_drop_expendable(partition->log, offset);
@@ -61,11 +61,11 @@ static void local_start_finish(struct local_start_task *task, enum err err)
              "topic=%s partition=%d offset=%lld error=\"%s\"", partition->topic, partition->index,
              (long long)task->offset, err_text(err));
     if (log_local_start_offset(partition->log) != task->offset)
-        partition->_snapshots_known = false; /* the next snapshot removes this one */
+        partition->_snapshots.are_known = false; /* the next snapshot removes this one */
     producer_state_fini(&task->producers);
     mem_free(context->mem, task->bytes, task->size);
     MEM_DELETE(context->mem, task);
-    partition->_snapshot_running = false;
+    partition->_snapshots.is_running = false;
     context->jobs--;
     context->listener->persisted(partition);
 }
@@ -112,7 +112,7 @@ static void local_start_begin(struct partition *partition, int64_t offset)
     task->offset = offset;
     task->load.ready = local_start_loaded;
     producer_state_init(&task->producers, context->mem);
-    partition->_snapshot_running = true;
+    partition->_snapshots.is_running = true;
     context->jobs++;
     MAP_EACH(i, &partition->producers.entries)
     if (!local_start_add_producer(task, partition->producers.entries.entries[i].value))

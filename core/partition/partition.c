@@ -92,7 +92,7 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
 {
     if (is_remote)
         remote_log_count(partition->_context, partition, METRIC_REMOTE_FETCH_BYTES, bytes);
-    if (replica_id >= 0 && partition->_is_leader_throttled) {
+    if (replica_id >= 0 && partition->_role.is_leader_throttled) {
         const struct replica *replica =
             partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
         struct partition_context *context = partition->_context;
@@ -100,7 +100,7 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
                        io_now_ns(context->io), bytes, replica == NULL || !replica->in_isr);
     }
     if (replica_id < 0)
-        partition->bytes_out += bytes;
+        partition->counts.bytes_out += bytes;
 }
 
 /* ---- read
@@ -238,7 +238,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
                         partition_metadata_is_outdated(partition);
     if (read->error != KAFKA_ERROR_NONE)
         return true;
-    partition->fetch_count++;
+    partition->counts.fetch_count++;
     read->seen = wait_queue_seen(partition_queue_of(partition, read));
     int64_t start = partition_log_start(partition), end = partition_log_end(partition);
     if (read->replica_id >= 0)

@@ -28,7 +28,7 @@
  *   reads                    refused     yes               refused       refused
  *   in the shard's map       yes         yes               yes           no
  *
- * Within ONLINE `_write` (appends on their way through the ring) and `_waits_for_index` hold back those that come.
+ * Within ONLINE `_appends.write` (on their way through the ring) and `waits_for_index` hold back those that come.
  * partition_check() says the rest.
  *
  * Core:    the shard that owns the partition. partition_validate() is pure and runs on any shard.
@@ -42,6 +42,7 @@
 
 #include "core/log/log.h"
 #include "core/producers/producer_state.h"
+#include "core/partition/state.h"
 #include "core/partition/wait.h"
 #include "core/wire/compress.h"
 #include "io/base/arena.h"
@@ -50,10 +51,7 @@
 
 struct image_partition;
 struct metrics;
-struct metrics_remote;
 struct partition_context;
-struct partition_follow;
-struct partition_move;
 struct replicas;
 
 enum partition_state {
@@ -83,71 +81,21 @@ struct partition {
     const struct image_partition *image; /* likewise; NULL: it is being deleted */
     const char *topic;                 /* name, NUL-terminated, the partition's own copy */
 
-    uint64_t bytes_in, records_in, bytes_out; /* since the log was opened here, for metrics */
-    uint64_t produce_count, fetch_count;      /* likewise */
-    struct metrics_remote *remote_counts;     /* likewise, of tiered storage; NULL until the first is counted */
-    int64_t next_index_repair_ns;             /* tiering tries no earlier to rebuild a transaction index */
-
+    struct partition_counts counts;
+    struct partition_tiered tiered;
     struct producer_state producers;
     struct partition_context *_context;
     struct log_listener _listener;
-    struct {
-        struct list queued; /* from this iteration of the event loop */
-        struct list link;   /* in the context's list of partitions that have some */
-    } _appends;
-    struct partition_write *_write; /* appends being written by a thread; later ones stay queued */
-    struct list _write_link;        /* waits for a thread (write_queue.h) */
-    struct log_index_waiter _index;
-    struct {                           /* requests that wait for the followers or the disk */
-        struct list appends;           /* acks=all, by ascending offset */
-        struct list deletions;         /* delete_records.c */
-        struct list leadership_checks; /* leadership_check.c */
-    } _waiting;
-    uint64_t _hidden_bytes; /* in the log, above the high watermark (high_watermark.c) */
-    struct {
-        struct list link; /* in one of the context's lists of partitions with bytes that are not durable */
-        int64_t dirty_since_ns;
-        uint64_t dirty_bytes;
-        int64_t started_ns; /* of the running flush; 0: none */
-    } _flush;
-    struct partition_follow *_follow; /* follow.h: the append or truncation in progress; NULL: none */
-    struct {                          /* the log directory's checkpoint files */
-        int64_t high_watermark;       /* as read at the start */
-        int64_t recovery_point;       /* the highest one that they may contain */
-        int64_t cut_floor;            /* during a truncation, they must not exceed it; otherwise INT64_MAX */
-    } _checkpoint;
-    struct {
-        int64_t newest, previous; /* end offsets of the producer snapshots on disk; 0: none */
-    } _snapshots;
-
-    /* These belong to core/shard. */
-    struct list _in_shard;
-    struct list _unlooked;        /* its log is to be searched for holes */
-    struct partition_move *_move; /* to another log directory; NULL: none */
-    struct partition_task *_task; /* its directory is being created, renamed or removed */
-    int64_t _cleaned_offset;      /* compacted up to here */
-
-    int32_t _role_epoch; /* the leader epoch that `replicas` is of */
-    int32_t _full_copy_epoch; /* refetch.c: the leader epoch in which this catch-up began with an empty log; -1 */
-    /* The flags are kept together to avoid padding. */
-    bool _hides_marker;    /* among the hidden bytes */
-    bool _flushing;        /* for one of the shard's lists of unflushed ones */
-    bool _waits_for_index; /* appends wait until the log can take them */
-    bool _index_failed;    /* then they try it themselves */
-    bool _is_held;                    /* for the last milliseconds of a move: appends wait */
-    bool _is_copy;                    /* the one that a move makes: in no list and no map */
-    bool _has_role;                   /* events->role knows of it */
-    bool _snapshots_known;   /* there are no others */
-    bool _snapshot_running, _retire_waits;
-    bool _snapshot_waits; /* A snapshot is taken when _write ends. */
-    bool _is_leaderless;
-    bool _fell_far_behind; /* refetch.c: this catch-up began with an old log */
-    bool _is_missing;  /* offline for want of its directory */
-    bool _owns_dir;    /* a directory with its name is from an earlier attempt to create it */
-    bool _has_fetched; /* since the start: a leader may count it as in sync at any time */
-    bool _is_leader_throttled, _is_follower_throttled;
-    bool _told_old_messages;      /* that compaction leaves them alone */
-    bool _uncleanable;            /* compaction met what it cannot read; tried again at the next start */
+    struct partition_appends _appends;
+    struct partition_waiting _waiting;
+    struct partition_uncommitted _uncommitted;
+    struct partition_flush_state _flush;
+    struct partition_role _role;
+    struct partition_follower _follower;
+    struct partition_checkpoint _checkpoint;
+    struct partition_snapshots _snapshots;
+    struct partition_shard_state _shard;
+    struct partition_cleaner _cleaner;
 };
 
 /* ---- append ----------------------------------------------------------------------------------------------------- */

@@ -185,11 +185,11 @@ enum err snapshot_load(struct partition *partition, const char *directory, int64
     }
     /* Older ones go with the next that is written: removing thousands of files can take seconds. */
     if (err == ERR_OK && !search.must_sweep) {
-        partition->_snapshots_known = search.count <= 1;
+        partition->_snapshots.are_known = search.count <= 1;
         return ERR_OK;
     }
     err = sweep_others(fs, directory, search.best, search.best, first);
-    partition->_snapshots_known = err == ERR_OK;
+    partition->_snapshots.are_known = err == ERR_OK;
     return err;
 }
 
@@ -202,7 +202,7 @@ enum err snapshot_load_clean(struct partition *partition)
         return err == ERR_NO_MEMORY ? err : ERR_NOT_FOUND;
     partition->_snapshots.newest = end;
     err = sweep_others(io_fs(context->io), log_directory(partition->log), end, end, snapshot_base_offset(partition));
-    partition->_snapshots_known = err == ERR_OK;
+    partition->_snapshots.are_known = err == ERR_OK;
     return err;
 }
 
@@ -231,7 +231,7 @@ enum err snapshot_take(struct partition *partition, struct slice bytes)
 
 int64_t snapshot_oldest(const struct partition *partition)
 {
-    if (!partition->_snapshots_known)
+    if (!partition->_snapshots.are_known)
         return 0;
     int64_t oldest = partition->_snapshots.previous > 0 ? partition->_snapshots.previous : partition->_snapshots.newest;
     return oldest > 0 ? oldest : INT64_MAX;
@@ -317,7 +317,7 @@ enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset
     producer_state_fini(&partition->producers);
     producer_state_init(&partition->producers, context->mem);
     partition->_snapshots.newest = partition->_snapshots.previous = *offset = 0;
-    partition->_snapshots_known = trim->err == ERR_OK;
+    partition->_snapshots.are_known = trim->err == ERR_OK;
     if (trim->best < 0)
         return ERR_OK;
     int64_t best = trim->best, base = snapshot_base_offset(partition);
@@ -325,13 +325,13 @@ enum err snapshot_take_trimmed(const struct snapshot_trim *trim, int64_t *offset
     bool is_outdated = best < log_local_start_offset(partition->log);
     enum err err = is_outdated ? ERR_NOT_FOUND : read_at(partition, trim->_directory, best);
     if (err == ERR_CORRUPT && base >= 0 && base < best) {
-        partition->_snapshots_known = false;
+        partition->_snapshots.are_known = false;
         err = read_at(partition, trim->_directory, best = base);
     }
     if (err == ERR_OK)
         partition->_snapshots.newest = *offset = best;
     else
-        partition->_snapshots_known = false;
+        partition->_snapshots.are_known = false;
     return err_is_shortage(err) ? err : ERR_OK; /* without one all batches are read */
 }
 
@@ -367,13 +367,13 @@ static void write_done(struct io_job *job)
     if (snapshot->err == ERR_OK) {
         partition->_snapshots.previous = partition->_snapshots.newest;
         partition->_snapshots.newest = snapshot->offset;
-        partition->_snapshots_known = true;
+        partition->_snapshots.are_known = true;
     }
     if (snapshot->err == ERR_IO)
         log_dirs_fail(context->dirs, partition->_dir);
     mem_free(context->mem, snapshot->bytes, snapshot->size);
     MEM_DELETE(context->mem, snapshot);
-    partition->_snapshot_running = false;
+    partition->_snapshots.is_running = false;
     context->jobs--;
     context->listener->persisted(partition);
 }
@@ -381,8 +381,8 @@ static void write_done(struct io_job *job)
 /* While a write is on its way the producers are ahead of the log. */
 bool snapshot_can_begin(const struct partition *partition)
 {
-    return partition->_write == NULL && follow_producers_match_log(partition) && !partition->_snapshot_running &&
-           partition->_task == NULL;
+    return partition->_appends.write == NULL && follow_producers_match_log(partition) &&
+           !partition->_snapshots.is_running && partition->_shard.task == NULL;
 }
 
 void snapshot_checkpoint(struct partition *partition)
@@ -398,7 +398,7 @@ void snapshot_checkpoint(struct partition *partition)
     snapshot->offset = end;
     snapshot->previous = partition->_snapshots.newest;
     snapshot->base = snapshot_base_offset(partition);
-    snapshot->sweeps = !partition->_snapshots_known;
+    snapshot->sweeps = !partition->_snapshots.are_known;
     snapshot->size = producer_snapshot_size(&partition->producers);
     snapshot->bytes = mem_alloc(context->mem, snapshot->size);
     const char *directory = snapshot->directory = log_directory(partition->log);
@@ -411,7 +411,7 @@ void snapshot_checkpoint(struct partition *partition)
         return;
     }
     producer_snapshot_write(&partition->producers, snapshot->bytes);
-    partition->_snapshot_running = true;
+    partition->_snapshots.is_running = true;
     context->jobs++;
     snapshot->job = (struct io_job){.work = write_work, .done = write_done};
     io_job_start(context->io, &snapshot->job);

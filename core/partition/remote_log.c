@@ -75,8 +75,8 @@ void remote_log_count(struct partition_context *context, struct partition *parti
     metrics_add(context->metrics, metric, count);
     if (!RINGMAIN_METRICS || partition == NULL)
         return;
-    if (partition->remote_counts == NULL &&
-        (partition->remote_counts = MEM_NEW(context->mem, struct metrics_remote)) == NULL)
+    if (partition->tiered.counts == NULL &&
+        (partition->tiered.counts = MEM_NEW(context->mem, struct metrics_remote)) == NULL)
         return;
-    *metrics_remote_at(partition->remote_counts, metric) += count;
+    *metrics_remote_at(partition->tiered.counts, metric) += count;
 }

@@ -41,9 +41,9 @@ uint64_t partition_written(struct partition *partition, const struct log_piece *
     uint64_t bytes = 0;
     for (int i = 0; i < appended; i++) {
         bytes += pieces[i].header->size;
-        partition->_hides_marker |= (pieces[i].header->attributes & BATCH_CONTROL) != 0;
+        partition->_uncommitted.has_marker |= (pieces[i].header->attributes & BATCH_CONTROL) != 0;
     }
-    partition->_hidden_bytes += bytes;
+    partition->_uncommitted.bytes += bytes;
     if (err == ERR_NO_SPACE)
         log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
     write_count_space(partition, bytes);

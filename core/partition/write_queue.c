@@ -67,8 +67,8 @@ enum write_path write_queue_choose(struct partition *partition)
         return WRITE_INLINE;
     if (has_free_thread(context, queue))
         return WRITE_BY_THREAD;
-    if (list_empty(&partition->_write_link))
-        list_push_back(&queue->waiting, &partition->_write_link);
+    if (list_empty(&partition->_appends.write_link))
+        list_push_back(&queue->waiting, &partition->_appends.write_link);
     return WRITE_LATER;
 }
 
@@ -77,7 +77,8 @@ enum write_path write_queue_choose(struct partition *partition)
 static void write_queue_run(struct partition_context *context, struct write_queue *queue)
 {
     while (!list_empty(&queue->waiting) && (queue->is_blocked || has_free_thread(context, queue))) {
-        struct partition *partition = CONTAINER_OF(list_pop_front(&queue->waiting), struct partition, _write_link);
+        struct partition *partition =
+            CONTAINER_OF(list_pop_front(&queue->waiting), struct partition, _appends.write_link);
         if (!follow_resume_append(partition))
             partition_append_queue(partition);
     }

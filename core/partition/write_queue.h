@@ -19,7 +19,7 @@ struct partition;
 struct partition_context;
 
 struct write_queue {
-    struct list waiting; /* of struct partition, by _write_link */
+    struct list waiting; /* of struct partition, by _appends.write_link */
     int running;
     /* Of the newest write by a thread, which is the only one if there are several directories: */
     struct partition *writer;

@@ -17,7 +17,7 @@ static bool snapshot_is_usable(const struct partition *partition)
 /* A busy leader starts its next write as soon as the last one ends, so a timer may never find it idle. */
 static void checkpoint_take_snapshot(struct partition *partition)
 {
-    partition->_snapshot_waits = partition->_write != NULL;
+    partition->_snapshots.awaits_write = partition->_appends.write != NULL;
     /* Otherwise the only usable one would be deleted, and recovery would read the whole log. */
     if (snapshot_is_usable(partition))
         snapshot_checkpoint(partition);
@@ -25,7 +25,7 @@ static void checkpoint_take_snapshot(struct partition *partition)
 
 void checkpoint_write_ended(struct partition *partition)
 {
-    partition->_snapshot_waits = false;
+    partition->_snapshots.awaits_write = false;
     if (partition->state == PARTITION_ONLINE && shard_of(partition)->stop == NULL)
         checkpoint_take_snapshot(partition);
 }
@@ -57,9 +57,9 @@ static bool has_grown_much(const struct partition *partition)
 void checkpoint_log_moved(struct partition *partition)
 {
     struct shard_data *data = shard_of(partition);
-    if (partition->state != PARTITION_ONLINE || partition->_is_copy || data->stop != NULL)
+    if (partition->state != PARTITION_ONLINE || partition->_shard.is_copy || data->stop != NULL)
         return;
-    bool waits_only_for_write = partition->_write != NULL && !partition->_snapshot_running;
+    bool waits_only_for_write = partition->_appends.write != NULL && !partition->_snapshots.is_running;
     if (!snapshot_is_usable(partition)) {
         if (!io_timer_running(&data->watermark_timer) &&
             log_recovery_point(partition->log) >= partition->_snapshots.newest)
@@ -119,7 +119,7 @@ static void checkpoint_prepare_drop(struct shard_data *data, struct partition *p
         return;
     if (partition->_snapshots.newest < end_offset && data->context.jobs < AT_ONCE)
         checkpoint_partition(data, partition);
-    if (partition->_snapshot_running || log_recovery_point(partition->log) < partition->_snapshots.newest) {
+    if (partition->_snapshots.is_running || log_recovery_point(partition->log) < partition->_snapshots.newest) {
         log_flush(partition->log);
         log_save_aborted(partition->log);
     }
@@ -153,6 +153,6 @@ void checkpoint_written(struct shard_data *data)
 
 void checkpoint_forget(struct partition *partition)
 {
-    if (shard_of(partition)->sweep.next == &partition->_in_shard)
-        shard_of(partition)->sweep.next = partition->_in_shard.next;
+    if (shard_of(partition)->sweep.next == &partition->_shard.link)
+        shard_of(partition)->sweep.next = partition->_shard.link.next;
 }

@@ -161,7 +161,7 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
                                   .flushed = place->flushed,
                                   .config = partition->config,
                                   .budget = &data->budget};
-    partition->_snapshots_known = !place->exists;
+    partition->_snapshots.are_known = !place->exists;
     if (!place->exists)
         return log_open(data->io, io_fs(data->io), &options, &partition->log);
     if (place->description.length > 0) {
@@ -212,7 +212,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
         DIAG(partition->_context->io, DIAG_ERROR,
              "a replica is offline because its directory is missing; restore the directory and restart the broker",
              "topic=%s partition=%d", partition->topic, partition->index);
-        partition->_is_missing = partition->_dir < 0;
+        partition->_shard.is_missing = partition->_dir < 0;
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
         return;
@@ -302,7 +302,7 @@ static void create_undo_done(struct io_job *job)
     log_dirs_note(data->context.dirs, partition->_dir, -1);
     data->context.jobs--;
     stalled_dirs_task_done(data, task);
-    partition->_task = NULL;
+    partition->_shard.task = NULL;
     shard_free_task(data, task);
     shard_free_partition(data, partition);
 }
@@ -320,7 +320,7 @@ static void create_done(struct io_job *job)
         io_job_start(data->io, &task->job);
         return;
     }
-    partition->_owns_dir |= task->is_name_free;
+    partition->_shard.owns_dir |= task->is_name_free;
     if (err == ERR_OK && task->put_aside)
         DIAG(data->io, DIAG_WARN,
              "a directory with the name of a new partition already existed and was renamed to -stray",
@@ -329,7 +329,7 @@ static void create_done(struct io_job *job)
         err = open_log(data, partition, task->path, &fresh);
     if (err == ERR_IO)
         log_dirs_fail(data->context.dirs, partition->_dir);
-    partition->_task = NULL;
+    partition->_shard.task = NULL;
     come_online(partition, apply, err);
     data->context.jobs--;
     stalled_dirs_task_done(data, task);
@@ -361,7 +361,7 @@ static bool is_missed(const struct partition *partition, const struct log_dirs_p
 /* What was lost here comes again from the leader, if nobody counts on this replica. */
 static bool comes_from_leader(const struct partition *partition)
 {
-    return !partition->_is_leaderless && !partition_may_be_elected(partition) &&
+    return !partition->_role.is_leaderless && !partition_may_be_elected(partition) &&
            log_dirs_are_complete(partition->_context->dirs);
 }
 
@@ -385,7 +385,7 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     if (err == ERR_NOT_FOUND && comes_from_leader(partition))
         err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id, true,
                             &place);
-    if (err == ERR_OK && !place.exists && partition->_is_leaderless && is_missed(partition, &place))
+    if (err == ERR_OK && !place.exists && partition->_role.is_leaderless && is_missed(partition, &place))
         err = ERR_NOT_FOUND;
     if (err != ERR_OK)
         return err;
@@ -415,7 +415,7 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
             err = log_write_topic_id(io_fs(data->io), path, partition->topic_id);
         if (err == ERR_OK)
             err = open_log(data, partition, path, &place);
-        partition->_cleaned_offset = place.cleaned_offset;
+        partition->_cleaner.offset = place.cleaned_offset;
         come_online(partition, apply, err);
         return ERR_OK;
     }
@@ -425,12 +425,12 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     task->job = (struct io_job){.work = create_work, .done = create_done};
     task->partition = partition;
     bool has_leftovers = log_dirs_have_leftovers(data->context.dirs);
-    task->put_aside = !partition->_owns_dir && (place.occupied || has_leftovers);
+    task->put_aside = !partition->_shard.owns_dir && (place.occupied || has_leftovers);
     task->is_name_free = !task->put_aside;
     task->is_newest =
         log_dirs_lack_some(data->context.dirs) || (has_leftovers && log_dirs_count(data->context.dirs) > 1);
     task->wall_ms = io_wall_ms(data->io);
-    partition->_task = task;
+    partition->_shard.task = task;
     stalled_dirs_await(data, task, apply);
     data->context.jobs++;
     if (place.is_remembered) {
@@ -451,7 +451,7 @@ static struct partition *lifecycle_add(struct shard_data *data, const struct ima
         shard_free_partition(data, partition);
         return NULL;
     }
-    list_push_back(&data->in_order, &partition->_in_shard);
+    list_push_back(&data->in_order, &partition->_shard.link);
     return partition;
 }
 
@@ -470,11 +470,11 @@ void shard_create_partition(struct shard_data *data, struct shard_data_apply *ap
 
 void shard_open_partition(struct shard_data *data, struct shard_data_apply *apply, struct partition *partition)
 {
-    if (partition->_is_missing && comes_from_leader(partition)) {
-        partition->_is_missing = false;
+    if (partition->_shard.is_missing && comes_from_leader(partition)) {
+        partition->_shard.is_missing = false;
         partition->state = PARTITION_CREATING;
     }
-    if (partition->state != PARTITION_CREATING || partition->_task != NULL || tiered_keep_offline(partition))
+    if (partition->state != PARTITION_CREATING || partition->_shard.task != NULL || tiered_keep_offline(partition))
         return;
     enum err err = place_and_open(data, partition, apply);
     if (err != ERR_OK)
@@ -499,12 +499,12 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     if (leads && (moved || !partition->leads))
         tiered_note_election(partition);
     partition->leads = leads;
-    partition->_is_leaderless = now->leader < 0 || has_stepped_down;
+    partition->_role.is_leaderless = now->leader < 0 || has_stepped_down;
     partition->replica_count = now->replica_count;
     partition->isr_count = is_outrun ? partition->isr_count : now->isr_count;
-    partition->_is_leader_throttled = throttle_lists_replica(topic, throttle_keys[THROTTLE_LEADER], partition->index,
-                                              data->context.broker_id);
-    partition->_is_follower_throttled =
+    partition->_role.is_leader_throttled =
+        throttle_lists_replica(topic, throttle_keys[THROTTLE_LEADER], partition->index, data->context.broker_id);
+    partition->_follower.is_throttled =
         throttle_lists_replica(topic, throttle_keys[THROTTLE_FOLLOWER], partition->index, data->context.broker_id);
     if (partition->log != NULL)
         log_configure(partition->log, partition->config);
@@ -550,9 +550,9 @@ static void retire_done(struct io_job *job)
     if (task->err != ERR_OK)
         log_dirs_note_leftover(data->context.dirs);
     log_dirs_note(data->context.dirs, partition->_dir, -1);
-    if (partition->_is_copy)
-        list_remove(&partition->_in_shard);
-    list_push_back(&data->deleting, &partition->_in_shard);
+    if (partition->_shard.is_copy)
+        list_remove(&partition->_shard.link);
+    list_push_back(&data->deleting, &partition->_shard.link);
     stalled_dirs_task_done(data, task);
     shard_sweep_deleted(data);
 }
@@ -562,7 +562,7 @@ void shard_delete_partition(struct shard_data *data, struct shard_data_apply *ap
     bool removed = shard_unmap_partition(data, partition);
     ASSERT(removed);
     checkpoint_forget(partition);
-    list_remove(&partition->_in_shard);
+    list_remove(&partition->_shard.link);
     data->removals++;
     log_dirs_leave(data->context.dirs, topic_of(partition), partition->index, partition->topic_id);
     move_end(partition, apply);
@@ -573,9 +573,9 @@ void shard_delete_partition(struct shard_data *data, struct shard_data_apply *ap
 
 bool shard_prepare_discard(struct shard_data *data, struct partition *partition)
 {
-    if (partition->log != NULL && partition->_task == NULL)
-        partition->_task = task_new(data, log_directory(partition->log), true);
-    return partition->log == NULL || partition->_task != NULL;
+    if (partition->log != NULL && partition->_shard.task == NULL)
+        partition->_shard.task = task_new(data, log_directory(partition->log), true);
+    return partition->log == NULL || partition->_shard.task != NULL;
 }
 
 /* With nobody else's log in its directory. */
@@ -589,31 +589,32 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
     partition->config = &data->context.config->topic_defaults;
     partition->image = NULL;
     if (partition->log == NULL) {
-        if (!partition->_is_copy && partition->_task == NULL && partition->_dir >= 0) /* it could not be opened */
+        /* It could not be opened. */
+        if (!partition->_shard.is_copy && partition->_shard.task == NULL && partition->_dir >= 0)
             log_dirs_note_leftover(data->context.dirs);
-        if (partition->_task == NULL) /* else create_done ends it */
+        if (partition->_shard.task == NULL) /* else create_done ends it */
             shard_free_partition(data, partition);
         return true;
     }
     log_configure(partition->log, partition->config);
     if (!shard_prepare_discard(data, partition)) { /* at the next start it is a stray that no topic claims */
         log_dirs_note_leftover(data->context.dirs);
-        list_push_back(&data->deleting, &partition->_in_shard);
+        list_push_back(&data->deleting, &partition->_shard.link);
         return false;
     }
-    struct partition_task *task = partition->_task;
+    struct partition_task *task = partition->_shard.task;
     task->newest = newest == NULL ? NULL : mem_copy_string(data->mem, newest, strlen(newest));
     task->job = (struct io_job){.work = retire_work, .done = retire_done};
     task->partition = partition;
     task->may_retry = apply == NULL;
-    if (partition->_is_copy)
-        list_push_back(&data->replaced, &partition->_in_shard);
+    if (partition->_shard.is_copy)
+        list_push_back(&data->replaced, &partition->_shard.link);
     if (apply != NULL)
         stalled_dirs_await(data, task, apply);
     data->context.jobs++;
     cleaner_forget(data, partition);
     log_retire(partition->log);
-    partition->_retire_waits = true;
+    partition->_shard.retire_waits = true;
     shard_retire_partition(partition);
     return true;
 }
@@ -621,11 +622,11 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
 void shard_retire_partition(struct partition *partition)
 {
     /* Not while a file is being written under the old name: it may be another topic's by then. */
-    if (!partition->_retire_waits || partition->_snapshot_running || partition->_follow != NULL ||
+    if (!partition->_shard.retire_waits || partition->_snapshots.is_running || partition->_follower.operation != NULL ||
         log_is_cleaning(partition->log) || log_writes_by_name(partition->log))
         return;
-    partition->_retire_waits = false;
-    stalled_dirs_start_rename(shard_of(partition), partition->_task);
+    partition->_shard.retire_waits = false;
+    stalled_dirs_start_rename(shard_of(partition), partition->_shard.task);
 }
 
 struct removal {
@@ -663,7 +664,7 @@ static void remove_done(struct io_job *job)
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     struct partition *partition = task->partition;
     struct shard_data *data = shard_of(partition);
-    partition->_task = NULL;
+    partition->_shard.task = NULL;
     shard_free_task(data, task); /* what could not be removed is swept at the next start */
     data->context.jobs--;
     shard_free_partition(data, partition);
@@ -675,18 +676,18 @@ void shard_sweep_deleted(struct shard_data *data)
     LIST_EACH(link, &data->deleting)
     {
         struct partition *partition = PARTITION_OF(link);
-        struct partition_task *task = partition->_task;
-        if (log_is_busy(partition->log) || partition->_snapshot_running || partition->_follow != NULL ||
+        struct partition_task *task = partition->_shard.task;
+        if (log_is_busy(partition->log) || partition->_snapshots.is_running || partition->_follower.operation != NULL ||
             !list_empty(&partition->_appends.queued))
             continue;
         checkpoint_forget(partition);
-        list_remove(&partition->_in_shard);
+        list_remove(&partition->_shard.link);
         log_close(partition->log);
         partition->log = NULL;
         if (task == NULL || task->err != ERR_OK) {
             if (task != NULL)
                 shard_free_task(data, task);
-            partition->_task = NULL;
+            partition->_shard.task = NULL;
             shard_free_partition(data, partition);
             continue;
         }

@@ -43,14 +43,14 @@ static bool is_candidate(const struct partition *partition)
 {
     /* A copy that has a record already must not miss the tombstone behind it. */
     return partition->state == PARTITION_ONLINE && (partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) &&
-           !partition->_uncleanable && partition->_move == NULL;
+           !partition->_cleaner.is_uncleanable && partition->_shard.move == NULL;
 }
 
 /* The share of dirty bytes; negative: not to be cleaned now. */
 static double dirtiness(struct partition *partition, int64_t now_ms, struct log_dirt *dirt)
 {
     if (!is_candidate(partition) ||
-        !log_find_dirt(partition->log, partition->_cleaned_offset, partition_last_stable(partition), now_ms, dirt))
+        !log_find_dirt(partition->log, partition->_cleaner.offset, partition_last_stable(partition), now_ms, dirt))
         return -1;
     int64_t total = dirt->clean_bytes + dirt->dirty_bytes;
     if (total == 0 || dirt->dirty_bytes == 0 || dirt->first_dirty_offset >= dirt->below_offset)
@@ -161,9 +161,9 @@ static void tell_left_alone(struct partition *partition, const struct log_clean 
     if (clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT)
         DIAG(io, DIAG_WARN, "marking a partition as uncleanable; it is not compacted until the next restart",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(clean->err));
-    if (clean->err != ERR_OK || clean->old_messages == 0 || partition->_told_old_messages)
+    if (clean->err != ERR_OK || clean->old_messages == 0 || partition->_cleaner.has_logged_old_format)
         return;
-    partition->_told_old_messages = true;
+    partition->_cleaner.has_logged_old_format = true;
     DIAG(io, DIAG_INFO, "compaction leaves messages of format versions 0 and 1 unchanged",
          "topic=%s partition=%d messages=%lld", partition->topic, partition->index, (long long)clean->old_messages);
 }
@@ -185,11 +185,11 @@ static void cleaned(struct log_clean *clean)
     if (compaction == data->cleaner.current)
         cleaner_end_turn(data);
     if (has_succeeded) {
-        partition->_cleaned_offset = clean->end_offset;
+        partition->_cleaner.offset = clean->end_offset;
         metrics_add(data->context.metrics, METRIC_COMPACTIONS, 1);
     }
     tell_left_alone(partition, clean);
-    partition->_uncleanable |= clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT;
+    partition->_cleaner.is_uncleanable |= clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT;
     compaction_free(compaction, data->mem);
     shard_retire_partition(partition);
     if (data->stop != NULL)

@@ -88,11 +88,11 @@ static bool start(struct partition *partition, int dir)
         move_free(move);
         return false;
     }
-    move->copy->_is_copy = true;
+    move->copy->_shard.is_copy = true;
     move->copy->_dir = dir;
     move->copy->internal = partition->internal;
     move->copy->replica_count = move->copy->isr_count = 2; /* so that it acts as a follower */
-    partition->_move = move;
+    partition->_shard.move = move;
     move_configured(partition);
     cleaner_forget(data, partition);
     log_dirs_note(data->context.dirs, dir, 1);
@@ -103,9 +103,9 @@ static bool start(struct partition *partition, int dir)
 
 void move_release(struct partition *partition)
 {
-    if (!partition->_is_held)
+    if (!partition->_appends.is_paused)
         return;
-    partition->_is_held = false;
+    partition->_appends.is_paused = false;
     if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
 }
@@ -116,7 +116,7 @@ static void move_cancel(struct partition_move *move)
     struct partition *partition = move->partition, *copy = move->copy;
     ASSERT(!move->is_renaming);
     move->partition = NULL;
-    partition->_move = NULL;
+    partition->_shard.move = NULL;
     move_release(partition);
     copy->config = &move->data->context.config->topic_defaults; /* the image may be freed */
     if (copy->log != NULL)
@@ -134,7 +134,7 @@ void move_fail(struct partition_move *move, const char *why)
 
 int16_t partition_move(struct partition *partition, int dir)
 {
-    struct partition_move *move = partition->_move;
+    struct partition_move *move = partition->_shard.move;
     if (partition->state != PARTITION_ONLINE || shard_of(partition)->stop != NULL)
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (move != NULL && move->is_renaming) { /* a new move starts after the rename */
@@ -151,7 +151,7 @@ int16_t partition_move(struct partition *partition, int dir)
 
 bool partition_copy_of(const struct partition *partition, struct partition_copy *copy)
 {
-    const struct partition_move *move = partition->_move;
+    const struct partition_move *move = partition->_shard.move;
     if (move == NULL || partition->log == NULL)
         return false;
     const struct log *log = move->copy->log;
@@ -194,7 +194,7 @@ static enum err open_copy(struct partition_move *move)
     copy->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_corrupt};
     log_listen(copy->log, &copy->_listener);
     log_watch_stall(copy->log, log_dirs_blocked_flag(data->context.dirs, copy->_dir));
-    copy->_snapshots_known = true;
+    copy->_snapshots.are_known = true;
     copy->state = PARTITION_ONLINE;
     return ERR_OK;
 }
@@ -254,7 +254,7 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
         mem_free(move->data->mem, move->bytes, move->length);
     move->bytes = NULL;
     /* Other destinations may have space. */
-    if (pause_ns >= MOVE_RETRY_NS && move->partition != NULL && !move->partition->_is_held) {
+    if (pause_ns >= MOVE_RETRY_NS && move->partition != NULL && !move->partition->_appends.is_paused) {
         move->is_running = false;
         move->not_before_ns = io_now_ns(move->data->io) + pause_ns;
         list_remove(&move->link);
@@ -341,7 +341,7 @@ static void copy_piece(struct partition_move *move)
     struct shard_data *data = move->data;
     int64_t rate = data->context.config->replica_alter_log_dirs_io_max_bytes_per_second;
     int64_t wait_ns =
-        move->partition->_is_held ? 0 : throttle_wait_ns(&data->moves.throttle, rate, io_now_ns(data->io));
+        move->partition->_appends.is_paused ? 0 : throttle_wait_ns(&data->moves.throttle, rate, io_now_ns(data->io));
     if (wait_ns > 0) {
         move_step_later(move, wait_ns);
         return;
@@ -359,7 +359,7 @@ static void copy_piece(struct partition_move *move)
 
 void move_note_cut(struct partition *partition, int64_t offset)
 {
-    struct partition_move *move = partition->_move;
+    struct partition_move *move = partition->_shard.move;
     if (move != NULL && offset < move->truncated_offset)
         move->truncated_offset = offset;
 }
@@ -451,7 +451,7 @@ int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries)
                                                    .recovery_point = log_recovery_point(copy->log),
                                                    .start_offset = log_start_offset(copy->log),
                                                    .high_watermark = partition->high_watermark,
-                                                   .cleaned_offset = partition->_cleaned_offset,
+                                                   .cleaned_offset = partition->_cleaner.offset,
                                                    .topic_id = copy->topic_id};
     }
     return count;
@@ -487,14 +487,14 @@ void move_leave(struct partition_move *move)
     struct partition *copy = move->copy;
     char *newest = move->is_complete ? move->path : NULL;
     bool is_kept = move->is_kept;
-    struct partition_task *deletion = copy->_task; /* see move_end */
+    struct partition_task *deletion = copy->_shard.task; /* see move_end */
     struct shard_data_apply *apply = deletion != NULL ? deletion->apply : move->apply;
     bool is_deferred = deletion != NULL && deletion->is_deferred;
     int dir = copy->_dir;
     if (deletion != NULL && apply != NULL)
         list_remove(&deletion->awaited);
     MEM_DELETE(data->mem, deletion);
-    copy->_task = NULL;
+    copy->_shard.task = NULL;
     if (!is_kept && !shard_prepare_discard(data, copy) && apply == NULL && !is_deferred && data->stop == NULL) {
         move_step_later(move, MOVE_RETRY_NS / 10);
         return;
@@ -508,12 +508,13 @@ void move_leave(struct partition_move *move)
         copy->state = PARTITION_DELETING;
         partition_offline(copy);
         log_retire(copy->log);
-        list_push_back(&data->deleting, &copy->_in_shard);
+        list_push_back(&data->deleting, &copy->_shard.link);
         shard_sweep_deleted(data);
     } else if (shard_discard_partition(data, apply, copy, newest) && is_deferred) {
         /* The next start removes any leftover. */
-        copy->_task->is_deferred = true; /* the directory remains stalled until the partition's name is free there */
-        copy->_task->may_retry = false;
+        /* The directory remains stalled until the partition's name is free there. */
+        copy->_shard.task->is_deferred = true;
+        copy->_shard.task->may_retry = false;
         is_deferred = false;
     }
     if (is_deferred)
@@ -549,7 +550,7 @@ static void move_remove_old_logs(const struct partition *partition, struct shard
 
 void move_end(struct partition *partition, struct shard_data_apply *apply)
 {
-    struct partition_move *move = partition->_move;
+    struct partition_move *move = partition->_shard.move;
     move_remove_old_logs(partition, apply);
     if (move == NULL)
         return;
@@ -558,9 +559,9 @@ void move_end(struct partition *partition, struct shard_data_apply *apply)
         return;
     }
     move->partition = NULL; /* the topic may be recreated with the same name */
-    partition->_move = NULL;
+    partition->_shard.move = NULL;
     move_release(partition);
-    struct partition_task *deletion = move->copy->_task = MEM_NEW(move->data->mem, struct partition_task);
+    struct partition_task *deletion = move->copy->_shard.task = MEM_NEW(move->data->mem, struct partition_task);
     if (deletion == NULL) { /* then the image waits for the rename even if the drive hangs */
         move->apply = apply;
         apply->_pending++;
@@ -572,7 +573,7 @@ void move_end(struct partition *partition, struct shard_data_apply *apply)
 
 void move_configured(struct partition *partition)
 {
-    struct partition_move *move = partition->_move;
+    struct partition_move *move = partition->_shard.move;
     if (move == NULL)
         return;
     move->copy->config = partition->config;
@@ -623,9 +624,10 @@ void moves_look(struct shard_data *data)
 static bool is_idle(const struct partition_move *move)
 {
     const struct partition *partition = move->partition, *copy = move->copy;
-    return partition->_write == NULL && !partition->_waits_for_index && !partition->_snapshot_running &&
-           (partition->_follow == NULL || partition->_follow->_is_parked) && !log_is_cleaning(partition->log) &&
-           copy->_follow == NULL && !log_is_busy(copy->log);
+    return partition->_appends.write == NULL && !partition->_appends.waits_for_index &&
+           !partition->_snapshots.is_running &&
+           (partition->_follower.operation == NULL || partition->_follower.operation->_is_parked) &&
+           !log_is_cleaning(partition->log) && copy->_follower.operation == NULL && !log_is_busy(copy->log);
 }
 
 static struct move_view view_of(const struct partition_move *move)
@@ -641,7 +643,7 @@ static struct move_view view_of(const struct partition_move *move)
                               .is_begun = move->is_begun,
                               .is_caught_up = move->is_caught_up,
                               .is_checkpointed = move->is_checkpointed,
-                              .is_paused = move->partition->_is_held,
+                              .is_paused = move->partition->_appends.is_paused,
                               .is_idle = is_idle(move)};
 }
 
@@ -673,7 +675,7 @@ static void take_step(struct partition_move *move)
         move_checkpoint(move);
         return;
     case MOVE_PAUSE:
-        move->partition->_is_held = true;
+        move->partition->_appends.is_paused = true;
         move_step_later(move, 0);
         return;
     case MOVE_WAIT:

@@ -178,10 +178,10 @@ static void move_switch_logs(struct partition_move *move)
     }
     partition->_snapshots.newest = move->has_producers ? move->end_offset : 0;
     partition->_snapshots.previous = 0;
-    partition->_snapshots_known = true;
+    partition->_snapshots.are_known = true;
     partition->_checkpoint.recovery_point = move->end_offset;
-    partition->_index_failed = false;
-    partition->_move = NULL;
+    partition->_appends.index_failed = false;
+    partition->_shard.move = NULL;
     move->partition = NULL;
     move->is_complete = true;
     move->not_before_ns = io_now_ns(data->io) + MOVE_RETRY_NS;

@@ -30,7 +30,7 @@ static void replaced_logs_restart(struct shard_data *data, struct partition_task
 void replaced_logs_retry(struct shard_data *data)
 {
     LIST_EACH(link, &data->replaced)
-    replaced_logs_restart(data, PARTITION_OF(link)->_task);
+    replaced_logs_restart(data, PARTITION_OF(link)->_shard.task);
 }
 
 void replaced_logs_end(struct partition *partition, struct shard_data_apply *apply)
@@ -38,7 +38,7 @@ void replaced_logs_end(struct partition *partition, struct shard_data_apply *app
     struct shard_data *data = shard_of(partition);
     LIST_EACH(link, &data->replaced)
     {
-        struct partition_task *task = PARTITION_OF(link)->_task;
+        struct partition_task *task = PARTITION_OF(link)->_shard.task;
         if (!task->may_retry || !replaced_logs_match(PARTITION_OF(link), partition))
             continue;
         task->may_retry = false;

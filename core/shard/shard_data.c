@@ -339,11 +339,12 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         if (description.length > 0 && fs_info(io_fs(data->io), log_directory(partition->log), &info) != ERR_OK)
             description = slice_of(NULL, 0);
         int64_t point = log_recovery_point(partition->log), start = log_start_offset(partition->log);
-        point = point < partition->_checkpoint.cut_floor ? point : partition->_checkpoint.cut_floor;
+        point = point < partition->_checkpoint.truncation_floor ? point : partition->_checkpoint.truncation_floor;
         if (follow_restarts(partition) && partition->config->remote_storage_enable)
-            start = partition->_follow->offset; /* with the old start, a crash would leave a gap below the new one */
-        else if (follow_restarts(partition) && start > partition->_checkpoint.cut_floor)
-            start = partition->_checkpoint.cut_floor;
+            /* With the old start, a crash would leave a gap below the new one. */
+            start = partition->_follower.operation->offset;
+        else if (follow_restarts(partition) && start > partition->_checkpoint.truncation_floor)
+            start = partition->_checkpoint.truncation_floor;
         log_saving_start(partition->log, start);
         partition->_checkpoint.recovery_point =
             partition->_checkpoint.recovery_point > point ? partition->_checkpoint.recovery_point : point;
@@ -353,7 +354,7 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
                                                                    .recovery_point = point,
                                                                    .start_offset = start,
                                                                    .high_watermark = partition->high_watermark,
-                                                                   .cleaned_offset = partition->_cleaned_offset,
+                                                                   .cleaned_offset = partition->_cleaner.offset,
                                                                    .description = description,
                                                                    .topic_id = partition->topic_id,
                                                                    .modified_ms = info.modified_ms};
@@ -707,9 +708,9 @@ static void close_all(struct shard_data *data, struct list *partitions)
         if (partition->log != NULL)
             log_close(partition->log);
         partition->log = NULL;
-        if (partition->_task != NULL)
-            shard_free_task(data, partition->_task);
-        partition->_task = NULL;
+        if (partition->_shard.task != NULL)
+            shard_free_task(data, partition->_shard.task);
+        partition->_shard.task = NULL;
         shard_free_partition(data, partition);
     }
 }

@@ -122,6 +122,6 @@ void shard_data_read_journals(const struct shard_data *data, struct journal_stat
 int64_t shard_data_cleaner_idle_ms(const struct shard_data *data);
 /* Every partition of this shard in order of creation, for DescribeLogDirs and metrics. */
 struct list *shard_data_partitions(struct shard_data *data);
-#define PARTITION_OF(link) CONTAINER_OF(link, struct partition, _in_shard)
+#define PARTITION_OF(at) CONTAINER_OF(at, struct partition, _shard.link)
 
 #endif

@@ -25,9 +25,9 @@ static bool is_quiet(struct shard_data *data)
 
 static bool shutdown_is_partition_busy(const struct partition *partition)
 {
-    return partition->state == PARTITION_CREATING || partition->_snapshot_running || partition->_follow != NULL ||
-           partition->_write != NULL || !list_empty(&partition->_appends.queued) ||
-           (partition->log != NULL && log_is_busy(partition->log));
+    return partition->state == PARTITION_CREATING || partition->_snapshots.is_running ||
+           partition->_follower.operation != NULL || partition->_appends.write != NULL ||
+           !list_empty(&partition->_appends.queued) || (partition->log != NULL && log_is_busy(partition->log));
 }
 
 /* The directories that are not stalled, and in which the shard has nothing in progress. */

@@ -40,7 +40,7 @@ void stalled_dirs_fire(struct io_timer *timer)
     LIST_EACH(link, &data->stalled.awaited)
     {
         struct partition_task *task = task_of(link);
-        has_queued_deletion |= task->partition->_retire_waits;
+        has_queued_deletion |= task->partition->_shard.retire_waits;
         if (!log_dirs_is_stalled(data->context.dirs, task->partition->_dir))
             continue;
         log_dirs_defer(data->context.dirs, task->partition->_dir, 1);

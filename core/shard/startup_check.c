@@ -20,7 +20,7 @@ void startup_check_next(struct shard_data *data)
         return;
     data->holes.search.done = startup_check_done;
     while (data->stop == NULL && (link = list_pop_front(&data->holes.queue)) != NULL) {
-        struct partition *partition = CONTAINER_OF(link, struct partition, _unlooked);
+        struct partition *partition = CONTAINER_OF(link, struct partition, _shard.holes_link);
         if (partition->state == PARTITION_ONLINE && log_look_for_holes(partition->log, &data->holes.search)) {
             data->context.jobs++;
             data->holes.is_searching = true;
@@ -37,11 +37,11 @@ void startup_check_fire(struct io_timer *timer)
 /* Compacted logs are skipped, because gaps are normal there. */
 static void startup_check_enqueue(struct shard_data *data, struct partition *partition)
 {
-    if ((partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) || partition->_cleaned_offset > 0 ||
+    if ((partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) || partition->_cleaner.offset > 0 ||
         log_segment_count(partition->log) < 2)
         return;
     bool is_first = list_empty(&data->holes.queue);
-    list_push_back(&data->holes.queue, &partition->_unlooked);
+    list_push_back(&data->holes.queue, &partition->_shard.holes_link);
     if (is_first)
         (void)!io_timer_start(data->io, &data->holes.timer, io_now_ns(data->io) + DELAY_NS);
 }

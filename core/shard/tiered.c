@@ -25,8 +25,9 @@ bool tiered_keep_offline(struct partition *partition)
 static void tiered_switch_off(struct partition *partition)
 {
     log_mark_expendable(partition->log, 0);
-    partition->_snapshots_known = false; /* the one at the local start is removed with the next that is written */
-    if (partition->_follow != NULL)      /* it may be truncating; replication/tier/segments moves the start later */
+    partition->_snapshots.are_known = false; /* the one at the local start is removed with the next that is written */
+    /* It may be truncating; replication/tier/segments moves the start later. */
+    if (partition->_follower.operation != NULL)
         return;
     enum err err = log_advance_start(partition->log, log_local_start_offset(partition->log));
     MAYBE(err != ERR_OK); /* the start has moved; files go later */

@@ -125,7 +125,7 @@ void gauges_of_partition(const struct partition *partition, struct metrics *metr
     values[METRIC_PARTITIONS]++;
     values[METRIC_PARTITIONS_OFFLINE] += partition->state == PARTITION_OFFLINE;
     values[METRIC_PARTITIONS_DAMAGED] += partition->log != NULL && log_damage_count(partition->log) > 0;
-    values[METRIC_PARTITIONS_UNCLEANABLE] += partition->_uncleanable;
+    values[METRIC_PARTITIONS_UNCLEANABLE] += partition->_cleaner.is_uncleanable;
     values[METRIC_PRODUCER_IDS] += partition->producers.entries.count;
     values[METRIC_OPEN_TRANSACTIONS] += !list_empty(&partition->producers.open);
     if (!partition->leads && (uint64_t)partition->lag > values[METRIC_REPLICA_LAG])

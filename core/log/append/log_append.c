@@ -142,7 +142,7 @@ segment_index_interval(segment, log->config->index_interval_bytes));
         log->end_offset = pieces[i].base_offset + header->last_offset_delta + 1;
     }
     segment->dirty = true;
-    log->follows = pieces[0].is_taken;
+    log->load.is_follower = pieces[0].is_taken;
     log_journal_add(log, pieces, count, from, pos);
     log_write_behind(log, segment, false);
     if (segment_unsaved_entries(segment) / INDEX_SAVE_ENTRIES > unsaved / INDEX_SAVE_ENTRIES)
@@ -239,7 +239,7 @@ static enum err prepare_epochs(struct log *log, const struct log_piece *pieces, 
 
 static enum err may_append(struct log *log, const struct log_piece *pieces, int count, int32_t leader_epoch)
 {
-    ASSERT(log->writing == NULL && log->cut == NULL);
+    ASSERT(log->writing == NULL && log->truncation.running == NULL);
     if (log->sealed)
         return ERR_SEALED;
     if (log->recent_next >= log->recent_count && log->recent_count < LOG_RECENT)

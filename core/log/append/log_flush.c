@@ -97,7 +97,7 @@ static void flush_work(struct io_job *job, struct fs *fs)
 static void flush_work_done(struct io_job *job)
 {
     struct log *log = CONTAINER_OF(job, struct log, flush.job);
-    log->epochs_dirty |= log->flush.epochs != NULL && log->flush.err != ERR_OK;
+    log->epochs.is_dirty |= log->flush.epochs != NULL && log->flush.err != ERR_OK;
     mem_free(log->mem, log->flush.epochs, log->flush.epochs_size);
     log->flush.epochs = NULL;
     write_buffer_end_write(&log->flush.buffered, log->flush.err);
@@ -131,9 +131,9 @@ static enum err flush_collect(struct log *log)
         if (segment == log_active(log))
             flush->buffered = write_buffer_begin_write(log);
     }
-    if (log->epochs_dirty) {
+    if (log->epochs.is_dirty) {
         flush->epochs = log_epochs_text(log, &flush->epochs_size, &flush->epochs_length);
-        log->epochs_dirty = flush->epochs == NULL; /* without memory, a later flush writes them */
+        log->epochs.is_dirty = flush->epochs == NULL; /* without memory, a later flush writes them */
     }
     return ERR_OK;
 }

@@ -13,18 +13,18 @@ enum { WINDOW_NS = 1000000000 };
 
 void log_journal_join(struct log *log)
 {
-    if (log->journal_offset <= log->durable_offset && log->written_offset > log->durable_offset)
-        log->durable_offset = log->written_offset;
+    if (log->journaled.start_offset <= log->durable_offset && log->journaled.written_offset > log->durable_offset)
+        log->durable_offset = log->journaled.written_offset;
 }
 
 static void log_journal_written(struct journal_source *source, int64_t end_offset, int64_t flushed_offset, enum err err)
 {
-    struct log *log = CONTAINER_OF(source, struct log, journal_source);
-    if (err == ERR_OK && end_offset > log->written_offset) /* ignores blocks from before a bypass */
-        log->written_offset = end_offset;
+    struct log *log = CONTAINER_OF(source, struct log, journaled.source);
+    if (err == ERR_OK && end_offset > log->journaled.written_offset) /* ignores blocks from before a bypass */
+        log->journaled.written_offset = end_offset;
     log_journal_join(log);
-    if (err == ERR_OK && flushed_offset > log->replay_offset)
-        log->replay_offset = flushed_offset;
+    if (err == ERR_OK && flushed_offset > log->journaled.replay_offset)
+        log->journaled.replay_offset = flushed_offset;
     if (err == ERR_IO)
         log->sealed = true;
     else if (err != ERR_OK)
@@ -37,7 +37,7 @@ static void log_journal_written(struct journal_source *source, int64_t end_offse
 
 static bool log_journal_request_flush(struct journal_source *source)
 {
-    struct log *log = CONTAINER_OF(source, struct log, journal_source);
+    struct log *log = CONTAINER_OF(source, struct log, journaled.source);
     if (log->sealed || log->retired)
         return false;
     if (!log_is_flushing(log))
@@ -49,26 +49,26 @@ void log_journal_open(struct log *log, const struct log_options *options)
 {
     log->journal = options->journal;
     log->flushed_offset = log->durable_offset;
-    log->journal_offset = log->written_offset = log->journaled_offset = -1;
-    log->replay_offset =
+    log->journaled.start_offset = log->journaled.written_offset = log->journaled.end_offset = -1;
+    log->journaled.replay_offset =
         options->may_be_journaled && log->journal != NULL && journal_is_ready(log->journal) ? 0 : INT64_MAX;
-    journal_source_init(&log->journal_source, options->topic_id, options->partition);
-    log->journal_source.written = log_journal_written;
-    log->journal_source.request_flush = log_journal_request_flush;
+    journal_source_init(&log->journaled.source, options->topic_id, options->partition);
+    log->journaled.source.written = log_journal_written;
+    log->journaled.source.request_flush = log_journal_request_flush;
 }
 
 void log_journal_forget(struct log *log)
 {
-    if (log->journal == NULL || log->replay_offset == INT64_MAX)
+    if (log->journal == NULL || log->journaled.replay_offset == INT64_MAX)
         return;
-    journal_mark(log->journal, &log->journal_source, JOURNAL_INVALIDATE);
+    journal_mark(log->journal, &log->journaled.source, JOURNAL_INVALIDATE);
     journal_commit(log->journal);
 }
 
 void log_journal_leave(struct log *log)
 {
     if (log->journal != NULL)
-        journal_leave(log->journal, &log->journal_source);
+        journal_leave(log->journal, &log->journaled.source);
     log->journal = NULL;
 }
 
@@ -81,7 +81,7 @@ static bool log_journal_may_enter(const struct log *log, int64_t offset)
 
 void log_await(struct log *log)
 {
-    log->awaited_ns = io_recent_ns(log->io);
+    log->load.awaited_ns = io_recent_ns(log->io);
 }
 
 /* The journal saves an fsync at the price of writing the bytes twice, which pays only if that fsync would be small. It
@@ -90,15 +90,15 @@ void log_await(struct log *log)
 static bool log_journal_is_worth_it(const struct log *log, int64_t bytes, int64_t now_ns)
 {
     int64_t large_bytes = journal_bypass_bytes(log->journal);
-    if (log->has_large_fsyncs || bytes + log->journal_source.pending_bytes >= large_bytes)
+    if (log->load.has_large_fsyncs || bytes + log->journaled.source.pending_bytes >= large_bytes)
         return false;
-    return log->window_bytes < 2 * large_bytes || now_ns - log->awaited_ns < WINDOW_NS;
+    return log->load.window_bytes < 2 * large_bytes || now_ns - log->load.awaited_ns < WINDOW_NS;
 }
 
 static bool log_journal_enter(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos)
 {
     struct slice slices[LOG_RUN];
-    bool is_in = log->journaled_offset == from;
+    bool is_in = log->journaled.end_offset == from;
     if (!is_in && !log_journal_may_enter(log, from))
         return false;
     for (int i = 0; i < count; i++)
@@ -107,13 +107,13 @@ static bool log_journal_enter(struct log *log, const struct log_piece *pieces, i
                                         .pos = pos,
                                         .end_offset = log->end_offset,
                                         .flushed_offset = log->flushed_offset};
-    if (!journal_add(log->journal, &log->journal_source, &entry, slices, count))
+    if (!journal_add(log->journal, &log->journaled.source, &entry, slices, count))
         return false;
     if (!is_in)
-        log->journal_offset = log->written_offset = from;
-    log->journaled_offset = log->end_offset;
-    if (log->replay_offset == INT64_MAX)
-        log->replay_offset = from;
+        log->journaled.start_offset = log->journaled.written_offset = from;
+    log->journaled.end_offset = log->end_offset;
+    if (log->journaled.replay_offset == INT64_MAX)
+        log->journaled.replay_offset = from;
     return true;
 }
 
@@ -122,25 +122,26 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
     if (log->journal == NULL)
         return;
     int64_t bytes = log_active(log)->size - pos, now_ns = io_recent_ns(log->io);
-    if (now_ns - log->window_ns >= WINDOW_NS) {
-        log->previous_window_bytes = (now_ns - log->window_ns) / WINDOW_NS < 2 ? log->window_bytes : 0;
-        log->window_ns = now_ns;
-        log->window_bytes = 0;
+    if (now_ns - log->load.window_ns >= WINDOW_NS) {
+        log->load.previous_window_bytes = (now_ns - log->load.window_ns) / WINDOW_NS < 2 ? log->load.window_bytes : 0;
+        log->load.window_ns = now_ns;
+        log->load.window_bytes = 0;
     }
-    log->window_bytes += bytes;
+    log->load.window_bytes += bytes;
     if (log_journal_is_worth_it(log, bytes, now_ns) && log_journal_enter(log, pieces, count, from, pos))
         return;
-    log->bypassed_bytes += bytes + (log->journaled_offset == from ? log->journal_source.pending_bytes : 0);
+    log->load.bypassed_bytes += bytes + (log->journaled.end_offset == from ? log->journaled.source.pending_bytes : 0);
 }
 
 int64_t log_bytes_per_second(const struct log *log)
 {
-    return log->window_bytes > log->previous_window_bytes ? log->window_bytes : log->previous_window_bytes;
+    return log->load.window_bytes > log->load.previous_window_bytes ? log->load.window_bytes
+                                                                    : log->load.previous_window_bytes;
 }
 
 bool log_is_journaled(const struct log *log)
 {
-    return log->journal != NULL && log->journaled_offset == log->end_offset && journal_is_ready(log->journal);
+    return log->journal != NULL && log->journaled.end_offset == log->end_offset && journal_is_ready(log->journal);
 }
 
 void log_flush_unjournaled(struct log *log)
@@ -151,7 +152,7 @@ void log_flush_unjournaled(struct log *log)
 
 bool log_becomes_durable(const struct log *log, int64_t offset)
 {
-    return log_is_flushing(log) || (log->journal != NULL && offset < log->journaled_offset);
+    return log_is_flushing(log) || (log->journal != NULL && offset < log->journaled.end_offset);
 }
 
 void log_commit(struct log *log)
@@ -176,23 +177,23 @@ void log_journal_flush_begins(struct log *log)
 {
     if (log->journal == NULL)
         return;
-    journal_flush_begins(log->journal, &log->journal_source);
-    if (log->bypassed_bytes > 0)
-        log->has_large_fsyncs = log->bypassed_bytes >= journal_bypass_bytes(log->journal) / 2;
-    log->bypassed_bytes = 0;
+    journal_flush_begins(log->journal, &log->journaled.source);
+    if (log->load.bypassed_bytes > 0)
+        log->load.has_large_fsyncs = log->load.bypassed_bytes >= journal_bypass_bytes(log->journal) / 2;
+    log->load.bypassed_bytes = 0;
 }
 
 void log_journal_flush_ended(struct log *log, bool whole)
 {
     if (log->journal == NULL)
         return;
-    journal_flush_ended(log->journal, &log->journal_source, whole);
+    journal_flush_ended(log->journal, &log->journaled.source, whole);
     log_journal_mark(log);
 }
 
 /* This also repeats a mark for which the journal had no space. */
 void log_journal_mark(struct log *log)
 {
-    if (log->journal != NULL && log->replay_offset < log->flushed_offset)
-        journal_mark(log->journal, &log->journal_source, log->flushed_offset);
+    if (log->journal != NULL && log->journaled.replay_offset < log->flushed_offset)
+        journal_mark(log->journal, &log->journaled.source, log->flushed_offset);
 }

@@ -97,17 +97,18 @@ bool log_find_dirt(struct log *log, int64_t cleaned_offset, int64_t stable_offse
                    struct log_dirt *dirt)
 {
     int64_t below = log_recovery_point(log), active = log_active(log)->base_offset;
-    bool lies_in_journal = log->replay_offset < below;
+    bool lies_in_journal = log->journaled.replay_offset < below;
     if (lies_in_journal) { /* a replay would put the old bytes over the new ones */
         log_journal_mark(log);
-        below = log->replay_offset;
+        below = log->journaled.replay_offset;
     }
-    bool is_unflushed = log_recovery_point(log) < active && log->cut == NULL;
+    bool is_unflushed = log_recovery_point(log) < active && log->truncation.running == NULL;
     if (is_unflushed) /* a journal lets logs lie unflushed for a minute */
         log_flush(log);
     *dirt = (struct log_dirt){.first_dirty_offset = cleaned_offset,
-                              .is_being_flushed = is_unflushed || (lies_in_journal && log->replay_offset < active)};
-    if (log->sealed || log->cut != NULL || log->damage_count > 0) {
+                              .is_being_flushed =
+                                  is_unflushed || (lies_in_journal && log->journaled.replay_offset < active)};
+    if (log->sealed || log->truncation.running != NULL || log->corruption.count > 0) {
         dirt->is_being_flushed = false;
         return false;
     }

@@ -34,9 +34,9 @@ static void log_evict_done(struct io_job *job)
 /* The cleaner reads compacted logs, and so does a new coordinator. Only the metadata log has no budget. */
 static bool log_evict_is_wanted(const struct log *log)
 {
-    bool is_read = log->read_ns != 0 && io_now_ns(log->io) - log->read_ns < UNREAD_S * INT64_C(1000000000);
-    return log->follows && !is_read && !(log->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) && log->budget != NULL &&
-           !log->retired;
+    bool is_read = log->load.read_ns != 0 && io_now_ns(log->io) - log->load.read_ns < UNREAD_S * INT64_C(1000000000);
+    return log->load.is_follower && !is_read && !(log->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) &&
+           log->budget != NULL && !log->retired;
 }
 
 void log_evict(struct log *log, struct segment *segment, int64_t clean_pos)

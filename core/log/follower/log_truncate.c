@@ -43,8 +43,8 @@ static void truncate_schedule(struct log_truncation *truncation, int64_t delay_n
 
 static void truncate_begin(struct log *log, struct log_truncation *truncation, bool restarts)
 {
-    ASSERT(log->cut == NULL && log->writing == NULL && truncation->offset >= 0);
-    log->cut = truncation;
+    ASSERT(log->truncation.running == NULL && log->writing == NULL && truncation->offset >= 0);
+    log->truncation.running = truncation;
     truncation->_log = log;
     truncation->_segment = truncation->_empty = NULL;
     truncation->_polls = 0;
@@ -53,7 +53,7 @@ static void truncate_begin(struct log *log, struct log_truncation *truncation, b
     truncation->_restarts = restarts;
     truncation->_truncates_file = truncation->_is_renamed = truncation->_keeps_start = false;
     truncation->_epochs = NULL;
-    log->expendable_offset = 0;
+    log->tiered.expendable_offset = 0;
     truncation->_timer = (struct io_timer){0};
     truncation->_hook = (struct io_hook){0};
     truncation->err = ERR_OK;
@@ -74,7 +74,7 @@ void log_restart_at(struct log *log, struct log_truncation *truncation)
 
 bool log_is_held(const struct log *log)
 {
-    return log->cut != NULL && log->cut->_stage != STAGE_DRAIN;
+    return log->truncation.running != NULL && log->truncation.running->_stage != STAGE_DRAIN;
 }
 
 /* The last batch that stays lies below the offset. */
@@ -102,7 +102,7 @@ static void truncate_finish(struct log_truncation *truncation, enum err err)
         truncation->_empty->file = IO_NONE;
         segment_free(log->mem, truncation->_empty);
     }
-    log->cut = NULL;
+    log->truncation.running = NULL;
     truncation->err = err;
     if (err == ERR_OK && !log->retired)
         log_unmark_behind(log, truncation->_restarts ? 0 : log->end_offset);
@@ -121,8 +121,8 @@ static void truncate_finish(struct log_truncation *truncation, enum err err)
 
 static bool truncate_is_drained(const struct log *log)
 {
-    if (log->flush.running || log->flush.wanted || log->index_jobs > 0 || log->saves > 0 || log->surveys > 0 ||
-        log->cleaning != NULL)
+    if (log->flush.running || log->flush.wanted || log->indexes.jobs > 0 || log->aborted.saves > 0 ||
+        log->surveys > 0 || log->cleaning != NULL)
         return false;
     LIST_EACH(link, &log->segments)
     if (SEGMENT_OF(link)->settling || SEGMENT_OF(link)->is_evicting || SEGMENT_OF(link)->index_load != NULL)
@@ -134,7 +134,7 @@ static bool truncate_is_drained(const struct log *log)
 static bool truncate_invalidate_journal(struct log_truncation *truncation, enum err *err)
 {
     struct log *log = truncation->_log;
-    if ((log->journal == NULL || log->replay_offset == INT64_MAX) && !log_has_buffered_bytes(log))
+    if ((log->journal == NULL || log->journaled.replay_offset == INT64_MAX) && !log_has_buffered_bytes(log))
         return true;
     if (log->flushed_offset < log->end_offset) {
         log_flush(log);
@@ -146,7 +146,7 @@ static bool truncate_invalidate_journal(struct log_truncation *truncation, enum 
         return journal_is_cleared(log->journal);
     }
     if (truncation->_polls++ % POLLS_PER_MARK == 0)
-        journal_mark(log->journal, &log->journal_source, JOURNAL_INVALIDATE);
+        journal_mark(log->journal, &log->journaled.source, JOURNAL_INVALIDATE);
     journal_commit(log->journal);
     return false;
 }
@@ -185,7 +185,7 @@ static void truncate_drain(struct log_truncation *truncation)
     ASSERT(!log_has_buffered_bytes(log)); /* they were flushed above */
     write_buffer_discard(log);
     if (log->journal != NULL)
-        journal_leave(log->journal, &log->journal_source);
+        journal_leave(log->journal, &log->journaled.source);
     if (truncation->_restarts) {
         truncate_set_aside(truncation);
         return;
@@ -361,7 +361,7 @@ static void truncate_clear_epochs_work(struct io_job *job, struct fs *fs)
 static void truncate_clear_epochs_done(struct io_job *job)
 {
     struct log_truncation *truncation = CONTAINER_OF(job, struct log_truncation, _job);
-    truncation->_log->epochs_dirty = true;
+    truncation->_log->epochs.is_dirty = true;
     truncation->_stage = STAGE_APPLY;
     if (truncation->err != ERR_OK)
         truncate_finish(truncation, truncation->err);
@@ -382,15 +382,15 @@ static void truncate_clear_epochs(struct log_truncation *truncation)
 static void truncate_corruption(struct log *log, struct segment *segment, int64_t pos)
 {
     int32_t kept = 0;
-    for (int32_t i = 0; i < log->damage_count; i++) {
-        struct log_damage range = log->damages[i];
+    for (int32_t i = 0; i < log->corruption.count; i++) {
+        struct log_damage range = log->corruption.ranges[i];
         if (range.segment_offset == segment->base_offset && range.pos >= pos)
             continue;
         if (range.segment_offset == segment->base_offset && range.end_pos > pos)
             range.end_pos = pos;
-        log->damages[kept++] = range;
+        log->corruption.ranges[kept++] = range;
     }
-    log->damage_count = kept;
+    log->corruption.count = kept;
     segment->hole_told = false;
 }
 
@@ -416,7 +416,7 @@ static enum err truncate_indexes(struct log *log, struct segment *segment)
     int32_t aborted = segment->aborted_count;
     enum err err = log_cut_aborted(log, io_fs(log->io), segment, segment->end_offset);
     segment->aborted_is_stale |= segment->aborted_count < aborted;
-    log->has_traces |= segment->aborted_is_stale;
+    log->truncation.has_leftovers |= segment->aborted_is_stale;
     log_unload_index(log, segment); /* the load at the end of the truncation drops the entries that are gone */
     segment->max_timestamp = -1;
     return err == ERR_IO ? err : ERR_OK;
@@ -428,8 +428,8 @@ static void truncate_offsets(struct log *log, int64_t end_offset)
     log->durable_offset = log->durable_offset < end_offset ? log->durable_offset : end_offset;
     log->flushed_offset = log->flushed_offset < end_offset ? log->flushed_offset : end_offset;
     log->completed_offset = log->completed_offset < end_offset ? log->completed_offset : end_offset;
-    log->journal_offset = log->written_offset = log->journaled_offset = -1;
-    log->replay_offset = INT64_MAX;
+    log->journaled.start_offset = log->journaled.written_offset = log->journaled.end_offset = -1;
+    log->journaled.replay_offset = INT64_MAX;
     log->torn = false;
     for (uint32_t i = 0; i < log->recent_count; i++)
         log->recent[i] = (struct log_recent){.base_offset = -1};
@@ -441,8 +441,8 @@ static enum err truncate_delete_after(struct log *log, const struct segment *las
     enum err err = ERR_OK;
     while (err == ERR_OK && log_active(log) != last) {
         struct segment *newest = log_active(log);
-        if (log->cut->sets_aside)
-            err = log_set_aside_segment(log, newest, log->cut->_begun_ms);
+        if (log->truncation.running->sets_aside)
+            err = log_set_aside_segment(log, newest, log->truncation.running->_begun_ms);
         if (err == ERR_OK)
             err = log_rename_deleted(log, newest);
         if (err != ERR_OK)
@@ -462,7 +462,7 @@ static enum err truncate_apply_end(struct log_truncation *truncation)
     if (err == ERR_OK)
         truncate_corruption(log, last, truncation->_pos);
     if (err == ERR_OK && last->size > truncation->_pos) {
-        last->has_tail = log->has_traces = true;
+        last->has_tail = log->truncation.has_leftovers = true;
         truncate_segment(log, last, truncation->_pos, truncation->_end_offset);
         truncate_offsets(log, truncation->_end_offset);
         err = truncate_indexes(log, last);
@@ -555,7 +555,7 @@ static void truncate_sync(struct log_truncation *truncation);
 static void truncate_apply(struct log_truncation *truncation)
 {
     struct log *log = truncation->_log;
-    log->cuts++;
+    log->truncation.count++;
     enum err err = truncation->_restarts ? truncate_apply_restart(truncation) : truncate_apply_end(truncation);
     if (err_is_shortage(err)) {
         truncate_schedule(truncation, RETRY_NS);
@@ -711,7 +711,7 @@ static void tail_done(struct io_job *job)
 void log_drop_tails(struct log *log)
 {
     bool has_leftovers = false;
-    if (!log->has_traces || log->sealed || log->retired || log->cut != NULL)
+    if (!log->truncation.has_leftovers || log->sealed || log->retired || log->truncation.running != NULL)
         return;
     LIST_EACH(link, &log->segments)
     {
@@ -728,7 +728,7 @@ void log_drop_tails(struct log *log)
         log->surveys++;
         io_job_start(log->io, &tail->job);
     }
-    log->has_traces = has_leftovers;
+    log->truncation.has_leftovers = has_leftovers;
 }
 
 enum err log_stop_tails(struct log *log, struct fs *fs)

@@ -6,44 +6,46 @@ enum { DAMAGES_MAX = 256, SURVEY_FINDS = 16 };
 
 int log_damage_count(const struct log *log)
 {
-    return log->damage_count;
+    return log->corruption.count;
 }
 
 const struct log_damage *log_damage_at(const struct log *log, int index)
 {
-    ASSERT(index >= 0 && index < log->damage_count);
-    return &log->damages[index];
+    ASSERT(index >= 0 && index < log->corruption.count);
+    return &log->corruption.ranges[index];
 }
 
 const struct log_damage *log_damage_behind(const struct log *log, const struct segment *segment, int64_t pos)
 {
-    for (int32_t i = 0; i < log->damage_count; i++)
-        if (log->damages[i].segment_offset == segment->base_offset && log->damages[i].end_pos > pos)
-            return &log->damages[i];
+    for (int32_t i = 0; i < log->corruption.count; i++)
+        if (log->corruption.ranges[i].segment_offset == segment->base_offset && log->corruption.ranges[i].end_pos > pos)
+            return &log->corruption.ranges[i];
     return NULL;
 }
 
 bool log_is_damaged_at(const struct log *log, int64_t offset)
 {
-    for (int32_t i = 0; i < log->damage_count; i++)
-        if (!log->damages[i].is_hole && log->damages[i].offset <= offset && offset < log->damages[i].end_offset)
+    for (int32_t i = 0; i < log->corruption.count; i++)
+        if (!log->corruption.ranges[i].is_hole && log->corruption.ranges[i].offset <= offset &&
+            offset < log->corruption.ranges[i].end_offset)
             return true;
     return false;
 }
 
 static bool make_room(struct log *log)
 {
-    if (log->damage_count < log->damage_capacity)
+    if (log->corruption.count < log->corruption.capacity)
         return true;
-    if (log->damage_count == DAMAGES_MAX)
+    if (log->corruption.count == DAMAGES_MAX)
         return false;
-    int32_t larger = log->damage_capacity == 0 ? 4 : log->damage_capacity * 2;
-    void *moved = mem_resize(log->mem, log->damages, (size_t)log->damage_capacity * sizeof(*log->damages),
-                             (size_t)larger * sizeof(*log->damages));
+    int32_t larger = log->corruption.capacity == 0 ? 4 : log->corruption.capacity * 2;
+    void *moved =
+        mem_resize(log->mem, log->corruption.ranges, (size_t)log->corruption.capacity * sizeof(*log->corruption.ranges),
+                   (size_t)larger * sizeof(*log->corruption.ranges));
     if (moved == NULL)
         return false;
-    log->damages = moved;
-    log->damage_capacity = larger;
+    log->corruption.ranges = moved;
+    log->corruption.capacity = larger;
     return true;
 }
 
@@ -57,13 +59,13 @@ static bool is_behind(const struct log_damage *one, const struct log_damage *oth
 bool log_note_damage(struct log *log, const struct log_damage *damage)
 {
     ASSERT(damage->offset <= damage->end_offset && damage->pos <= damage->end_pos);
-    int32_t place = log->damage_count;
-    while (place > 0 && is_behind(&log->damages[place - 1], damage))
+    int32_t place = log->corruption.count;
+    while (place > 0 && is_behind(&log->corruption.ranges[place - 1], damage))
         place--;
-    if (place < log->damage_count && is_behind(damage, &log->damages[place])) /* known */
+    if (place < log->corruption.count && is_behind(damage, &log->corruption.ranges[place])) /* known */
         return true;
     /* A file with more holes than that is lost from its last one on: the list stays short, reads stay right. */
-    struct log_damage *before = place == 0 ? NULL : &log->damages[place - 1];
+    struct log_damage *before = place == 0 ? NULL : &log->corruption.ranges[place - 1];
     if (!make_room(log)) {
         if (before == NULL || before->segment_offset != damage->segment_offset)
             return false;
@@ -71,19 +73,19 @@ bool log_note_damage(struct log *log, const struct log_damage *damage)
         before->end_pos = damage->end_pos;
         return true;
     }
-    for (int32_t i = log->damage_count++; i > place; i--)
-        log->damages[i] = log->damages[i - 1];
-    log->damages[place] = *damage;
+    for (int32_t i = log->corruption.count++; i > place; i--)
+        log->corruption.ranges[i] = log->corruption.ranges[i - 1];
+    log->corruption.ranges[place] = *damage;
     return true;
 }
 
 void log_forget_damage(struct log *log, const struct segment *segment)
 {
     int32_t kept = 0;
-    for (int32_t i = 0; i < log->damage_count; i++)
-        if (log->damages[i].segment_offset != segment->base_offset)
-            log->damages[kept++] = log->damages[i];
-    log->damage_count = kept;
+    for (int32_t i = 0; i < log->corruption.count; i++)
+        if (log->corruption.ranges[i].segment_offset != segment->base_offset)
+            log->corruption.ranges[kept++] = log->corruption.ranges[i];
+    log->corruption.count = kept;
 }
 
 /* ---- a read has met some ----------------------------------------------------------------------------------------- */
@@ -142,13 +144,13 @@ static void survey_done(struct io_job *job)
     struct log_read *read = survey->read;
     struct log *log = read->_log;
     enum err err = survey->err;
-    bool is_of_now = read->_cuts == log->cuts;
+    bool is_of_now = read->_cuts == log->truncation.count;
     for (int i = 0; i < survey->count && err == ERR_OK && is_of_now; i++) {
-        int32_t before = log->damage_count;
+        int32_t before = log->corruption.count;
         read->_segment->hole_told |= survey->finds[i].is_hole && survey->finds[i].end_pos == survey->walk.size;
         if (!log_note_damage(log, &survey->finds[i]))
             err = ERR_CORRUPT; /* not remembered, and so not passed */
-        else if (log->damage_count > before && log->listener != NULL && log->listener->damaged != NULL)
+        else if (log->corruption.count > before && log->listener != NULL && log->listener->damaged != NULL)
             log->listener->damaged(log->listener, &survey->finds[i]);
     }
     /* Every batch is whole: then the index has sent us to a place where none begins. */

@@ -109,7 +109,7 @@ bool log_look_for_holes(struct log *log, struct log_holes *holes)
 {
     holes->_log = log;
     holes->_count = log->segment_count - 1; /* all but the active segment */
-    if (holes->_count == 0 || log->retired || log->cut != NULL)
+    if (holes->_count == 0 || log->retired || log->truncation.running != NULL)
         return false;
     holes->_spans = mem_alloc(log->mem, (size_t)holes->_count * sizeof(*holes->_spans));
     if (holes->_spans == NULL)

@@ -26,14 +26,14 @@ static void add_i64(struct checkpoint_text *text, int64_t value)
 bool log_describe(const struct log *log, struct checkpoint_text *text)
 {
     /* Files on their way out are found by the next start's look into the directory. */
-    if (log->sealed || log->damage_count > 0 || log->mend_offset >= 0 || log->flushed_offset < log->end_offset ||
-        !list_empty(&log->removed) || log->has_corrupt_aborted)
+    if (log->sealed || log->corruption.count > 0 || log->corruption.repair_offset >= 0 ||
+        log->flushed_offset < log->end_offset || !list_empty(&log->deletion.segments) || log->aborted.has_corrupt)
         return false;
     add_i64(text, log->end_offset);
-    add_i32(text, log->epoch_count);
-    for (int32_t i = 0; i < log->epoch_count; i++) {
-        add_i32(text, log->epochs[i].epoch);
-        add_i64(text, log->epochs[i].start_offset);
+    add_i32(text, log->epochs.count);
+    for (int32_t i = 0; i < log->epochs.count; i++) {
+        add_i32(text, log->epochs.items[i].epoch);
+        add_i64(text, log->epochs.items[i].start_offset);
     }
     add_i32(text, log->segment_count);
     LIST_EACH(link, &log->segments)
@@ -101,7 +101,7 @@ static enum err parse(struct log *log, struct slice from)
         return ERR_CORRUPT;
     for (; count > 0 && err == ERR_OK && take(&from, EPOCH_BYTES, &bytes); count--)
         err = log_note_epoch(log, get_i32(bytes), get_i64(bytes + 4));
-    log->epochs_dirty = false;
+    log->epochs.is_dirty = false;
     if (err == ERR_OK && !take_count(&from, SEGMENT_BYTES, &count))
         err = ERR_CORRUPT;
     for (; err == ERR_OK && count > 0 && take(&from, SEGMENT_BYTES, &bytes); count--)

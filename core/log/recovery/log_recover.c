@@ -275,7 +275,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
     if (*cut && options->refuses_rot &&
         log_end_is_rotten(fs, segment, scan.valid_pos, scan.end_offset, options->cuts_last_batch))
         return ERR_CORRUPT;
-    log->cut_bytes += segment->size - scan.valid_pos;
+    log->recovery.truncated_bytes += segment->size - scan.valid_pos;
     segment->size = scan.valid_pos;
     err = fs_truncate(fs, segment->file, segment->size);
     /* On the device before anything follows: with a later segment behind it, nobody would look here again. */
@@ -293,7 +293,7 @@ static enum err drop_tail(struct log *log, struct fs *fs, struct segment *last_g
     while (err == ERR_OK && log_active(log) != last_good) {
         struct segment *segment = log_active(log);
         dropped = true;
-        log->cut_bytes += segment->size;
+        log->recovery.truncated_bytes += segment->size;
         if (!segment_path(log->directory, segment->base_offset, ".log", path))
             return ERR_INVALID;
         err = fs_unlink(fs, path);

@@ -8,7 +8,8 @@
 static void remove_mark(struct log *log, struct fs *fs)
 {
     char path[SEGMENT_PATH_MAX];
-    if (log->mend_offset < 0 || !segment_path(log->directory, log->mend_offset, LOG_DAMAGED, path))
+    if (log->corruption.repair_offset < 0 ||
+        !segment_path(log->directory, log->corruption.repair_offset, LOG_DAMAGED, path))
         return;
     log->directory_dirty |= fs_unlink(fs, path) == ERR_OK;
 }
@@ -16,40 +17,41 @@ static void remove_mark(struct log *log, struct fs *fs)
 enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset)
 {
     char path[SEGMENT_PATH_MAX];
-    if (log->mend_offset >= 0 && log->mend_offset <= offset)
+    if (log->corruption.repair_offset >= 0 && log->corruption.repair_offset <= offset)
         return ERR_OK;
     enum err err =
         segment_path(log->directory, offset, LOG_DAMAGED, path) ? fs_write_file(fs, path, "", 0) : ERR_INVALID;
     if (err != ERR_OK)
         return err;
     remove_mark(log, fs);
-    log->mend_offset = offset;
+    log->corruption.repair_offset = offset;
     return ERR_OK;
 }
 
 bool log_mark_for_repair(struct log *log, int64_t offset)
 {
-    int64_t before = log->mend_offset;
-    if (log->sealed || log->retired || log->is_renamed || log->cut != NULL)
+    int64_t before = log->corruption.repair_offset;
+    if (log->sealed || log->retired || log->is_renamed || log->truncation.running != NULL)
         return false;
-    return log_mark_damaged(log, io_fs(log->io), offset) == ERR_OK && log->mend_offset != before;
+    return log_mark_damaged(log, io_fs(log->io), offset) == ERR_OK && log->corruption.repair_offset != before;
 }
 
 void log_unmark_behind(struct log *log, int64_t offset)
 {
-    if (log->mend_offset < offset)
+    if (log->corruption.repair_offset < offset)
         return;
     remove_mark(log, io_fs(log->io));
-    log->mend_offset = -1;
+    log->corruption.repair_offset = -1;
 }
 
 int64_t log_repair_offset(const struct log *log)
 {
-    return log->mend_offset;
+    return log->corruption.repair_offset;
 }
 
 bool log_repair_is_lossless(const struct log *log)
 {
-    return log->size_bytes == 0 || (log->damage_count > 0 && log->damages[0].offset == log->mend_offset &&
-                                    log->damages[0].end_offset == log->end_offset);
+    return log->size_bytes == 0 ||
+           (log->corruption.count > 0 && log->corruption.ranges[0].offset == log->corruption.repair_offset &&
+            log->corruption.ranges[0].end_offset == log->end_offset);
 }

@@ -35,13 +35,13 @@ static void follow_truncate_step(struct partition_follow *follow);
 
 bool partition_follow_is_busy(const struct partition *partition)
 {
-    return partition->_follow != NULL;
+    return partition->_follower.operation != NULL;
 }
 
 bool partition_follow_position(const struct partition *partition, struct partition_position *position)
 {
-    if (partition->state != PARTITION_ONLINE || partition->leads || partition->_is_leaderless ||
-        partition->_follow != NULL || partition->_write != NULL ||
+    if (partition->state != PARTITION_ONLINE || partition->leads || partition->_role.is_leaderless ||
+        partition->_follower.operation != NULL || partition->_appends.write != NULL ||
         partition_counted_end(partition) < log_end_offset(partition->log))
         return false;
     *position = (struct partition_position){.leader_epoch = partition->leader_epoch,
@@ -54,22 +54,22 @@ bool partition_follow_position(const struct partition *partition, struct partiti
 int64_t partition_follow_repair_offset(struct partition *partition)
 {
     int64_t offset = log_repair_offset(partition->log);
-    if (offset >= 0 && !partition->_has_fetched &&
+    if (offset >= 0 && !partition->_follower.has_fetched &&
         (!partition_may_be_elected(partition) || log_repair_is_lossless(partition->log)))
         return offset;
-    partition->_has_fetched = true;
+    partition->_follower.has_fetched = true;
     return -1;
 }
 
 bool partition_follow_is_throttled(const struct partition *partition)
 {
-    return partition->_is_follower_throttled;
+    return partition->_follower.is_throttled;
 }
 
 int64_t partition_follow_wait_ns(const struct partition *partition)
 {
     struct partition_context *context = partition->_context;
-    if (!partition->_is_follower_throttled)
+    if (!partition->_follower.is_throttled)
         return 0;
     /* Also called without a lag: a new replica has none before its first fetch, which must count at this rate. */
     int64_t wait_ns = throttle_wait_ns(&context->follower_throttle,
@@ -87,7 +87,7 @@ int64_t partition_follow_common_offset(const struct partition *partition, int32_
 
 static void follow_run(struct partition_follow *follow)
 {
-    follow->_is_parked = follow->_is_parked && follow->_partition->_is_held;
+    follow->_is_parked = follow->_is_parked && follow->_partition->_appends.is_paused;
     if (follow->_is_parked) {
         follow_schedule(follow, POLL_NS);
         return;
@@ -118,8 +118,8 @@ static void follow_schedule(struct partition_follow *follow, int64_t delay_ns)
 
 static void follow_begin(struct partition *partition, struct partition_follow *follow, uint8_t stage, bool restarts)
 {
-    ASSERT(partition->_follow == NULL);
-    partition->_follow = follow;
+    ASSERT(partition->_follower.operation == NULL);
+    partition->_follower.operation = follow;
     partition->_context->follows.count++;
     follow->_partition = partition;
     follow->_scratch = NULL;
@@ -171,7 +171,7 @@ static void follow_finish(struct partition_follow *follow, int16_t error)
     else if (follow->_scratch != NULL)
         mem_free(context->mem, follow->_scratch, sizeof(struct follow_scratch));
     follow->_scratch = NULL;
-    partition->_follow = NULL;
+    partition->_follower.operation = NULL;
     context->follows.count--;
     follow->error = error;
     list_remove(&follow->_link);
@@ -204,12 +204,13 @@ static int16_t follow_validate(const struct partition_follow *follow)
 
 bool follow_producers_match_log(const struct partition *partition)
 {
-    return !partition->_is_held && (partition->_follow == NULL || partition->_follow->_stage == FOLLOW_FLUSH);
+    return !partition->_appends.is_paused &&
+           (partition->_follower.operation == NULL || partition->_follower.operation->_stage == FOLLOW_FLUSH);
 }
 
 bool follow_restarts(const struct partition *partition)
 {
-    return partition->_follow != NULL && partition->_follow->_restarts;
+    return partition->_follower.operation != NULL && partition->_follower.operation->_restarts;
 }
 
 /* ---- append ------------------------------------------------------------------------------------------------------ */
@@ -263,7 +264,7 @@ static void follow_append_end(struct partition_follow *follow)
 
 void follow_log_moved(struct partition *partition)
 {
-    struct partition_follow *follow = partition->_follow;
+    struct partition_follow *follow = partition->_follower.operation;
     if (follow == NULL || follow->_stage != FOLLOW_FLUSH)
         return;
     if (partition->state != PARTITION_ONLINE)
@@ -321,9 +322,9 @@ static bool follow_written(struct partition_follow *follow, int count, int appen
     const struct follow_scratch *scratch = follow->_scratch;
     partition_undo_producers(partition, scratch->before, count, appended);
     uint64_t bytes = partition_written(partition, scratch->batches.pieces, appended, err);
-    if (!partition->_is_copy)
+    if (!partition->_shard.is_copy)
         metrics_add(partition->_context->metrics, METRIC_REPLICATION_BYTES_IN, bytes);
-    if (partition->_is_follower_throttled)
+    if (partition->_follower.is_throttled)
         throttle_count(
             &partition->_context->follower_throttle, partition->_context->config->follower_replication_throttled_rate,
             io_now_ns(partition->_context->io), bytes, follow->high_watermark > log_end_offset(partition->log));
@@ -372,11 +373,11 @@ static bool follow_may_append(struct partition_follow *follow)
         error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
         /* Space is freed below the log start offset and the high watermark, so these must still advance. In a
          * compacted topic that has to wait for refetch_is_needed. */
-        if (partition->_write == NULL && follow->offset == log_end_offset(partition->log) &&
+        if (partition->_appends.write == NULL && follow->offset == log_end_offset(partition->log) &&
             !(partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT))
             follow_update_watermarks(follow);
     }
-    if (error == KAFKA_ERROR_NONE && partition->_write != NULL) { /* a write from its time as leader */
+    if (error == KAFKA_ERROR_NONE && partition->_appends.write != NULL) { /* a write from its time as leader */
         follow_schedule(follow, POLL_NS);
         return false;
     }
@@ -460,7 +461,7 @@ static void follow_append_step(struct partition_follow *follow)
 
 bool follow_resume_append(struct partition *partition)
 {
-    struct partition_follow *follow = partition->_follow;
+    struct partition_follow *follow = partition->_follower.operation;
     if (follow == NULL || follow->_stage != FOLLOW_QUEUED)
         return false;
     follow->_stage = FOLLOW_APPEND;
@@ -477,10 +478,10 @@ static void follow_replay_done(struct log_replay *replay)
     int64_t end = log_end_offset(partition->log), start = log_start_offset(partition->log);
     if (start > follow->_from)
         (void)producer_state_forget_below(&partition->producers, start);
-    partition->_checkpoint.cut_floor = INT64_MAX;
-    if (partition->_cleaned_offset > end)
-        partition->_cleaned_offset = end;
-    partition->_hidden_bytes = 0;
+    partition->_checkpoint.truncation_floor = INT64_MAX;
+    if (partition->_cleaner.offset > end)
+        partition->_cleaner.offset = end;
+    partition->_uncommitted.bytes = 0;
     if (partition->state == PARTITION_ONLINE && !log_is_sealed(partition->log))
         partition_set_watermark(partition, partition->high_watermark < end ? partition->high_watermark : end);
     partition_moved(partition);
@@ -583,7 +584,7 @@ void follow_checkpoint_done(struct partition_context *context, enum err err)
     for (struct list *link; (link = list_pop_front(&waiting)) != NULL;) {
         struct partition_follow *follow = CONTAINER_OF(link, struct partition_follow, _link);
         if (err == ERR_OK && !follow_has_failed(follow->_partition)) {
-            follow->_partition->_checkpoint.recovery_point = follow->_partition->_checkpoint.cut_floor;
+            follow->_partition->_checkpoint.recovery_point = follow->_partition->_checkpoint.truncation_floor;
             follow_trim_snapshots(follow);
         } else {
             follow->_stage = FOLLOW_TRUNCATE;
@@ -627,12 +628,12 @@ static void follow_truncate_step(struct partition_follow *follow)
     struct partition_context *context = partition->_context;
     int16_t error = follow_validate(follow);
     if (error != KAFKA_ERROR_NONE) {
-        partition->_checkpoint.cut_floor = INT64_MAX;
+        partition->_checkpoint.truncation_floor = INT64_MAX;
         follow_finish(follow, error);
         return;
     }
     context->listener->stop_compaction(partition);
-    if (partition->_write != NULL || partition->_snapshot_running || log_is_cleaning(partition->log)) {
+    if (partition->_appends.write != NULL || partition->_snapshots.is_running || log_is_cleaning(partition->log)) {
         follow_schedule(follow, POLL_NS);
         return;
     }
@@ -654,9 +655,9 @@ static void follow_truncate_step(struct partition_follow *follow)
         follow->_restarts = true;
         follow->offset = log_start_offset(partition->log);
     }
-    partition->_checkpoint.cut_floor = log_truncation_floor(partition->log, follow->offset, follow->_restarts);
+    partition->_checkpoint.truncation_floor = log_truncation_floor(partition->log, follow->offset, follow->_restarts);
     if (!follow->_restarts && follow->offset > log_local_start_offset(partition->log) &&
-        partition->_checkpoint.recovery_point <= partition->_checkpoint.cut_floor) {
+        partition->_checkpoint.recovery_point <= partition->_checkpoint.truncation_floor) {
         follow_trim_snapshots(follow);
         return;
     }

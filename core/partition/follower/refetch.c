@@ -46,17 +46,18 @@ bool refetch_must_wait(const struct partition *partition, const struct partition
 bool refetch_is_needed(struct partition *partition, const struct partition_follow *follow)
 {
     int64_t start = log_start_offset(partition->log), end = log_end_offset(partition->log);
-    if (!(partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) || partition->_is_copy)
+    if (!(partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) || partition->_shard.is_copy)
         return false;
     if (partition->lag == 0 || start == end) { /* a new catch-up begins */
-        partition->_full_copy_epoch = start == end ? partition->leader_epoch : -1;
-        partition->_fell_far_behind = false;
+        partition->_follower.full_copy_epoch = start == end ? partition->leader_epoch : -1;
+        partition->_follower.fell_far_behind = false;
     }
     /* Nothing above the high watermark is compacted, so a follower in sync never gets further than this. */
-    if (follow->high_watermark <= end || partition->_full_copy_epoch == partition->leader_epoch)
+    if (follow->high_watermark <= end || partition->_follower.full_copy_epoch == partition->leader_epoch)
         return false;
-    partition->_fell_far_behind = partition->_fell_far_behind || refetch_log_is_old(partition);
-    if (!partition->_fell_far_behind || follow->log_start_offset < 0 || !refetch_skips_offsets(follow->records, end))
+    partition->_follower.fell_far_behind = partition->_follower.fell_far_behind || refetch_log_is_old(partition);
+    if (!partition->_follower.fell_far_behind || follow->log_start_offset < 0 ||
+        !refetch_skips_offsets(follow->records, end))
         return false;
     DIAG(partition->_context->io, DIAG_INFO,
          "refetching a compacted partition from its start because this replica may have missed tombstones",

@@ -184,6 +184,7 @@ void idle_followers_check(const struct partition *partition)
             continue;
         ASSERT(partition->state == PARTITION_ONLINE && partition->leads);
         ASSERT(replica->idle->start_offset == partition_log_start(partition));
-        ASSERT(partition->_write != NULL || idle_is_caught_up(partition, replica)); /* a write wakes it when it ends */
+        /* A write wakes it when it ends. */
+        ASSERT(partition->_appends.write != NULL || idle_is_caught_up(partition, replica));
     }
 }

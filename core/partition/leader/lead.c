@@ -44,7 +44,7 @@ static void lead_complete_waiting(struct partition *partition)
 
 void lead_advance(struct partition *partition)
 {
-    if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_write != NULL)
+    if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_appends.write != NULL)
         return;
     lead_update_eligibility(partition);
     const struct replicas_leader leader = lead_position(partition);
@@ -103,7 +103,7 @@ static enum err begin_epoch(struct partition *partition, const struct image_part
     replicas_lead(partition->replicas, partition->_context->broker_id, now->replicas, now->replica_count, now->isr,
                   now->isr_count, is_known ? log_last_epoch_start(partition->log) : log_end_offset(partition->log),
                   partition->high_watermark, io_now_ns(partition->_context->io));
-    partition->_role_epoch = partition->leader_epoch;
+    partition->_role.epoch = partition->leader_epoch;
     return ERR_OK;
 }
 
@@ -123,7 +123,7 @@ static void lead_apply_image(struct partition *partition)
     const struct image_partition *now = partition->image;
     if (partition_writes_earlier_epoch(partition)) /* the new epoch begins after those batches, when they are written */
         return;
-    bool is_new = partition->replicas == NULL || partition->_role_epoch != partition->leader_epoch;
+    bool is_new = partition->replicas == NULL || partition->_role.epoch != partition->leader_epoch;
     bool ready = lead_reserve_replicas(partition, now->replica_count);
     if (ready && is_new)
         ready = begin_epoch(partition, now) == ERR_OK;
@@ -147,7 +147,7 @@ void partition_take_role(struct partition *partition)
     idle_followers_wake(partition);
     bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);
     /* Otherwise follow.c calls again when it has finished. */
-    if (partition->state == PARTITION_ONLINE && partition->_follow == NULL) {
+    if (partition->state == PARTITION_ONLINE && partition->_follower.operation == NULL) {
         if (!partition->leads || partition->replica_count == 1)
             forget_replicas(partition);
         if (!partition->leads)
@@ -160,9 +160,9 @@ void partition_take_role(struct partition *partition)
     if (has_role && partition_counted_end(partition) < log_end_offset(partition->log))
         /* Records that a killed process left in the page cache count once they are durable. */
         log_flush(partition->log);
-    if (has_role || partition->_has_role)
+    if (has_role || partition->_role.is_announced)
         partition->_context->listener->role_changed(partition);
-    partition->_has_role = has_role;
+    partition->_role.is_announced = has_role;
 }
 
 void partition_forget_role(struct partition *partition)
@@ -227,7 +227,7 @@ bool lead_is_throttled(struct partition *partition, const struct partition_read 
 {
     struct partition_context *context = partition->_context;
     const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
-    if (!partition->_is_leader_throttled || replica->in_isr)
+    if (!partition->_role.is_leader_throttled || replica->in_isr)
         return false;
     return throttle_wait_ns(&context->leader_throttle, context->config->leader_replication_throttled_rate,
                             io_now_ns(context->io)) > 0;

@@ -91,7 +91,7 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
 void partition_step_down(struct partition *partition)
 {
     partition->leads = false;
-    partition->_is_leaderless = true;
+    partition->_role.is_leaderless = true;
     partition->_context->handover.stepped_down_ns = io_now_ns(partition->_context->io);
     partition_take_role(partition);
     partition_moved(partition);
@@ -99,7 +99,7 @@ void partition_step_down(struct partition *partition)
 
 bool partition_has_stepped_down(const struct partition *partition)
 {
-    return partition->_is_leaderless && partition->image != NULL &&
+    return partition->_role.is_leaderless && partition->image != NULL &&
            partition->image->leader == partition->_context->broker_id;
 }
 

@@ -20,7 +20,7 @@ void retention_apply_local(struct tier_worker *worker, struct partition *partiti
 {
     int64_t local_start = log_local_start_offset(partition->log);
     if (!partition->config->remote_storage_enable) {
-        if (partition_log_start(partition) < local_start && partition->_follow == NULL)
+        if (partition_log_start(partition) < local_start && partition->_follower.operation == NULL)
             remote_log_advance_start(partition, local_start);
         return;
     }
@@ -43,7 +43,7 @@ void retention_roll(struct partition *partition)
     struct log *log = partition->log;
     int64_t now_ms = io_wall_ms(partition_io(partition)), end_offset = log_end_offset(log);
     int64_t base_offset = log_active_base_offset(log), pending = remote_log_pending_offset(partition);
-    if (base_offset == end_offset || partition->_move != NULL || partition->_follow != NULL ||
+    if (base_offset == end_offset || partition->_shard.move != NULL || partition->_follower.operation != NULL ||
         (partition->config->remote_log_copy_disable && pending < end_offset))
         return;
     if ((partition->leads && log_segment_ms_has_passed(log, now_ms)) ||

@@ -74,7 +74,7 @@ void tiering_read_metrics(const struct partition *partition, const struct tierin
                   {METRIC_REMOTE_LOG_BYTES, status->remote_bytes},
                   {METRIC_REMOTE_LOG_SEGMENTS, status->remote_segments}};
     metrics->values[METRIC_REMOTE_BLOCKED] += partition->leads && status->is_blocked;
-    *own = partition->remote_counts != NULL ? *partition->remote_counts : (struct metrics_remote){0};
+    *own = partition->tiered.counts != NULL ? *partition->tiered.counts : (struct metrics_remote){0};
     for (size_t i = 0; partition->leads && i < COUNT_OF(gauges); i++) {
         *metrics_remote_at(own, gauges[i].metric) = (uint64_t)gauges[i].value;
         metrics->values[gauges[i].metric] += (uint64_t)gauges[i].value;

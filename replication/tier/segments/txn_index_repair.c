@@ -32,11 +32,12 @@ void txn_index_repair_visit(struct tier_worker *worker, struct partition *partit
     struct log *log = partition->log;
     struct mem *mem = io_mem(worker->io);
     int64_t corrupt_offset = log_last_corrupt_txn_index(log), local_start = log_local_start_offset(log);
-    if (corrupt_offset < 0 || worker->repair != NULL || io_now_ns(worker->io) < partition->next_index_repair_ns ||
-        partition->_move != NULL || !log_may_export(log))
+    if (corrupt_offset < 0 || worker->repair != NULL ||
+        io_now_ns(worker->io) < partition->tiered.next_index_repair_ns || partition->_shard.move != NULL ||
+        !log_may_export(log))
         return;
     if (corrupt_offset == log_active_base_offset(log)) {
-        if (partition->_follow == NULL)
+        if (partition->_follower.operation == NULL)
             log_seal_active(log);
         return;
     }
@@ -123,7 +124,7 @@ static void txn_index_repair_finish(struct txn_index_repair *repair, struct part
              "a corrupt transaction index cannot be rebuilt, so local segments may stay; restart the broker if this "
              "repeats",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
-        partition->next_index_repair_ns =
+        partition->tiered.next_index_repair_ns =
             io_now_ns(worker->io) + (err_is_shortage(err) ? REPAIR_RETRY_MS : REPAIR_CORRUPT_PAUSE_MS) * TIERING_MS;
     }
     producer_state_fini(&repair->producers);

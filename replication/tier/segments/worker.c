@@ -96,7 +96,7 @@ static void worker_visit(struct tier_partition *owner)
         position->current_ns < owner->handover_ns)
         return;
     struct partition *partition = worker_led_partition(owner);
-    if (partition != NULL && partition->_follow != NULL) /* it is still truncating or replaying its log */
+    if (partition != NULL && partition->_follower.operation != NULL) /* it is still truncating or replaying its log */
         return;
     if (partition != NULL && !position->has_bad_record)
         retention_visit(owner, partition);

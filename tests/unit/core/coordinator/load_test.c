@@ -438,11 +438,11 @@ static void a_load_waits_for_what_the_follower_has_begun(void **state)
     struct partition_follow last = {0};
     put_records(2, "a", 10);
     here()->high_watermark = 2;
-    here()->_follow = &last;
+    here()->_follower.operation = &last;
     assert_int_equal(apply_and_run(1, SECOND / 100), KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS);
     put_records(2, "b", 10);
     here()->high_watermark = 4;
-    here()->_follow = NULL;
+    here()->_follower.operation = NULL;
     assert_int_equal(apply_and_run(1, SECOND / 20), KAFKA_ERROR_NONE);
     assert_int_equal(counting.records, 4);
 }

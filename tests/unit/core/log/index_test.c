@@ -303,7 +303,7 @@ static void a_leader_epoch_file_of_any_size_is_read(void **state)
     assert_true(ftell(file) > 4 << 20);
     assert_int_equal(fclose(file), 0);
     assert_int_equal(log_read_epochs(log, io_fs(io)), ERR_OK);
-    assert_int_equal(log->epoch_count, EPOCHS);
+    assert_int_equal(log->epochs.count, EPOCHS);
     close_log(log);
 }
 

@@ -131,7 +131,7 @@ static void a_truncation_ignores_a_snapshot_below_the_log_start(void **state)
     add_batch(&sent, 0, 5, 77, 0, BATCH_TRANSACTIONAL);
     assert_int_equal(take_over(sent_slice(&sent), 5, 1, 0), KAFKA_ERROR_NONE);
     snapshot_checkpoint(first());
-    while (first()->_snapshot_running)
+    while (first()->_snapshots.is_running)
         machine_turn(machine, true);
     assert_int_equal(first()->_snapshots.newest, 1);
     sent.length = 0;

@@ -179,10 +179,10 @@ static void fill(void)
 
 static void compact(void)
 {
-    int64_t before = first()->_cleaned_offset;
+    int64_t before = first()->_cleaner.offset;
     broker.log_cleaner_enable = true;
     shard_data_configure(data, &broker);
-    while (first()->_cleaned_offset == before)
+    while (first()->_cleaner.offset == before)
         machine_turn(machine, true);
 }
 
@@ -203,10 +203,10 @@ static void crash_with_snapshot(int64_t offset)
 
 static void take_snapshot(void)
 {
-    while (first()->_snapshot_running) /* on a slow machine, that of a periodic checkpoint */
+    while (first()->_snapshots.is_running) /* on a slow machine, that of a periodic checkpoint */
         machine_turn(machine, true);
     snapshot_checkpoint(first());
-    while (first()->_snapshot_running)
+    while (first()->_snapshots.is_running)
         machine_turn(machine, true);
     assert_int_equal(first()->_snapshots.newest, partition_log_end(first()));
 }

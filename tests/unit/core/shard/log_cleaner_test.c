@@ -57,9 +57,9 @@ static void a_dirty_log_is_compacted_by_itself_and_the_node_remembers_how_far(vo
     compacted();
     fill(200);
     int64_t offset;
-    while (first()->_cleaned_offset == 0)
+    while (first()->_cleaner.offset == 0)
         machine_turn(machine, true);
-    offset = first()->_cleaned_offset;
+    offset = first()->_cleaner.offset;
     assert_true(offset > 150);
     assert_true(records_bytes() < 30 * 300);
     close_all();
@@ -73,7 +73,7 @@ static void a_dirty_log_is_compacted_by_itself_and_the_node_remembers_how_far(vo
     assert_string_equal(text, expected);
     open_all();
     apply(&image);
-    assert_int_equal(first()->_cleaned_offset, offset);
+    assert_int_equal(first()->_cleaner.offset, offset);
     assert_int_equal(partition_log_end(first()), 200);
 }
 
@@ -88,9 +88,9 @@ static void what_was_not_on_the_device_is_compacted_soon_after(void **state)
     io_timer_stop(io, &data->cleaner.timer);
     cleaner_fire(&data->cleaner.timer);
     int64_t limit_ns = io_now_ns(io) + INT64_C(60000000000);
-    while (first()->_cleaned_offset == 0 && io_now_ns(io) < limit_ns)
+    while (first()->_cleaner.offset == 0 && io_now_ns(io) < limit_ns)
         machine_turn(machine, true);
-    assert_true(first()->_cleaned_offset > 150);
+    assert_true(first()->_cleaner.offset > 150);
 }
 
 static void publishing_the_settings_again_and_again_puts_nothing_off(void **state)
@@ -99,11 +99,11 @@ static void publishing_the_settings_again_and_again_puts_nothing_off(void **stat
     fill(200);
     int64_t retention_ns = data->retention_timer.deadline_ns, checkpoint_ns = data->checkpoint_timer.deadline_ns;
     int64_t limit_ns = io_now_ns(io) + INT64_C(5000000000);
-    while (first()->_cleaned_offset == 0 && io_now_ns(io) < limit_ns) {
+    while (first()->_cleaner.offset == 0 && io_now_ns(io) < limit_ns) {
         shard_data_configure(data, &broker); /* as for a topic that is created in each turn */
         machine_turn(machine, false);
     }
-    assert_true(first()->_cleaned_offset > 150);
+    assert_true(first()->_cleaner.offset > 150);
     assert_int_equal(data->retention_timer.deadline_ns, retention_ns);
     assert_true(data->checkpoint_timer.deadline_ns <= checkpoint_ns);
     broker.log_retention_check_interval_ms = 1000;
@@ -115,16 +115,16 @@ static void little_dirt_is_left_until_it_is_overdue(void **state)
 {
     compacted();
     fill(200);
-    while (first()->_cleaned_offset == 0)
+    while (first()->_cleaner.offset == 0)
         machine_turn(machine, true);
-    int64_t before = first()->_cleaned_offset;
+    int64_t before = first()->_cleaner.offset;
     topic.config.min_cleanable_dirty_ratio = 0.999;
     fill(60);
     for (int64_t end_ns = io_now_ns(io) + 60000000; io_now_ns(io) < end_ns;)
         machine_turn(machine, true);
-    assert_int_equal(first()->_cleaned_offset, before);
+    assert_int_equal(first()->_cleaner.offset, before);
     topic.config.max_compaction_lag_ms = 1; /* the records say 1000 ms after 1970 */
-    while (first()->_cleaned_offset == before)
+    while (first()->_cleaner.offset == before)
         machine_turn(machine, true);
 }
 
@@ -135,7 +135,7 @@ static void young_records_are_left_alone(void **state)
     fill(200);
     for (int64_t end_ns = io_now_ns(io) + 60000000; io_now_ns(io) < end_ns;)
         machine_turn(machine, true);
-    assert_int_equal(first()->_cleaned_offset, 0);
+    assert_int_equal(first()->_cleaner.offset, 0);
 }
 
 static void a_topic_may_be_deleted_at_any_moment_of_it(void **state)
@@ -180,7 +180,7 @@ static void its_pace_is_limited(void **state)
     struct log_clean *clean = &data->cleaner.current->clean;
     assert_int_equal(clean->pause_ns(clean, 250000), 250000000);
     assert_int_equal(clean->pause_ns(clean, 0), 0);
-    while (first()->_cleaned_offset == 0)
+    while (first()->_cleaner.offset == 0)
         machine_turn(machine, true);
     assert_true(io_now_ns(io) - began_ns > 150000000);
 }
@@ -201,14 +201,14 @@ static void a_damaged_log_is_tried_once(void **state)
     fclose(file);
     broker.log_cleaner_enable = true;
     int64_t until_ns = io_now_ns(io) + 20000000000;
-    while (!first()->_uncleanable && io_now_ns(io) < until_ns)
+    while (!first()->_cleaner.is_uncleanable && io_now_ns(io) < until_ns)
         machine_turn(machine, true);
-    assert_true(first()->_uncleanable);
+    assert_true(first()->_cleaner.is_uncleanable);
     for (int64_t end_ns = io_now_ns(io) + 60000000; io_now_ns(io) < end_ns;) {
         assert_null(data->cleaner.current);
         machine_turn(machine, true);
     }
-    assert_int_equal(first()->_cleaned_offset, 0);
+    assert_int_equal(first()->_cleaner.offset, 0);
     send_key(10, 200);
     assert_int_equal(partition_log_end(first()), 201);
 }

@@ -144,7 +144,7 @@ static void a_stop_in_the_middle_begins_the_copy_anew(void **state)
 
 static int64_t copy_end(void)
 {
-    return log_end_offset(first()->_move->copy->log);
+    return log_end_offset(first()->_shard.move->copy->log);
 }
 
 /* The log's own cut takes long; meanwhile its copy was cut, and has taken the same records again. */
@@ -160,7 +160,7 @@ static void a_copy_that_has_outrun_the_cut_is_cut_once_more(void **state)
     struct partition_follow cut = {.done = follow_done, .leader_epoch = 5, .offset = 7};
     first()->log->surveys++; /* which a cut waits for */
     partition_follow_truncate(first(), &cut);
-    while (!first()->_is_held)
+    while (!first()->_appends.is_paused)
         machine_turn(machine, true);
     assert_int_equal(copy_end(), 20);
     first()->log->surveys--;
@@ -174,7 +174,7 @@ static void who_waits_for_the_new_name_hears_that_the_partition_has_gone(void **
     static struct sent sent;
     struct shard_data_apply removal = {.done = apply_done, .image = &empty};
     assert_int_equal(partition_move(first(), other_dir()), KAFKA_ERROR_NONE);
-    const struct partition_move *move = first()->_move;
+    const struct partition_move *move = first()->_shard.move;
     while (!move->is_renaming)
         machine_turn(machine, true);
     send_batch(&sent, 1, -1, -1, 1);
@@ -196,7 +196,7 @@ static void a_copy_waits_until_a_canceled_one_has_left_its_directory(void **stat
     struct partition_copy copy;
     int wanted = other_dir();
     assert_int_equal(partition_move(first(), wanted), KAFKA_ERROR_NONE);
-    struct partition_move *canceled = first()->_move;
+    struct partition_move *canceled = first()->_shard.move;
     while (!canceled->is_created || canceled->is_busy)
         machine_turn(machine, true);
     canceled->is_busy = true; /* as during a slow read */
@@ -204,7 +204,7 @@ static void a_copy_waits_until_a_canceled_one_has_left_its_directory(void **stat
     assert_int_equal(partition_move(first(), wanted), KAFKA_ERROR_NONE);
     for (int64_t until_ns = io_now_ns(io) + 100000000; io_now_ns(io) < until_ns;) {
         machine_turn(machine, false);
-        assert_false(first()->_move->is_busy || first()->_move->is_created);
+        assert_false(first()->_shard.move->is_busy || first()->_shard.move->is_created);
     }
     canceled->is_busy = false;
     move_step_later(canceled, 0);

@@ -295,11 +295,11 @@ static void a_compaction_that_hangs_delays_no_other_and_finishes_later(void **st
     struct compaction *compaction = data->cleaner.current;
     TURN_UNTIL((compaction->due_ns = 0, log_dirs_is_stalled(dirs, 1))); /* it is overdue without the wait */
     fill_with_one_key(healthy);
-    TURN_UNTIL(healthy->_cleaned_offset > 0);
+    TURN_UNTIL(healthy->_cleaner.offset > 0);
     assert_true(log_is_cleaning(hung->log));
     broker.log_cleaner_enable = false;
     resume();
-    TURN_UNTIL(hung->_cleaned_offset > 0);
+    TURN_UNTIL(hung->_cleaner.offset > 0);
 }
 
 static void add_leftover(struct checkpoint_text *paths, const char *parent, const char *name)

@@ -74,7 +74,7 @@ static void an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers(
 static void expect_remote_fetch_bytes(uint64_t bytes)
 {
     assert_int_equal(total_of(METRIC_REMOTE_FETCH_BYTES), bytes);
-    assert_int_equal(*metrics_remote_at(replica_of(topic.id)->remote_counts, METRIC_REMOTE_FETCH_BYTES), bytes);
+    assert_int_equal(*metrics_remote_at(replica_of(topic.id)->tiered.counts, METRIC_REMOTE_FETCH_BYTES), bytes);
 }
 
 static void the_remote_bytes_of_share_consumers_are_counted_for_each_delivery(void **state)

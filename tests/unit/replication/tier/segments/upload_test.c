@@ -413,11 +413,11 @@ static void a_rebuilt_transaction_index_stays_in_memory_while_it_is_written_agai
     pass(SETTLE_MS);
     struct log *log = replica_of(topic.id)->log;
     struct segment *segment = log_segment_of(log, 3);
-    segment->aborted_dirty = log->aborted_dirty = true; /* as after a failed write */
+    segment->aborted_dirty = log->aborted.is_dirty = true; /* as after a failed write */
     log_save_aborted(log);
     segment->used_ns -= (int64_t)3600 * TIERING_SECOND;
     log_tick(log, io_wall_ms(log->io));
-    assert_true(log->saves == 1 && segment->aborted_count == 1);
+    assert_true(log->aborted.saves == 1 && segment->aborted_count == 1);
 }
 
 static void a_transaction_index_is_not_rebuilt_without_the_snapshot_at_the_local_start(void **state)
@@ -490,7 +490,7 @@ static void an_upload_that_is_too_slow_to_finish_is_reported(void **state)
     assert_string_equal(status().copy_state, "an upload took too long");
     pass(SETTLE_MS);
     assert_string_equal(status().copy_state, "uploading");
-    assert_int_equal(*metrics_remote_at(replica_of(topic.id)->remote_counts, METRIC_REMOTE_COPY_ERRORS), 1);
+    assert_int_equal(*metrics_remote_at(replica_of(topic.id)->tiered.counts, METRIC_REMOTE_COPY_ERRORS), 1);
 }
 
 int main(void)

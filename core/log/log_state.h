@@ -1,0 +1,71 @@
+/* core/log/log_state.h -- inside of core/log: the parts of struct log, each with the file that maintains it. */
+#ifndef RINGMAIN_CORE_LOG_LOG_STATE_H
+#define RINGMAIN_CORE_LOG_LOG_STATE_H
+
+#include "core/journal/journal.h"
+
+struct log_journal_state { /* log_journal.c, whose diagram shows the offsets */
+    struct journal_source source;
+    int64_t start_offset, written_offset, end_offset;
+    int64_t replay_offset; /* a replay writes nothing below it, so compaction may rewrite that range */
+};
+
+struct log_load {                    /* log_journal.c, log_evict.c: decides on journaling, buffering and eviction */
+    int64_t awaited_ns, read_ns;     /* of the last log_await and log_read; 0: never */
+    int64_t window_bytes, window_ns; /* appended since that time, which is at most a second ago */
+    int64_t previous_window_bytes;
+    int64_t bypassed_bytes; /* that only the next fsync makes durable */
+    bool has_large_fsyncs;  /* the last one that had such bytes had many */
+    bool is_follower;       /* the last append came from a leader */
+};
+
+struct log_epoch_cache { /* log_epochs.c */
+    struct log_epoch *items;
+    int32_t count, capacity;
+    bool is_dirty, is_written; /* the latter at shutdown, as leader-epoch-checkpoint.tmp */
+};
+
+struct log_index_state {             /* log_index.c */
+    struct log_index_blocks *blocks; /* log_seek.c; NULL: none are cached */
+    int32_t jobs, loads;
+    bool has_unsaved, is_active_due; /* of sealed segments, and of the active one */
+};
+
+struct log_aborted_state { /* log_aborted.c: the transaction indexes */
+    int32_t saves;         /* jobs that are writing them */
+    bool is_dirty;         /* one may have unsaved entries */
+    bool has_corrupt;      /* one cannot be parsed; the next start rebuilds it */
+};
+
+struct log_truncation_state {       /* log_truncate.c */
+    struct log_truncation *running; /* NULL: none */
+    uint32_t count;                 /* a change invalidates the positions that were looked up before */
+    bool has_leftovers;             /* a segment's files may still contain truncated data */
+};
+
+struct log_corruption {        /* log_damage.c */
+    struct log_damage *ranges; /* by offset */
+    int32_t count, capacity;
+    int64_t repair_offset; /* log_repair.c; -1: not marked for repair */
+};
+
+struct log_deletion_state { /* log_retain.c, log_files.c */
+    struct list segments;   /* removed from the log, but their files still exist */
+    int32_t jobs;
+    bool is_deferred;     /* a stalled directory has kept segments below the log start offset */
+    bool retention_waits; /* for an index to be loaded, or for a stalled directory */
+};
+
+struct log_tiered_state {      /* log_tiered.c */
+    int64_t expendable_offset; /* segments that end at or below it are in remote storage and may be deleted */
+    int64_t saved_start_offset, saving_start_offset; /* in the checkpoint file; in the one that is being written */
+};
+
+struct log_recovery_result { /* log_open.c, log_recover.c */
+    int64_t truncated_bytes;
+    int64_t epochs_offset;             /* where the checkpoint's first epoch began; 0: it has none */
+    int64_t missing_front_offset;      /* -1: nothing is missing, or it is recorded as corruption */
+    bool used_manifest, found_deleted; /* the latter: retention had deleted segments */
+};
+
+#endif

@@ -1,0 +1,88 @@
+/* core/partition/state.h -- the parts of struct partition, each with the file that maintains it. */
+#ifndef RINGMAIN_CORE_PARTITION_STATE_H
+#define RINGMAIN_CORE_PARTITION_STATE_H
+
+#include "core/log/log.h"
+
+struct partition_counts { /* for metrics, since the log was opened here */
+    uint64_t bytes_in, records_in, bytes_out, produce_count, fetch_count;
+};
+
+struct partition_tiered {          /* remote_log.c, replication/tier */
+    struct metrics_remote *counts; /* NULL until the first is counted */
+    int64_t next_index_repair_ns;  /* no transaction index is rebuilt before this time */
+};
+
+struct partition_appends {         /* append.c */
+    struct list queued;            /* from this iteration of the event loop */
+    struct list link;              /* in the context's list of partitions that have some */
+    struct partition_write *write; /* appends being written by a thread; later ones stay queued */
+    struct list write_link;        /* waits for a thread (write_queue.h) */
+    struct log_index_waiter index;
+    bool waits_for_index, index_failed; /* after a failed load, the append itself tries to load it */
+    bool is_paused;                     /* for the last milliseconds of a move between log directories */
+};
+
+struct partition_waiting {         /* requests that wait for the followers or the disk */
+    struct list appends;           /* acks=all, by ascending offset */
+    struct list deletions;         /* delete_records.c */
+    struct list leadership_checks; /* leadership_check.c */
+};
+
+struct partition_uncommitted { /* high_watermark.c: the records above the high watermark */
+    uint64_t bytes;
+    bool has_marker;
+};
+
+struct partition_flush_state { /* flush.c */
+    struct list link;          /* in one of the context's lists of partitions with bytes that are not durable */
+    int64_t dirty_since_ns;
+    uint64_t dirty_bytes;
+    int64_t started_ns; /* of the running flush; 0: none */
+    bool is_running;    /* that list is `flushing` */
+};
+
+struct partition_role { /* lead.c */
+    int32_t epoch;      /* the leader epoch that `replicas` belongs to */
+    bool is_announced;  /* through the listener's role_changed */
+    bool is_leaderless, is_leader_throttled;
+};
+
+struct partition_follower {             /* follow.c, refetch.c */
+    struct partition_follow *operation; /* the append or truncation in progress; NULL: none */
+    int32_t full_copy_epoch;            /* the leader epoch in which this catch-up began with an empty log; or -1 */
+    bool fell_far_behind;               /* this catch-up began with an old log */
+    bool has_fetched;                   /* since startup, so a leader may count it as in sync at any time */
+    bool is_throttled;
+};
+
+struct partition_checkpoint { /* the log directory's checkpoint files */
+    int64_t high_watermark;   /* as read at startup */
+    int64_t recovery_point;   /* the highest one that they may contain */
+    int64_t truncation_floor; /* during a truncation, they must not exceed it; otherwise INT64_MAX */
+};
+
+struct partition_snapshots {       /* producer_snapshot.c */
+    int64_t newest, previous;      /* end offsets of the producer snapshots on disk; 0: none */
+    bool are_known;                /* there are no others */
+    bool is_running, awaits_write; /* the latter: one is taken when the running write ends */
+};
+
+struct partition_shard_state { /* core/shard */
+    struct list link;
+    struct list holes_link;      /* its log is to be searched for holes */
+    struct partition_move *move; /* to another log directory; NULL: none */
+    struct partition_task *task; /* its directory is being created, renamed or removed */
+    bool is_copy;                /* the future replica of a move, which is in no list and no map */
+    bool is_missing;             /* offline because its directory is missing */
+    bool owns_dir;               /* a directory with its name is from an earlier attempt to create it */
+    bool retire_waits;
+};
+
+struct partition_cleaner {      /* core/shard/log_cleaner.c */
+    int64_t offset;             /* compacted up to here */
+    bool has_logged_old_format; /* that compaction skips such messages */
+    bool is_uncleanable;        /* compaction met unreadable data; it is retried after the next start */
+};
+
+#endif
