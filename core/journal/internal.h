@@ -66,6 +66,7 @@ struct journal {
     int64_t overflow_ns;       /* when an entry was last refused */
     bool is_commit_due;
     struct journal_linger linger;
+    struct io_check check;
     struct io_hook hook;
     struct io_timer begin, lazy, reclaim;
 

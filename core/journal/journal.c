@@ -173,6 +173,27 @@ static void open_begin(struct io_timer *timer)
     io_job_start(journal->io, &journal->job);
 }
 
+static void journal_check(const struct io_check *check)
+{
+    const struct journal *journal = CONTAINER_OF(check, const struct journal, check);
+    int in_flight = 0, source_count = 0;
+    uint64_t since = journal->tail.number;
+    ASSERT(since <= journal->first_pending && journal->next_number - journal->first_pending <= JOURNAL_WRITES);
+    for (const struct journal_write *write = journal->writes; write < journal->writes + JOURNAL_WRITES; write++) {
+        ASSERT(write->state == WRITE_FREE ? write->mark_count == 0 : write->number >= journal->first_pending);
+        ASSERT((write->state == WRITE_FILLING) == (write == journal->filling));
+        in_flight += write->state == WRITE_IN_FLIGHT;
+    }
+    LIST_EACH(link, &journal->sources)
+    {
+        const struct journal_source *source = CONTAINER_OF(link, struct journal_source, _link);
+        ASSERT(since <= source->_since && source->_since < journal->next_number); /* the tail has passed no log */
+        since = source->_since;
+        source_count++;
+    }
+    ASSERT(in_flight == journal->in_flight && source_count == journal->source_count && journal->flush_requests >= 0);
+}
+
 static int64_t first_bytes(int64_t most)
 {
     enum { FIRST_MIN = 1 << 20, FIRST_MAX = 16 << 20 };
@@ -211,6 +232,8 @@ enum err journal_open(struct io *io, const struct journal_options *options, stru
         journal->state = JOURNAL_NONE;
     else if (options->delay_ns == 0 || io_timer_start(io, &journal->begin, io_now_ns(io) + options->delay_ns) != ERR_OK)
         open_begin(&journal->begin);
+    journal->check.run = journal_check;
+    io_check_start(io, &journal->check);
     *opened = journal;
     return ERR_OK;
 }
@@ -218,6 +241,7 @@ enum err journal_open(struct io *io, const struct journal_options *options, stru
 void journal_close(struct journal *journal)
 {
     ASSERT(!journal_is_busy(journal) && list_empty(&journal->sources));
+    io_check_stop(&journal->check);
     io_hook_stop(&journal->hook);
     io_timer_stop(journal->io, &journal->begin);
     io_timer_stop(journal->io, &journal->lazy);
@@ -269,6 +293,7 @@ void journal_clear_by_job(struct journal *journal)
 {
     if (journal->is_clearing || journal->is_cleared || journal->is_growing || journal->in_flight > 0)
         return;
+    ASSERT(journal->state == JOURNAL_DISABLED && list_empty(&journal->sources));
     journal->is_clearing = true;
     journal->job = (struct io_job){.work = journal_clear_work, .done = journal_clear_done};
     io_job_start(journal->io, &journal->job);

@@ -39,6 +39,7 @@ static bool has_memory(struct journal *journal, struct journal_write *write)
 static struct journal_write *begin(struct journal *journal, int64_t pos)
 {
     struct journal_write *write = write_of(journal, journal->next_number);
+    ASSERT(write->state == WRITE_FREE && journal->filling == NULL);
     write->state = WRITE_FILLING;
     write->number = journal->next_number++;
     write->pos = pos;
@@ -174,6 +175,7 @@ static void notify_sources(struct journal_write *write, enum err err)
         const struct journal_mark of = write->marks[i];
         if (of.source == NULL)
             continue;
+        ASSERT(of.source->pending_bytes >= (int64_t)of.bytes);
         of.source->pending_bytes -= (int64_t)of.bytes;
         of.source->written(of.source, of.end_offset, of.flushed_offset, err);
     }
@@ -187,6 +189,8 @@ static void journal_acknowledge(struct journal *journal)
         struct journal_write *write = write_of(journal, journal->first_pending);
         if (write->state != WRITE_COMPLETE)
             return;
+        ASSERT(write->number == journal->first_pending && write->op.err == ERR_OK);
+        ASSERT(journal->tail.number <= write->needed && write->needed <= write->number);
         journal->tail = (struct journal_place){write->needed, write->needed_pos};
         notify_sources(write, ERR_OK);
         write->state = WRITE_FREE;
@@ -219,6 +223,8 @@ static void send_block(struct journal *journal)
     struct journal_write *write = journal->filling;
     int64_t bytes = journal_block_pages((uint32_t)(write->length - JOURNAL_BLOCK_BYTES));
     struct journal_place needed = journal_needed(journal, (struct journal_place){write->number, write->pos});
+    ASSERT(write->length <= journal->block_bytes && write->pos >= JOURNAL_PAGE);
+    ASSERT(write->pos + bytes <= journal->capacity);
     write->needed = needed.number;
     write->needed_pos = needed.pos;
     struct journal_block block = {.incarnation = journal->incarnation,

@@ -7,6 +7,7 @@ static void check_segment(const struct log *log, const struct segment *segment)
     ASSERT(segment->ref.log == log && segment->ref.count >= 0 && segment->remove_ms == 0);
     ASSERT(segment->base_offset >= 0 && segment->base_offset <= segment->end_offset);
     ASSERT(segment->size >= 0 && segment->settled_pos <= segment->size);
+    ASSERT(!segment->has_tail || log->truncation.has_leftovers);
     ASSERT(next == NULL || (segment->end_offset <= next->base_offset && segment->base_offset < next->base_offset));
     /* A flush skips segments that are not marked as dirty. */
     ASSERT(segment->size == 0 || segment->end_offset <= log->flushed_offset || segment->dirty || log->flush.running ||
@@ -39,6 +40,10 @@ void log_check(const struct log *log)
     ASSERT(log->local_start_offset <= log->end_offset);
     ASSERT(0 <= log->flushed_offset && log->flushed_offset <= log->durable_offset);
     ASSERT(log->durable_offset <= log->end_offset && log->journaled.end_offset <= log->end_offset);
+    ASSERT(log->journaled.start_offset <= log->journaled.written_offset);
+    ASSERT(log->journaled.written_offset <= log->journaled.end_offset);
+    ASSERT(log->truncation.running == NULL || log->writing == NULL);
+    ASSERT(!log_is_held(log) || !log->flush.running);
     LIST_EACH(link, &log->segments)
     {
         const struct segment *segment = SEGMENT_OF(link);

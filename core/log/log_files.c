@@ -127,6 +127,8 @@ void log_close_removed(struct log *log)
 void log_take_out(struct log *log, struct segment *segment)
 {
     ASSERT(log->buffer == NULL || log->buffer->segment != segment);
+    /* Only compaction and truncation remove records at or above the local log start offset. */
+    ASSERT(segment->remove_ms == 0 && (segment->replaced || segment->end_offset <= log->local_start_offset));
     log_forget_damage(log, segment);
     list_remove(&segment->link);
     list_push_back(&log->deletion.segments, &segment->link);
@@ -169,6 +171,7 @@ static void removal_done(struct io_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
     struct log *log = removal->log;
+    ASSERT(removal->segment->ref.count == 0);
     log->deletion.jobs--;
     segment_free(log->mem, removal->segment);
     MEM_DELETE(log->mem, removal);

@@ -32,7 +32,10 @@ void log_drop_expendable(struct log *log, int64_t offset)
 {
     if (log->sealed || log->retired || log->truncation.running != NULL)
         return;
-    log->local_start_offset = log_expendable_below(log, offset);
+    offset = log_expendable_below(log, offset);
+    ASSERT(offset == log->local_start_offset ||
+           (log->config->remote_storage_enable && offset <= log->tiered.expendable_offset));
+    log->local_start_offset = offset;
     log_drop_waiting(log);
 }
 

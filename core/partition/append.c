@@ -137,6 +137,9 @@ void partition_complete_appends(struct partition *partition)
         if (append->last_offset >= end)
             break;
         list_remove(&append->link);
+        ASSERT(partition->replica_count <= 1 || append->last_offset < partition->high_watermark);
+        ASSERT(partition->config->durability != CONFIG_DURABILITY_FLUSHED ||
+               append->last_offset < log_durable_offset(partition->log));
         metrics_time(append->_metrics, METRIC_TIME_WAIT, io_now_ns(partition->_context->io) - append->waits_ns);
         answer(append, confirmed_error(partition));
     }

@@ -38,6 +38,7 @@ void partition_check(const struct partition *partition)
            partition->_appends.write != NULL || partition->_appends.waits_for_index ||
            partition->_follower.operation != NULL || partition->_appends.is_paused ||
            !list_empty(&partition->_appends.write_link));
+    ASSERT(partition->_follower.operation != NULL || partition->_checkpoint.truncation_floor == INT64_MAX);
     idle_followers_check(partition);
     if (partition->log != NULL)
         log_check(partition->log);

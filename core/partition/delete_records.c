@@ -11,6 +11,7 @@ static void deletion_complete(struct partition_deletion *deletion, int16_t error
 {
     io_timer_stop(deletion->_partition->_context->io, &deletion->_timer);
     list_remove(&deletion->_link);
+    ASSERT(error != KAFKA_ERROR_NONE || deletion->offset <= partition_log_start(deletion->_partition));
     deletion->error = error;
     deletion->low_watermark = low_watermark;
     deletion->done(deletion);

@@ -18,8 +18,7 @@ static bool snapshot_is_usable(const struct partition *partition)
 static void checkpoint_take_snapshot(struct partition *partition)
 {
     partition->_snapshots.awaits_write = partition->_appends.write != NULL;
-    /* Otherwise the only usable one would be deleted, and recovery would read the whole log. */
-    if (snapshot_is_usable(partition))
+    if (snapshot_is_usable(partition)) /* or the only usable one is deleted, and recovery reads the whole log */
         snapshot_checkpoint(partition);
 }
 

@@ -253,7 +253,7 @@ static void busy_ended(struct partition_move *move, int64_t pause_ns)
     if (move->bytes != NULL)
         mem_free(move->data->mem, move->bytes, move->length);
     move->bytes = NULL;
-    /* Other destinations may have space. */
+    /* Another move runs during the backoff, since its destination may have space. */
     if (pause_ns >= MOVE_RETRY_NS && move->partition != NULL && !move->partition->_appends.is_paused) {
         move->is_running = false;
         move->not_before_ns = io_now_ns(move->data->io) + pause_ns;

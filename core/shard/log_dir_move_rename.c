@@ -134,6 +134,8 @@ void move_rename(struct partition_move *move)
 {
     struct shard_data *data = move->data;
     const struct producer_state *producers = &move->partition->producers;
+    ASSERT(move->partition->_appends.is_paused && move->is_checkpointed);
+    ASSERT(log_durable_offset(move->copy->log) >= log_end_offset(move->partition->log));
     move->end_offset = log_end_offset(move->copy->log);
     move->producers_size = producer_snapshot_size(producers);
     move->producers = move->end_offset == 0 ? NULL : mem_alloc(data->mem, move->producers_size);

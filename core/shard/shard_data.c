@@ -341,8 +341,7 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         int64_t point = log_recovery_point(partition->log), start = log_start_offset(partition->log);
         point = point < partition->_checkpoint.truncation_floor ? point : partition->_checkpoint.truncation_floor;
         if (follow_restarts(partition) && partition->config->remote_storage_enable)
-            /* With the old start, a crash would leave a gap below the new one. */
-            start = partition->_follower.operation->offset;
+            start = partition->_follower.operation->offset; /* with the old start, a crash would leave a gap */
         else if (follow_restarts(partition) && start > partition->_checkpoint.truncation_floor)
             start = partition->_checkpoint.truncation_floor;
         log_saving_start(partition->log, start);

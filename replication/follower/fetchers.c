@@ -220,6 +220,7 @@ static void following_pause(struct following *following, int32_t limit_ms)
 void following_done(struct following *following, bool pauses)
 {
     struct leader *leader = following->leader;
+    ASSERT(following->is_busy && leader->busy_count > 0);
     leader->busy_count--;
     leader->overdue_count -= following->is_overdue;
     leader->has_new_partition |= following->is_overdue;

@@ -52,6 +52,7 @@ static void flush_finish(struct log *log)
         log->sealed = true;
         flush->wanted = false;
     } else if (flush->target > log->flushed_offset) {
+        ASSERT(flush->target <= log->end_offset); /* a truncation waits for the flush */
         log->flushed_offset = flush->target;
         if (flush->target > log->durable_offset)
             log->durable_offset = flush->target;

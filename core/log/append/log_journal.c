@@ -13,6 +13,7 @@ enum { WINDOW_NS = 1000000000 };
 
 void log_journal_join(struct log *log)
 {
+    ASSERT(log->journaled.written_offset <= log->end_offset);
     if (log->journaled.start_offset <= log->durable_offset && log->journaled.written_offset > log->durable_offset)
         log->durable_offset = log->journaled.written_offset;
 }

@@ -462,6 +462,7 @@ static enum err truncate_apply_end(struct log_truncation *truncation)
     if (err == ERR_OK)
         truncate_corruption(log, last, truncation->_pos);
     if (err == ERR_OK && last->size > truncation->_pos) {
+        ASSERT(last == log_active(log) && truncation->_end_offset <= truncation->offset);
         last->has_tail = log->truncation.has_leftovers = true;
         truncate_segment(log, last, truncation->_pos, truncation->_end_offset);
         truncate_offsets(log, truncation->_end_offset);
@@ -546,6 +547,7 @@ static enum err truncate_apply_restart(struct log_truncation *truncation)
     log->local_start_offset = log->durable_offset = log->flushed_offset = truncation->offset;
     if (!truncation->_keeps_start || log->start_offset > truncation->offset)
         log->start_offset = truncation->offset;
+    ASSERT(log->segment_count == 1 && log_active(log)->base_offset == log->end_offset);
     log_draw_jitter(log);
     return ERR_OK;
 }
@@ -555,6 +557,8 @@ static void truncate_sync(struct log_truncation *truncation);
 static void truncate_apply(struct log_truncation *truncation)
 {
     struct log *log = truncation->_log;
+    ASSERT(!log->flush.running && log->writing == NULL && log->buffer == NULL);
+    ASSERT(log->journaled.source.pending_bytes == 0);
     log->truncation.count++;
     enum err err = truncation->_restarts ? truncate_apply_restart(truncation) : truncate_apply_end(truncation);
     if (err_is_shortage(err)) {

@@ -171,6 +171,9 @@ static void follow_finish(struct partition_follow *follow, int16_t error)
     else if (follow->_scratch != NULL)
         mem_free(context->mem, follow->_scratch, sizeof(struct follow_scratch));
     follow->_scratch = NULL;
+    bool acknowledges = error == KAFKA_ERROR_NONE && follow->_stage != FOLLOW_TRUNCATING;
+    ASSERT(!acknowledges || partition->config->durability != CONFIG_DURABILITY_FLUSHED ||
+           log_durable_offset(partition->log) == log_end_offset(partition->log));
     partition->_follower.operation = NULL;
     context->follows.count--;
     follow->error = error;
@@ -550,6 +553,7 @@ static void follow_truncate_log(struct snapshot_trim *trim)
 {
     struct partition_follow *follow = CONTAINER_OF(trim, struct partition_follow, _trim);
     struct log *log = follow->_partition->log;
+    ASSERT(follow->_partition->_checkpoint.recovery_point <= follow->_partition->_checkpoint.truncation_floor);
     if (trim->err != ERR_OK) {
         follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
         follow_replay(follow);

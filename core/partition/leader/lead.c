@@ -146,7 +146,7 @@ void partition_take_role(struct partition *partition)
 {
     idle_followers_wake(partition);
     bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);
-    /* Otherwise follow.c calls again when it has finished. */
+    /* If a follower operation is in progress, its end calls this again. */
     if (partition->state == PARTITION_ONLINE && partition->_follower.operation == NULL) {
         if (!partition->leads || partition->replica_count == 1)
             forget_replicas(partition);
