@@ -1,7 +1,8 @@
 /* core/dirs/places.h -- finds out whether a log directory survives a restart.
  *
  * Read from the lines of /proc/self/mountinfo, proc(5). places_judge is pure; places_read takes memory from `mem` and
- * blocks. Errors: if the mounts cannot be read or the path is relative, the directory counts as persistent. Any thread. */
+ * blocks. Errors: if the mounts cannot be read or the path is relative, the directory counts as persistent. Any thread.
+ * */
 #ifndef RINGMAIN_CORE_DIRS_PLACES_H
 #define RINGMAIN_CORE_DIRS_PLACES_H
 

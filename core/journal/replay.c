@@ -349,7 +349,8 @@ static enum err write_all(struct reader *reader)
     return err == ERR_OK ? flushed : err;
 }
 
-/* syncfs also reports the errors of unrelated files, so after a failure the replay is repeated with one fsync per file. */
+/* syncfs also reports the errors of unrelated files, so after a failure the replay is repeated with one fsync per file.
+ * */
 static enum err write_with_fallback(struct reader *reader)
 {
     struct journal_replay *replay = reader->replay, before = *replay;

@@ -310,7 +310,6 @@ bool log_retain_waits(const struct log *log); /* it is to be called again soon: 
 /* The largest epoch <= asked and its end; -1, -1: nothing known (KIP-101, KIP-279). */
 void log_epoch_end(const struct log *log, int32_t asked, int32_t *epoch, int64_t *end_offset);
 int32_t log_last_epoch(const struct log *log); /* -1: none */
-int32_t log_start_epoch(const struct log *log); /* that in which the start of the log was written; -1: not known */
 
 /* Blocking: flushes and writes what a clean stop needs. */
 enum err log_stop(struct log *log, struct fs *fs) MUST_CHECK;

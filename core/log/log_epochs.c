@@ -26,11 +26,6 @@ int32_t log_epoch_of(const struct log *log, int64_t offset)
     return log->epochs.items[epoch_at(log, offset)].epoch;
 }
 
-int32_t log_start_epoch(const struct log *log)
-{
-    return log_epoch_of(log, log->start_offset);
-}
-
 const struct log_epoch *log_epochs(const struct log *log, int32_t *count)
 {
     *count = log->epochs.count;

@@ -66,32 +66,27 @@ static void plan_forget(struct plan *plan, const struct following *following)
 
 enum { RETRY_NS = 50000000 }; /* until a log that is being opened or flushed is checked again */
 
+/* 0: the partition can be fetched now, at *position. */
+static int64_t plan_delay_ns(const struct following *following, int64_t now_ns, struct partition_position *position)
+{
+    if (following->pause_until_ns > now_ns)
+        return following->pause_until_ns - now_ns;
+    int64_t wait_ns = partition_follow_wait_ns(following->partition);
+    if (wait_ns == 0)
+        wait_ns = partition_rejoin_wait_ns(following->partition);
+    return wait_ns > 0 || partition_follow_position(following->partition, position) ? wait_ns : RETRY_NS;
+}
+
 static void plan_visit(struct plan *plan, struct following *following)
 {
     int64_t now_ns = io_now_ns(plan->leader->fetchers->io);
     struct partition_position position;
     bool is_ready = following->partition != NULL && !following->is_busy;
-    if (is_ready && following->pause_until_ns > now_ns) {
+    int64_t delay_ns = is_ready ? plan_delay_ns(following, now_ns, &position) : 0;
+    if (is_ready && (delay_ns > 0 || following_start_repair(following, &position))) {
         is_ready = false;
-        if (following->pause_until_ns < plan->pause_until_ns)
-            plan->pause_until_ns = following->pause_until_ns;
-    }
-    int64_t wait_ns = is_ready ? partition_follow_wait_ns(following->partition) : 0;
-    if (is_ready && wait_ns == 0)
-        wait_ns = partition_rejoin_wait_ns(following->partition);
-    if (wait_ns > 0) {
-        is_ready = false;
-        if (now_ns + wait_ns < plan->pause_until_ns)
-            plan->pause_until_ns = now_ns + wait_ns;
-    }
-    if (is_ready && !partition_follow_position(following->partition, &position)) {
-        is_ready = false;
-        if (now_ns + RETRY_NS < plan->pause_until_ns)
-            plan->pause_until_ns = now_ns + RETRY_NS;
-    }
-    if (is_ready && following_start_repair(following, &position)) {
-        is_ready = false;
-        plan->pause_until_ns = now_ns;
+        if (now_ns + delay_ns < plan->pause_until_ns)
+            plan->pause_until_ns = now_ns + delay_ns;
     }
     following->is_requested = is_ready;
     if (is_ready) {

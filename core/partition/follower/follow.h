@@ -55,7 +55,8 @@ struct partition_position {
  * left in the page cache are still being fsynced. */
 bool partition_follow_position(const struct partition *partition, struct partition_position *position) MUST_CHECK;
 /* Called before each Fetch that has a position. Unless the result is -1, the log is corrupt at that offset and must be
- * truncated there, to be fetched again. That removes intact records only while no leader or election can rely on them. */
+ * truncated there, to be fetched again. That removes intact records only while no leader or election can rely on them.
+ * */
 int64_t partition_follow_repair_offset(struct partition *partition);
 /* How long follower.replication.throttled.rate delays the next fetch; 0: not at all. */
 int64_t partition_follow_wait_ns(const struct partition *partition);

@@ -63,7 +63,7 @@ bool partition_knows_its_end(const struct partition *partition)
 
 /* ---- becoming leader --------------------------------------------------------------------------------------------- */
 
-static void forget_replicas(struct partition *partition)
+void partition_forget_role(struct partition *partition)
 {
     if (partition->replicas == NULL)
         return;
@@ -86,7 +86,7 @@ static bool lead_reserve_replicas(struct partition *partition, int32_t count)
     replicas->capacity = count;
     replicas->stall.partition = partition;
     list_init(&replicas->stall.link);
-    forget_replicas(partition);
+    partition_forget_role(partition);
     partition->replicas = replicas;
     if (before != NULL) /* requests may be waiting */
         stalled_followers_watch(partition);
@@ -130,7 +130,7 @@ static void lead_apply_image(struct partition *partition)
     else if (ready)
         ready = replicas_assign(partition->replicas, now->replicas, now->replica_count);
     if (!ready) {
-        forget_replicas(partition);
+        partition_forget_role(partition);
         partition_complete_leadership_checks(partition);
         partition->_context->must_retry = true;
         return;
@@ -149,7 +149,7 @@ void partition_take_role(struct partition *partition)
     /* If a follower operation is in progress, its end calls this again. */
     if (partition->state == PARTITION_ONLINE && partition->_follower.operation == NULL) {
         if (!partition->leads || partition->replica_count == 1)
-            forget_replicas(partition);
+            partition_forget_role(partition);
         if (!partition->leads)
             partition_resign(partition);
         else if (partition->replica_count > 1)
@@ -163,11 +163,6 @@ void partition_take_role(struct partition *partition)
     if (has_role || partition->_role.is_announced)
         partition->_context->listener->role_changed(partition);
     partition->_role.is_announced = has_role;
-}
-
-void partition_forget_role(struct partition *partition)
-{
-    forget_replicas(partition);
 }
 
 /* ---- followers --------------------------------------------------------------------------------------------------- */

@@ -526,7 +526,7 @@ static void records_that_a_crash_brings_back_have_their_epochs(void **state)
         assert_int_equal(log_append(log, &piece, 1, 2 * i, &appended), ERR_OK);
     }
     assert_int_equal(log_advance_start(log, 25), ERR_OK);
-    assert_int_equal(log_start_epoch(log), 4);
+    assert_int_equal(log_epoch_of(log, log_start_offset(log)), 4);
     log_epoch_end(log, 1, &epoch, &end);
     assert_int_equal(epoch, 1);
     assert_int_equal(end, 25);

@@ -44,7 +44,7 @@ static void local_deletion_keeps_the_start_and_the_epochs_across_a_restart(void 
         log = open_on(node, 0, NULL);
     }
     assert_int_equal(log_advance_start(log, 25), ERR_OK);
-    assert_int_equal(log_start_epoch(log), 2);
+    assert_int_equal(log_epoch_of(log, log_start_offset(log)), 2);
     assert_int_equal(log_local_start_offset(log), local_start);
     close_all(log);
 }
@@ -56,7 +56,7 @@ static void a_truncation_of_all_local_records_keeps_the_remote_ones(void **state
     assert_int_equal(cut(node, log, local_start, false), ERR_OK);
     assert_int_equal(log_end_offset(log), local_start);
     assert_int_equal(log_start_offset(log), 0);
-    assert_int_equal(log_start_epoch(log), 1);
+    assert_int_equal(log_epoch_of(log, log_start_offset(log)), 1);
     assert_int_equal(log_last_epoch(log), 1 + (local_start - 1) / 20);
     close_all(log);
 }
@@ -126,7 +126,7 @@ static void a_restart_with_a_history_is_whole_or_absent_after_a_power_cut(void *
         if (log_end_offset(found) == end) {
             whole++;
             assert_int_equal(log_local_start_offset(found), end);
-            assert_int_equal(log_start_epoch(found), 7);
+            assert_int_equal(log_epoch_of(found, log_start_offset(found)), 7);
             assert_int_equal(log_last_epoch(found), 8);
             assert_int_equal(fs_info(sim_disk_fs(images[i]), "/log/00000000005000000000.snapshot", &info), ERR_OK);
         } else {

@@ -386,7 +386,7 @@ static void a_restarted_replica_keeps_its_remote_state_through_a_power_cut_and_a
         memset(&metrics, 0, sizeof metrics);
         start_shard();
         assert_int_equal(partition_log_start(partition), 0);
-        assert_int_equal(log_start_epoch(partition->log), EPOCH);
+        assert_int_equal(log_epoch_of(partition->log, log_start_offset(partition->log)), EPOCH);
         assert_int_equal(partition->producers.entries.count, 4);
         assert_true(partition->high_watermark >= written.segment_offset);
         partition->high_watermark = written.next_offset;
