@@ -8,6 +8,7 @@
  * Apache Kafka has new directories formatted by hand (MetaPropertiesEnsemble, StorageTool), which works here as well.
  * Likewise, a node that has run before never recreates a missing metadata log. */
 #include "core/dirs/log_dirs_internal.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 
@@ -189,8 +190,8 @@ static bool visit_metadata(void *context, const char *name, bool is_directory)
     static const char first_snapshot[] = "00000000000000000000-";
     const char *end = strrchr(name, '.');
     bool *found = context;
-    *found = end != NULL && (strcmp(end, ".log") == 0 || (strcmp(end, ".checkpoint") == 0 &&
-                                                          strncmp(name, first_snapshot, strlen(first_snapshot)) != 0));
+    *found = end != NULL && (strcmp(end, ".log") == 0 ||
+                             (strcmp(end, ".checkpoint") == 0 && !string_starts_with(name, first_snapshot)));
     *found |= strcmp(name, LOG_DIRS_DAMAGED) == 0;
     return !*found;
 }

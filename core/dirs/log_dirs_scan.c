@@ -2,6 +2,7 @@
  * ids, reads the checkpoint files, and removes the clean shutdown marker. The result is the table that log_dirs_find()
  * searches. No log is opened here. */
 #include "core/dirs/log_dirs_internal.h"
+#include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -93,10 +94,9 @@ struct listing {
     struct checkpoint_text names; /* NUL-terminated each */
 };
 
-static bool ends_with(const char *name, const char *end)
+static bool has_suffix(const char *name, const char *suffix)
 {
-    size_t length = strlen(name), tail = strlen(end);
-    return length > tail && memcmp(name + length - tail, end, tail) == 0;
+    return string_ends_with(name + 1, suffix); /* the suffix alone is not such a name */
 }
 
 static bool visit(void *context, const char *name, bool is_directory)
@@ -106,11 +106,11 @@ static bool visit(void *context, const char *name, bool is_directory)
     int32_t partition;
     if (!is_directory)
         return true;
-    if (ends_with(name, "-delete")) {
+    if (has_suffix(name, "-delete")) {
         char path[FS_PATH_MAX];
         if (log_dirs_path_of(listing->path, name, path))
             checkpoint_add(&listing->dirs->deleted, slice_of(path, strlen(path) + 1));
-    } else if (ends_with(name, LOG_DIRS_FUTURE)) {
+    } else if (has_suffix(name, LOG_DIRS_FUTURE)) {
         char path[FS_PATH_MAX];
         if (log_dirs_path_of(listing->path, name, path))
             checkpoint_add(&listing->dirs->futures, slice_of(path, strlen(path) + 1));
@@ -145,7 +145,7 @@ static bool note_records(void *context, const char *name, bool is_directory)
     struct fs_info info;
     struct has_records *has = context;
     char path[FS_PATH_MAX];
-    has->any = !is_directory && ends_with(name, ".log") && log_dirs_path_of(has->directory, name, path) &&
+    has->any = !is_directory && has_suffix(name, ".log") && log_dirs_path_of(has->directory, name, path) &&
                fs_info(has->fs, path, &info) == ERR_OK && info.size > 0;
     return !has->any;
 }

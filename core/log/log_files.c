@@ -1,5 +1,6 @@
 /* Opens, closes and deletes the files of segments. */
 #include "core/log/log_internal.h"
+#include "io/base/duration.h"
 #include "io/base/interval.h"
 
 #include <stdio.h>
@@ -202,11 +203,11 @@ void log_spare_descriptors(struct log *log)
  * way to reclaim them from here. */
 static int64_t open_for_ns(const struct log *log)
 {
-    enum { SECOND_NS = 1000000000, NORMAL_S = 60, SHORT_S = 2, REMEMBERED_S = 600 };
+    enum { NORMAL_S = 60, SHORT_S = 2, REMEMBERED_S = 600 };
     const struct log_budget *budget = log->budget;
     bool is_short = budget != NULL && budget->lacked_ns > 0 &&
-                    io_now_ns(log->io) - budget->lacked_ns < (int64_t)REMEMBERED_S * SECOND_NS;
-    return (int64_t)(is_short ? SHORT_S : NORMAL_S) * SECOND_NS;
+                    io_now_ns(log->io) - budget->lacked_ns < REMEMBERED_S * NS_PER_SECOND;
+    return (int64_t)(is_short ? SHORT_S : NORMAL_S) * NS_PER_SECOND;
 }
 
 bool log_has_removed(const struct log *log)
@@ -216,7 +217,7 @@ bool log_has_removed(const struct log *log)
 
 void log_tick(struct log *log, int64_t now_ms)
 {
-    enum { IDLE_NS = 60 * 1000000000LL };
+    enum { IDLE_NS = 60 * NS_PER_SECOND };
     bool is_idle = true;
     log_drop_tails(log);
     if (log->deletion.is_deferred)

@@ -4,8 +4,7 @@
 #include "core/partition/leader/lead.h"
 #include "core/partition/internal.h"
 #include "core/wire/error.h"
-
-enum { MS = 1000000 };
+#include "io/base/duration.h"
 
 static void deletion_complete(struct partition_deletion *deletion, int16_t error, int64_t low_watermark)
 {
@@ -73,7 +72,7 @@ static void delete_now(struct partition *partition, struct partition_deletion *d
     }
     if (deletion->offset == -1)
         deletion->offset = deletion->low_watermark;
-    int64_t start = lowest_start(partition), at_ns = io_now_ns(io) + (int64_t)deletion->_timeout_ms * MS;
+    int64_t start = lowest_start(partition), at_ns = io_now_ns(io) + deletion->_timeout_ms * NS_PER_MS;
     deletion->_checkpoint = partition->config->remote_storage_enable ? partition_request_checkpoint(partition) : 0;
     if (start >= deletion->offset && (deletion->_checkpoint == 0 || deletion->_timeout_ms <= 0))
         deletion_complete(deletion, KAFKA_ERROR_NONE, start);
@@ -103,7 +102,7 @@ static bool deletion_awaits_commit(struct partition *partition, struct partition
     bool is_uncommitted = partition->state == PARTITION_ONLINE && partition->replicas == NULL &&
                           partition->high_watermark < partition_log_end(partition) &&
                           (deletion->offset == -1 || deletion->offset > partition->high_watermark);
-    if (!is_uncommitted || io_timer_start(io, &deletion->_timer, io_now_ns(io) + wait_ms * MS) != ERR_OK)
+    if (!is_uncommitted || io_timer_start(io, &deletion->_timer, io_now_ns(io) + wait_ms * NS_PER_MS) != ERR_OK)
         return false;
     deletion->_commit.done = deletion_committed;
     if (partition_await_shown(partition, &deletion->_commit))

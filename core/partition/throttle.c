@@ -1,9 +1,11 @@
 #include "core/partition/throttle.h"
 
+#include "io/base/duration.h"
+
 #include <stdlib.h>
 #include <string.h>
 
-enum { SECOND_NS = 1000000000, RESERVE_INTERVAL_NS = 10000000, RESERVE_MIN_NS = 1000000 };
+enum { RESERVE_INTERVAL_NS = 10000000, RESERVE_MIN_NS = 1000000 };
 #define DEBT_MAX_NS INT64_C(1000000000000000000)
 
 const char *const throttle_keys[] = {[THROTTLE_LEADER] = "leader.replication.throttled.replicas",
@@ -11,7 +13,7 @@ const char *const throttle_keys[] = {[THROTTLE_LEADER] = "leader.replication.thr
 
 static int64_t throttle_cost_ns(const struct throttle *throttle, uint64_t bytes)
 {
-    double cost_ns = (double)bytes * SECOND_NS / (double)throttle->_rate;
+    double cost_ns = (double)bytes * NS_PER_SECOND / (double)throttle->_rate;
     return cost_ns < (double)DEBT_MAX_NS ? (int64_t)cost_ns : DEBT_MAX_NS;
 }
 
@@ -20,7 +22,7 @@ static int64_t throttle_extend(_Atomic(int64_t) *end_ns, int64_t now_ns, int64_t
 {
     int64_t old_ns = atomic_load(end_ns), from_ns, added_ns;
     do {
-        from_ns = old_ns > now_ns - SECOND_NS ? old_ns : now_ns - SECOND_NS;
+        from_ns = old_ns > now_ns - NS_PER_SECOND ? old_ns : now_ns - NS_PER_SECOND;
         added_ns = cost_ns < now_ns + most_ns - from_ns ? cost_ns : now_ns + most_ns - from_ns;
         if (added_ns <= 0)
             return 0;
@@ -35,7 +37,7 @@ static void throttle_reserve(struct throttle *throttle, int64_t now_ns)
     if (behind_ns < RESERVE_MIN_NS && now_ns - throttle->_reserved_ns < RESERVE_INTERVAL_NS)
         return;
     int64_t in_sync_ns = throttle_extend(&shared->_in_sync_end_ns, now_ns,
-                                         throttle_cost_ns(throttle, throttle->_in_sync_bytes), SECOND_NS);
+                                         throttle_cost_ns(throttle, throttle->_in_sync_bytes), NS_PER_SECOND);
     throttle_extend(&shared->_end_ns, now_ns, behind_ns + in_sync_ns, DEBT_MAX_NS);
     int64_t ready_ns = atomic_load(behind_ns > 0 ? &shared->_end_ns : &shared->_in_sync_end_ns);
     if (ready_ns > throttle->_ready_ns)
@@ -52,11 +54,11 @@ static bool throttle_update(struct throttle *throttle, int64_t rate, int64_t now
     if (throttle->_rate != rate) {
         *throttle = (struct throttle){.shared = shared, ._rate = rate};
         if (atomic_exchange(&shared->_rate, rate) != rate) {
-            atomic_store(&shared->_end_ns, now_ns - SECOND_NS);
-            atomic_store(&shared->_in_sync_end_ns, now_ns - SECOND_NS);
+            atomic_store(&shared->_end_ns, now_ns - NS_PER_SECOND);
+            atomic_store(&shared->_in_sync_end_ns, now_ns - NS_PER_SECOND);
         }
     }
-    if (now_ns - throttle->_reserved_ns > SECOND_NS) /* they passed too long ago to delay anybody now */
+    if (now_ns - throttle->_reserved_ns > NS_PER_SECOND) /* they passed too long ago to delay anybody now */
         throttle->_in_sync_bytes = 0;
     return rate != INT64_MAX;
 }
@@ -67,7 +69,7 @@ int64_t throttle_wait_ns(struct throttle *throttle, int64_t rate, int64_t now_ns
         return 0;
     throttle_reserve(throttle, now_ns);
     int64_t wait_ns = throttle->_ready_ns - now_ns;
-    return wait_ns <= 0 ? 0 : wait_ns < SECOND_NS ? wait_ns : SECOND_NS; /* the rate may change meanwhile */
+    return wait_ns <= 0 ? 0 : wait_ns < NS_PER_SECOND ? wait_ns : NS_PER_SECOND; /* the rate may change meanwhile */
 }
 
 void throttle_count(struct throttle *throttle, int64_t rate, int64_t now_ns, uint64_t bytes, bool is_behind)

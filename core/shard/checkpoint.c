@@ -6,6 +6,7 @@
 #include "core/log/log_tiered.h"
 #include "core/partition/local_start.h"
 #include "core/shard/internal.h"
+#include "io/base/duration.h"
 
 enum { AT_ONCE = 16, PAUSE_MAX_NS = 20000000, GROWN_BYTES = 64 << 20, JOBS_MAX = 2 };
 
@@ -88,7 +89,7 @@ static void checkpoint_sweep_fire(struct io_timer *timer)
 
 void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms)
 {
-    int64_t pause_ns = interval_ms * 1000000 / 4 * 3 / ((int64_t)data->partitions.count + 1);
+    int64_t pause_ns = interval_ms * NS_PER_MS / 4 * 3 / ((int64_t)data->partitions.count + 1);
     data->sweep.pause_ns = pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS;
     data->sweep.timer.fire = checkpoint_sweep_fire;
     if (data->sweep.next == NULL || data->sweep.next == &data->in_order)

@@ -1,11 +1,9 @@
 /* Opens and closes the shard's journals (one in each log directory), and replays them after a crash. */
 #include "core/shard/internal.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
-enum {
-    MS = 1000000,
-    DELAY_MS = 100, /* zero-filling the file takes longer than the whole startup */
-};
+enum { DELAY_MS = 100 }; /* zero-filling the file takes longer than the whole startup */
 
 /* A journal keeps its file open. With a low limit, those of many shards would leave no descriptors for the logs. */
 static bool journals_fit_descriptors(const struct shard_data *data)
@@ -36,10 +34,9 @@ void journals_open(struct io_hook *hook)
         const struct journal_options options = {.directory = log_dirs_path(dirs, dir),
                                                 .directory_id = log_dirs_id(dirs, dir),
                                                 .bytes = bytes,
-                                                .delay_ns = DELAY_MS * MS,
-                                                .linger_ns = (int64_t)config->ringmain_journal_linger_us * 1000,
-                                                .age_ns =
-                                                    (int64_t)config->log_flush_offset_checkpoint_interval_ms * MS};
+                                                .delay_ns = DELAY_MS * NS_PER_MS,
+                                                .linger_ns = config->ringmain_journal_linger_us * NS_PER_US,
+                                                .age_ns = config->log_flush_offset_checkpoint_interval_ms * NS_PER_MS};
         if (log_dirs_is_offline(dirs, dir))
             continue;
         if (journal_open(data->io, &options, &data->context.journals[dir]) != ERR_OK)

@@ -2,11 +2,12 @@
 
 #include "core/partition/context.h"
 #include "core/wire/error.h"
+#include "io/base/backoff.h"
+#include "io/base/duration.h"
+#include "io/base/topic_partition.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
-
-#define MS ((int64_t)1000000)
 
 enum {
     RECONNECT_PAUSE_MAX_MS = 250, /* so that replication resumes soon after a link is repaired */
@@ -25,29 +26,24 @@ static void fetch_memory_release(struct mem *mem, struct fetch_memory **used)
 
 /* ---- partitions ------------------------------------------------------------------------------------------------- */
 
-struct key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
 static bool key_equal(const void *value, const void *key)
 {
     const struct following *following = value;
-    const struct key *wanted = key;
-    return following->index == wanted->index && uuid_equal(following->topic_id, wanted->topic_id);
+    const struct topic_partition *wanted = key;
+    return following->index == wanted->partition && uuid_equal(following->topic_id, wanted->topic_id);
 }
 
 struct following *following_find(const struct fetchers *fetchers, struct uuid topic_id, int32_t index)
 {
-    struct key key = {topic_id, index};
+    struct topic_partition key = {topic_id, index};
     return map_find(&fetchers->followings, following_hash(topic_id, index), key_equal, &key);
 }
 
 static void free_following(struct following *following)
 {
     struct fetchers *fetchers = following->leader->fetchers;
-    struct key key = {following->topic_id, following->index};
-    if (map_remove(&fetchers->followings, following_hash(key.topic_id, key.index), key_equal, &key) == NULL)
+    struct topic_partition key = {following->topic_id, following->index};
+    if (map_remove(&fetchers->followings, following_hash(key.topic_id, key.partition), key_equal, &key) == NULL)
         UNREACHABLE();
     list_remove(&following->link);
     MEM_DELETE(fetchers->mem, following);
@@ -212,9 +208,8 @@ static void following_pause(struct following *following, int32_t limit_ms)
     const struct fetchers *fetchers = following->leader->fetchers;
     int32_t most_ms = fetchers_image(fetchers)->config->replica_fetch_backoff_ms;
     most_ms = most_ms < limit_ms ? most_ms : limit_ms;
-    int64_t ms = following->pause_ms == 0 ? FIRST_MS : (int64_t)following->pause_ms * 2;
-    following->pause_ms = ms < most_ms ? (int32_t)ms : most_ms;
-    following->pause_until_ns = io_now_ns(fetchers->io) + following->pause_ms * MS;
+    following->pause_ms = (int32_t)backoff_next(following->pause_ms, FIRST_MS, most_ms);
+    following->pause_until_ns = io_now_ns(fetchers->io) + following->pause_ms * NS_PER_MS;
 }
 
 void following_done(struct following *following, bool pauses)
@@ -277,7 +272,7 @@ static void following_note_error(struct following *following, int16_t error)
     if (error == KAFKA_ERROR_NONE || following->error == KAFKA_ERROR_NONE)
         following->failing_since_ns = io_recent_ns(io);
     following->error = error;
-    if (error == KAFKA_ERROR_NONE || io_recent_ns(io) - following->failing_since_ns < REPEATED_ERROR_MS * MS)
+    if (error == KAFKA_ERROR_NONE || io_recent_ns(io) - following->failing_since_ns < REPEATED_ERROR_MS * NS_PER_MS)
         return;
     following->failing_since_ns = io_recent_ns(io);
     DIAG(io, DIAG_WARN, "a replica's fetches keep failing, so it does not catch up with its leader",
@@ -429,7 +424,7 @@ static bool leader_waits_for_partitions(struct leader *leader)
 {
     enum { WAIT_MAX_MS = 500 };
     struct fetchers *fetchers = leader->fetchers;
-    int64_t until_ns = leader->response_ns + WAIT_MAX_MS * MS;
+    int64_t until_ns = leader->response_ns + WAIT_MAX_MS * NS_PER_MS;
     if (leader->busy_count == leader->overdue_count)
         return false;
     if (log_dirs_count(shard_data_context(fetchers->options.data)->dirs) == 1)
@@ -484,7 +479,7 @@ static void leader_send_fetch(struct io_hook *hook)
     leader_free_removed(leader);
     if (ready < 0) {
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
-        pause_until_ns = io_now_ns(fetchers->io) + 100 * MS;
+        pause_until_ns = io_now_ns(fetchers->io) + 100 * NS_PER_MS;
     }
     if (ready <= 0) {
         if (leader->session_id != 0) /* the forgotten partitions were not sent */

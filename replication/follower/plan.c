@@ -3,6 +3,7 @@
 #include "replication/follower/internal.h"
 
 #include "core/partition/leader/stalled_disk.h"
+#include "io/base/duration.h"
 
 static bool is_same(const struct partition_position *a, const struct partition_position *b)
 {
@@ -106,7 +107,7 @@ static void plan_visit(struct plan *plan, struct following *following)
 /* The fetch must return when the first backoff of a partition ends. */
 static int32_t plan_wait_ms(const struct plan *plan, int32_t most_ms)
 {
-    int64_t pause_ms = (plan->pause_until_ns - io_now_ns(plan->leader->fetchers->io)) / 1000000 + 1;
+    int64_t pause_ms = (plan->pause_until_ns - io_now_ns(plan->leader->fetchers->io)) / NS_PER_MS + 1;
     return pause_ms < most_ms ? (int32_t)pause_ms : most_ms;
 }
 

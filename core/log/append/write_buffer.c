@@ -1,6 +1,7 @@
 #include "core/log/append/write_buffer.h"
 
 #include "core/log/log_internal.h"
+#include "io/base/duration.h"
 
 enum {
     RESERVE_MIN_CHUNKS = 4,
@@ -9,7 +10,6 @@ enum {
     IDLE_NS = 500000000,
     RETRY_NS = 20000000,
     SUSPENDED_S = 60,
-    NS_PER_S = 1000000000,
 };
 
 static int64_t write_buffer_chunk_bytes(const struct log *log)
@@ -62,7 +62,8 @@ static void write_buffer_check_idle(struct io_timer *timer)
     struct write_buffer *buffer = CONTAINER_OF(timer, struct write_buffer, idle_timer);
     struct log *log = buffer->ref.log;
     int64_t now_ns = io_now_ns(log->io);
-    bool is_due = buffer->idle_pos == buffer->segment->size || (now_ns - buffer->attached_ns) / NS_PER_S >= FILL_MAX_S;
+    bool is_due =
+        buffer->idle_pos == buffer->segment->size || (now_ns - buffer->attached_ns) / NS_PER_SECOND >= FILL_MAX_S;
     bool waits = is_due && write_buffer_must_wait_to_close(log);
     int64_t delay_ns = waits ? 1 + (int64_t)(io_random(log->io) % RETRY_NS) : IDLE_NS;
     buffer->idle_pos = buffer->segment->size;
@@ -131,7 +132,7 @@ void write_buffer_discard(struct log *log)
 
 void write_buffer_suspend(struct log *log)
 {
-    log->unbuffered_until_ns = io_now_ns(log->io) + (int64_t)SUSPENDED_S * NS_PER_S;
+    log->unbuffered_until_ns = io_now_ns(log->io) + SUSPENDED_S * NS_PER_SECOND;
 }
 
 struct log_ref *write_buffer_hold(struct write_buffer *buffer)

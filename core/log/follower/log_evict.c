@@ -1,6 +1,7 @@
 /* Evicts a follower's log from the page cache once it is on the disk, except for a short tail. Nobody reads it, and it
  * would displace what lagging consumers need from the leaders (docs/decisions/write-buffers.md). */
 #include "core/log/log_internal.h"
+#include "io/base/duration.h"
 
 enum {
     TAIL_BYTES = 128 << 10, /* for the first fetches after a change of leader */
@@ -34,7 +35,7 @@ static void log_evict_done(struct io_job *job)
 /* The cleaner reads compacted logs, and so does a new coordinator. Only the metadata log has no budget. */
 static bool log_evict_is_wanted(const struct log *log)
 {
-    bool is_read = log->load.read_ns != 0 && io_now_ns(log->io) - log->load.read_ns < UNREAD_S * INT64_C(1000000000);
+    bool is_read = log->load.read_ns != 0 && io_now_ns(log->io) - log->load.read_ns < UNREAD_S * NS_PER_SECOND;
     return log->load.is_follower && !is_read && !(log->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) &&
            log->budget != NULL && !log->retired;
 }

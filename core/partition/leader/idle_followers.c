@@ -3,6 +3,7 @@
 #include "core/partition/leader/replicas.h"
 #include "core/partition/internal.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 
 struct idle_set {
     struct partition_context *context;
@@ -18,7 +19,7 @@ struct idle_replica {
     struct list link;
     struct idle_set *set;
     struct partition *partition; /* valid until it is woken */
-    struct rest_key key;
+    struct topic_partition key;
     int64_t start_offset; /* the log start offset in the follower's last response */
 };
 
@@ -129,7 +130,7 @@ bool idle_set_add(struct partition *partition, const struct idle_owner *owner, c
     return true;
 }
 
-int32_t idle_set_take(struct idle_set *set, struct rest_key *keys, int32_t capacity)
+int32_t idle_set_take(struct idle_set *set, struct topic_partition *keys, int32_t capacity)
 {
     int32_t count = 0;
     for (struct list *it; count < capacity && (it = list_pop_front(&set->woken)) != NULL;) {
@@ -157,7 +158,7 @@ void idle_set_wait(struct idle_set *set, struct wait_group *group, int32_t index
 
 void idle_followers_expire(struct partition_context *context)
 {
-    const int64_t unused_ns = 120 * (int64_t)1000000000;
+    const int64_t unused_ns = 120 * NS_PER_SECOND;
     LIST_EACH(it, &context->idle.by_use)
     {
         struct idle_set *set = CONTAINER_OF(it, struct idle_set, link);

@@ -22,6 +22,7 @@
 #define RINGMAIN_CORE_PARTITION_LEADER_IDLE_FOLLOWERS_H
 
 #include "core/partition/partition.h"
+#include "io/base/topic_partition.h"
 
 struct idle_set; /* the idle and woken replicas of one session on one shard */
 
@@ -31,17 +32,12 @@ struct idle_owner {
     int32_t replica_id;
 };
 
-struct rest_key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
 /* Called for each fetch, which counts as a fetch of every idle replica. NULL: the session has no set. */
 struct idle_set *idle_set_find(struct partition_context *context, const struct idle_owner *owner);
 /* Marks the replica as idle, after a read whose result the follower will get. False: the next fetch must read it. */
 bool idle_set_add(struct partition *partition, const struct idle_owner *owner, const struct partition_read *read);
 /* Removes up to `capacity` woken partitions, which the session must read from now on, and returns their number. */
-int32_t idle_set_take(struct idle_set *set, struct rest_key *keys, int32_t capacity);
+int32_t idle_set_take(struct idle_set *set, struct topic_partition *keys, int32_t capacity);
 int32_t idle_set_woken_count(const struct idle_set *set);
 /* Like wait_start. The group is woken when a replica is woken or the set is freed. */
 void idle_set_wait(struct idle_set *set, struct wait_group *group, int32_t index);

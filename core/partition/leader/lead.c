@@ -6,9 +6,8 @@
 #include "core/partition/leader/isr_log.h"
 #include "core/partition/leader/stalled_followers.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "io/base/interval.h"
-
-enum { MS = 1000000 };
 
 struct replicas_leader lead_position(const struct partition *partition)
 {
@@ -17,9 +16,9 @@ struct replicas_leader lead_position(const struct partition *partition)
     return (struct replicas_leader){.end_offset = log_end_offset(partition->log),
                                     .counted_offset = partition_counted_end(partition),
                                     .now_ns = io_now_ns(context->io),
-                                    .lag_ns = lag_ms * MS,
-                                    .stall_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS,
-                                    .fetch_wait_ns = (int64_t)context->config->replica_fetch_wait_max_ms * MS,
+                                    .lag_ns = lag_ms * NS_PER_MS,
+                                    .stall_ns = context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS,
+                                    .fetch_wait_ns = context->config->replica_fetch_wait_max_ms * NS_PER_MS,
                                     .min_in_sync = partition->config->min_insync_replicas};
 }
 

@@ -9,6 +9,7 @@
 #include "core/partition/internal.h"
 #include "core/partition/leader/stalled_followers.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 
 #define WAITER_OF(link) CONTAINER_OF(link, struct partition_roll_call, _link)
 
@@ -81,7 +82,7 @@ static void leadership_check_ended(struct partition_roll_call *waiter)
 bool leadership_check_start(struct partition *partition, struct leadership_check *check)
 {
     struct io *io = partition_io(partition);
-    int64_t limit_ns = (int64_t)partition->_context->config->ringmain_session_timeout_ms * 1000000 / 2;
+    int64_t limit_ns = partition->_context->config->ringmain_session_timeout_ms * NS_PER_MS / 2;
     *check = (struct leadership_check){.done = check->done,
                                        .error = KAFKA_ERROR_REQUEST_TIMED_OUT,
                                        .io = io,

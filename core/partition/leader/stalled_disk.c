@@ -2,8 +2,9 @@
 
 #include "core/partition/internal.h"
 #include "core/partition/leader/replicas.h"
+#include "io/base/duration.h"
 
-enum { MS = 1000000, SLOWER_BY = 4, FSYNC_LIMITS = 5 };
+enum { SLOWER_BY = 4, FSYNC_LIMITS = 5 };
 
 static int32_t stalled_disk_successors_needed(const struct partition *partition)
 {
@@ -61,7 +62,7 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
 {
     const struct list *const lists[] = {&context->flush.unflushed, &context->flush.short_interval,
                                         &context->flush.flushing};
-    int64_t limit_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS;
+    int64_t limit_ns = context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS;
     bool has_dirty = false;
     atomic_fetch_add_explicit(&context->progress.polls, 1, memory_order_relaxed);
     for (int dir = 0; dir < count; dir++) {
@@ -105,7 +106,7 @@ bool partition_has_stepped_down(const struct partition *partition)
 
 bool partition_metadata_is_outdated(const struct partition *partition)
 {
-    enum { IMAGE_DUE_NS = 100 * MS };
+    enum { IMAGE_DUE_NS = 100 * NS_PER_MS };
     const struct partition_context *context = partition->_context;
     return partition_has_stepped_down(partition) &&
            io_now_ns(context->io) - context->handover.stepped_down_ns > IMAGE_DUE_NS;
@@ -114,7 +115,7 @@ bool partition_metadata_is_outdated(const struct partition *partition)
 void stalled_disk_delay_rejoin(struct partition_context *context)
 {
     context->handover.rejoin_ns =
-        io_now_ns(context->io) + (int64_t)context->config->ringmain_replica_stall_time_max_ms * MS / 4 * 3;
+        io_now_ns(context->io) + context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS / 4 * 3;
 }
 
 int64_t partition_rejoin_wait_ns(const struct partition *partition)

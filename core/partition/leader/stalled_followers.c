@@ -4,6 +4,7 @@
 #include "core/partition/internal.h"
 #include "core/partition/leader/lead.h"
 #include "core/partition/leader/replica_stall.h"
+#include "io/base/duration.h"
 
 static void stalled_followers_check(struct io_timer *timer);
 
@@ -15,7 +16,7 @@ void stalled_followers_init(struct partition_context *context)
 
 static void stalled_followers_schedule(struct partition_context *context)
 {
-    int64_t interval_ns = (int64_t)context->config->ringmain_replica_stall_time_max_ms * 1000000 / REPLICA_STALL_CHECKS;
+    int64_t interval_ns = context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS / REPLICA_STALL_CHECKS;
     if (io_timer_start(context->io, &context->stalls.timer, io_now_ns(context->io) + interval_ns) != ERR_OK)
         MAYBE(false); /* the next request that waits starts it */
 }

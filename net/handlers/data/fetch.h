@@ -63,7 +63,7 @@ struct fetch_slice {
     bool waiting; /* on the owner's shard: in the waiters' lists */
     bool away;    /* at home: the call is not back */
     bool has_rest, has_lost_rest;
-    struct rest_key *stirred;
+    struct topic_partition *stirred;
     int32_t stirred_room, stirred_count, taken_count; /* so many were stirred; so many of them are in `stirred` */
 };
 

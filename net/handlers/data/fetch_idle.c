@@ -52,7 +52,7 @@ static bool fetch_rest_wake(struct fetch *fetch, const struct fetch_slice *slice
 {
     for (int32_t i = 0; i < slice->taken_count; i++) {
         const struct fetch_position position = {
-            .topic_id = slice->stirred[i].topic_id, .topic = SLICE_NULL, .partition = slice->stirred[i].index};
+            .topic_id = slice->stirred[i].topic_id, .topic = SLICE_NULL, .partition = slice->stirred[i].partition};
         struct fetch_session_partition *cached = fetch_session_wake(fetch->session, &position);
         if (cached != NULL && !fetch_add_part(fetch, cached))
             return false;
