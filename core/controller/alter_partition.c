@@ -1,4 +1,4 @@
-/* AlterPartition: a leader asks for a new set of in-sync replicas. Rules: Kafka's ReplicationControlManager. */
+/* AlterPartition: a leader requests a new ISR. Rules: Kafka's ReplicationControlManager. */
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
@@ -12,7 +12,7 @@ struct asking {
     const struct image_broker *sender;
 };
 
-/* The set asked for, from either version's field. False: no memory. */
+/* The requested ISR, from either version's field. False: no memory. */
 static bool read_isr(struct arena *arena, const asked_partition *asked, struct id_list *isr, const int64_t **epochs)
 {
     bool has_epochs = asked->new_isr_with_epochs.count > 0;

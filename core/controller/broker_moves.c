@@ -1,14 +1,14 @@
-/* What follows for the partitions when a broker comes, goes, or loses a directory. */
+/* The partition changes that follow when a broker is fenced, is unfenced, or loses a directory. */
 #include "core/tier/catalog/record.h"
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
 
-/* Which partitions have to be looked at, and what is different about the broker. */
+/* Selects the affected partitions, and describes what has happened to the broker. */
 struct broker_move {
     const struct image_broker *broker;
-    bool leaves;             /* out of the in-sync sets */
-    bool returns;            /* may lead what has no leader */
+    bool leaves;             /* is removed from the ISRs */
+    bool returns;            /* may lead partitions that have no leader */
     bool is_unclean;         /* it may lack what it had acknowledged */
     const struct uuid *lost; /* only replicas in these directories leave */
     int32_t lost_count;
@@ -192,7 +192,7 @@ enum err controller_lose_directories(struct controller *controller, const struct
             left[left_count++] = broker->log_dirs[i];
     }
     if (left_count == broker->log_dir_count || left_count == 0)
-        return ERR_OK; /* known already; of the last one no record can tell, and its broker ends */
+        return ERR_OK; /* already recorded, or the last directory: no record can express that, and the broker stops */
     enum err err = move_partitions(controller, &move);
     struct broker_registration_change_record *record = err == ERR_OK ? add_change(controller, broker) : NULL;
     if (record == NULL)

@@ -1,4 +1,4 @@
-/* AssignReplicasToDirs (KIP-858): a broker says in which of its directories replicas lie. Rules: Kafka's
+/* AssignReplicasToDirs (KIP-858): a broker reports which directories hold its replicas. Rules: Kafka's
  * ReplicationControlManager. */
 #include "core/controller/partition_change.h"
 
@@ -48,7 +48,8 @@ static enum err assign_one(struct controller *controller, const struct image_bro
     change.directories = replace_directory(controller, now, at, directory);
     if (change.directories == NULL)
         return ERR_NO_MEMORY;
-    /* A lost replica is back. Judged by where it was, it would lose the lead here, and nothing would give it back. */
+    /* A lost replica is back. Judged by its previous directory, it would lose its leadership here and never regain
+     * it. */
     if (uuid_equal(controller_directory_of(now, broker->id), CONTROLLER_DIRECTORY_LOST) &&
         has_directory(broker, directory) && !broker->fenced && !broker->in_controlled_shutdown)
         change.alive = broker->id;

@@ -64,9 +64,9 @@ bool partition_change_init(struct partition_change *change, struct controller *c
            copy_ids(arena, &change->elr, now->elr, now->elr_count, now->isr_count);
 }
 
-/* ---- who may lead ----------------------------------------------------------------------------------------------- */
+/* ---- leader election --------------------------------------------------------------------------------------------- */
 
-/* Ids below 100 are words: not assigned yet, lost, being moved. */
+/* Ids below 100 are reserved for UNASSIGNED, LOST and MIGRATING. */
 static bool directory_is_online(const struct image_broker *broker, struct uuid directory)
 {
     static const uint8_t zeroes[15];
@@ -105,7 +105,7 @@ struct choosing {
     const struct partition_change *change;
     const struct image *image;
     const struct image_partition *now;
-    struct id_list isr, elr, replicas, adding, removing; /* as they will be */
+    struct id_list isr, elr, replicas, adding, removing; /* after the change */
     bool has_elr;                                        /* the cluster keeps eligible leader replicas */
     int32_t leader;
     bool is_unclean;
@@ -178,7 +178,8 @@ static void elect_leader(struct choosing *choosing)
 
 /* ---- reassignments and eligible replicas ------------------------------------------------------------------------ */
 
-/* KIP-455: it ends when all who come are in sync and somebody stays; where the set shrinks, when all of it is. */
+/* KIP-455: a reassignment completes when all adding replicas are in sync and the ISR stays non-empty. If it lowers
+ * the replication factor, all remaining replicas must be in sync. */
 static void complete_reassignment(struct choosing *choosing)
 {
     struct id_list *isr = &choosing->isr, *replicas = &choosing->replicas;
@@ -201,7 +202,7 @@ static void complete_reassignment(struct choosing *choosing)
     choosing->adding.count = choosing->removing.count = 0;
 }
 
-/* KIP-966: below the minimum nothing is acknowledged, so whoever leaves then still has all of it. */
+/* KIP-966: nothing is acknowledged below the minimum ISR, so a replica that leaves then has every record. */
 static void keep_eligible(struct choosing *choosing)
 {
     const struct image_partition *now = choosing->now;
@@ -220,7 +221,7 @@ static void keep_eligible(struct choosing *choosing)
     for (int32_t i = 0; i < choosing->isr.count; i++)
         id_list_remove(&choosing->elr, choosing->isr.items[i]);
     id_list_remove(&choosing->elr, choosing->change->unclean_stop);
-    /* Who is no replica any more drops its log. Kafka keeps it, and the partition waits for it for ever. */
+    /* A removed replica deletes its log. Kafka keeps it eligible, and the partition then waits for it forever. */
     for (int32_t i = choosing->elr.count - 1; i >= 0; i--)
         if (!id_list_has(&choosing->replicas, choosing->elr.items[i]))
             id_list_remove(&choosing->elr, choosing->elr.items[i]);
@@ -241,7 +242,7 @@ static void write_leader(const struct choosing *choosing, struct partition_chang
     for (int32_t i = 0; is_old && i < now->isr_count; i++)
         loses_replica |= !id_list_has(&choosing->isr, now->isr[i]);
     if (choosing->leader != now->leader || loses_replica)
-        record->leader = choosing->leader; /* the same one again: an epoch in which who left is a stranger */
+        record->leader = choosing->leader; /* the same leader in a new epoch, which fences the removed replica */
 }
 
 /* While there is no leader: the last one, as in Kafka, and behind it the replicas that have left the ELR through an
@@ -271,7 +272,7 @@ static bool write_last_known_elr(const struct choosing *choosing, struct arena *
     return true;
 }
 
-/* Kafka's word for a new replica's place: the broker's only directory; which of several, it will say itself. */
+/* As in Kafka, a new replica gets the broker's only directory. A broker with several reports its choice later. */
 struct uuid controller_new_directory(const struct image *image, int32_t id)
 {
     const struct image_broker *broker = image_broker_by_id(image, id);
@@ -280,7 +281,7 @@ struct uuid controller_new_directory(const struct image *image, int32_t id)
     return broker != NULL && broker->log_dir_count > 1 ? CONTROLLER_DIRECTORY_UNASSIGNED : UUID_ZERO;
 }
 
-/* Somebody said that a replica lies in another directory. */
+/* A broker has reported that a replica is in another directory. */
 static bool has_moved(const struct partition_change *change, const struct image_partition *now)
 {
     return change->directories != NULL &&

@@ -18,9 +18,9 @@ struct id_list {
 };
 
 enum election {
-    ELECT_ANY,           /* the present leader, else the first replica that may */
-    ELECT_PREFERRED,     /* the first replica before the present leader */
-    ELECT_UNCLEAN,       /* if nobody may: whoever is alive, at the price of records */
+    ELECT_ANY,           /* the current leader, else the first eligible replica */
+    ELECT_PREFERRED,     /* the preferred replica, else the current leader */
+    ELECT_UNCLEAN,       /* any live replica if none is eligible; records may be lost */
     ELECT_UNCLEAN_ALONE, /* the same if only one replica is alive; among several, recovery.h compares the logs first */
 };
 
@@ -28,7 +28,7 @@ struct partition_change {
     const struct image_topic *topic;
     int32_t index;
     enum election election;
-    struct id_list replicas, isr, adding, removing, elr; /* wanted; as they are after partition_change_init */
+    struct id_list replicas, isr, adding, removing, elr; /* the target state; initially the current one */
     int32_t gone;             /* a broker that counts as not alive whatever the image says; -1: none */
     int32_t alive;            /* one that counts as alive; -1: none */
     int32_t unclean_stop;     /* one that came back without what it had acknowledged; -1: none */
@@ -46,13 +46,13 @@ bool partition_change_init(struct partition_change *change, struct controller *c
 enum err partition_change_write(const struct partition_change *change, struct controller *controller,
                                 const struct partition_change_record **record) MUST_CHECK;
 
-/* May it lead or be in sync: registered, not fenced or stopping, and its directory for this partition is there. */
+/* Whether the broker may lead or be in sync: it is registered, not fenced or stopping, and its directory is online. */
 bool controller_is_acceptable(const struct image *image, const struct image_partition *partition, int32_t id);
-/* Where a new replica of this broker lies. */
+/* The directory of a new replica on this broker. */
 struct uuid controller_new_directory(const struct image *image, int32_t id);
 bool id_list_has(const struct id_list *list, int32_t id);
 void id_list_remove(struct id_list *list, int32_t id);
-void id_list_insert(struct id_list *list, int32_t id); /* in rising order; the caller has made room */
+void id_list_insert(struct id_list *list, int32_t id); /* keeps ascending order; the caller ensures the capacity */
 
 /* Whether the record is an unclean election. As in Kafka, it also marks the leader as recovering when the only replica
  * returns after a crash. That loses nothing if the replica fsyncs and is not known to have lost its log. */

@@ -1,17 +1,17 @@
-/* Where new replicas go: over the racks, a partition's first one where a broker serves now. As with Kafka's
- * StripedReplicaPlacer the racks take turns; here also the brokers of a rack do so, among those that lead and, apart
- * from that, among those that follow, so that both are even. Chance comes from the topic's id: it has its places from
- * the start. */
+/* Places new replicas across the racks, with each partition's first replica on an active broker. Racks are used
+ * round-robin, as in Kafka's StripedReplicaPlacer. So are the brokers of a rack, separately for leaders and
+ * followers, so that both are balanced. The random start comes from the topic id, which thus determines the
+ * placement. */
 #include "core/controller/internal.h"
 #include "io/base/prng.h"
 
 #include <stdlib.h>
 
 struct rack {
-    const char *name;          /* "": none is set; all of these are one */
+    const char *name;          /* "": none is set; such brokers form one rack */
     int32_t *serving, *fenced; /* brokers */
     int32_t serving_count, fenced_count;
-    int32_t leads, follows; /* the broker to begin with where the rack has the first replica, and where not */
+    int32_t leads, follows; /* the next broker for a first replica, and for any other */
     int32_t taken;          /* by the present partition */
 };
 
@@ -54,7 +54,7 @@ static bool fill_racks(struct racks *racks, const struct controller *controller)
     for (int32_t i = 0; racks->items != NULL && i < image->broker_count; i++) {
         const struct image_broker *broker = &image->brokers[i];
         if (broker->in_controlled_shutdown &&
-            !broker->fenced) /* once it has stopped it is as good as any that is away */
+            !broker->fenced) /* after its shutdown it is like any other fenced broker */
             continue;
         if (controller_is_cordoned(controller, broker))
             continue;
@@ -93,7 +93,7 @@ static int32_t broker_in(const struct rack *rack, int32_t from, int32_t n)
 static void place_partition(struct racks *racks, int32_t *replicas, int32_t wanted)
 {
     int32_t first = racks->next, taken = 0;
-    while (racks->items[first].serving_count == 0) /* somebody serves: the caller has looked */
+    while (racks->items[first].serving_count == 0) /* the caller has checked that a broker is active */
         first = (first + 1) % racks->count;
     for (int32_t round = 0; taken < wanted; round++)
         for (int32_t i = 0; i < racks->count && taken < wanted; i++) {
@@ -113,7 +113,7 @@ static void place_partition(struct racks *racks, int32_t *replicas, int32_t want
         else
             rack->follows += rack->taken;
         rack->taken = 0;
-        /* Each has had its turns: others stand side by side from here on. */
+        /* A full cycle is over, so other brokers are paired from here on. */
         if (rack->serving_count > 0 && racks->placed % (racks->count * rack->serving_count) == 0)
             shuffle(&racks->random, rack->serving, rack->serving_count);
     }

@@ -1,5 +1,5 @@
-/* How replicas move (KIP-455): a reassignment is a state of the partition, begun and called off here, and ended by the
- * change of in-sync replicas that completes it (partition_change.c). */
+/* Reassignments (KIP-455) are a state of the partition. They are started and canceled here, and completed by an ISR
+ * change (partition_change.c). */
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
@@ -20,7 +20,7 @@ static bool has_id(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* Who comes is taken out again; who was to leave stays. */
+/* The adding replicas are removed, and the removing replicas stay. */
 static struct verdict reassignment_cancel(struct controller *controller, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *now = &topic->partitions[index];
@@ -49,7 +49,7 @@ static struct verdict reassignment_cancel(struct controller *controller, const s
 
 static struct verdict check_factor(struct controller *controller, const struct image_partition *now, int32_t wanted)
 {
-    int32_t has = 0; /* when what is under way is done */
+    int32_t has = 0; /* after the current reassignment */
     for (int32_t i = 0; i < now->replica_count; i++)
         has += !has_id(now->removing, now->removing_count, now->replicas[i]);
     if (has == wanted)
@@ -58,8 +58,8 @@ static struct verdict check_factor(struct controller *controller, const struct i
                   "The replication factor is changed from %d to %d", has, wanted);
 }
 
-/* The replicas are those wanted, and behind them those that leave when the others are in sync. Who is coming
- * already still is: a request that is repeated changes nothing. */
+/* The target replicas come first, followed by those that are removed once the others are in sync. An adding replica
+ * remains one, so a repeated request changes nothing. */
 struct verdict controller_begin_reassignment(struct controller *controller, const struct image_topic *topic,
                                              int32_t index, const int32_t *wanted, int32_t count)
 {

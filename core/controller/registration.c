@@ -124,7 +124,7 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     if (known != NULL && !is_same_life) {
         sessions_forget(sessions, known->id);
         err = controller_replace_incarnation(controller, known, request);
-    } else if (known == NULL) { /* its id may be that of an unregistered one, whose records it has not */
+    } else if (known == NULL) { /* it may reuse the id of an unregistered broker, whose records it lacks */
         err = controller_replace_incarnation(controller, &(struct image_broker){.id = request->broker_id}, NULL);
     }
     struct meta_record *record =

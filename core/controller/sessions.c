@@ -144,7 +144,7 @@ static bool needs_check(const struct sessions *sessions, const struct image_brok
            session->checked_ms != sessions->failure_ms;
 }
 
-/* When its silence begins to tell; -1: it was asked already, or is nobody whose silence does. */
+/* When its heartbeat becomes late. -1: it is suspect already, or its heartbeats are not frequent enough. */
 static int64_t doubt_ms(const struct sessions *sessions, const struct image *image, const struct image_broker *broker)
 {
     const struct session *session = session_of(sessions, broker->id);
@@ -267,7 +267,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     session->is_cordoned = controller_cordons_cover(broker, request);
     if (next == BROKER_STOPPING && session->stops_behind < 0)
         session->stops_behind = controller_next_offset(controller) + controller->records.count - 1;
-    if (next == BROKER_MAY_STOP) /* its next process need not wait until this one is missed (KAFKA-19047) */
+    if (next == BROKER_MAY_STOP) /* its next process need not wait for this session to expire (KAFKA-19047) */
         session->heard_ms = -1;
     response->is_caught_up = request->current_metadata_offset >= broker->registered_at;
     response->is_fenced = next == BROKER_FENCED || next == BROKER_MAY_STOP;
@@ -275,7 +275,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     return err;
 }
 
-/* ---- silence ---------------------------------------------------------------------------------------------------- */
+/* ---- expired sessions -------------------------------------------------------------------------------------------- */
 
 static int64_t ends_ms(const struct sessions *sessions, const struct image_broker *broker)
 {

@@ -1,5 +1,5 @@
-/* core/controller/sessions.h -- which brokers are heard of. The active controller alone knows, in memory, and each new
- * one begins anew.
+/* core/controller/sessions.h -- broker sessions. They exist only in the memory of the active controller, and each
+ * new one starts without them.
  *
  *                      wants to serve and has read its registration
  *   FENCED  ------------------------------------------------------------------>  SERVING
@@ -9,11 +9,10 @@
  *     |          leads nothing any more, and every serving broker knows it          v
  *     +------------------------------------------------------------------------  STOPPING
  *
- * Whoever sends heartbeats often is missed earlier, as Ringmain's brokers are: Kafka's rule is one every 2 s and 9 s of
- * patience. When one of them is late, somebody has to ask that broker (sessions_doubt), and without an answer it is
- * fenced at once (sessions_miss). If it is heard of again before its time would have been over anyway, it must be
- * steady four times as long before it is doubted again, so that an overloaded node does not lose its partitions again
- * and again.
+ * Kafka's brokers send a heartbeat every 2 s and expire after 9 s. A broker with frequent heartbeats, like
+ * Ringmain's, expires earlier: when one is late, the caller probes it (sessions_doubt), and it is fenced at once if
+ * that fails (sessions_miss). If it returns within its session timeout, it must be steady four times as long before
+ * it is suspected again, so that an overloaded node does not lose its partitions repeatedly.
  *
  * A failed broker leaves an ISR only when one of the remaining members is known to have outlived it, or has failed as
  * well; brokers that failed together are fenced together. Otherwise a power failure would shrink the ISR onto one dead
@@ -36,12 +35,12 @@ struct session {
     int64_t epoch;
     int64_t heard_ms;     /* -1: not yet */
     int32_t quick_count;  /* heartbeats in a row that came much earlier than quick_timeout_ms */
-    int32_t steady_count; /* so many of them and its silence means something */
-    int64_t missed_ms;    /* when it was heard of last before it was missed; -1: it is not */
+    int32_t steady_count; /* this many are needed before a late heartbeat counts */
+    int64_t missed_ms;    /* its last contact before an early expiry; -1: none */
     int64_t alive_ms;     /* of the last heartbeat or response to a probe; -1: none in this term */
     int64_t checked_ms;   /* the failure_ms for which it was last named by sessions_doubt */
     bool is_cordoned;     /* all of its log directories are, by its last heartbeat */
-    bool is_doubted;      /* since it was heard of */
+    bool is_doubted;      /* since its last contact */
     int64_t applied;      /* the last metadata offset that it has applied */
     int64_t stops_behind; /* STOPPING: the offset at which that was decided; -1: not stopping */
 };
@@ -65,7 +64,7 @@ bool sessions_is_cordoned(const struct sessions *sessions, int32_t id);
 int64_t sessions_heard_ms(const struct sessions *sessions, int32_t id); /* -1: never */
 /* A broker that is not fenced and has no session is fenced next. */
 void sessions_forget(struct sessions *sessions, int32_t id);
-/* The same for one that does not answer; it may live. */
+/* The same for a broker that has failed a probe, and may still be alive. */
 void sessions_miss(struct sessions *sessions, int32_t id);
 /* The broker is alive now, although this is not a heartbeat. */
 void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms);
@@ -75,17 +74,17 @@ bool sessions_is_confirmed(const struct sessions *sessions, int32_t id);
 bool sessions_may_remove(struct sessions *sessions, const struct image *image, int32_t id, int64_t now_ms);
 /* A broker to probe: its heartbeat is late, or another broker has failed. Each is named once. NULL: none. */
 const struct image_broker *sessions_doubt(struct sessions *sessions, const struct image *image, int64_t now_ms);
-/* This node itself has hung for so long: it could hear of nobody. */
+/* This node itself was stalled for so long and could receive no heartbeats. */
 void sessions_excuse(struct sessions *sessions, int64_t hung_ms, int64_t now_ms);
 
-/* Any node's registration, fenced until it has caught up; and its end. */
+/* Registers a broker, which stays fenced until it has caught up, or unregisters it. */
 enum err controller_register(struct controller *controller, struct sessions *sessions,
                              const struct broker_registration_request *request, int64_t now_ms,
                              struct broker_registration_response *response) MUST_CHECK;
 enum err controller_unregister(struct controller *controller, struct sessions *sessions, int32_t id,
                                int16_t *error) MUST_CHECK;
 
-/* One heartbeat: its answer, and the records that follow from it. Errors: ERR_NO_MEMORY. */
+/* Builds the response to a heartbeat and the records that follow from it. Errors: ERR_NO_MEMORY. */
 enum err controller_heartbeat(struct controller *controller, struct sessions *sessions,
                               const struct broker_heartbeat_request *request, int64_t now_ms,
                               struct broker_heartbeat_response *response) MUST_CHECK;
@@ -93,7 +92,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
  * fenced, together with all others that are in this state. False: there is nobody to fence. */
 enum err controller_fence_silent(struct controller *controller, struct sessions *sessions, int64_t now_ms,
                                  bool *fenced) MUST_CHECK;
-/* When somebody is to be fenced or doubted; -1: nobody. */
+/* When the next broker is to be fenced or probed; -1: never. */
 int64_t sessions_next_deadline(const struct sessions *sessions, const struct image *image);
 
 #endif

@@ -27,10 +27,10 @@ enum boot_stage {
     BOOT_ENDED
 };
 
-/* A step of start or stop on one data shard, and its way back. */
+/* A call that runs one step of the start or shutdown on a data shard. */
 struct errand {
     struct io_call call;
-    struct io_msg end; /* of its own: the call may still be on its way when time is up */
+    struct io_msg end; /* separate, because the call may be in flight at the deadline */
     struct boot *boot;
     struct shard *shard;
     struct shard_data_stop stop;
@@ -40,7 +40,7 @@ struct errand {
     enum err err;
 };
 
-/* Of a node that is one of several. */
+/* The state that only a node of a cluster needs. */
 struct join {
     struct arena arena; /* what the quorum and the registration point to */
     struct quorum_options quorum;
@@ -61,7 +61,7 @@ struct boot {
     struct txn_id_source txn_ids;
     struct shard_data_events data_events;
     struct arena arena;
-    struct controller_feature levels[BOOT_LEVELS_MAX]; /* what this program can do, and those of a fresh cluster */
+    struct controller_feature levels[BOOT_LEVELS_MAX]; /* the supported levels, and those of a new cluster */
     int level_count;
     struct meta_records credentials;   /* SCRAM credentials that formatting left for a fresh cluster */
     struct arena formatted;            /* holds them */
@@ -71,11 +71,11 @@ struct boot {
     struct controller_places places;
     int32_t lost_count;        /* partitions of directories that are missing */
     struct shard_data **datas; /* by data shard, for the coordinators */
-    struct io_msg begin;       /* what follows the part that blocks, on the control shard */
+    struct io_msg begin;       /* continues the start in the control shard's event loop */
     struct errand *errands;    /* one per data shard, and one for the control shard */
     struct io_scatter stops;   /* to every data shard: its connections, then its logs */
     struct io_timer deadline;
-    struct io_timer patience; /* with what the control shard has under way */
+    struct io_timer patience; /* polls the control shard's work during the shutdown */
     struct log_dirs_unwatch unwatch;
     struct bucket_leave last_backup;
     enum boot_stage stage;
@@ -97,27 +97,27 @@ static inline struct io *boot_io(struct boot *boot)
 void boot_listen(struct boot *boot); /* on every shard; then join_listened, or the start goes on */
 void boot_apply(struct boot *boot);  /* the first image, on every shard; likewise join_applied */
 void boot_ready(struct boot *boot);  /* clients are let in */
-/* The listeners as the cluster is told: what was bound, under the names that clients can reach. NULL: no memory. */
+/* The advertised listeners, with the ports that were bound. NULL: no memory. */
 struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, int *count);
 
 /* ---- stop.c ---- */
 
-void boot_hand_over(struct boot *boot);                            /* the lead of the quorum; then boot_stop */
+void boot_hand_over(struct boot *boot);                            /* resigns as quorum leader, then calls boot_stop */
 void boot_stop(struct boot *boot);                                 /* connections, logs, metadata, loops */
 void boot_end(struct boot *boot);                                  /* the loops alone */
-void boot_fail(struct boot *boot, const char *what, enum err err); /* err ERR_OK: `what` says it all */
-bool boot_is_idle(const struct boot *boot);                        /* the control shard: nothing of it is on its way */
+void boot_fail(struct boot *boot, const char *what, enum err err); /* ERR_OK: `what` is the whole message */
+bool boot_is_idle(const struct boot *boot);                        /* the control shard has nothing in flight */
 
 /* ---- cluster_start.c ---- */
 
 /* There are other nodes, or may be. */
 bool join_is_needed(const struct boot *boot);
-/* What the quorum has to know of them. NULL: no memory. */
+/* The quorum's options for a node of a cluster. NULL: no memory. */
 const struct quorum_options *join_options(struct boot *boot);
 void join_begin(struct boot *boot);
 void join_listened(struct boot *boot);
 void join_applied(struct boot *boot);
-bool join_leave(struct boot *boot); /* false: nobody takes over. Else boot_hand_over follows */
+bool join_leave(struct boot *boot); /* false: no controlled shutdown; else boot_hand_over follows */
 
 static inline struct boot *boot_of(struct broker *broker)
 {

@@ -51,7 +51,7 @@ const struct quorum_options *join_options(struct boot *boot)
         join->quorum.own.port = broker_told_port(&boot->broker, config->controller_listener);
     }
     if (!config->names_others && !boot->is_led_elsewhere &&
-        config->voter_count == 0) { /* the first of its cluster, until its log says more */
+        config->voter_count == 0) { /* the only voter, until the log names others */
         voters[0] = join->quorum.own;
         join->quorum.voters = (struct quorum_addresses){voters, 1};
     }
@@ -140,7 +140,7 @@ static bool make_registration(struct boot *boot)
     return copy_endpoints(boot, request) && copy_features(boot, request) && copy_directories(boot, request);
 }
 
-/* As a controller. */
+/* Builds the ControllerRegistration request. */
 static bool make_enrolment(struct boot *boot)
 {
     int count;

@@ -189,7 +189,7 @@ static int16_t first_version(const char *feature)
     return 0;
 }
 
-/* -1: not among them; -2: no number. */
+/* ---- 1: the feature is not listed; -2: its level is not a number. ------------------------------------------------ */
 static long wanted_level(const char *feature, const char *const *wanted, int count)
 {
     size_t length = strlen(feature);

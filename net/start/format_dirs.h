@@ -34,8 +34,8 @@ enum err format_dirs_look(struct format_dirs *format, char why[512]) MUST_CHECK;
 /* Formats those that are not. */
 enum err format_dirs_write(struct format_dirs *format, char why[512]) MUST_CHECK;
 
-/* The levels of features that a new cluster of this program begins with, when its metadata.version is to be `version`;
- * 0: the newest. `wanted`: name=level each, go before them. False: said in `why`. */
+/* The feature levels of a new cluster with metadata.version `version` (0: the newest). The name=level items of
+ * `wanted` override them. False: `why` has the reason. */
 bool format_levels(int16_t version, const char *const *wanted, int count, struct arena *arena,
                    struct meta_records *levels, char why[512]) MUST_CHECK;
 int16_t format_release(const char *name); /* "4.2-IV1", "4.2": its metadata.version; 0: unknown */

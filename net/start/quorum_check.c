@@ -26,7 +26,7 @@ static bool next_item(const char **rest, char item[OWN_NAME_SIZE])
     return length > 0;
 }
 
-/* Under a name that this node tells others, the machine's own, or an address of it. */
+/* Matches an advertised name of this node, the host name, or a local address. */
 static bool is_this_machine(struct io *io, const struct config_settings *settings, const char *server)
 {
     static const char *const own_keys[] = {"listeners", "advertised.listeners"};
@@ -50,7 +50,7 @@ static bool is_this_machine(struct io *io, const struct config_settings *setting
     return io_resolve(io, host, 0, &address) == ERR_OK && own_address(&address);
 }
 
-/* The metadata log of a cluster lies where this node would open one: it goes on with it. */
+/* The metadata directory holds a cluster's log, which this node continues. */
 static bool has_cluster(struct io *io, const struct config_settings *settings)
 {
     static const char *const keys[] = {"metadata.log.dir", "log.dirs", "log.dir"};

@@ -1,5 +1,5 @@
-/* net/start/quorum_check.h -- whose cluster a configuration means: a node must not start one of its own, with data of
- * its own, where its controllers are other nodes. */
+/* net/start/quorum_check.h -- keeps a node from starting a cluster of its own when its configuration refers to
+ * controllers on other nodes. */
 #ifndef RINGMAIN_NET_START_QUORUM_CHECK_H
 #define RINGMAIN_NET_START_QUORUM_CHECK_H
 

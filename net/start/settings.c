@@ -13,12 +13,12 @@
 
 enum { FILE_LIMIT = 1 << 20 };
 
-/* A first start without any file: what `ringmain start` alone means. */
+/* The defaults of `ringmain start` without a configuration file. */
 static const char *const embedded[] = {"listeners=PLAINTEXT://127.0.0.1:9092", "log.dirs=./ringmain-data", "node.id=1"};
 
 static const char *const roles[] = {"process.roles=broker,controller", "node.id=1"};
 
-/* What cannot be seen in a terminal, and often is the problem, as its number. */
+/* Invisible characters are often the problem, so they are printed as numbers. */
 static void print_visibly(const char *text)
 {
     static const struct {
@@ -59,7 +59,7 @@ static void say_problems(const struct config_problems *problems, const char *fil
     }
 }
 
-/* What the file and the overrides leave open. */
+/* Fills in the keys that neither the file nor an override sets. */
 static enum err add_missing(struct arena *arena, struct config_settings *settings, const char *const *list,
                             size_t count)
 {
@@ -110,7 +110,7 @@ static enum err read_file(struct fs *fs, const char *file, struct arena *arena, 
     return err;
 }
 
-/* What is not valid is among the problems, and the rest is looked at nevertheless. */
+/* Invalid settings are added to the problems, and the others are still checked. */
 enum err settings_read(struct fs *fs, const struct settings_source *source, struct arena *arena,
                        struct config_settings *settings, struct config_problems *problems)
 {
@@ -140,7 +140,7 @@ static enum err read_settings(struct io *io, const struct settings_source *sourc
     return err == ERR_OK ? add_missing(arena, settings, roles, COUNT_OF(roles)) : err;
 }
 
-/* All that is wrong is said at once, so each look is taken whatever the one before has found. */
+/* All problems are reported together, so every check runs even if an earlier one has failed. */
 static enum err resolve(struct io *io, const struct settings_source *source, struct arena *arena,
                         struct config_settings *settings, struct config_problems *problems,
                         const struct broker_config **config)

@@ -1,7 +1,6 @@
-/* net/start/settings.h -- what a command is told about a node: a file, overrides, and what both leave open.
+/* net/start/settings.h -- loads a node's configuration from a file, overrides and defaults.
  *
- * Blocks (files, the resolver). All that is wrong is said at once, on standard error.
- */
+ * It blocks on files and the resolver. All problems are reported together on standard error. */
 #ifndef RINGMAIN_NET_START_SETTINGS_H
 #define RINGMAIN_NET_START_SETTINGS_H
 
@@ -18,14 +17,14 @@ struct settings_source {
     struct config_settings *unresolved; /* likewise, before the config providers are applied */
     struct bootstrap *bootstrap;        /* --cluster, --join; NULL: neither */
     bool *may_pass;                     /* is set if an error may pass by itself (exit_code.h); may be NULL */
-    bool is_for_files;                  /* no broker will start: what could keep one from starting is not looked at */
+    bool is_for_files;                  /* no broker will start, so the start-up checks are skipped */
 };
 
 /* The file, then the variables, then the overrides, without defaults or validation. It prints nothing, and may run in a
  * job. ERR_INVALID: see `problems`. */
 enum err settings_read(struct fs *fs, const struct settings_source *source, struct arena *arena,
                        struct config_settings *settings, struct config_problems *problems) MUST_CHECK;
-/* How many errors there are, each said; 0: *config is there. */
+/* Prints the errors and returns their number. 0: *config is set. */
 int settings_load(struct io *io, const struct settings_source *source, struct arena *arena,
                   struct config_settings *settings, const struct broker_config **config) MUST_CHECK;
 

@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-enum { LOOK_AGAIN_NS = 1000000 }; /* while it waits for something that tells nobody */
+enum { LOOK_AGAIN_NS = 1000000 }; /* for conditions that have no callback */
 
 static void end_loop(struct io_msg *msg, struct io *io)
 {
@@ -54,7 +54,7 @@ bool boot_is_idle(const struct boot *boot)
            tiering_is_stopped(boot->broker.tiering) && bucket_is_stopped(boot->control.bucket);
 }
 
-/* A change of the metadata may still be on its way to the device, its proposer gone. Within the deadline. */
+/* A metadata change may still be in flight after its proposer has gone. This waits for it, within the deadline. */
 static void stop_control(struct boot *boot);
 
 static void look_again(struct io_timer *timer)
@@ -224,7 +224,7 @@ void boot_stop(struct boot *boot)
         quorum_stop(metadata_quorum(boot->control.metadata));
     authenticator_stop(boot->broker.authenticator);
     txns_stop(boot->control.txns);
-    groups_stop(boot->control.groups); /* who waits in a group would keep its connection open */
+    groups_stop(boot->control.groups); /* a request that waits in a group would keep its connection open */
     share_service_stop(boot->control.share_service);
     broker_sender_stop(&boot->control.txn_asks.sender);
     stop_on_all(boot, stop_connections_here, connections_are_stopped);
@@ -272,11 +272,11 @@ static void save_last_backup(struct boot *boot)
         leave(boot);
 }
 
-/* A broker that is told while it starts stops with the step of the start that is under way. */
+/* A broker that is still starting stops after the current step of its start. */
 void broker_stop(struct broker *broker)
 {
     struct boot *boot = boot_of(broker);
-    if (boot->stop_wanted || boot->stage == BOOT_ENDED) { /* told a second time, or over already */
+    if (boot->stop_wanted || boot->stage == BOOT_ENDED) { /* a second request, or it has ended */
         boot->clean = false;
         boot_end(boot);
         return;

@@ -1,4 +1,4 @@
-/* replication/cluster/topic_ids.h -- random topic ids for the controller, from the machine's source of chance. */
+/* replication/cluster/topic_ids.h -- random topic ids for the controller, from io_random. */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_TOPIC_IDS_H
 #define RINGMAIN_REPLICATION_CLUSTER_TOPIC_IDS_H
 

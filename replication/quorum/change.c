@@ -1,5 +1,5 @@
-/* The leader changes who votes (KIP-853): checks in Kafka's order (AddVoterHandler, RemoveVoterHandler,
- * UpdateVoterHandler), one record, and an answer when the new voters have committed it. */
+/* AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter on the leader (KIP-853). The checks are in Kafka's order
+ * (AddVoterHandler, RemoveVoterHandler, UpdateVoterHandler). The response waits until the new voters have committed. */
 #include "replication/quorum/internal.h"
 
 #include "core/wire/error.h"
@@ -22,7 +22,7 @@ static void begin(struct quorum *quorum, struct quorum_change *change)
     change->_until_ms = quorum_now_ms(quorum) + quorum->raft.settings.request_timeout_ms;
 }
 
-/* What is refused before the voters are looked at; NONE: go on. */
+/* The checks that do not depend on the voter set. */
 static int16_t refuse_early(const struct quorum *quorum, const struct quorum_change *change, const char **why)
 {
     bool can_lead = !quorum->is_alone && quorum->is_started && !quorum->failed;
@@ -49,7 +49,7 @@ static int16_t refuse_early(const struct quorum *quorum, const struct quorum_cha
     return KAFKA_ERROR_NONE;
 }
 
-/* One more or one less, as a record. */
+/* Appends the new voter set as a record. */
 static int16_t write_change(struct quorum *quorum, const struct quorum_voters *next)
 {
     struct wire_writer value;
@@ -88,7 +88,7 @@ void quorum_look_at_change(struct quorum *quorum)
 {
     struct quorum_change *change = quorum->change;
     if (change == NULL || change->_offset < 0)
-        return; /* its node is being asked */
+        return; /* ApiVersions to the new voter is in flight */
     if (quorum->committed >= change->_offset)
         finish(change, KAFKA_ERROR_NONE, NULL);
     else if (quorum->raft.state != RAFT_LEADER)
@@ -124,7 +124,7 @@ static int16_t add(struct quorum_change *change, const char **why)
     return error;
 }
 
-/* The node that is to vote is there, and knows how. */
+/* The new voter must respond and support the current kraft.version. */
 static void probed(struct node_call *call)
 {
     struct quorum_change *change = CONTAINER_OF(call, struct quorum_change, _call);
@@ -210,7 +210,7 @@ void quorum_remove_voter(struct quorum *quorum, struct quorum_change *change)
 
 /* ---- update, and from configured to recorded voters -------------------------------------------------------------- */
 
-/* With kraft.version 0 it is kept in memory: who all the voters are is what the upgrade has to know. */
+/* With kraft.version 0 the voter is only kept in memory, because the upgrade needs every voter's directory id. */
 static int16_t describe(struct quorum *quorum, const struct quorum_change *change)
 {
     if (quorum->described == NULL || quorum->described->offset != quorum->raft.election.epoch) {

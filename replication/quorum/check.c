@@ -1,6 +1,6 @@
-/* The last look at a batch before other nodes can fetch it: one that is built badly stops each Apache Kafka node for
- * good, since it is on their disks before they read it (Kafka's RecordsIterator, BatchBuilder). So this reads the bytes
- * by itself and uses nothing of what has written them. */
+/* Validates a batch before other nodes can fetch it. A malformed one stops every Apache Kafka node permanently,
+ * since it is on their disks before they parse it (Kafka's RecordsIterator, BatchBuilder). This file therefore
+ * shares no code with the encoder. */
 #include "replication/quorum/internal.h"
 
 struct reader {

@@ -1,6 +1,6 @@
-/* A clock that is far from the controller's is said to be. No session or election goes by it; retention and the
- * time-outs of transactions do. Records that come right after an answer without any were written a moment ago, so
- * their time is the controller's. */
+/* Warns when this node's wall clock differs from the active controller's. Sessions and elections do not use it, but
+ * retention and transaction timeouts do. Records that closely follow an empty Fetch response have just been written,
+ * so their timestamp is the controller's current time. */
 #include "replication/quorum/internal.h"
 
 #include "io/reactor/diag.h"

@@ -1,5 +1,5 @@
-/* quorum-state: epoch, leader and vote, one line of JSON as Kafka writes it (FileQuorumStateStore). What a node has
- * promised in an epoch is here before anybody hears of it. */
+/* quorum-state holds the epoch, leader and vote as one line of JSON (Kafka's FileQuorumStateStore). It is durable
+ * before any other node learns of them. */
 #include "replication/quorum/internal.h"
 
 #include "io/reactor/diag.h"
@@ -13,7 +13,7 @@ static bool election_path(const struct quorum *quorum, char path[FS_PATH_MAX])
     return length > 0 && length < FS_PATH_MAX;
 }
 
-/* False: a field that its version has is not there. */
+/* False: a field that its data_version requires is missing or invalid. */
 static bool parse_election(const json_t *root, struct raft_election *election)
 {
     json_int_t epoch, leader, vote, version;
@@ -103,7 +103,7 @@ enum err quorum_write_election(struct quorum *quorum, struct fs *fs)
     return err;
 }
 
-/* ---- while the loop turns --------------------------------------------------------------------------------------- */
+/* ---- asynchronous writes ----------------------------------------------------------------------------------------- */
 
 static void write_election(struct io_job *job, struct fs *fs)
 {

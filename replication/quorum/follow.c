@@ -1,5 +1,5 @@
-/* The log of a node that does not lead: what the leader sends goes in, what it does not have is cut off, and a snapshot
- * takes the place of both where the leader has nothing older. */
+/* The metadata log of a follower or observer: appends fetched records, truncates a diverging suffix, and replaces
+ * the log with a snapshot when the leader no longer has the records. */
 #include "replication/quorum/internal.h"
 
 #include "io/reactor/diag.h"
@@ -8,7 +8,7 @@
 
 /* ---- records ---------------------------------------------------------------------------------------------------- */
 
-/* Copies of the batches, as entries: they are told once they are committed. */
+/* Copies the batches into entries, which are applied once they are committed. */
 static enum err keep_batches(struct quorum *quorum, const struct log_batches *batches, struct list *kept)
 {
     for (int i = 0; i < batches->count; i++) {
@@ -84,7 +84,7 @@ static void truncated(struct log_truncation *cut)
     struct quorum *quorum = CONTAINER_OF(cut, struct quorum, cut);
     quorum->is_cutting = false;
     if (err_is_shortage(cut->err)) {
-        quorum_event(quorum); /* the core still wants it */
+        quorum_event(quorum); /* todo.truncate is still set, so it is retried */
         return;
     }
     quorum->failed |= cut->err != ERR_OK;
@@ -118,7 +118,7 @@ void quorum_truncate(struct quorum *quorum)
 struct quorum_load {
     struct quorum *quorum;
     struct raft_point id;
-    struct quorum_kept *kept; /* what is known of its file when that is there */
+    struct quorum_kept *kept; /* describes the file once it is written */
     struct wire_writer bytes;
     struct io_job job;
     struct log_truncation cut;
@@ -147,12 +147,12 @@ static void load_failed(struct quorum *quorum, const char *why)
 {
     DIAG(quorum->io, DIAG_ERROR, "a fetched metadata snapshot cannot be loaded", "offset=%lld reason=\"%s\"",
          (long long)quorum->load->id.offset, why);
-    quorum->failed = true; /* the log or the image is not whole: a restart begins anew */
+    quorum->failed = true; /* the log or the image is incomplete until a restart */
     quorum->load->is_busy = false;
     free_load(quorum);
 }
 
-/* The log is empty and begins behind the snapshot: what it says takes the place of all that was told. */
+/* The log is now empty and starts at the snapshot's end. The snapshot replaces everything that was applied. */
 static void log_is_restarted(struct log_truncation *cut)
 {
     struct quorum_load *load = CONTAINER_OF(cut, struct quorum_load, cut);
@@ -193,7 +193,7 @@ static void write_snapshot(struct io_job *job, struct fs *fs)
     load->err = fs_write_file(fs, load->path, load->bytes.data, load->bytes.length);
 }
 
-/* Its file is there: a crash from here on begins with it. */
+/* The snapshot is durable, so a restart after a crash loads it. */
 static void snapshot_is_written(struct io_job *job)
 {
     struct quorum_load *load = CONTAINER_OF(job, struct quorum_load, job);

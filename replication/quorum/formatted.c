@@ -145,7 +145,7 @@ static enum err read_records(const struct batch_header *header, const uint8_t *d
         }
         struct meta_record decoded;
         err = meta_record_decode(record.value, arena, &decoded);
-        if (err == ERR_UNSUPPORTED) /* what later versions add */
+        if (err == ERR_UNSUPPORTED) /* a record type of a later version */
             continue;
         struct meta_record *added = err == ERR_OK ? meta_records_add(records, arena, decoded.type) : NULL;
         if (added == NULL)

@@ -1,5 +1,5 @@
-/* What a follower says of itself to its leader (KIP-853): who it is, once, and where it is reached when that has
- * changed; and, with controller.quorum.auto.join.enable, that it wants to vote. */
+/* A follower's requests about itself (KIP-853). UpdateRaftVoter reports its directory id once, and its address when
+ * that has changed. With controller.quorum.auto.join.enable, AddRaftVoter makes it a voter. */
 #include "replication/quorum/internal.h"
 
 #include "core/wire/error.h"
@@ -9,7 +9,7 @@ struct join {
     struct node_call call;
     struct quorum *quorum;
     struct arena arena;
-    int32_t epoch; /* of the leader that is told */
+    int32_t epoch; /* of the leader that gets the request */
     union {
         struct update_raft_voter_request update;
         struct add_raft_voter_request add;
@@ -42,7 +42,7 @@ static bool is_told(const struct quorum *quorum, const struct quorum_voters *vot
            slice_equal_string(quorum->options.own.host, voters->hosts[at]);
 }
 
-/* False: there is nothing to say. */
+/* False: no request is needed. */
 static bool make(struct join *join)
 {
     const struct quorum *quorum = join->quorum;
@@ -67,7 +67,7 @@ static bool make(struct join *join)
     if (!quorum->options.is_controller || quorum->kraft_version == 0 ||
         !quorum->options.config->controller_quorum_auto_join_enable)
         return false;
-    if (at < voters->keys.count) { /* its disk is another one than that voter's */
+    if (at < voters->keys.count) { /* a voter has this node id but another directory id */
         join->remove = (struct remove_raft_voter_request){.cluster_id = cluster_id,
                                                           .voter_id = quorum->node_id,
                                                           .voter_directory_id = voters->keys.keys[at].directory};

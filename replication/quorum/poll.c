@@ -24,7 +24,7 @@ static void tell_entry(struct quorum *quorum, const struct quorum_entry *entry)
     arena_init(&arena, quorum->mem, (size_t)64 << 20);
     enum err err = quorum_tell_batch(quorum, &entry->header, entry->data, &arena, &place, why);
     arena_fini(&arena);
-    if (err != ERR_OK) /* going on would show another cluster than the other nodes' */
+    if (err != ERR_OK) /* continuing would make this node's metadata diverge */
         DIAG(quorum->io, DIAG_ERROR,
              "a committed metadata record cannot be applied; restart the node to replay the metadata log",
              "reason=\"%s\" error=\"%s\"", why, err_text(err));
@@ -39,7 +39,7 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
         if (batch_last_offset(&entry->header) >= end_offset)
             break;
         struct quorum_proposal *proposal = entry->proposal;
-        if (proposal != NULL && was_told) { /* its image builds on what was told */
+        if (proposal != NULL && was_told) { /* its image builds on the applied records */
             quorum->replay->settled(quorum->replay, quorum->committed, quorum->committed_epoch);
             was_told = false;
         }
@@ -54,7 +54,7 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
         }
         quorum_free_entry(quorum, entry);
         if (proposal != NULL) {
-            ASSERT(proposal->offset == quorum->committed); /* what was decided on it knows it by this offset */
+            ASSERT(proposal->offset == quorum->committed); /* its image was built with this offset */
             proposal->_entry = NULL;
             proposal->err = ERR_OK;
             proposal->done(proposal);
@@ -69,7 +69,7 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
 
 enum err quorum_append_controls(struct quorum *quorum, const struct quorum_control *records, int count)
 {
-    quorum_append_queued(quorum); /* they have their offsets */
+    quorum_append_queued(quorum); /* their offsets are already assigned */
     uint8_t *made = mem_alloc(quorum->mem, CONTROL_BATCH_MAX);
     struct slice batch = made == NULL ? SLICE_NULL : quorum_make_control(made, io_wall_ms(quorum->io), records, count);
     uint8_t *data = made == NULL ? NULL : mem_alloc(quorum->mem, batch.length);
@@ -94,8 +94,8 @@ enum err quorum_append_controls(struct quorum *quorum, const struct quorum_contr
     return err;
 }
 
-/* The first batch of an epoch says who leads it, and for whom (KIP-595); and who votes, where only a snapshot from
- * before the log's first record has said so. Errors: a shortage, it is tried again. */
+/* An epoch starts with a LeaderChange record (KIP-595). The voters follow if only the bootstrap snapshot names them
+ * so far. After a lack of resources it is retried. */
 static enum err begin_epoch(struct quorum *quorum)
 {
     struct leader_change_message message;
@@ -145,7 +145,7 @@ static void lead(struct quorum *quorum)
     raft_log_appended(raft);
 }
 
-/* Roles: proposals are over when this node does not lead their epoch any more. */
+/* Fails the open proposals when this node stops leading, and reports changes of leader or epoch. */
 static void note_role(struct quorum *quorum)
 {
     bool is_active = quorum_is_active(quorum);
@@ -160,7 +160,7 @@ static void note_role(struct quorum *quorum)
     quorum->replay->changed(quorum->replay);
 }
 
-/* ---- the turn --------------------------------------------------------------------------------------------------- */
+/* ---- the poll ---------------------------------------------------------------------------------------------------- */
 
 static void tell_answers(struct quorum *quorum)
 {
@@ -192,7 +192,7 @@ static void set_timer(struct quorum *quorum)
         return;
     }
     if (io_timer_start(quorum->io, &quorum->timer, at_ns > now_ns ? at_ns : now_ns + 1000000) != ERR_OK)
-        MAYBE(false); /* no memory for it: the next event looks again */
+        MAYBE(false); /* without memory for the timer, the next event polls again */
 }
 
 static void carry_out(struct quorum *quorum)
@@ -212,13 +212,13 @@ static void carry_out(struct quorum *quorum)
     quorum_update_own_address(quorum);
     quorum_look_at_mending(quorum);
     quorum_join(quorum);
-    note_role(quorum); /* what was committed may be all that it waited for */
+    note_role(quorum); /* the commit may have made this node the active controller */
     tell_answers(quorum);
     quorum_ask_others(quorum);
     quorum_leave(quorum);
 }
 
-/* It takes no part from here on; whoever runs it is told. */
+/* A failed quorum takes no further part. Its owner is notified once. */
 static void note_failure(struct quorum *quorum)
 {
     if (!quorum->failed || quorum->has_told_failure)
@@ -230,7 +230,7 @@ static void note_failure(struct quorum *quorum)
 
 void quorum_turn_end(struct io_hook *hook)
 {
-    enum { ROUNDS = 8 }; /* what one round makes possible is for the next; more would be a fault */
+    enum { ROUNDS = 8 }; /* each round may enable more work; needing more would be a bug */
     struct quorum *quorum = CONTAINER_OF(hook, struct quorum, at_turn_end);
     note_failure(quorum);
     if (!quorum_is_polled(quorum) || quorum->failed)

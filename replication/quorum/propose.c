@@ -1,4 +1,4 @@
-/* Records become batches, and batches entries of the log. */
+/* Encodes proposed records as batches and appends them to the metadata log. */
 #include "replication/quorum/internal.h"
 
 #include "io/reactor/diag.h"
@@ -74,7 +74,7 @@ struct quorum_entry *quorum_new_entry(struct quorum *quorum, uint8_t *data, size
     }
     *entry = (struct quorum_entry){.data = data, .size = size};
     enum err err = batch_read_header(data, size, &entry->header);
-    ASSERT(err == ERR_OK); /* made here, or checked */
+    ASSERT(err == ERR_OK); /* the batch was built here or has been validated */
     return entry;
 }
 
@@ -183,7 +183,7 @@ void quorum_append_queued(struct quorum *quorum)
         quorum->next_offset = log_end_offset(quorum->log);
         for (struct list *link; (link = list_pop_front(&refused)) != NULL;) {
             struct quorum_entry *entry = CONTAINER_OF(link, struct quorum_entry, link);
-            finish_proposal(entry, err); /* one that proposes again is not caught in this loop */
+            finish_proposal(entry, err); /* a new proposal from done() does not enter this list */
             quorum_free_entry(quorum, entry);
         }
     }

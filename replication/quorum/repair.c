@@ -18,7 +18,7 @@ static void aside_path(const struct quorum *quorum, const char *name, char path[
     snprintf(path, PATH_SIZE, "%s/" LOG_DIRS_DAMAGED "%s%s", quorum->directory, name[0] == '\0' ? "" : "/", name);
 }
 
-/* Segments, snapshots and checkpoints; not what formatting has left, which may name the first voters. */
+/* Finds a segment, snapshot or checkpoint. The bootstrap snapshot stays, because it may name the first voters. */
 static bool see_file(void *context, const char *name, bool is_directory)
 {
     static const char first_snapshot[] = "00000000000000000000-";
@@ -61,7 +61,7 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     if (!quorum_may_mend(&quorum->options))
-        return ERR_CORRUPT; /* its configuration has lost the others meanwhile */
+        return ERR_CORRUPT; /* the configuration no longer names other nodes */
     DIAG(quorum->io, DIAG_WARN,
          "the metadata log is fetched again from the active controller; this node does not vote until it has caught up",
          "kept_meanwhile=\"%s\"", to);
@@ -71,7 +71,7 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
         snprintf(from, sizeof from, "%s/%s", quorum->directory, name);
         aside_path(quorum, name, to);
         err =
-            fs_info(fs, to, &info) == ERR_OK ? fs_unlink(fs, from) : fs_rename(fs, from, to); /* the first one stays */
+            fs_info(fs, to, &info) == ERR_OK ? fs_unlink(fs, from) : fs_rename(fs, from, to); /* keep the first copy */
     }
     return err == ERR_NOT_FOUND ? fs_sync_directory(fs, quorum->directory) : err;
 }

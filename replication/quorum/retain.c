@@ -2,11 +2,11 @@
  *
  *   S1          S2              S3, the newest
  *    |-----------|---------------|-------- log -------->
- *    ^ it begins here, and behind S2's end when S1 goes
+ *    ^ the log start offset; it moves to S2 when S1 is deleted
  *
- * The oldest snapshot goes while log and snapshots together are larger than metadata.max.retention.bytes, or it is
- * older than metadata.max.retention.ms. The newest stays: what it holds may be nowhere else. Whatever a crash leaves of
- * that, a snapshot reaches to the log's start or beyond it. */
+ * The oldest snapshot is deleted while the log and snapshots together exceed metadata.max.retention.bytes, or it is
+ * older than metadata.max.retention.ms. The newest is kept, because its records may exist nowhere else. After a
+ * crash at any point, some snapshot ends at or beyond the log start offset. */
 #include "replication/quorum/internal.h"
 
 #include <stdio.h>
@@ -18,10 +18,10 @@ enum { LOOK_EVERY_MS = 60000, GO_ON_AFTER_MS = 1000 };
 struct finding {
     struct quorum *quorum;
     bool failed, has_log;
-    char rest[FS_PATH_MAX]; /* one that was not written to its end, or half removed; empty: none */
+    char rest[FS_PATH_MAX]; /* a partly written or partly deleted snapshot; empty: none */
 };
 
-/* <20 digits>-<10 digits>.checkpoint; what follows is of a file that is no snapshot yet, or none any more. */
+/* <20 digits>-<10 digits>.checkpoint. Any other suffix marks a file that was being written or deleted. */
 static bool parse_name(const char *name, struct raft_point *id, bool *is_whole)
 {
     static const char ending[] = ".checkpoint";
@@ -50,7 +50,7 @@ static bool see_file(void *context, const char *name, bool is_directory)
     bool is_whole;
     finding->has_log |= strlen(name) == 24 && strcmp(name + 20, ".log") == 0;
     if (is_directory || !parse_name(name, &id, &is_whole) || (is_whole && id.offset == 0))
-        return true; /* the one that ends at offset 0 says who voted at first */
+        return true; /* the snapshot at offset 0 names the first voters */
     if (!is_whole) {
         snprintf(finding->rest, sizeof finding->rest, "%.900s/%s", finding->quorum->directory, name);
         return true;
@@ -78,7 +78,7 @@ int64_t quorum_snapshot_ms(struct slice bytes)
     return is_header ? get_i64(record.value.data + 2) : -1;
 }
 
-/* One that cannot be read is not too old, whatever else is wrong with it. */
+/* Reads the size and timestamp. An unreadable snapshot never expires by age. */
 static void look_into(const struct quorum *quorum, struct fs *fs, struct quorum_kept *kept)
 {
     uint8_t head[512];
@@ -101,7 +101,7 @@ enum err quorum_find_snapshots(struct quorum *quorum, struct fs *fs, bool *has_l
 {
     enum err err;
     struct finding finding = {.quorum = quorum};
-    do { /* rests are few: each crash leaves one at most */
+    do { /* each crash leaves at most one partial file */
         finding.rest[0] = '\0';
         quorum_free_kept(quorum, &quorum->kept);
         err = fs_list(fs, quorum->directory, see_file, &finding);
@@ -124,7 +124,7 @@ void quorum_free_kept(struct quorum *quorum, struct list *kept)
         MEM_DELETE(quorum->mem, CONTAINER_OF(link, struct quorum_kept, link));
 }
 
-/* ---- files that go ---------------------------------------------------------------------------------------------- */
+/* ---- deletion ---------------------------------------------------------------------------------------------------- */
 
 static void remove_files(struct io_job *job, struct fs *fs)
 {
@@ -133,7 +133,7 @@ static void remove_files(struct io_job *job, struct fs *fs)
     for (const struct list *link = quorum->leaving.next; link != &quorum->leaving; link = link->next) {
         quorum_snapshot_path(quorum, CONTAINER_OF(link, const struct quorum_kept, link)->id, path);
         enum err err = fs_unlink(fs, path);
-        MAYBE(err != ERR_OK); /* the next start finds it, and it goes then */
+        MAYBE(err != ERR_OK); /* the next start deletes it */
     }
 }
 
@@ -163,7 +163,7 @@ static void drop(struct quorum *quorum, struct quorum_kept *kept)
     list_push_back(&quorum->dropped, &kept->link);
 }
 
-/* ---- the rule --------------------------------------------------------------------------------------------------- */
+/* ---- retention --------------------------------------------------------------------------------------------------- */
 
 const struct quorum_kept *quorum_oldest_snapshot(const struct quorum *quorum)
 {
@@ -194,7 +194,8 @@ static void time_to_look(struct io_timer *timer)
     quorum_retain(CONTAINER_OF(timer, struct quorum, retain_timer));
 }
 
-/* One at a time: the log's segments are gone, and its size is known, when the next one has a durable name. */
+/* Drops one snapshot at a time. The log's new size is known only after its segments are deleted, which waits until
+ * the next segment's directory entry is durable. */
 static bool drop_oldest(struct quorum *quorum)
 {
     if (list_empty(&quorum->kept) || quorum->kept.next->next == &quorum->kept || quorum->is_cutting ||
@@ -218,15 +219,15 @@ void quorum_retain(struct quorum *quorum)
     start_removal(quorum);
     log_tick(quorum->log, io_wall_ms(quorum->io));
     if (quorum->kept.next == quorum->kept.prev && !log_has_removed(quorum->log))
-        return; /* nothing can go before there is another one */
+        return; /* nothing can be deleted before the next snapshot */
     quorum->retain_timer.fire = time_to_look;
     if (io_timer_start(quorum->io, &quorum->retain_timer, io_now_ns(quorum->io) + next_ms * 1000000) != ERR_OK)
-        MAYBE(false); /* without memory for it: with the next snapshot */
+        MAYBE(false); /* without memory for the timer, the next snapshot retries */
 }
 
 void quorum_keep_snapshot(struct quorum *quorum, struct quorum_kept *kept)
 {
-    if (quorum_has_snapshot(quorum, kept->id)) { /* nothing has happened since */
+    if (quorum_has_snapshot(quorum, kept->id)) { /* no record was committed since that one */
         MEM_DELETE(quorum->mem, kept);
         return;
     }

@@ -23,7 +23,7 @@ bool quorum_may_revive(const struct quorum *quorum)
            !quorum->is_writing_snapshot && !quorum->is_noting && !quorum->is_removing;
 }
 
-/* The device, not the cache. */
+/* Verifies the file on the device, not in the page cache. */
 static enum err read_back(struct fs *fs, const struct quorum_snapshot *snapshot)
 {
     uint8_t piece[16 << 10];
@@ -58,7 +58,7 @@ static void begin_anew(struct quorum *quorum, struct quorum_snapshot *snapshot, 
     log_close(quorum->log);
     quorum->log = log;
     log_listen(log, &quorum->listener);
-    while (!list_empty(&quorum->entries)) /* nobody waits for them any more */
+    while (!list_empty(&quorum->entries)) /* their proposals have failed */
         quorum_free_entry(quorum, CONTAINER_OF(list_pop_front(&quorum->entries), struct quorum_entry, link));
     quorum->committed = snapshot->offset;
     quorum->committed_epoch = snapshot->epoch;
@@ -79,7 +79,7 @@ static void written_anew(struct io_job *job)
     struct log *log = NULL;
     quorum->is_writing_snapshot = false;
     if (snapshot->err == ERR_OK && quorum->is_stopping)
-        snapshot->err = ERR_CANCELED; /* the next start goes on from here */
+        snapshot->err = ERR_CANCELED; /* the next start continues from the snapshot */
     if (snapshot->err == ERR_OK)
         snapshot->err = quorum_open_empty_log(quorum, snapshot->offset + 1, &log);
     if (snapshot->err == ERR_OK)

@@ -52,7 +52,7 @@ struct question {
     int32_t successor_ids[RAFT_VOTERS_MAX];
 };
 
-/* ---- where others are ------------------------------------------------------------------------------------------- */
+/* ---- addresses and connections ----------------------------------------------------------------------------------- */
 
 bool quorum_address_of(const struct quorum *quorum, int32_t id, struct quorum_address *address)
 {
@@ -104,7 +104,7 @@ void quorum_hear_leader(struct quorum *quorum, const struct quorum_address *addr
     quorum->heard = (struct quorum_address){address->id, slice_from_string(quorum->heard_host), address->port};
 }
 
-/* Who follows asks others because his leader does not answer. */
+/* A follower contacts other servers only when its leader does not respond, so that address is skipped. */
 static bool is_silent_leader(const struct quorum *quorum, const struct quorum_address *address)
 {
     struct quorum_address leader;
@@ -112,7 +112,7 @@ static bool is_silent_leader(const struct quorum *quorum, const struct quorum_ad
            leader.port == address->port && slice_equal(leader.host, address->host);
 }
 
-/* One of the bootstrap servers, or without them a voter, by turns. */
+/* Chooses round-robin among the bootstrap servers, or among the voters if there are none. */
 static bool next_server(struct quorum *quorum, struct quorum_address *address)
 {
     const struct quorum_addresses *servers = &quorum->options.servers;
@@ -167,10 +167,10 @@ struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_ad
 
 static void link_closed(struct node_link *link)
 {
-    MAYBE(link->_peer.state == PEER_OFF); /* quorum_is_idle looks by itself */
+    MAYBE(link->_peer.state == PEER_OFF); /* quorum_is_idle polls the state */
 }
 
-/* Everybody who had to know has been told, or does not answer. */
+/* Closes the connections once every voter has acknowledged EndQuorumEpoch, or the deadline has passed. */
 void quorum_leave(struct quorum *quorum)
 {
     bool is_told = quorum->raft.state != RAFT_RESIGNED || raft_next_deadline(&quorum->raft) < 0;
@@ -194,7 +194,7 @@ bool quorum_has_left(const struct quorum *quorum)
     return quorum->leave_until_ms < 0;
 }
 
-/* They are asked by turns, and the leader in between. */
+/* Requests alternate between the leader and the next server, so a full cycle takes two for each server. */
 bool quorum_is_deserted(const struct quorum *quorum)
 {
     int32_t others = quorum_voters(quorum)->keys.count;
@@ -202,9 +202,9 @@ bool quorum_is_deserted(const struct quorum *quorum)
     return quorum->refused_count >= 2 * others;
 }
 
-/* ---- back ------------------------------------------------------------------------------------------------------- */
+/* ---- responses --------------------------------------------------------------------------------------------------- */
 
-/* What a Vote's, BeginQuorumEpoch's and EndQuorumEpoch's answers have in common. */
+/* Reads the fields that the Vote, BeginQuorumEpoch and EndQuorumEpoch responses share. */
 #define READ_COMMON(response, reply)                                                                                   \
     do {                                                                                                               \
         if ((response).error_code != KAFKA_ERROR_NONE || (response).topics.count != 1 ||                               \
@@ -255,7 +255,7 @@ static int16_t read_piece(struct question *question, struct raft_reply *reply, s
     if (peer_decode(&question->call.got, &response) != ERR_OK)
         return NO_ANSWER;
     if (response.topics.count != 1 || response.topics.items[0].partitions.count != 1) {
-        /* Kafka 4.3 cannot encode its partitions' errors and says -1: the snapshot is no more, or may be. */
+        /* Kafka 4.3 cannot encode a partition's error here and returns -1. The snapshot may have been deleted. */
         *reply = (struct raft_reply){.error = KAFKA_ERROR_SNAPSHOT_NOT_FOUND,
                                      .epoch = question->quorum->raft.election.epoch,
                                      .leader = question->quorum->raft.election.leader};
@@ -372,15 +372,15 @@ static void answered(struct node_call *call)
     quorum->refused_count = call->err == ERR_REFUSED || call->err == ERR_UNREACHABLE ? quorum->refused_count + 1 : 0;
     reply.is_gone = call->err == ERR_REFUSED;
     if (call->err == ERR_OK && question->api == RAFT_PING) {
-        reply.error = error = KAFKA_ERROR_NONE; /* whatever it says */
+        reply.error = error = KAFKA_ERROR_NONE; /* any response shows that the process is alive */
         reply.epoch = -1;
     } else if (call->err == ERR_OK)
         error = question->api == RAFT_FETCH            ? read_fetch(question, &reply, &bytes)
                 : question->api == RAFT_FETCH_SNAPSHOT ? read_piece(question, &reply, &bytes)
                                                        : read_talk(question, &reply);
-    else if (call->err == ERR_UNSUPPORTED && question->api == RAFT_VOTE)
+    else if (call->err == ERR_UNSUPPORTED && question->api == RAFT_VOTE) /* the peer has no pre-votes */
         reply = (struct raft_reply){
-            .error = KAFKA_ERROR_UNSUPPORTED_VERSION, .epoch = -1, .leader = RAFT_NONE}; /* it has no pre-votes */
+            .error = KAFKA_ERROR_UNSUPPORTED_VERSION, .epoch = -1, .leader = RAFT_NONE};
     if (call->err == ERR_OK && error != KAFKA_ERROR_NONE) {
         say_refusal(question, error);
         reply = (struct raft_reply){.error = RAFT_LOST, .leader = RAFT_NONE};
@@ -419,7 +419,7 @@ static void answered(struct node_call *call)
     quorum_event(quorum);
 }
 
-/* ---- out -------------------------------------------------------------------------------------------------------- */
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
 
 #define ONE_TOPIC(request, topic, part)                                                                                \
     do {                                                                                                               \
@@ -542,7 +542,7 @@ static void make_piece(struct question *question, const struct raft_message *mes
     question->call.api_key = API_FETCH_SNAPSHOT;
 }
 
-/* Any thread of the process answers it, not only the one that the core runs on. */
+/* Any shard responds to ApiVersions, even while the control shard is busy. */
 static void make_ping(struct question *question, const struct raft_message *message)
 {
     question->ping = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
@@ -550,7 +550,7 @@ static void make_ping(struct question *question, const struct raft_message *mess
     question->call.api_key = API_VERSIONS;
 }
 
-/* False: it cannot be asked now; the core hears that as a lost answer. */
+/* False: the request cannot be sent now, and the state machine treats it as lost. */
 static bool ask(struct quorum *quorum, const struct raft_message *message)
 {
     static void (*const make[])(struct question *, const struct raft_message *) = {
@@ -593,7 +593,7 @@ void quorum_ask_others(struct quorum *quorum)
     static const struct raft_reply lost = {.error = RAFT_LOST, .leader = RAFT_NONE};
     struct raft_message message;
     if (quorum->is_stopping && (quorum->raft.state != RAFT_RESIGNED || quorum->leave_until_ms < 0))
-        return; /* who leaves office still tells his successors */
+        return; /* only a resigned leader still sends, to notify its successors */
     while (raft_next_message(&quorum->raft, &message))
         if (!ask(quorum, &message) && raft_answered(&quorum->raft, message.ticket, &lost) != RAFT_IGNORE)
             UNREACHABLE();

@@ -1,4 +1,4 @@
-/* Questions of the other nodes: votes, epochs, and the log itself, which followers and observers fetch. */
+/* Handles inbound KRaft requests: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot. */
 #include "replication/quorum/internal.h"
 
 #include "core/wire/error.h"
@@ -60,7 +60,7 @@ void quorum_handle_end_epoch(struct quorum *quorum, const struct raft_end_epoch 
     quorum_event(quorum);
 }
 
-/* ---- who follows ------------------------------------------------------------------------------------------------ */
+/* ---- observers --------------------------------------------------------------------------------------------------- */
 
 enum { FORGOTTEN_AFTER_MS = 300000 };
 
@@ -77,7 +77,7 @@ static struct quorum_observer *observer_of(struct quorum *quorum, struct raft_ke
     if (quorum->observer_count < QUORUM_OBSERVERS_MAX)
         oldest = &quorum->observers[quorum->observer_count++];
     else if (now_ms - oldest->fetched_ms < FORGOTTEN_AFTER_MS)
-        return NULL; /* it is served, and not shown */
+        return NULL; /* it is served, but DescribeQuorum omits it */
     *oldest = (struct quorum_observer){.key = key, .caught_up_ms = -1, .end_at_fetch = -1};
     return oldest;
 }
@@ -130,8 +130,7 @@ int quorum_replicas(const struct quorum *quorum, struct quorum_replica *to, int 
 
 /* ---- fetches ---------------------------------------------------------------------------------------------------- */
 
-/* Said of the moment in which the election was on disk: what comes while the log is read may be forgotten by a crash.
- * */
+/* Captures the state while the election is durable. A change during the log read could be lost in a crash. */
 static void note_state(struct quorum_fetch *fetch)
 {
     const struct quorum *quorum = fetch->_quorum;
@@ -173,7 +172,7 @@ void quorum_release_fetch(struct quorum_fetch *fetch)
     fetch->read.ref = NULL;
 }
 
-/* While nobody leads, Apache Kafka's nodes ask again as soon as they are told so, a thousand times a second. */
+/* Without a leader, Apache Kafka's nodes retry at once, a thousand times a second. The response is delayed. */
 static bool is_held_back(struct quorum_fetch *fetch)
 {
     enum { PAUSE_MS = 20 };
@@ -188,7 +187,7 @@ static bool is_held_back(struct quorum_fetch *fetch)
     return io_now_ns(quorum->io) < fetch->_until_ns;
 }
 
-/* True: it is on its way to its answer. */
+/* False: the fetch stays parked. */
 static bool serve(struct quorum_fetch *fetch, bool at_stop)
 {
     struct quorum *quorum = fetch->_quorum;
@@ -254,7 +253,7 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_fetch *fetch)
     }
     list_push_back(&quorum->fetches, &fetch->_link);
     quorum->fetch_count++;
-    quorum->raft.todo.wake_fetches = true; /* looked at with the others, at the end of this turn */
+    quorum->raft.todo.wake_fetches = true; /* all fetches are served in the next poll */
     quorum_event(quorum);
 }
 

@@ -1,4 +1,4 @@
-/* The metadata log as replication/raft looks at it. */
+/* Implements struct raft_log on the metadata log. */
 #include "replication/quorum/internal.h"
 
 static const struct quorum *seen(struct raft_log *view)

@@ -1,5 +1,5 @@
-/* Who votes: as the configuration says, or with kraft.version 1 the last record of the log, committed or not (KIP-853).
- */
+/* The voter set comes from the configuration or, with kraft.version 1, from the last voters record in the log,
+ * committed or not (KIP-853). */
 #include "replication/quorum/internal.h"
 
 #include "core/wire/schema/quorum/quorum_records.h"
@@ -18,7 +18,7 @@ void quorum_put_voter(struct quorum_voters *voters, struct raft_key key, struct 
 {
     int32_t at = voters->keys.count;
     if (at == RAFT_VOTERS_MAX || host.length >= NODE_LINK_HOST_SIZE)
-        return; /* more or longer ones than any quorum has */
+        return; /* beyond the limits of any real quorum */
     voters->keys.keys[at] = key;
     voters->ports[at] = port;
     memcpy(voters->hosts[at], host.length == 0 ? (const uint8_t *)"" : host.data, host.length);
@@ -43,7 +43,7 @@ static void tell_core(struct quorum *quorum)
     const struct quorum_voters *now = quorum_voters(quorum);
     struct raft_voters_record record = {.voters = now->keys, .offset = now->offset};
     if (!quorum->is_started)
-        return; /* raft_init is told */
+        return; /* raft_init gets the voters */
     if (now->link.next != &quorum->voters) {
         const struct quorum_voters *before = CONTAINER_OF(now->link.next, const struct quorum_voters, link);
         for (int32_t i = 0; i < before->keys.count; i++)
@@ -77,7 +77,7 @@ static enum err take_voters(struct quorum *quorum, struct slice value, struct ra
     struct voters_record record;
     size_t consumed;
     if (!list_empty(&quorum->voters) && quorum_voters(quorum)->offset >= offset)
-        return ERR_OK; /* it is told again */
+        return ERR_OK; /* this record has been seen before */
     enum err err = wire_decode(&voters_record_schema, 0, value, arena, &record, &consumed);
     if (err != ERR_OK)
         return err;
@@ -138,7 +138,7 @@ void quorum_forget_voters(struct quorum *quorum, int64_t from)
     while (quorum_voters(quorum)->offset >= from) {
         drop_newest(quorum);
         has_changed = true;
-        ASSERT(!list_empty(&quorum->voters)); /* the first are not from the log */
+        ASSERT(!list_empty(&quorum->voters)); /* the oldest set does not come from the log */
     }
     if (quorum_voters(quorum)->offset == INT64_MIN)
         quorum->kraft_version = 0; /* both are written together */
@@ -188,8 +188,7 @@ bool quorum_put_voters(const struct quorum *quorum, int64_t offset, struct wire_
 
 /* ---- at the start ----------------------------------------------------------------------------------------------- */
 
-/* What a formatted directory begins with (`--standalone`, `--initial-controllers`): a snapshot that ends at offset 0.
- * */
+/* Reads the snapshot at offset 0 that formatting with `--standalone` or `--initial-controllers` writes. */
 static enum err read_first_snapshot(struct quorum *quorum, struct fs *fs)
 {
     enum { LIMIT = 1 << 20 };

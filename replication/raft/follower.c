@@ -1,7 +1,7 @@
-/* The follower: it asks the leader for what comes next, and cuts off what the leader does not have. */
+/* The follower fetches from the leader, and truncates its log where it diverges from the leader's. */
 #include "replication/raft/internal.h"
 
-/* ---- what a leader says of itself ------------------------------------------------------------------------------- */
+/* ---- BeginQuorumEpoch and EndQuorumEpoch ------------------------------------------------------------------------- */
 
 void raft_handle_begin_epoch(struct raft *raft, const struct raft_begin_epoch *begin, struct raft_call *call)
 {
@@ -19,7 +19,7 @@ void raft_handle_begin_epoch(struct raft *raft, const struct raft_begin_epoch *b
     raft_answer_call(raft, call, error);
 }
 
-/* Who is listed first tries at once, the others later and later, so that they do not split the votes. */
+/* The first preferred successor starts at once. The others back off exponentially, to avoid a split vote. */
 static int64_t succession_delay(const struct raft *raft, const struct raft_end_epoch *end)
 {
     int64_t most = raft->settings.backoff_max_ms;
@@ -45,7 +45,7 @@ void raft_handle_end_epoch(struct raft *raft, const struct raft_end_epoch *end, 
         raft_hear(raft, end->epoch, end->leader, end->leader_is_reachable);
     if (error == KAFKA_ERROR_NONE && raft->state == RAFT_FOLLOWER && raft->election.leader == end->leader) {
         raft->_fetch_ms = raft->now_ms + succession_delay(raft, end);
-        raft->_has_fetched = false; /* the leader is known to go: his successor may have a pre-vote */
+        raft->_has_fetched = false; /* the leader has resigned, so a successor may get a pre-vote */
         raft->_leader_has_resigned = true;
     }
     raft_answer_call(raft, call, error);
@@ -75,7 +75,7 @@ bool raft_wants_fetch(const struct raft *raft)
     if ((raft->state != RAFT_FOLLOWER && raft->state != RAFT_UNATTACHED) || raft->_fetch_ticket != 0 ||
         raft->_appending || raft->_replaces_log || raft->todo.truncate)
         return false;
-    /* The offset of a fetch says what this node cannot lose. The leader may count it as a voter's before this node has
+    /* The fetch offset acknowledges durable records. The leader may count this node as a voter before this node has
      * read that it is one. */
     return !raft->is_controller || raft_log_is_flushed(raft);
 }
@@ -108,7 +108,7 @@ void raft_make_fetch(const struct raft *raft, struct raft_message *message, int3
     };
 }
 
-/* Where the own log agrees with the leader's for certain. */
+/* The offset up to which this log certainly matches the leader's. */
 static int64_t common_end(const struct raft *raft, struct raft_point leaders)
 {
     struct raft_log *log = raft->log;
@@ -122,7 +122,7 @@ static enum raft_verdict diverged(struct raft *raft, const struct raft_reply *re
 {
     int64_t to = common_end(raft, reply->point);
     if (to < raft->high_watermark || to < 0) {
-        raft->conflicts++; /* committed records are not cut off, whoever says so */
+        raft->conflicts++; /* committed records are never truncated */
         raft->_fetch_ready_ms = raft->now_ms + raft->settings.fetch_timeout_ms;
         return RAFT_IGNORE;
     }
@@ -135,7 +135,7 @@ static enum raft_verdict piece_answered(struct raft *raft, const struct raft_rep
 {
     if (reply->error != KAFKA_ERROR_NONE || reply->snapshot_position <= raft->_snapshot_position ||
         reply->snapshot_position > reply->snapshot_bytes) {
-        raft->_loads_snapshot = false; /* it is no more, or not what it was: ask anew what to load */
+        raft->_loads_snapshot = false; /* the snapshot is gone or has changed; a Fetch finds the current one */
         raft->_fetch_ready_ms = raft->now_ms + raft->settings.retry_ms;
         return RAFT_DROP_PIECE;
     }
@@ -144,10 +144,10 @@ static enum raft_verdict piece_answered(struct raft *raft, const struct raft_rep
     return RAFT_KEEP_PIECE;
 }
 
-/* The leader has answered, in this epoch. */
+/* Handles a successful response from the leader of the current epoch. */
 static enum raft_verdict leader_answered(struct raft *raft, const struct raft_reply *reply)
 {
-    if (!raft->_leader_has_resigned) { /* else it was on its way when he did */
+    if (!raft->_leader_has_resigned) { /* else the response predates the resignation */
         raft->_fetch_ms = raft_fetch_end(raft);
         raft->_has_fetched = true;
     }
@@ -188,7 +188,7 @@ enum raft_verdict raft_fetch_answered(struct raft *raft, const struct raft_reply
     if (asked_leader && raft->_loads_snapshot && reply->error != RAFT_LOST && reply->epoch == raft->election.epoch)
         return piece_answered(raft, reply);
     raft->_fetch_ready_ms = raft->now_ms + raft->settings.retry_ms;
-    raft->_ask_others = raft->state == RAFT_FOLLOWER && !raft->_ask_others; /* by turns */
+    raft->_ask_others = raft->state == RAFT_FOLLOWER && !raft->_ask_others; /* alternate */
     return RAFT_IGNORE;
 }
 
@@ -198,7 +198,7 @@ void raft_log_truncated(struct raft *raft)
     if (raft->_replaces_log) {
         raft->_loads_snapshot = raft->_replaces_log = false;
         if (end > raft->high_watermark)
-            raft->high_watermark = end; /* only what is committed is in a snapshot */
+            raft->high_watermark = end; /* a snapshot holds only committed records */
     }
     ASSERT(raft->high_watermark <= end);
 }

@@ -1,11 +1,11 @@
-/* replication/raft/internal.h -- what the files of this room share. */
+/* replication/raft/internal.h -- declarations that the files of replication/raft share. */
 #ifndef RINGMAIN_REPLICATION_RAFT_INTERNAL_H
 #define RINGMAIN_REPLICATION_RAFT_INTERNAL_H
 
 #include "core/wire/error.h"
 #include "replication/raft/raft.h"
 
-/* states.c: the only ones who write raft->state and raft->election. */
+/* states.c: only these functions write raft->state and raft->election. */
 void raft_become_unattached(struct raft *raft, int32_t epoch, int32_t leader);
 void raft_become_prospective(struct raft *raft);
 void raft_become_candidate(struct raft *raft);
@@ -13,8 +13,8 @@ void raft_become_leader(struct raft *raft);
 void raft_become_follower(struct raft *raft, int32_t epoch, int32_t leader);
 void raft_become_resigned(struct raft *raft);
 void raft_give_vote(struct raft *raft, struct raft_key candidate);
-int64_t raft_fetch_end(struct raft *raft); /* until when a follower that has just heard its leader waits for it */
-/* An epoch and perhaps its leader, heard of from anyone. */
+int64_t raft_fetch_end(struct raft *raft); /* the fetch timeout's deadline, counted from now */
+/* Handles an epoch, and possibly its leader, from any request or response. */
 void raft_hear(struct raft *raft, int32_t epoch, int32_t leader, bool is_reachable);
 
 /* votes.c */
@@ -27,13 +27,13 @@ void raft_note_log_end(struct raft *raft, const struct raft_vote *vote);
 bool raft_may_endorse(const struct raft *raft, struct raft_point end); /* may it vote for a log that ends here? */
 
 /* leader.c */
-void raft_advance(struct raft *raft); /* the high watermark, as far as a majority has it */
+void raft_advance(struct raft *raft); /* raises the high watermark to the offset that a majority has */
 bool raft_quorum_is_watched(const struct raft *raft);
 void raft_watch_quorum(struct raft *raft);
 
 /* follower.c */
 void raft_follow_watermark(struct raft *raft, int64_t high_watermark);
-bool raft_wants_fetch(const struct raft *raft); /* as soon as its time has come */
+bool raft_wants_fetch(const struct raft *raft); /* once the backoff has passed */
 bool raft_next_fetch(struct raft *raft, struct raft_message *message);
 void raft_make_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket);
 enum raft_verdict raft_fetch_answered(struct raft *raft, const struct raft_reply *reply);
@@ -52,7 +52,7 @@ void raft_end_round(struct raft *raft);
 int64_t raft_silence_deadline(const struct raft *raft);
 
 /* messages.c */
-void raft_reset_peers(struct raft *raft); /* open requests are forgotten: their answers will be ignored */
+void raft_reset_peers(struct raft *raft); /* responses to requests in flight will be ignored */
 uint64_t raft_new_ticket(struct raft *raft);
 
 static inline bool raft_key_matches(struct raft_key a, struct raft_key b)
@@ -71,7 +71,7 @@ static inline struct raft_point raft_log_end(const struct raft *raft)
     return raft->log->end(raft->log);
 }
 
-/* Only a log that is on the device may be told to others: what they grant must hold after a crash, too. */
+/* Only a durable log end may be sent to others, because a vote for it must remain valid after a crash. */
 static inline bool raft_log_is_flushed(const struct raft *raft)
 {
     return raft->log->flushed(raft->log) >= raft_log_end(raft).offset;

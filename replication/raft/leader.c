@@ -1,4 +1,4 @@
-/* The leader: who has how much of the log, what is committed, and whether a majority still listens. */
+/* The leader tracks each voter's offset, advances the high watermark, and checks that a majority still fetches. */
 #include "replication/raft/internal.h"
 
 /* ---- the high watermark ----------------------------------------------------------------------------------------- */
@@ -27,11 +27,11 @@ void raft_advance(struct raft *raft)
     sort_falling(ends, count);
     int64_t common = ends[count / 2];
     if (common <= raft->_epoch_start || common <= raft->high_watermark)
-        return; /* records of earlier epochs are committed with the first one of this */
+        return; /* records of earlier epochs commit together with the first record of this one */
     raft->high_watermark = common;
     raft->todo.wake_fetches = true;
     if (!raft_is_voter(raft) && common > raft->_voters_offset)
-        raft_become_resigned(raft); /* the others have taken it out, and know it */
+        raft_become_resigned(raft); /* its removal from the voters is committed */
 }
 
 int64_t raft_told_watermark(const struct raft *raft)
@@ -70,7 +70,7 @@ int16_t raft_refuse_unless_leading(const struct raft *raft, int32_t epoch)
     return raft->is_stopping ? KAFKA_ERROR_BROKER_NOT_AVAILABLE : KAFKA_ERROR_NONE;
 }
 
-/* What the replica has to do before it can go on with this log. */
+/* Decides whether the replica gets records, must truncate, or must load a snapshot. */
 static enum raft_fetch_kind compare_logs(struct raft *raft, struct raft_fetch *fetch)
 {
     struct raft_log *log = raft->log;
@@ -95,7 +95,7 @@ static enum raft_fetch_kind compare_logs(struct raft *raft, struct raft_fetch *f
     return RAFT_FETCH_DIVERGES;
 }
 
-/* A valid fetch at an offset: all below it is on the replica's device. */
+/* A valid fetch acknowledges that everything below its offset is durable on the replica. */
 static void note_fetch(struct raft *raft, const struct raft_fetch *fetch)
 {
     struct raft_peer *peer = (struct raft_peer *)raft_peer_of(raft, fetch->replica);
@@ -142,7 +142,7 @@ void raft_handle_fetch(struct raft *raft, struct raft_fetch *fetch)
     fetch->may_wait = fetch->offset >= raft_log_end(raft).offset && fetch->high_watermark >= raft_told_watermark(raft);
 }
 
-/* ---- does a majority listen? ------------------------------------------------------------------------------------ */
+/* ---- check quorum ------------------------------------------------------------------------------------------------ */
 
 bool raft_quorum_is_watched(const struct raft *raft)
 {

@@ -1,4 +1,4 @@
-/* What goes to the other nodes, one request at a time to each, and where their answers go. */
+/* Schedules outbound requests, one at a time for each peer, and dispatches their responses. */
 #include "replication/raft/internal.h"
 
 uint64_t raft_new_ticket(struct raft *raft)
@@ -27,7 +27,7 @@ bool raft_next_answer(struct raft *raft, struct raft_call **call)
     return true;
 }
 
-/* ---- out -------------------------------------------------------------------------------------------------------- */
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
 
 static int most_fetched_first(const struct raft_peer *a, const struct raft_peer *b)
 {
@@ -45,12 +45,12 @@ static void list_successors(const struct raft *raft, struct raft_message *messag
         order[place] = &raft->_peers[i];
         is_known |= raft->_peers[i].end_offset >= 0;
     }
-    message->candidates = is_known ? raft->_peer_count : 0; /* after a restart it knows of nobody */
+    message->candidates = is_known ? raft->_peer_count : 0; /* no offsets are known after a restart */
     for (int32_t i = 0; i < message->candidates; i++)
         message->preferred[i] = order[i]->key;
 }
 
-/* When this voter has something to hear; -1: it has not, or not until something else has happened. */
+/* When the next request to this voter is due; -1: not before another event. */
 static int64_t message_due_ms(const struct raft *raft, const struct raft_peer *peer, enum raft_api *api)
 {
     if (peer->ticket != 0)
@@ -119,7 +119,7 @@ bool raft_next_message(struct raft *raft, struct raft_message *message)
     return raft_next_ping(raft, message) || raft_next_fetch(raft, message);
 }
 
-/* ---- back ------------------------------------------------------------------------------------------------------- */
+/* ---- responses --------------------------------------------------------------------------------------------------- */
 
 static void peer_answered(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply)
 {
@@ -141,13 +141,13 @@ enum raft_verdict raft_answered(struct raft *raft, uint64_t ticket, const struct
         if (raft->_peers[i].ticket == ticket)
             peer = &raft->_peers[i];
     if (peer == NULL && !is_fetch && !is_ping)
-        return RAFT_IGNORE; /* of an earlier state */
+        return RAFT_IGNORE; /* the request belongs to an earlier state */
     if (reply->error != RAFT_LOST) {
         enum raft_state state = raft->state;
         int32_t epoch = raft->election.epoch;
         raft_hear(raft, reply->epoch, reply->leader, reply->leader_is_reachable);
         if (raft->state != state || raft->election.epoch != epoch)
-            return RAFT_IGNORE; /* its requests are forgotten with it */
+            return RAFT_IGNORE; /* the transition has canceled all requests */
     }
     if (is_fetch)
         return raft_fetch_answered(raft, reply);
@@ -158,7 +158,7 @@ enum raft_verdict raft_answered(struct raft *raft, uint64_t ticket, const struct
     return RAFT_IGNORE;
 }
 
-/* ---- when ------------------------------------------------------------------------------------------------------- */
+/* ---- deadlines --------------------------------------------------------------------------------------------------- */
 
 static int64_t sooner(int64_t at_ms, int64_t other_ms)
 {
@@ -173,7 +173,7 @@ int64_t raft_next_deadline(const struct raft *raft)
     if (!raft->_replaces_log && raft_may_stand(raft))
         at = sooner(at, raft->_fetch_ms);
     if (!raft_is_settled(raft))
-        return at; /* nothing leaves before */
+        return at; /* nothing is sent until the election is durable */
     at = sooner(at, raft_silence_deadline(raft));
     if (raft->_fetch_ticket != 0)
         at = sooner(at, raft->_fetch_sent_ms + raft->settings.request_timeout_ms);

@@ -1,29 +1,27 @@
-/* A leader that has fallen silent. The fetch timer ends a follower's patience in any case. Long before, while it still
- * follows and nothing is given up, a silence that means something is noticed:
+/* Detects a failed leader long before the fetch timeout, while the node remains a follower.
  *
- *   HEARD --a fetch is late, or its connection broke--> LATE --"is anybody there?"--> ASKED --an answer--> BUSY
- *     ^                                                                                 |              only the timer
- *     |                                                   no answer, or nobody listens  v              counts
- *     +---------------------- the leader answers a fetch --------------------------- MISSED
+ *   HEALTHY --a fetch is late or disconnected--> LATE --ping--> PINGED --a response--> BUSY
+ *      ^                                                          |                    only the fetch
+ *      |                       no response, or connection refused v                    timeout applies
+ *      +------------- the leader responds to a fetch ---------- FAILED
  *
- * Who misses the leader grants pre-votes and asks for them (KIP-996): they change nothing for anybody. Only a majority
- * of voters that all miss him leads to an election. The question goes past the leader's controller: another thread of
- * his process answers it, so that a leader with much to do keeps his office.
+ * In FAILED a follower grants and requests pre-votes (KIP-996), which change no state. An election starts only if a
+ * majority of the voters is in FAILED. A data shard responds to the ping, so a busy controller keeps its leadership.
  *
- * An answer that comes when he has been replaced shows that it was a mistake. From then on leaders must have answered
- * in time for four times as long before a silence tells early; so a slow quorum does not elect leaders in a row.
+ * A ping response from a leader that has been replaced shows a false detection. Leaders must then respond in time
+ * for four times as long before early detection applies, so that a slow quorum does not hold elections repeatedly.
  *
- * An observer has no vote. As soon as the leader is late it asks the other servers whether they know a new one. */
+ * An observer has no vote. As soon as the leader is late, it fetches from the other servers to find a new one. */
 #include "replication/raft/internal.h"
 
-/* Of controller.quorum.fetch.timeout.ms: */
+/* Divisors and multiples of controller.quorum.fetch.timeout.ms: */
 enum {
-    PART_OF_WAIT = 20, /* a voter's fetch waits so long at the leader; and some random pauses */
-    PART_OF_LOOK = 8,  /* an observer's */
-    PART_OF_LATE = 10, /* so much later its answer is late; as much time has the answer to "is anybody there?" */
-    PART_OF_TRUST = 2, /* steady for so long, and a silence tells */
+    PART_OF_WAIT = 20, /* MaxWaitMs of a voter's fetch, and the range of some jitter */
+    PART_OF_LOOK = 8,  /* MaxWaitMs of an observer's fetch */
+    PART_OF_LATE = 10, /* the further time until a response is late, and the timeout of a ping */
+    PART_OF_TRUST = 2, /* how long a leader must be steady for early detection */
     TRUST_GROWTH = 4,
-    TRUST_MAX = 128, /* times the whole */
+    TRUST_MAX = 128, /* a multiple */
 };
 
 static int64_t part(const struct raft *raft, int32_t of)
@@ -48,7 +46,7 @@ static int64_t late_ms(const struct raft *raft)
     return raft->_asked_ms + raft_fetch_wait_ms(raft) + part(raft, PART_OF_LATE);
 }
 
-/* ---- what is known of him --------------------------------------------------------------------------------------- */
+/* ---- the leader's health ----------------------------------------------------------------------------------------- */
 
 void raft_asks_leader(struct raft *raft)
 {
@@ -61,7 +59,7 @@ void raft_leader_is_heard(struct raft *raft)
     if (raft->_silence != RAFT_HEARD || (raft->_asked_ms >= 0 && raft->now_ms > late_ms(raft)))
         raft->_steady_ms = raft->now_ms;
     if (raft->_asks_early)
-        raft_reset_peers(raft); /* the answers to its pre-votes do not matter any more */
+        raft_reset_peers(raft); /* ignore the responses to the pre-votes */
     raft->_asks_early = false;
     raft->_silence = RAFT_HEARD;
     raft->_asked_ms = -1;
@@ -71,11 +69,12 @@ void raft_leader_is_heard(struct raft *raft)
 static void miss_leader(struct raft *raft)
 {
     raft->_silence = RAFT_MISSED;
-    raft->_round_ms = raft->now_ms + some_of(raft, PART_OF_WAIT); /* two who ask at once would share the votes */
+    raft->_round_ms = raft->now_ms + some_of(raft, PART_OF_WAIT); /* jitter avoids a split vote */
 }
 
-/* Nobody listens at his port, and all followers know within a moment. They ask in the order of their ids, so that his
- * partitions are led again before clients look for them: those that find no news wait a second or two. */
+/* All followers see a refused connection at once. They start in the order of their ids, so that the node's
+ * partitions have new leaders before clients refresh their metadata; a client that finds no change waits a second or
+ * two. */
 static void miss_gone_leader(struct raft *raft)
 {
     enum { MOMENT_MS = 3 };
@@ -86,7 +85,7 @@ static void miss_gone_leader(struct raft *raft)
             raft->_round_ms += raft->settings.retry_ms;
 }
 
-/* A fetch to him has ended without an answer. */
+/* A fetch from the leader has ended without a response. */
 void raft_leader_is_lost(struct raft *raft, bool is_gone)
 {
     if (is_gone && raft_may_stand(raft) && raft->_silence != RAFT_MISSED) {
@@ -97,7 +96,7 @@ void raft_leader_is_lost(struct raft *raft, bool is_gone)
     }
 }
 
-/* The state ends; with an election, if he was missed. */
+/* Called on every transition. If an election replaces a failed leader, its ping may still show a false detection. */
 void raft_forget_leader(struct raft *raft, bool is_election)
 {
     if (raft->_silence == RAFT_MISSED && is_election && raft->_ping_ticket != 0) {
@@ -111,7 +110,7 @@ void raft_forget_leader(struct raft *raft, bool is_election)
     raft->_steady_ms = raft->now_ms;
 }
 
-/* ---- is anybody there? ------------------------------------------------------------------------------------------ */
+/* ---- pings ------------------------------------------------------------------------------------------------------- */
 
 bool raft_next_ping(struct raft *raft, struct raft_message *message)
 {
@@ -119,7 +118,7 @@ bool raft_next_ping(struct raft *raft, struct raft_message *message)
     if (!is_due || raft->now_ms < raft->_ping_ready_ms)
         return false;
     raft->_ping_ticket = raft_new_ticket(raft);
-    if (!raft_may_stand(raft)) { /* it stays LATE, and asks the next one */
+    if (!raft_may_stand(raft)) { /* an observer stays LATE and tries the next server */
         raft->_ping_ready_ms = raft->now_ms + part(raft, PART_OF_WAIT);
         raft_make_fetch(raft, message, RAFT_SOME_SERVER, raft->_ping_ticket);
         return true;
@@ -161,7 +160,7 @@ void raft_ping_answered(struct raft *raft, uint64_t ticket, const struct raft_re
 
 /* ---- pre-votes -------------------------------------------------------------------------------------------------- */
 
-/* One asker at a time: who helps another one does not stand beside him. */
+/* Supports one candidate at a time, and delays this node's own candidacy meanwhile. */
 bool raft_lets_stand(struct raft *raft, struct raft_key candidate)
 {
     if (raft->_silence != RAFT_MISSED || raft->_asks_early)
@@ -177,13 +176,13 @@ bool raft_lets_stand(struct raft *raft, struct raft_key candidate)
 static void begin_round(struct raft *raft)
 {
     raft_reset_peers(raft);
-    for (int32_t i = 0; i < raft->_peer_count; i++) /* one refusal is certain */
+    for (int32_t i = 0; i < raft->_peer_count; i++) /* the leader would reject it */
         raft->_peers[i].has_answered = raft->_peers[i].key.id == raft->election.leader;
     raft->_asks_early = true;
     raft->_round_ms = raft->now_ms + part(raft, PART_OF_LATE);
 }
 
-/* The others hear him, or have asked at the same moment: once more, at another one. */
+/* The others still reach the leader, or started a round at the same time. Retries after a random delay. */
 void raft_end_round(struct raft *raft)
 {
     raft_reset_peers(raft);
@@ -202,7 +201,7 @@ void raft_watch_leader(struct raft *raft)
     if (raft->_silence == RAFT_ASKED && raft->_miss_ms >= 0 && raft->now_ms >= raft->_miss_ms) {
         if (raft->now_ms - raft->_miss_ms > part(raft, PART_OF_WAIT))
             raft->_miss_ms =
-                raft->now_ms + part(raft, PART_OF_WAIT); /* this node has hung: what has come is read first */
+                raft->now_ms + part(raft, PART_OF_WAIT); /* this node was stalled; read pending responses first */
         else
             miss_leader(raft);
     }

@@ -1,4 +1,4 @@
-/* The states of raft.h's picture: what each begins with, and who may go where. Nobody else changes raft->state. */
+/* The transitions of the diagram in raft.h. No other file changes raft->state. */
 #include "replication/raft/internal.h"
 
 static int64_t election_end(struct raft *raft)
@@ -7,7 +7,7 @@ static int64_t election_end(struct raft *raft)
     return raft->now_ms + timeout + (int64_t)prng_below(raft->random, (uint64_t)timeout);
 }
 
-/* Followers hear the same answers at the same time: if they all stood at once when those end, none would be elected. */
+/* Followers get their responses at the same time. Without jitter they would time out together and split the vote. */
 int64_t raft_fetch_end(struct raft *raft)
 {
     int32_t timeout = raft->settings.fetch_timeout_ms;
@@ -33,7 +33,7 @@ static void set_election(struct raft *raft, int32_t epoch, int32_t leader)
 static void enter_state(struct raft *raft, enum raft_state state)
 {
     if (raft->state == RAFT_LEADER && state != RAFT_LEADER)
-        raft->todo.wake_fetches = true; /* they are told who leads now */
+        raft->todo.wake_fetches = true; /* parked fetches must learn of the new leader */
     raft->todo.begin_epoch = false;
     raft->state = state;
     raft->_election_ms = raft->_quorum_ms = raft->_fetch_ms = -1;
@@ -46,7 +46,7 @@ static void enter_state(struct raft *raft, enum raft_state state)
 
 void raft_become_unattached(struct raft *raft, int32_t epoch, int32_t leader)
 {
-    /* Who waited for an election goes on waiting: a peer that asks again and again must not put it off for ever. */
+    /* A running election timer is kept, so that a peer's repeated requests cannot postpone the election forever. */
     bool waits = raft->state == RAFT_UNATTACHED || raft->state == RAFT_CANDIDATE || raft->state == RAFT_RESIGNED ||
                  (raft->state == RAFT_PROSPECTIVE && epoch > raft->election.epoch);
     int64_t rest = raft->_election_ms;
@@ -61,7 +61,7 @@ void raft_become_prospective(struct raft *raft)
 {
     enter_state(raft, RAFT_PROSPECTIVE);
     raft->_election_ms = election_end(raft);
-    raft_count_votes(raft); /* its own may be enough */
+    raft_count_votes(raft); /* its own vote may be a majority */
 }
 
 void raft_become_candidate(struct raft *raft)
@@ -105,7 +105,7 @@ void raft_become_follower(struct raft *raft, int32_t epoch, int32_t leader)
 
 void raft_become_resigned(struct raft *raft)
 {
-    enter_state(raft, RAFT_RESIGNED); /* nothing is written: "leader: me" keeps it from voting again in this epoch */
+    enter_state(raft, RAFT_RESIGNED); /* the stored leader id already prevents another vote in this epoch */
     raft->_election_ms = election_end(raft);
 }
 
@@ -165,7 +165,7 @@ static bool is_known(const struct raft *raft, int32_t id)
     return false;
 }
 
-/* What the disk says of the last life: raft.h's picture is entered where it was left, and nothing is promised twice. */
+/* Restores the state from the stored election, so that the node never votes or leads twice in an epoch. */
 static void resume(struct raft *raft, const struct raft_election *stored)
 {
     int32_t last = raft_log_end(raft).epoch;
@@ -181,7 +181,7 @@ static void resume(struct raft *raft, const struct raft_election *stored)
         raft_become_follower(raft, stored->epoch, stored->leader);
     } else if (stored->leader == RAFT_NONE && raft_key_matches(stored->vote, raft->self) && raft_is_voter(raft) &&
                !raft->is_mending) {
-        enter_state(raft, RAFT_CANDIDATE); /* it asks again, in the same epoch */
+        enter_state(raft, RAFT_CANDIDATE); /* it requests votes again in the same epoch */
         raft->_election_ms = election_end(raft);
     } else {
         raft_become_unattached(raft, stored->epoch, stored->leader);
@@ -242,7 +242,7 @@ static void election_is_due(struct raft *raft)
         raft_become_prospective(raft);
         break;
     case RAFT_RESIGNED:
-        raft_become_unattached(raft, raft->election.epoch + 1, RAFT_NONE); /* whose timer has ended already */
+        raft_become_unattached(raft, raft->election.epoch + 1, RAFT_NONE); /* it inherits the expired timer */
         break;
     default:
         UNREACHABLE();
@@ -254,11 +254,11 @@ void raft_tick(struct raft *raft)
     if (is_due(raft, raft->_quorum_ms))
         raft_become_resigned(raft);
     if (raft->is_stopping || raft->_replaces_log)
-        return; /* with a log that will not be there any more no election may be won */
+        return; /* a log that is being replaced must not win an election */
     if (is_due(raft, raft->_fetch_ms) && raft_may_stand(raft))
         raft_become_prospective(raft);
     raft_watch_leader(raft);
-    for (int i = 0; i < 2 && is_due(raft, raft->_election_ms); i++) /* 2: from RESIGNED on */
+    for (int i = 0; i < 2 && is_due(raft, raft->_election_ms); i++) /* RESIGNED takes two transitions */
         election_is_due(raft);
 }
 
@@ -269,7 +269,7 @@ void raft_election_stored(struct raft *raft, uint64_t change)
         return;
     raft->_stored = change;
     if (raft_is_settled(raft))
-        raft->todo.wake_fetches = true; /* which were held until now */
+        raft->todo.wake_fetches = true; /* they have waited for this write */
 }
 
 bool raft_is_settled(const struct raft *raft)

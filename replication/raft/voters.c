@@ -1,4 +1,4 @@
-/* The voters: who they are, and who may be added or taken away (KIP-853, one at a time). */
+/* The voter set, and the conditions for adding or removing one voter at a time (KIP-853). */
 #include "replication/raft/internal.h"
 
 static struct raft_peer *find_peer(struct raft_peer *peers, int32_t count, struct raft_key key)
@@ -47,7 +47,7 @@ void raft_set_voters(struct raft *raft, const struct raft_voters_record *record)
         raft_watch_quorum(raft);
     raft_advance(raft);
     if (might_stand != raft_may_stand(raft) && raft->state == RAFT_UNATTACHED)
-        raft_become_unattached(raft, raft->election.epoch, raft->election.leader); /* with a timer, or without */
+        raft_become_unattached(raft, raft->election.epoch, raft->election.leader); /* starts or stops the timer */
 }
 
 /* ---- changes ---------------------------------------------------------------------------------------------------- */
@@ -58,7 +58,7 @@ static int16_t refuse_change(const struct raft *raft)
     if (error != KAFKA_ERROR_NONE)
         return error;
     if (raft_told_watermark(raft) < 0 || raft->_voters_offset >= raft->high_watermark)
-        return KAFKA_ERROR_REQUEST_TIMED_OUT; /* the one before it is not committed */
+        return KAFKA_ERROR_REQUEST_TIMED_OUT; /* the previous change is not committed */
     return KAFKA_ERROR_NONE;
 }
 

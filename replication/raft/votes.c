@@ -1,4 +1,4 @@
-/* Votes: asked for, given, counted. A pre-vote (KIP-996) asks whether a vote would have a chance, no more. */
+/* Grants and counts votes. A pre-vote (KIP-996) only tests whether an election could succeed. */
 #include "replication/raft/internal.h"
 
 static bool log_is_ok(const struct raft *raft, struct raft_point end)
@@ -13,7 +13,7 @@ static bool may_grant(struct raft *raft, const struct raft_vote *vote)
     if (raft->is_mending || !raft_may_endorse(raft, vote->end))
         return false;
     if (vote->pre_vote) {
-        /* Who hears the leader does not help to depose him. */
+        /* A node that reaches the leader rejects pre-votes. */
         bool is_content = raft->state == RAFT_LEADER || (raft->state == RAFT_FOLLOWER && raft->_has_fetched);
         return log_is_ok(raft, vote->end) && (!is_content || raft_lets_stand(raft, vote->candidate));
     }
@@ -79,7 +79,7 @@ static bool majority_is_possible(const struct raft *raft)
     return raft->voters.count - refusals >= raft_majority(raft);
 }
 
-/* No majority thinks that the leader is gone: back to him, or to waiting for one. */
+/* The pre-vote has failed. The node follows the previous leader again, or waits for one. */
 static void give_up_prospect(struct raft *raft)
 {
     int32_t leader = raft->election.leader;
@@ -104,7 +104,7 @@ void raft_count_votes(struct raft *raft)
         raft_end_round(raft);
 }
 
-/* peer NULL: time is over. */
+/* peer NULL: the election timer has expired. */
 void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply)
 {
     if (peer == NULL) {
@@ -118,7 +118,7 @@ void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct 
     }
     bool has_no_pre_votes = reply->error == KAFKA_ERROR_UNSUPPORTED_VERSION && raft->state == RAFT_FOLLOWER;
     if (reply->error != KAFKA_ERROR_NONE && !has_no_pre_votes)
-        return; /* asked again */
+        return; /* the request is retried */
     peer->has_answered = true;
     peer->has_granted = reply->granted;
     raft_count_votes(raft);
