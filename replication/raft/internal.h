@@ -38,7 +38,7 @@ bool raft_next_fetch(struct raft *raft, struct raft_message *message);
 void raft_make_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket);
 enum raft_verdict raft_fetch_answered(struct raft *raft, const struct raft_reply *reply);
 
-/* silence.c */
+/* leader_health.c */
 int32_t raft_fetch_wait_ms(const struct raft *raft);
 void raft_asks_leader(struct raft *raft);
 void raft_leader_is_heard(struct raft *raft);

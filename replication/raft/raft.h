@@ -26,13 +26,14 @@
  *   2. Votes, fetches and the commit rule count only flushed records, also on this node.
  *   3. The high watermark never falls, and a leader raises it only past a record of its own epoch.
  *   4. An epoch has one vote and one leader. A peer that claims otherwise is refused and counted (raft->conflicts).
- *   5. A node whose log was corrupt is neither voter nor candidate until it has flushed up to a leader's high watermark.
+ *   5. A node whose log was corrupt is neither voter nor candidate until it has flushed up to a leader's high
+ *      watermark.
  *   6. With options.started_empty a node votes only for a log that is as complete as every other voter's.
  *
  * Core: whatever thread calls it. Memory: the caller's struct. Errors: Kafka's codes for the peers; bytes of a peer are
  * never asserted on.
  * Rules: KIP-595, 630, 853, 996 as Apache Kafka 4.3 carries them out (KafkaRaftClient, QuorumState, LeaderState).
- * Next: states.c (the diagram above), votes.c, leader.c, follower.c, silence.c, voters.c, empty_voter.c.
+ * Next: states.c (the diagram above), votes.c, leader.c, follower.c, leader_health.c, voters.c, empty_voter.c.
  */
 #ifndef RINGMAIN_REPLICATION_RAFT_RAFT_H
 #define RINGMAIN_REPLICATION_RAFT_RAFT_H
@@ -84,10 +85,9 @@ struct raft_log {
 };
 
 struct raft_settings {
-    int32_t
-        election_timeout_ms;  /* controller.quorum.election.timeout.ms, plus up to 100 % of jitter */
-    int32_t fetch_timeout_ms; /* controller.quorum.fetch.timeout.ms, plus up to 25 % of jitter */
-    int32_t backoff_max_ms;   /* controller.quorum.election.backoff.max.ms */
+    int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms, plus up to 100 % of jitter */
+    int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms, plus up to 25 % of jitter */
+    int32_t backoff_max_ms;      /* controller.quorum.election.backoff.max.ms */
     int32_t request_timeout_ms;
     int32_t retry_ms;
 };

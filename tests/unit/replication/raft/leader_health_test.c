@@ -1,5 +1,5 @@
-/* A leader that falls silent (replication/raft/silence.c): when he is missed, by whom, and when he is not. One core,
- * driven by hand; tests/raft lets whole quorums hang. */
+/* A leader that falls silent (replication/raft/leader_health.c): when he is missed, by whom, and when he is not. One
+ * core, driven by hand; tests/raft lets whole quorums hang. */
 #include "core/wire/error.h"
 #include "replication/raft/raft.h"
 #include "tests/support/test.h"
